@@ -156,6 +156,8 @@ def test_pages(history):
     with Browser() as browser, console(address, f"http://{address}/"):
         browser.load(f"http://{address}/#/review/long/1/production")
         browser.click("#use-local")
+        browser.ask("location.hash = '#/review/fed/1/production'")
+        browser.shows("tickets", "is in quarantine", within="#review-answer")
         for model, suites in history.items():
             browser.ask(f"location.hash = '#/review/{model}/1/production'")
             browser.shows(f"{model} 1 for production", within="h1")
@@ -183,6 +185,26 @@ def test_pages(history):
             browser.shows("nightly: the newest ", "selected older runs", within="#other-results")
 
 
+def test_stops():
+    """The first screen, and the entry in a list, name what stops a version or its input."""
+    by("ada", f"dataset register --dataset=tickets {digest('tickets')}")
+    for seed, (model, inputs) in enumerate({"own": "", "fed": "--trained-on=tickets"}.items(), start=10):
+        good(f"{SOURCE}/cluster/sample-adapter", model, seed)
+        by("ada", f"model create --model={model} --owner=ada --risk-tier=low")
+        by("ada", f"register {model}/1 --base=tinyllama {inputs} {model}")
+        by("ada", f"request {model}/1 --environment=production")
+    check("; no stop, " in first_screen(at_terminal("pending own/1")), "a version without a finding has a stop")
+    by("bo", "quarantine own/1 --cause=safety")
+    by("bo", "dataset quarantine --dataset=tickets --cause=safety")
+    listed = "\n".join(at_terminal("pending"))
+    check(listed.startswith("pending    4 requests: 4 with warnings or stops"), listed)
+    for model in "own", "fed":
+        page = "\n".join(at_terminal(f"pending {model}/1")).split("\ndetails")[0]
+        check("; stopped, " in page and "\n  tier     low" in page, page)
+        for text in page, listed.split(f"request    {model}/1")[1].split("\nrequest")[0]:
+            check(len(re.findall(r"\n  stop .* in quarantine", text)) == 1, text)
+
+
 def main():
     people = " ".join(f"{name}:{ROLES}" for name in ("ada", "bo", "cem"))
     with tempfile.NamedTemporaryFile("w", suffix=".yaml") as policy:
@@ -194,6 +216,7 @@ def main():
             os.environ.update(cluster.env, TALLY_DOCUMENTS=cluster.path("documents"))
             history = set_up()
             test_terminal(history)
+            test_stops()
             if has_chromium():
                 cluster.wait()
                 test_pages(history)

@@ -13,6 +13,8 @@ import { ago, counted, moment, policyText, said, shortfalls, word } from '../ui/
 /** @typedef {import('./review-data.js').Review} Review */
 /** @typedef {import('../ui/ui.js').Tone} Tone */
 
+const NO_FINDING = 'no finding against'; // a node lists this requirement only while a finding stops the version
+
 /** @type {Record<Review['state'], [Tone, string]>} */
 const STATES = {
   open: ['info', 'Open'],
@@ -73,14 +75,16 @@ function approvals(review) {
 /** @param {string} text */
 const requirement = (text) => phrase(policyText(text));
 
-/** One sentence about what an open request lacks. The card has the details. @param {Review} review */
+/** Says what an open request lacks, and which finding stops it. The card has the details. @param {Review} review */
 export function stillNeeded({ open }) {
   const others = shortfalls(open).length;
   const parts = [
     open.approvals_missing > 0 && `needs ${counted(open.approvals_missing, 'more approval')}`,
     others > 0 && `fails ${counted(others, 'requirement')} that no vote can meet`,
   ].filter(Boolean);
-  if (parts.length > 0) return h.b({ class: others > 0 && 'no' }, `This request ${parts.join(', and ')}.`);
+  const stop = open.policy_lacks[open.policy_asks.findIndex((/** @type {string} */ text) => text.startsWith(NO_FINDING))];
+  if (parts.length > 0)
+    return h.b({ class: others > 0 && 'no' }, `This request ${parts.join(', and ')}.`, stop && [' ', phrase(stop), '.']);
   return h.b(
     open.policy_lacks.some(Boolean) ? 'This request does not meet the policy.' : 'This request meets the policy.',
   );

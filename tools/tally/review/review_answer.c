@@ -30,6 +30,13 @@ static void print_some(struct output *output, const char *label,
 
 /* ---- what is missing ---- */
 
+/* A node lists this built-in requirement only while a finding stops the version. */
+static bool is_finding(const struct review_demand *demand)
+{
+    return demand->lacks != NULL && text_begins(demand->text, "no finding against");
+}
+
+/* A finding is listed as a stop instead. */
 static struct dossier_texts unmet_of(const struct review_request *request,
                                      struct region *region)
 {
@@ -38,7 +45,7 @@ static struct dossier_texts unmet_of(const struct review_request *request,
     for (size_t i = 0; i < request->demands_count; i++) {
         const struct review_demand *demand = &request->demands[i];
 
-        if (demand->lacks != NULL)
+        if (demand->lacks != NULL && !is_finding(demand))
             dossier_texts_add(&unmet, region, "%s: %s", demand->text, demand->lacks);
     }
     return unmet;
@@ -86,9 +93,9 @@ static void add_failures(const struct dossier_results *results, struct dossier_t
     }
 }
 
-/* The inputs with findings share one line. */
-static void add_inputs(const struct dossier *facts, struct dossier_texts *stops,
-                       struct region *region)
+/* The inputs with findings share one line, unless the node's `finding` names the only one. */
+static void add_inputs(const struct dossier *facts, const char *finding,
+                       struct dossier_texts *stops, struct region *region)
 {
     const struct dossier_inputs *lists[] = {&facts->sources, &facts->data};
     const bool has_base = facts->base != NULL && dossier_input_has_finding(facts->base);
@@ -102,6 +109,8 @@ static void add_inputs(const struct dossier *facts, struct dossier_texts *stops,
         }
     }
     if (first == NULL) return;
+    if (count == 1 && text_begins(finding, region_printf(region, "%s,", first->subject)))
+        return;
     const char *more = count == 1 ? ""
                                   : region_printf(region, "; %zu more input%s findings",
                                                   count - 1, count == 2 ? " has" : "s have");
@@ -114,12 +123,16 @@ static struct dossier_texts stops_of(const struct review_request *request,
 {
     const struct renewal *last = request->last_approval;
     struct dossier_texts stops = {0};
+    const char *finding = "";
 
+    for (size_t i = 0; i < request->demands_count; i++)
+        if (is_finding(&request->demands[i])) finding = request->demands[i].lacks;
+    if (finding[0] != '\0') dossier_texts_add(&stops, region, "%s", finding);
     if (request->facts == NULL) return stops;
-    if (last != NULL && last->stopped != NULL)
+    if (last != NULL && last->stopped != NULL && !text_same(last->stopped, finding))
         dossier_texts_add(&stops, region, "the version %s not run there: %s",
                           request->is_past ? "could" : "may", last->stopped);
-    add_inputs(request->facts, &stops, region);
+    add_inputs(request->facts, finding, &stops, region);
     add_failures(&request->facts->results, &stops, region);
     add_failures(&request->facts->other_results, &stops, region);
     return stops;
@@ -134,10 +147,13 @@ static bool has_text(const struct dossier_texts *texts, const char *text)
     return false;
 }
 
-/* Returns the warnings of the review page, which begin with the request's `warnings`, and then
- * the other reasons to read that page. */
-static struct dossier_texts warnings_of(const struct review_request *request,
-                                        struct region *region)
+struct warnings {
+    struct dossier_texts all; /* they begin with the request's `warnings` */
+    size_t foldable;          /* the index from which each file can have one */
+};
+
+/* Returns the warnings of the review page, and then the other reasons to read that page. */
+static struct warnings warnings_of(const struct review_request *request, struct region *region)
 {
     struct dossier_texts list = concerns_warnings(request, region);
     const struct dossier *facts = request->facts;
@@ -147,7 +163,7 @@ static struct dossier_texts warnings_of(const struct review_request *request,
         if (unanswered > 0)
             dossier_texts_add(&list, region, "%zu %s no answer yet", unanswered,
                               unanswered == 1 ? "question has" : "questions have");
-        return list;
+        return (struct warnings){list, list.count};
     }
     const struct dossier_texts more = concerns_summary(request, region).warnings;
     const size_t setbacks = facts->history.setbacks_count;
@@ -157,10 +173,12 @@ static struct dossier_texts warnings_of(const struct review_request *request,
     if (setbacks > 0)
         dossier_texts_add(&list, region, "the review lists %zu earlier decision%s against it",
                           setbacks, plural(setbacks));
+    const size_t foldable = list.count;
+
     for (size_t i = request->warnings_count; i < more.count; i++)
         if (!has_text(&list, more.items[i]))
             dossier_texts_add(&list, region, "%s", more.items[i]);
-    return list;
+    return (struct warnings){list, foldable};
 }
 
 /* Counts the warnings in [from, to) that have the type of the one at `at`. */
@@ -176,8 +194,9 @@ static size_t count_type(const struct review_request *request, size_t at, size_t
 
 /* If there are many warnings, the first of each type stands for the others. */
 static void print_warnings(struct output *output, const struct review_request *request,
-                           const struct dossier_texts *all)
+                           const struct warnings *warnings)
 {
+    const struct dossier_texts *all = &warnings->all;
     const size_t typed = request->warnings_count;
     const bool folds = typed > SHOWN_MAX + 1;
 
@@ -189,9 +208,12 @@ static void print_warnings(struct output *output, const struct review_request *r
         if (more > 0)
             out_line(output, "", "and %zu more of this type; --full shows them", more);
     }
-    if (all->count > typed)
+    for (size_t i = typed; i < warnings->foldable; i++)
+        out_line(output, "  warning", "%s", all->items[i]);
+    if (all->count > warnings->foldable)
         print_some(output, "  warning",
-                   &(struct dossier_texts){all->items + typed, all->count - typed});
+                   &(struct dossier_texts){all->items + warnings->foldable,
+                                           all->count - warnings->foldable});
 }
 
 /* ---- one request ---- */
@@ -201,12 +223,14 @@ void review_answer_print(struct output *output, const struct review_request *req
     struct region *region = region_open();
     const struct dossier_texts unmet = unmet_of(request, region);
     const struct dossier_texts stops = stops_of(request, region);
-    const struct dossier_texts warnings = warnings_of(request, region);
+    const struct warnings warnings = warnings_of(request, region);
 
-    out_line(output, "  summary", "%s; %zu stop%s, %zu warning%s", needs_text(request, region),
-             stops.count, plural(stops.count), warnings.count, plural(warnings.count));
-    print_some(output, "  missing", &unmet);
+    /* Several lines can describe one stop, so they are not counted. */
+    out_line(output, "  summary", "%s; %s, %zu warning%s", needs_text(request, region),
+             stops.count > 0 ? "stopped" : "no stop", warnings.all.count,
+             plural(warnings.all.count));
     print_some(output, "  stop", &stops);
+    print_some(output, "  missing", &unmet);
     print_warnings(output, request, &warnings);
     region_close(region);
 }
@@ -242,7 +266,8 @@ void review_answer_print_runs(struct output *output, const struct dossier *facts
 static bool has_concerns(const struct review_request *request)
 {
     struct region *region = region_open();
-    const bool found = stops_of(request, region).count + warnings_of(request, region).count > 0;
+    const bool found =
+        stops_of(request, region).count + warnings_of(request, region).all.count > 0;
 
     region_close(region);
     return found;
@@ -281,7 +306,7 @@ static void print_entry(struct output *output, const struct review_request *requ
 {
     struct region *region = region_open();
     const struct dossier_texts stops = stops_of(request, region);
-    const struct dossier_texts warnings = warnings_of(request, region);
+    const struct warnings warnings = warnings_of(request, region);
 
     out_line(output, "request", "%s: %s", request->heading.arguments,
              needs_text(request, region));

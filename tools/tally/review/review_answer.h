@@ -1,7 +1,7 @@
 /* review_answer - Prints the first screen of `tally pending` at a terminal.
  *
- * Whatever it leaves out, it counts. Every type of warning and every stop has a line. One
- * thread. */
+ * Whatever it leaves out, it counts. Every type of warning has a line, and so has a finding
+ * that stops a version. One thread. */
 #ifndef REVIEW_REVIEW_ANSWER_H
 #define REVIEW_REVIEW_ANSWER_H
 

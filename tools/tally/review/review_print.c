@@ -262,17 +262,22 @@ static json_t *cells_of(const struct tally_metric *metric)
     return cells;
 }
 
+static void print_metrics_notes(struct output *output, const struct review_metrics *metrics)
+{
+    if (metrics->omitted > 0)
+        out_line(output, "", "up to %u more metrics are not shown; see the evaluation's report",
+                 metrics->omitted);
+    if (metrics->version_in_use != NULL)
+        out_line(output, "", "the values in use are those of %s", metrics->version_in_use);
+}
+
 static void print_metrics(struct output *output, const struct review_metrics *metrics)
 {
     json_t *table = json_pack("[[sssss]]", "TEST", "METRIC", "VALUE", "IN USE", "THRESHOLD");
 
     for (size_t i = 0; i < metrics->count; i++) out_push(table, cells_of(&metrics->items[i]));
     out_table(output, "  metrics", table);
-    if (metrics->omitted > 0)
-        out_line(output, "", "up to %u more metrics are not shown; see the evaluation's report",
-                 metrics->omitted);
-    if (metrics->version_in_use != NULL)
-        out_line(output, "", "the values in use are those of %s", metrics->version_in_use);
+    print_metrics_notes(output, metrics);
 }
 
 /* Returns 0 for a threshold that is not met, 1 for any other threshold, and 2 without one. */
@@ -303,9 +308,7 @@ static void print_first_metrics(struct output *output, const struct review_metri
         out_line(output, "", "and %zu more with a threshold, %zu of them not met",
                  left[0] + left[1], left[0]);
     if (left[2] > 0) out_line(output, "", "and %zu more without a threshold", left[2]);
-    if (metrics->omitted > 0)
-        out_line(output, "", "up to %u more metrics are not shown; see the evaluation's report",
-                 metrics->omitted);
+    print_metrics_notes(output, metrics);
 }
 
 /* ---- what other people decided and wrote ---- */
@@ -501,6 +504,7 @@ static void print_folded_page(struct output *output, const struct review_request
 
     print_heading(output, &request->heading);
     review_answer_print(output, request);
+    if (request->tier != NULL) out_line(output, "  tier", "%s", request->tier);
     print_in_use(output, request->active);
     if (has_table) print_first_metrics(output, &request->metrics);
     if (!has_table && request->has_metrics) out_line(output, "  metrics", "none is recorded");
