@@ -118,19 +118,95 @@ static void add_entry(struct story *story, bool refused)
     REGION_APPEND(region, story->serving.entries, story->serving.count, entry);
 }
 
+/* The caller frees the text, which begins with a newline. */
+static char *summary_of(const struct story *story, struct tally_serving_query query,
+                        uint64_t now_ms)
+{
+    char *text = NULL;
+    size_t size = 0;
+    struct output output = {.out = open_memstream(&text, &size)};
+
+    ck_assert_int_eq(fputc('\n', output.out), '\n');
+    overview_print_summary(&output, query, &story->serving, now_ms, story->region);
+    ck_assert_int_eq(fclose(output.out), 0);
+    return text;
+}
+
+/* Adds an entry that may run and has no warning, and returns its answer. */
+static struct tally_answer *add_yes(struct story *story)
+{
+    struct tally_answer *answer = region_alloc(story->region, sizeof *answer);
+
+    add_entry(story, false);
+    struct tally_serving *item = &story->serving.entries[story->serving.count - 1].item;
+
+    *answer = (struct tally_answer){.check = item->answer->check, .reason = ""};
+    item->answer = answer;
+    return answer;
+}
+
+static void expect_text(const struct story *story, struct tally_serving_query query,
+                        uint64_t now_ms, const char *wanted)
+{
+    char *text = summary_of(story, query, now_ms);
+
+    ck_assert_msg(strstr(text, wanted) != NULL, "'%s' is not in: %s", wanted, text);
+    free(text);
+}
+
+START_TEST(a_selection_and_a_strict_no_are_named)
+{
+    static const uint8_t weights[32];
+    const struct tally_serving_query staging = {.environment = "staging"};
+    struct story story = {.region = region_open()};
+
+    expect_text(&story, staging, 1, "only the environment staging");
+    struct tally_answer *answer = add_yes(&story);
+
+    expect_text(&story, (struct tally_serving_query){0}, 1, "everything that serves may");
+    expect_text(&story, staging, 1, "everything in this selection may");
+    expect_text(&story, (struct tally_serving_query){.weights = weights}, 1,
+                "only the weights");
+    answer->check.answer = TALLY_E_WARNING;
+    answer->warnings = &incident;
+    answer->warnings_count = 1;
+    expect_text(&story, (struct tally_serving_query){.strict = true}, 1,
+                "fail --strict for 1 model");
+    region_close(story.region);
+}
+END_TEST
+
+/* The earliest end is that of the last entry. In odd runs, it has a grace period. */
+START_TEST(the_earliest_end_is_always_listed)
+{
+    static const struct tally_warning grace = {"data_withdrawal", "a grace period runs", 9};
+    const uint64_t now_ms = UINT64_C(1700000000000), hour_ms = 3600000;
+    struct story story = {.seed = (unsigned)_i, .region = region_open()};
+    struct tally_answer *answer = NULL;
+
+    for (uint64_t hours = MODELS; hours > 0; hours--) {
+        answer = add_yes(&story);
+        answer->valid_until_ms = now_ms + hours * hour_ms;
+    }
+    answer->warnings = &grace;
+    answer->warnings_count = (size_t)_i % 2;
+    expect_text(&story, (struct tally_serving_query){0}, now_ms,
+                "the yes ends at 2023-11-14T23:13:20");
+    expect_text(&story, (struct tally_serving_query){.strict = true}, now_ms,
+                "repeat the test");
+    region_close(story.region);
+}
+END_TEST
+
 START_TEST(the_totals_equal_a_plain_scan)
 {
     struct story story = {.seed = (unsigned)_i, .region = region_open()};
     const unsigned count = 1 + below(&story.seed, _i % 2 == 0 ? ENTRIES_MAX : 6);
-    char *text = NULL;
-    size_t size = 0, lines = 0;
-    struct output output = {.out = open_memstream(&text, &size)};
+    size_t lines = 0;
 
     story.serving.refused_count = _i % 3 == 0 ? 0 : below(&story.seed, count + 1);
     for (unsigned i = 0; i < count; i++) add_entry(&story, i < story.serving.refused_count);
-    ck_assert_int_eq(fputc('\n', output.out), '\n');
-    overview_print_summary(&output, &story.serving, 1, story.region);
-    ck_assert_int_eq(fclose(output.out), 0);
+    char *text = summary_of(&story, (struct tally_serving_query){0}, 1);
 
     expect_total(text, "\nserving ", &story.all);
     expect_total(text, "\nmust stop ", &story.refused);
@@ -143,7 +219,7 @@ START_TEST(the_totals_equal_a_plain_scan)
     for (uint32_t i = 0; i < story.serving.refused_count; i++)
         ck_assert_ptr_nonnull(strstr(text, story.serving.entries[i].item.answer->reason));
     ck_assert_uint_eq(stated(text, "\nThis is a summary", " row"), count);
-    for (size_t i = 0; i < size; i++) lines += text[i] == '\n';
+    for (size_t i = 0; text[i] != '\0'; i++) lines += text[i] == '\n';
     ck_assert_uint_le(lines, LINES_MAX);
     free(text);
     region_close(story.region);
@@ -173,6 +249,8 @@ int main(void)
     TCase *tests = tcase_create("summary");
 
     tcase_add_loop_test(tests, the_totals_equal_a_plain_scan, 0, SEEDS);
+    tcase_add_test(tests, a_selection_and_a_strict_no_are_named);
+    tcase_add_loop_test(tests, the_earliest_end_is_always_listed, 0, 4);
     tcase_add_test(tests, a_deadline_is_near_only_at_the_end_of_its_period);
     suite_add_tcase(suite, tests);
     return check_main(suite);

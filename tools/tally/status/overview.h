@@ -99,8 +99,10 @@ struct overview_refused {
 /* Both functions use the region as scratch space. */
 struct overview_refused overview_count_refused(const struct overview_serving *serving,
                                                struct region *region);
-/* Prints the totals and the problems with their remedies, in place of the entries. */
-void overview_print_summary(struct output *output, const struct overview_serving *serving,
-                            uint64_t now_ms, struct region *region);
+/* Prints the totals and the problems with their remedies, in place of the entries. `query` is
+ * the one that read them. */
+void overview_print_summary(struct output *output, struct tally_serving_query query,
+                            const struct overview_serving *serving, uint64_t now_ms,
+                            struct region *region);
 
 #endif

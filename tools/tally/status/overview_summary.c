@@ -11,7 +11,6 @@
 #include "base/text/text.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
-#include "status/nearness.h"
 #include "status/overview.h"
 #include "status/serving_list.h"
 
@@ -261,10 +260,24 @@ static const struct section empty_sections[SECTIONS] = {
     [WARNED] = {"warning", "warnings",
                 .action = "'tally show VERSION' gives the commands that end each warning"},
     [EXPIRING] = {"expires", "expiring",
-                  .action =
-                      "renew the approval with 'tally request VERSION', or deploy another "
-                      "version"},
+                  .action = "renew the approval with 'tally request VERSION', or deploy "
+                            "another version; no renewal extends a grace period"},
 };
+
+/* A strict yes also ends when a result becomes too old. */
+static const char strict_action[] =
+    "if 'tally status' without --strict does not list the same end, repeat the test whose "
+    "result becomes too old";
+
+static int compare_ends(const void *left, const void *right)
+{
+    const struct mention *a = left, *b = right;
+    const uint64_t a_ms = a->item->answer->valid_until_ms,
+                   b_ms = b->item->answer->valid_until_ms;
+
+    if (a_ms != b_ms) return a_ms > b_ms ? 1 : -1;
+    return strcmp(serving_version(a->item), serving_version(b->item));
+}
 
 static void sort_entry(const struct overview_entry *entry, uint64_t now_ms,
                        struct section sections[SECTIONS], struct region *region)
@@ -288,39 +301,64 @@ static void sort_entry(const struct overview_entry *entry, uint64_t now_ms,
                     (struct mention){item, warning->type, warning->text, warning->index},
                     region);
     }
-    /* The end of a grace period is in the text of its warning. */
-    if (!overview_may_run(entry) || end_ms == 0 || serving_has_grace_period(answer)) return;
-    if (now_ms < nearness_begins_ms(answer->check.time_ms, end_ms, NEARNESS_MS_MAX)) return;
+    if (!overview_may_run(entry) || end_ms == 0 || now_ms < serving_end_nears_ms(answer))
+        return;
     why = region_printf(region, "the yes ends at %s", OUT_TIME_MS(end_ms));
     section_add(&sections[EXPIRING], (struct mention){item, "expiring", why, 0}, region);
 }
 
-void overview_print_summary(struct output *output, const struct overview_serving *serving,
-                            uint64_t now_ms, struct region *region)
+static void print_selection(struct output *output, struct tally_serving_query query)
 {
+    if (query.environment != NULL)
+        out_line(output, "selection", "only the environment %s", query.environment);
+    if (query.weights != NULL) out_line(output, "selection", "only the weights of --file");
+}
+
+void overview_print_summary(struct output *output, struct tally_serving_query query,
+                            const struct overview_serving *serving, uint64_t now_ms,
+                            struct region *region)
+{
+    const bool is_selection = query.environment != NULL || query.weights != NULL;
     struct section sections[SECTIONS];
-    struct extent all = {0};
+    struct section *expiring = &sections[EXPIRING];
+    struct extent all = {0}, only_strict = {0};
     bool has_problem = false;
 
+    print_selection(output, query);
     if (serving->count == 0) return;
     memcpy(sections, empty_sections, sizeof sections);
     for (uint32_t i = 0; i < serving->count; i++) {
-        extent_add(&all, &serving->entries[i].item, "", region);
+        const struct tally_serving *item = &serving->entries[i].item;
+
+        extent_add(&all, item, "", region);
+        if (item->answer->check.answer == TALLY_E_WARNING)
+            extent_add(&only_strict, item, "", region);
         sort_entry(&serving->entries[i], now_ms, sections, region);
     }
+    /* A list that is cut must have the earliest ends. */
+    if (expiring->mentions_count > 1)
+        qsort(expiring->mentions, expiring->mentions_count, sizeof *expiring->mentions,
+              compare_ends);
+    if (query.strict)
+        expiring->action = region_printf(region, "%s; %s", expiring->action, strict_action);
     out_line(output, "serving", "%s", extent_text(&all, region));
     for (size_t i = 0; i < COUNT(sections); i++) {
         if (sections[i].mentions_count == 0) continue;
         out_line(output, sections[i].total, "%s", extent_text(&sections[i].extent, region));
         has_problem = true;
     }
+    if (only_strict.places.map.count > 0) {
+        out_line(output, "strict", "warnings fail --strict for %s",
+                 extent_text(&only_strict, region));
+        has_problem = true;
+    }
     for (size_t i = 0; i < COUNT(sections); i++) print_section(output, &sections[i], region);
     if (!has_problem) {
-        out_line(output, "yes", "everything that serves may run, and has no warning:");
+        out_line(output, "yes", "everything %s may run, and has no warning:",
+                 is_selection ? "in this selection" : "that serves");
         print_artifacts(output, &all, false, region);
     }
     (void)fputc('\n', output->out);
-    out_line(output, NULL,
-             "This is a summary. For all %s, pipe the output: tally status | less",
+    out_line(output, NULL, "This is a summary. For all %s, add '| less' to the command.",
              counted(serving->count, "row", region));
 }

@@ -6,6 +6,7 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "status/answer.h"
+#include "status/nearness.h"
 
 enum tally_err serving_each(struct output *output, struct tally_client *client,
                             struct tally_serving_query query, serving_visit *visit,
@@ -39,6 +40,14 @@ bool serving_has_grace_period(const struct tally_answer *answer)
     for (size_t i = 0; i < answer->warnings_count; i++)
         if (strcmp(answer->warnings[i].type, "data_withdrawal") == 0) return true;
     return false;
+}
+
+/* A grace period needs a replacement from its start, whereas an approval is renewed late. */
+uint64_t serving_end_nears_ms(const struct tally_answer *answer)
+{
+    const uint64_t start_ms = serving_has_grace_period(answer) ? 0 : answer->check.time_ms;
+
+    return nearness_begins_ms(start_ms, answer->valid_until_ms, NEARNESS_MS_MAX);
 }
 
 /* Where and how an item serves, in words. Those that do not apply are "". */

@@ -24,6 +24,8 @@ const char *serving_version(const struct tally_serving *item);
 
 /* Can a grace period for withdrawn data end this yes before its approval expires? */
 bool serving_has_grace_period(const struct tally_answer *answer);
+/* Returns the first moment at which the end of a yes is near (nearness.h). */
+uint64_t serving_end_nears_ms(const struct tally_answer *answer);
 
 /* Returns an answer as a JSON object whose first key is "may_run"; NULL if memory runs out. */
 struct json_t *serving_answer_json(const struct tally_answer *answer);

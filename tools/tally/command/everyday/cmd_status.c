@@ -50,7 +50,7 @@ static enum tally_err show(struct cli *cli, struct tally_serving_query query, co
     if (cli_flag(cli, "json"))
         err = out_json(cli->output, overview_json(&serving, &notices));
     else if (summarise)
-        overview_print_summary(cli->output, &serving, clock_wall_ms(), cli->region);
+        overview_print_summary(cli->output, query, &serving, clock_wall_ms(), cli->region);
     else
         overview_print(cli->output, &serving);
     if (err == TALLY_OK) overview_print_notices(cli->output, &serving, &notices);

@@ -10,7 +10,6 @@
 #include "governance/eligibility/inquiry.h"
 #include "governance/state/subject.h"
 #include "report/inventory/survey.h"
-#include "status/nearness.h"
 #include "status/serving_list.h"
 
 struct search {
@@ -59,13 +58,10 @@ static void add_for_endpoint(struct search *search, const struct use *use, const
     add(search, (struct model_action){cause, endpoint, command, purpose});
 }
 
-/* A grace period needs a replacement from its start, whereas an approval is renewed late. */
 static bool ends_soon(struct survey *survey, const struct tally_answer *answer)
 {
     if (answer->valid_until_ms == 0) return false;
-    const uint64_t start_ms = serving_has_grace_period(answer) ? 0 : answer->check.time_ms;
-    const uint64_t near_ms =
-        nearness_begins_ms(start_ms, answer->valid_until_ms, NEARNESS_MS_MAX);
+    const uint64_t near_ms = serving_end_nears_ms(answer);
 
     if (report_moment(survey->report) >= near_ms) return true;
     survey->changes_ms = time_earlier(survey->changes_ms, near_ms);
