@@ -23,7 +23,7 @@ ADDRESS = free_address()
 URL = f"http://{ADDRESS}/"
 SEED = int(os.environ.get("SEED", "1"))
 PEOPLE = ["ada", "adam", "bo", "author"]
-SHOWN = {"principal/bo": "Örjan Example", "principal/ada": "Ada Example"}
+SHOWN = {"principal/bo": "Örjan Example", "principal/ada": "Ada Example", "principal/adam": "İlker Νίκος"}
 MODELS = ["scorer", "scorer-eu", "monthly"]
 FILLER = 4200  # records; a search for a word examines 4,000 in one request
 DENIED = 16
@@ -285,6 +285,7 @@ def test_pages(browser, log):
         "the exact name is not first",
     )
     search("Örjan Example", "What Örjan Example (bo) did", "Dataset registered")
+    search("İLKER ΝΊΚΟΣ", "Exact match", "What İlker Νίκος (adam) did")
     item = next(item for _, item in log if item.get("event", {}).get("type") == "model.created")
     search(str(item["index"]), f"Record {item['index']}", "Model created")
     search(item["event"]["event_hash"], f"Record {item['index']}", "Model created")

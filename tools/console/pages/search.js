@@ -146,9 +146,11 @@ async function byHash(text) {
   ];
 }
 
-function results(text) {
-  const isHash = /^[0-9a-f]{64}$/.test(text);
-  const [, index] = /^(?:record |#)?(\d{1,15})$/.exec(text) ?? [];
+/** Only the server folds the case of a name, because browsers fold some letters differently. @param {string} given */
+function results(given) {
+  const isHash = /^[0-9a-f]{64}$/i.test(given);
+  const text = isHash ? given.toLowerCase() : given;
+  const [, index] = /^(?:record |#)?(\d{1,15})$/i.exec(text) ?? [];
   return [
     index && later(byNumber(Number(index))),
     later(isHash ? byHash(text) : byName(text)),
@@ -159,7 +161,7 @@ function results(text) {
   ];
 }
 
-const go = (text) => (location.hash = `#/search/${encodeURIComponent(text.trim().toLowerCase())}`);
+const go = (text) => (location.hash = `#/search/${encodeURIComponent(text.trim())}`);
 
 // One file may be a whole base model, or the weights of a larger artifact.
 async function registeredHash({ root, older, single }) {
@@ -228,7 +230,7 @@ export async function searchPage(text = '') {
     event.preventDefault();
     go(field.value);
   };
-  const shown = h.div({ class: 'results' }, text.trim() && results(text.trim().toLowerCase()));
+  const shown = h.div({ class: 'results' }, text.trim() && results(text.trim()));
   return [
     pageHeader('Search', { subtitle: 'Search the whole log for a name such as scorer/7, a person, or any text of a record.' }),
     h.form({ class: 'search', onsubmit: submit }, field, h.button({ class: 'primary' }, 'Search')),

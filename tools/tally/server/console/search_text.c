@@ -49,8 +49,9 @@ const char *search_text_fold(const char *string, struct region *region)
     const locale_t previous = uselocale(utf8);
     const size_t count = mbstowcs(wide, string, size);
 
+    /* Some capitals, such as the Greek sigma, have two forms in lower case. */
     for (size_t i = 0; count != (size_t)-1 && i < count; i++)
-        wide[i] = (wchar_t)towlower((wint_t)wide[i]);
+        wide[i] = (wchar_t)towlower(towupper((wint_t)wide[i]));
     const bool valid = count != (size_t)-1 && wcstombs(folded, wide, 2 * size) != (size_t)-1;
 
     (void)uselocale(previous);
