@@ -5,13 +5,12 @@ under Node.js on seeded lists of what serves, and a plain scan of the same lists
 import json
 import pathlib
 import random
-import shutil
 import sys
 import tempfile
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from runner.console_modules import by_modules
-from support import SOURCE, check
+from runner.console_modules import by_modules, modules
+from support import check
 
 SEEDS = 200
 
@@ -73,7 +72,7 @@ def compare(seed, rows, found):
 def main():
     lists = [generated(seed) for seed in range(SEEDS)]
     with tempfile.TemporaryDirectory() as folder:
-        module = shutil.copy(pathlib.Path(SOURCE, "tools/console/pages/affected.js"), f"{folder}/affected.mjs")
+        module = modules(pathlib.Path(folder)) / "pages/affected.js"
         answers = by_modules("affected.mjs", module, lines=map(json.dumps, lists))
     for seed, (rows, answer) in enumerate(zip(lists, answers, strict=True)):
         compare(seed, rows, json.loads(answer))

@@ -1,5 +1,6 @@
 // Counts and groups the rows of `tally status`, which has a row for each deployment, replica and alias. Every count here is
 // of distinct things, and grouping drops no row. tools/tally/status/overview_summary.c groups in the same way.
+import { groupsOf } from '../ui/groups.js';
 
 /** @typedef {any} Row */
 /** @typedef {{models: number, versions: number, unregistered: number, places: number}} Extent */
@@ -11,21 +12,6 @@
  * @property {string} why
  * @property {number} index The record that causes it, or 0.
  */
-
-/**
- * Returns the groups in the order of their first items.
- * @template T @param {T[]} items @param {(item: T) => unknown} keyOf @returns {T[][]}
- */
-export function groupsOf(items, keyOf) {
-  /** @type {Map<unknown, T[]>} */
-  const groups = new Map();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key)?.push(item);
-  }
-  return [...groups.values()];
-}
 
 /** "model/scorer", or "" for an unregistered artifact. @param {Row} row @returns {string} */
 export const modelOf = (row) => row.version.split('/').slice(0, 2).join('/');
@@ -107,9 +93,7 @@ export function causesOf(mentions) {
 
 /** Joins the rows of one artifact at one place that have the same answer. @param {Row[]} rows @returns {Row[][]} */
 export const foldReplicas = (rows) =>
-  groupsOf(rows, (row) =>
-    JSON.stringify([artifactOf(row), placeOf(row), row.may_run, row.why, mentionsOfWarnings(row).map(({ why }) => why)]),
-  );
+  groupsOf(rows, (row) => [artifactOf(row), placeOf(row), row.may_run, row.why, mentionsOfWarnings(row).map(({ why }) => why)]);
 
 /** The row that stands for folded ones: a deployment, if there is one. @param {Row[]} rows @returns {Row} */
 export const leadOf = (rows) =>

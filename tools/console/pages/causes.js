@@ -1,8 +1,9 @@
 // The overview's lists of what must not run, differs or has a warning: by cause, then by model, with replicas folded.
 // Each cause names the action that clears it.
 import { askJson, rowOf } from '../api.js';
-import { artifactOf, causesOf, extentText, groupsOf, leadOf, modelOf, placeOf } from './affected.js';
+import { artifactOf, causesOf, extentText, leadOf, modelOf, placeOf } from './affected.js';
 import { copyButton } from '../ui/dom.js';
+import { groupsOf } from '../ui/groups.js';
 import { longList } from '../ui/long-list.js';
 import { personLink, prose } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
@@ -58,7 +59,7 @@ const REMEDIES = new Map([
 export const command = (text) => h.p({ class: 'command' }, h.code(text), copyButton(text));
 
 /** "scorer/5", as commands name a version. @param {string} version */
-export const shortVersion = (version) => version.replace(/^model\/([^/]+)\/version\//, '$1/');
+const shortVersion = (version) => version.replace(/^model\/([^/]+)\/version\//, '$1/');
 
 /** The command that records the end of a row's service. @param {Row} row */
 function stopCommand({ how, endpoint, version, alias, replica, environment, manifest_root: root }) {

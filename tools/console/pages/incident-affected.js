@@ -2,6 +2,7 @@
 import { selection } from '../sign/actions.js';
 import { quarantinesOf, releaseButton } from '../sign/assessments.js';
 import { quarantineDataButton, quarantineVersionButton, rollBackButton } from '../sign/containment.js';
+import { foldReplicas, leadOf } from './affected.js';
 import { askJson, every, withoutRetracted } from '../api.js';
 import { later, longTable } from '../ui/dom.js';
 import { hasUsers, impactQuery } from './impact.js';
@@ -9,7 +10,7 @@ import { grouped, mirrored, sourceNote, unverifiedNote } from '../ui/mirrored.js
 import { prose, subjectLink, subjectName } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { isVersion } from './registry.js';
-import { servedPlace } from './serving.js';
+import { foldedPlace } from './serving.js';
 import { stateBadge, versionState } from '../ui/state.js';
 import { badge, callout, capitalised, card, dataRow, dataTable, h } from '../ui/ui.js';
 import { counted } from '../ui/words.js';
@@ -44,23 +45,11 @@ async function idleStates(version, places) {
   return shown.map(({ answer, where }) => h.div(stateBadge(answer), h.div({ class: 'note' }, `Not serving in ${where.join(', ')}`)));
 }
 
-/** Groups the rows that differ only in their replica. @param {any[]} places @returns {any[][]} */
-function foldReplicas(places) {
-  const groups = new Map();
-  for (const [i, row] of places.entries()) {
-    const key = row.how === 'observed' ? JSON.stringify([row.endpoint, row.may_run, row.why, row.warning]) : i;
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key).push(row);
-  }
-  return [...groups.values()];
+/** @param {any[]} rows They have one place and one answer. */
+function placeItem(rows) {
+  const row = leadOf(rows);
+  return h.li(stateBadge(row, { serving: true, rolledBack: row.rolledBack }), h.div({ class: 'note' }, foldedPlace(rows)));
 }
-
-/** @param {any[]} replicas */
-const placeItem = ([row, ...others]) =>
-  h.li(
-    stateBadge(row, { serving: true, rolledBack: row.rolledBack }),
-    h.div({ class: 'note' }, servedPlace(row), others.length > 0 && `, and ${counted(others.length, 'other replica')}`),
-  );
 
 /** @param {Incident} incident @param {Affected} affected */
 function versionRow({ id, closed, stops }, { version, why, places }) {

@@ -1,5 +1,6 @@
 // The inventory as a table with one row for each model. A model that needs attention is flagged in its row, and not only
 // in the details that unfold below it.
+import { groupsOf } from '../ui/groups.js';
 import { DIFFERS, daysLeft, endBadge, modelDetails, useState } from './inventory-details.js';
 import { personLink, rootLink, subjectAddress } from '../ui/names.js';
 import { badge, button, capitalised, h } from '../ui/ui.js';
@@ -35,14 +36,10 @@ function servingLine(uses) {
 /** The versions that serve, with the worst state first. @param {Json} item */
 function servingCell({ uses, status, serving_count: count }) {
   if (count === 0) return h.span({ class: 'quiet' }, NOT_SERVING.get(status) ?? 'Nothing');
-  /** @type {Map<string, Json[]>} */
-  const groups = new Map();
-  for (const use of uses.filter((/** @type {Json} */ one) => one.serving)) {
-    const key = `${use.version || use.manifest_root} ${useState(use).label}`;
-    groups.set(key, [...(groups.get(key) ?? []), use]);
-  }
+  const serving = uses.filter((/** @type {Json} */ one) => one.serving);
+  const groups = groupsOf(serving, (/** @type {Json} */ use) => [use.version || use.manifest_root, useState(use).label]);
   const rank = (/** @type {Json[]} */ [use]) => TONES.indexOf(useState(use).tone);
-  const shown = [...groups.values()].sort((a, b) => rank(a) - rank(b)).slice(0, VERSIONS_SHOWN);
+  const shown = groups.sort((a, b) => rank(a) - rank(b)).slice(0, VERSIONS_SHOWN);
   const others = count - shown.flat().length;
   return [shown.map(servingLine), others > 0 && h.div({ class: 'quiet' }, `and ${counted(others, 'more use')}`)];
 }

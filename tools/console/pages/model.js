@@ -2,6 +2,7 @@
 import { compareForm } from './compare.js';
 import { filteredHistory } from './history.js';
 import { stepwise } from '../ui/folds.js';
+import { groupsOf } from '../ui/groups.js';
 import { inputsCard } from './impact.js';
 import { inert } from '../ui/inert.js';
 import { personLink, subjectLink } from '../ui/names.js';
@@ -42,14 +43,9 @@ const tierText = (row) => capitalised(word(row.payload.risk_tier));
 function servingList(model, serving, setbacks) {
   const places = serving.filter((row) => row.version && registry.modelOf(row.version) === model);
   if (places.length === 0) return h.span({ class: 'quiet' }, 'No version is serving.');
-  /** The places of one version with the same answer share a line. @type {Map<string, any[]>} */
-  const groups = new Map();
-  for (const place of places) {
-    const types = place.warnings.map((/** @type {any} */ { type }) => type);
-    const key = JSON.stringify([place.version, place.environment, place.reason, types]);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key)?.push(place);
-  }
+  // The places of one version with the same answer share a line.
+  const typesOf = (/** @type {any} */ place) => place.warnings.map((/** @type {any} */ { type }) => type);
+  const groups = groupsOf(places, (place) => [place.version, place.environment, place.reason, typesOf(place)]);
   /** @param {any[]} same */
   function line(same) {
     const [place] = same;
@@ -59,7 +55,7 @@ function servingList(model, serving, setbacks) {
     );
   }
   const isQuiet = (/** @type {any[]} */ [place]) => Number(place.approved && place.warnings.length === 0);
-  const lines = [...groups.values()].sort((a, b) => isQuiet(a) - isQuiet(b));
+  const lines = groups.sort((a, b) => isQuiet(a) - isQuiet(b));
   const list = h.ul({ class: 'places' });
   return [list, stepwise(list, lines, line, Math.max(PLACES, lines.filter((same) => !isQuiet(same)).length))];
 }

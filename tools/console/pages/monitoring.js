@@ -4,6 +4,7 @@ import { askJson } from '../api.js';
 import { decimalText } from '../ui/decimals.js';
 import { artifactView } from '../ui/deployments.js';
 import { longTable } from '../ui/dom.js';
+import { groupsOf } from '../ui/groups.js';
 import { growingList } from '../ui/growing.js';
 import { unverifiedNote } from '../ui/mirrored.js';
 import { subjectLink } from '../ui/names.js';
@@ -34,17 +35,6 @@ async function readReports(subject, to) {
 
 /** As in the rules, a period is cut off at the time at which its report was recorded. @param {Report} report */
 const endOf = ({ payload, time }) => Math.min(Number(payload.to_ms), time);
-
-/** @template T @param {T[]} items @param {(item: T) => unknown[]} keyOf @returns {T[][]} */
-function groupsOf(items, keyOf) {
-  const groups = new Map();
-  for (const item of items) {
-    const key = JSON.stringify(keyOf(item));
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key).push(item);
-  }
-  return [...groups.values()];
-}
 
 /** Draws the first metrics, and the others on demand. @template T @param {T[]} items @param {(items: T[]) => Node} view */
 function folded(items, view) {

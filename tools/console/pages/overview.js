@@ -2,8 +2,9 @@
 // A section without entries is omitted. The page is all clear only if attention.js found nothing and no query failed.
 import { askJson, every, people } from '../api.js';
 import { readAttention, reviewAddress } from './attention.js';
-import { extentText, groupsOf, mentionsOfWarnings, refusalOf, shareText } from './affected.js';
+import { extentText, mentionsOfWarnings, refusalOf, shareText } from './affected.js';
 import { causeList, command } from './causes.js';
+import { groupsOf } from '../ui/groups.js';
 import { longList } from '../ui/long-list.js';
 import { me, remember } from '../sign/identity.js';
 import { person, personLink, prose, subjectAddress, subjectLink, subjectName } from '../ui/names.js';

@@ -6,6 +6,7 @@ import { documentOf, documentView, loadDocument, reportsOf, showDocument } from 
 import { later } from '../ui/dom.js';
 import { currentAndEarlier, evaluationsOf, isUnmet, outcomeOf, resultsOf } from './evaluations.js';
 import { fold, stepwiseList } from '../ui/folds.js';
+import { groupsOf } from '../ui/groups.js';
 import { inert } from '../ui/inert.js';
 import { listedFiles } from '../verify/manifest.js';
 import { evaluationSection, judgement, limitText, metricName } from './metrics.js';
@@ -91,8 +92,7 @@ function warningsCallout(warnings) {
     return (
       warnings.length > 0 && callout('warning', warnings.length === 1 ? 'Warning' : 'Warnings', warningList(warnings))
     );
-  const types = [...new Set(warnings.map(({ type }) => type))];
-  const groups = types.map((type) => warnings.filter((warning) => warning.type === type));
+  const groups = groupsOf(warnings, ({ type }) => type);
   return callout(
     'warning',
     counted(warnings.length, 'warning'),

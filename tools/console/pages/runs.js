@@ -1,6 +1,7 @@
 // Reads the evaluations of a version, sorts them into suites, and counts them. A count covers all runs of the version,
 // or its text says which ones it covers. The browser judges each run by the limits that the page has, because a node
 // judges only the newest runs. runs-view.js displays the result.
+import { groupsOf } from '../ui/groups.js';
 import { grouped } from '../ui/mirrored.js';
 import { exceeds, outcomeOf, valueIn } from './evaluations.js';
 import { recordPage } from './registry.js';
@@ -108,16 +109,10 @@ function suiteOf(rows, { version, from, facts, metrics }, retracted) {
 export function suitesOf(source) {
   const distinct = new Map([...source.rows].reverse().map((row) => [row.index, row]));
   const runs = [...distinct.values()].filter(({ type }) => type === 'evaluation.recorded');
-  /** @type {Map<string, Row[]>} */
-  const bySuite = new Map();
-  for (const row of runs.sort((a, b) => b.index - a.index)) {
-    const key = `${row.payload.category} ${row.payload.suite}`;
-    if (!bySuite.has(key)) bySuite.set(key, []);
-    bySuite.get(key)?.push(row);
-  }
+  runs.sort((a, b) => b.index - a.index);
   const retracted = retractedIn(source.rows);
   const hasMisses = (/** @type {Suite} */ suite) => Number(missesIn(allRuns(suite)).length > 0);
-  return [...bySuite.values()]
+  return groupsOf(runs, ({ payload }) => [payload.category, payload.suite])
     .map((rows) => suiteOf(rows, source, retracted))
     .sort((a, b) => hasMisses(b) - hasMisses(a) || a.name.localeCompare(b.name));
 }

@@ -1,6 +1,7 @@
 // The state of a version in each environment. Whether it may run is always the answer of `tally check`. Records only
 // add to that answer: a request, a rejection, or an earlier incident or rollback, which turns green into a warning.
 import { askJson } from '../api.js';
+import { groupsOf } from '../ui/groups.js';
 import { reviewAddress } from './attention.js';
 import { person, prose } from '../ui/names.js';
 import { warningsOf } from './serving.js';
@@ -28,16 +29,10 @@ const PLACES_MAX = 3;
 
 /** "Live at north (12 replicas), and in 2 more places" @param {any[]} places Rows of `tally status`. */
 export function placesText(places) {
-  /** @type {Map<string, any[]>} */
-  const groups = new Map();
-  for (const place of places) {
-    const text = SERVING[place.how] + placeName({ ...place, replica: undefined });
-    if (!groups.has(text)) groups.set(text, []);
-    groups.get(text)?.push(place);
-  }
-  const texts = [...groups].map(([text, same]) => {
+  const textOf = (/** @type {any} */ place) => SERVING[place.how] + placeName({ ...place, replica: undefined });
+  const texts = groupsOf(places, textOf).map((same) => {
     const replicas = new Set(same.map(({ replica }) => replica).filter(Boolean)).size;
-    return replicas > 1 ? `${text} (${replicas} replicas)` : SERVING[same[0].how] + placeName(same[0]);
+    return replicas > 1 ? `${textOf(same[0])} (${replicas} replicas)` : SERVING[same[0].how] + placeName(same[0]);
   });
   const more = texts.length - PLACES_MAX;
   return texts.slice(0, PLACES_MAX).join(', ') + (more > 0 ? `, and in ${counted(more, 'more place')}` : '');

@@ -15,22 +15,48 @@ export function fold(summary, content) {
 }
 
 /**
- * Appends the first items to `place`, and returns a line that says how many are shown, with a button for more.
+ * Returns show(), which fills `place` with the first of some items, a status that counts them, and a button for more.
+ * @template T
+ * @param {HTMLElement} place @param {(item: T) => Node} view @param {number} first
+ */
+export function pager(place, view, first) {
+  const status = h.span({ class: 'note', role: 'status' });
+  const more = button('Show more', step, 'link');
+  /** @type {T[]} */
+  let items = [];
+  let [shown, suffix] = [0, ''];
+
+  /** @param {number} count */
+  function add(count) {
+    place.append(...items.slice(shown, shown + count).map((item) => view(item)));
+    shown = Math.min(items.length, shown + count);
+    status.textContent = `Showing ${grouped(shown)} of ${grouped(items.length)}${suffix}.`;
+    more.hidden = shown === items.length;
+  }
+
+  function step() {
+    const next = place.children.length;
+    add(STEP);
+    place.children[next]?.querySelector('a')?.focus();
+  }
+
+  /** @param {T[]} all @param {string} [noun] It follows the numbers. */
+  function show(all, noun = '') {
+    [items, shown, suffix] = [all, 0, noun && ` ${noun}`];
+    place.replaceChildren();
+    add(first);
+  }
+  return { show, status, more };
+}
+
+/**
+ * Fills `place` with the first items, and returns a line that says how many are shown, with a button for more.
  * @template T
  * @param {HTMLElement} place @param {T[]} items @param {(item: T) => Node} view @param {number} first
  */
 export function stepwise(place, items, view, first) {
-  const status = h.span({ class: 'note', role: 'status' });
-  const more = button('Show more', () => add(STEP), 'link');
-  let shown = 0;
-  /** @param {number} count */
-  function add(count) {
-    place.append(...items.slice(shown, shown + count).map(view));
-    shown = Math.min(items.length, shown + count);
-    status.textContent = `Showing ${grouped(shown)} of ${grouped(items.length)}.`;
-    more.hidden = shown === items.length;
-  }
-  add(first);
+  const { show, status, more } = pager(place, view, first);
+  show(items);
   return items.length > first && h.div({ class: 'row stepwise' }, status, more);
 }
 
