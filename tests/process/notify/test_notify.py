@@ -404,7 +404,8 @@ def passing_deadline():
     check([m["data"]["notice"] for m in lines("soon.out")] == ["1h", "0s"], lines("soon.out"))
 
     # The default reminders wait for the last quarter of a lifetime.
-    Path("usual.yaml").write_text("state: usual\ntargets:\n" + to_file("usual", "subjects: [principal], types: [deadline]"))
+    target = to_file("usual", "subjects: [principal], types: [deadline]")
+    Path("usual.yaml").write_text("state: usual\ntargets:\n" + target)
     tally(grant, "--scope=code", "--expires=12h")
     tally(grant, "--scope=endpoint", "--expires=2s")
     newest = json.loads(tally("log --fresh --json --type=delegation.granted").out.splitlines()[-1])["index"]
