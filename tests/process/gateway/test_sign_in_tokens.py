@@ -22,9 +22,9 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from jwt.utils import raw_to_der_signature
 
 sys.path[:0] = [str(Path(__file__).resolve().parents[2] / name) for name in ("process", "support")]
-from oidc_issuer import AUDIENCE, CLIENT, Fields, Issuer, Key, Visitor, encode, present, query_of
+from oidc_issuer import AUDIENCE, CLIENT, Fields, Issuer, Key, Reply, Visitor, encode, present, query_of
 from runner.http_api import sandbox
-from runner.sign_in import OK, STAFF, STAFF_RULE, UNAUTHORIZED, Server, Table, bearer, replace
+from runner.sign_in import OK, STAFF, STAFF_RULE, UNAUTHORIZED, UNAVAILABLE, Server, Table, bearer, replace
 from support import check, until
 
 Sign = Callable[[Fields], str]
@@ -176,6 +176,16 @@ VALID = {
 }
 
 
+def judged(server: Server, token: str) -> Reply:
+    """An unknown key causes a fetch. If a busy issuer delays that, the server answers 503, and a client asks again."""
+
+    def ask() -> Reply | None:
+        reply = server.visitor().ask("v1/ledger", **bearer(token))
+        return None if reply.status == UNAVAILABLE else reply
+
+    return until(ask, "the server has the issuer's keys")
+
+
 def bearer_tokens(table: Table, server: Server, issuer: Issuer, common: dict[str, Sign]) -> None:
     refused = common | {
         "RFC 8725 3.12: the console's ID token": claims(aud=CLIENT, nonce="n"),
@@ -189,7 +199,7 @@ def bearer_tokens(table: Table, server: Server, issuer: Issuer, common: dict[str
     }
     for rows, expected in (refused, (UNAUTHORIZED, "Bearer")), (accepted, (OK, "")):
         for name, sign in rows.items():
-            reply = server.visitor().ask("v1/ledger", **bearer(sign(issuer.claims(**STAFF))))
+            reply = judged(server, sign(issuer.claims(**STAFF)))
             found = reply.status, reply.headers.get("WWW-Authenticate", "").partition(" ")[0]
             table.expect("bearer token, " + name, found, expected)
 

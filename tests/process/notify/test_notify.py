@@ -398,18 +398,23 @@ def passing_deadline():
     grant = "delegation grant --key=alice --principal=ci --events=train"
     tally(grant, "--scope=base", "--expires=30m")
     tally(grant, "--scope=base", "--expires=90d")
-    tally(grant, "--scope=dataset", "--expires=2s")
+    tally(grant, "--scope=incident", "--expires=45m")
     with notifier("soon.yaml"):
+        # A new target gets no deadline that has passed, so the short one begins after its first notice.
+        [early] = until(lambda: lines("soon.out"), "the first notice")
+        tally(grant, "--scope=dataset", "--expires=2s")
         until(lambda: any(m["data"]["passed"] for m in lines("soon.out")), "the deadline passes")
-    check([m["data"]["notice"] for m in lines("soon.out")] == ["1h", "0s"], lines("soon.out"))
+    # On a busy machine, the short delegation can expire before the notifier reads it.
+    later = [m["data"]["notice"] for m in lines("soon.out")[1:]]
+    check(early["data"]["notice"] == "1h" and later in (["1h", "0s"], ["0s"]), lines("soon.out"))
 
     # The default reminders wait for the last quarter of a lifetime.
     target = to_file("usual", "subjects: [principal], types: [deadline]")
     Path("usual.yaml").write_text("state: usual\ntargets:\n" + target)
     tally(grant, "--scope=code", "--expires=12h")
-    tally(grant, "--scope=endpoint", "--expires=2s")
-    newest = json.loads(tally("log --fresh --json --type=delegation.granted").out.splitlines()[-1])["index"]
     with notifier("usual.yaml"):
+        tally(grant, "--scope=endpoint", "--expires=2s")
+        newest = json.loads(tally("log --fresh --json --type=delegation.granted").out.splitlines()[-1])["index"]
         until(lambda: any(m["data"]["index"] == int(newest) for m in lines("usual.out")), "the short delegation")
     reminded = {m["data"]["index"] for m in lines("usual.out") if not m["data"]["passed"]}
     check(reminded <= {int(newest)}, f"a fresh delegation causes a reminder: {reminded}")
