@@ -272,6 +272,10 @@ def all_clear(reader: Reader) -> None:
     """The overview is all clear only if each of its queries has succeeded."""
     browser = reader.browser
     reader.open("", "All clear")
+    browser.wait("!document.body.innerText.includes('does not cover owners')")
+    with browser.spoilt("/v1/inventory", lambda answer: json.dumps(json.loads(answer) | {"total": 24}).encode()):
+        reader.open("", "24 models need attention")
+    check(not reader.texts("main .success"), "all clear although the inventory needs attention")
     for query in "overview", "deadlines", "inbox", "log?subject=incident":
         browser.call("Network.setBlockedURLs", urls=["*/api/%s*" % query])
         reader.open("", "This overview is incomplete")

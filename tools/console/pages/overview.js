@@ -1,6 +1,6 @@
 // The start page: what must not run, then deadlines, then the requests that wait for the reader, then the rest.
 // A section without entries is omitted. The page is all clear only if attention.js found nothing and no query failed.
-import { askJson, every, people } from '../api.js';
+import { askJson, askRoute, every, people } from '../api.js';
 import { readAttention, reviewAddress } from './attention.js';
 import { extentText, mentionsOfWarnings, refusalOf, shareText } from './affected.js';
 import { causeList, command } from './causes.js';
@@ -311,16 +311,33 @@ const recovered = (recovery) =>
     ),
   );
 
-/** @param {number} count The number of serving entries. */
-const allClear = (count) =>
-  callout(
-    'success',
-    'All clear',
+/** @param {string} text */
+const inventoryLink = (text) => h.a({ href: '#/inventory/show=attention' }, text);
+
+/**
+ * Only the inventory knows of missing owners and overdue monitoring. It needs the server's copy of the log, so the page
+ * does not wait for it, and says what it leaves out until the inventory has answered.
+ * @param {number} count The number of serving entries.
+ */
+function allClear(count) {
+  const facts = () =>
     h.p(
       count === 0 ? 'No model is being served. ' : 'Every serving model may run and has no warning. ',
       'No incident is open, and no deadline is near.',
-    ),
-  );
+    );
+  const omitted = h.p('This does not cover owners and monitoring. See the ', inventoryLink('inventory'), '.');
+  const clear = callout('success', 'All clear', facts(), omitted);
+  /** @param {{total: number}} list */
+  function showInventory({ total }) {
+    omitted.remove();
+    if (total === 0) return;
+    const title = `${counted(total, 'model')} ${total === 1 ? 'needs' : 'need'} attention`;
+    const action = h.p(inventoryLink('The inventory'), ' names each cause, such as a missing owner, and its remedy.');
+    clear.replaceWith(callout('warning', title, action, facts()));
+  }
+  askRoute('inventory', { attention: 'true', limit: 1 }).then(showInventory, () => {});
+  return clear;
+}
 
 /** Names every section above the first, so that a long one hides no other. @param {HTMLElement[]} sections */
 function contents(sections) {
@@ -376,6 +393,7 @@ export async function overviewPage() {
     h.p(
       { class: 'note' },
       'Your browser cannot check the current state or whether a list is complete. Both are shown as the ledger reports them.',
+      !found.allClear && [' Missing owners and overdue monitoring are in the ', inventoryLink('inventory'), '.'],
     ),
   ];
 }

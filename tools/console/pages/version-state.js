@@ -100,9 +100,9 @@ export function stateView(state, { detailed = false } = {}) {
     { class: 'state', 'data-environment': state.environment },
     rejected ? badge('danger', 'Rejected') : versionBadge(answer, version, setbacks, places.length > 0),
     places.length > 0 && h.b(placesText(places)),
-    requestLine(state),
     answer.approved &&
       h.div({ class: 'note' }, answer.valid_until ? ['until ', moment(answer.valid_until)] : 'with no end date'),
+    requestLine(state),
     rejection && h.div({ class: 'note' }, `Rejected by ${person(rejection.by)} because of ${word(rejection.cause)}`),
     !answer.approved && !repeatsBadge && (detailed || places.length > 0) && h.div({ class: 'note' }, prose(answer.why)),
     detailed && warningsOf(answer),
