@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -396,13 +397,29 @@ static void print_environment(struct output *output, const struct show_environme
     next_steps_print(output, &environment->steps);
 }
 
+static void print_answers(struct output *output, const struct show *show)
+{
+    for (size_t i = 0; i < show->environments_count; i++)
+        print_environment(output, &show->environments[i]);
+    if (show->environments_count == 0)
+        out_line(output, "no",
+                 "no environment is registered; see 'tally help environment register'");
+}
+
+/* A terminal gets the answers first. A pipe keeps the released order. */
 static void print_version(struct output *output, const struct show *show)
 {
+    const bool is_terminal = isatty(fileno(output->out)) == 1;
     const struct catalog_model *model = show->model;
 
     out_line(output, "version", "%.*s%s", CATALOG_SHORT(show->subject));
     out_line(output, "  model", "%s, %s risk, owned by %s", catalog_model_state(model),
              model->tier, model->owner);
+    if (is_terminal) {
+        print_answers(output, show);
+        out_line(output, NULL, "%s", "");
+        out_line(output, "details", "%.*s%s", CATALOG_SHORT(show->subject));
+    }
     dossier_print_origin(output, show->dossier);
     if (show->lineage_warning != NULL)
         out_line(output, "  warning", "%s", show->lineage_warning);
@@ -411,11 +428,7 @@ static void print_version(struct output *output, const struct show *show)
     dossier_print_limits(output, show->dossier);
     service_page_print(output, &show->periods);
     undeployed_page_print(output, &show->undeployed);
-    for (size_t i = 0; i < show->environments_count; i++)
-        print_environment(output, &show->environments[i]);
-    if (show->environments_count == 0)
-        out_line(output, "no",
-                 "no environment is registered; see 'tally help environment register'");
+    if (!is_terminal) print_answers(output, show);
 }
 
 /* ---- the command ---- */
