@@ -324,15 +324,22 @@ START_TEST(a_later_input_was_no_certain_stop)
 }
 END_TEST
 
+static void publish_grace(uint32_t days)
+{
+    cli_run_write_text("own.yaml",
+                       FORMAT("name: own\nroles: [admin, approver]\nkeep_withdrawn: %ud\n"
+                              "rules:\n  - {id: 1100, permit: all}\n",
+                              days));
+    AS("admin", 0, "policy publish --policy=own --file=own.yaml --with=everyone");
+}
+
 START_TEST(a_later_policy_does_not_shorten_a_past_grace_period)
 {
     go_live("a/1", 1, "--trained-on=d");
     AS("author", 0,
        "dataset withdraw --dataset=d --scope=all --records-count=1 --effective=2023-11-15");
     cli_fleet_wait(20);
-    cli_run_write_text("own.yaml", "name: own\nroles: [admin, approver]\nkeep_withdrawn: 2d\n"
-                                   "rules:\n  - {id: 1100, permit: all}\n");
-    AS("admin", 0, "policy publish --policy=own --file=own.yaml --with=everyone");
+    publish_grace(2);
     cli_fleet_wait(20);
     cli_fleet_register("a/2", 2, "");
     make(PRODUCTION, 10, 10);
@@ -341,6 +348,47 @@ START_TEST(a_later_policy_does_not_shorten_a_past_grace_period)
     says("1 version ran while a stop");
     make(PRODUCTION, 35, 35);
     says("1 version ran while a stop applied.");
+}
+END_TEST
+
+START_TEST(a_restored_grace_period_does_not_hide_a_stop)
+{
+    const char *const questions[] = {PRODUCTION, "--version=a/1", PRODUCTION " --state=mirror"};
+
+    go_live("a/1", 1, "--trained-on=d");
+    AS("author", 0,
+       "dataset withdraw --dataset=d --scope=all --records-count=1 --effective=2023-11-15");
+    cli_fleet_wait(5);
+    publish_grace(2);
+    cli_fleet_wait(10);
+    publish_grace(30);
+    cli_fleet_wait(20);
+    cli_fleet_register("a/2", 2, "");
+    make(questions[_i], 2, 2);
+    says("1 version ran in the grace period");
+    says("was due to end on 2023-");
+    make(questions[_i], 10, 10);
+    says("1 version ran while a stop may have applied.");
+    says("at the earliest");
+}
+END_TEST
+
+START_TEST(an_approved_twin_outlasts_an_expiry)
+{
+    const char *const questions[] = {PRODUCTION, "--version=a/1",
+                                     "--version=a/1 --state=mirror"};
+
+    go_live("a/1", 1, "");
+    cli_fleet_wait(105);
+    AS("author", 0, "register --model=a --version=2 --base=base/b a1");
+    cli_fleet_approve("a/2");
+    cli_fleet_wait(10);
+    cli_fleet_register("a/3", 3, "");
+    make(questions[_i], 102, 102);
+    says("1 version ran while a stop applied.");
+    make(questions[_i], 110, 110);
+    omits("ran while stopped");
+    says("ran while possibly stopped");
 }
 END_TEST
 
@@ -636,6 +684,8 @@ int main(void)
     tcase_add_loop_test(stories, an_emergency_stops_only_its_environment, 0, 2);
     tcase_add_test(stories, a_later_input_was_no_certain_stop);
     tcase_add_test(stories, a_later_policy_does_not_shorten_a_past_grace_period);
+    tcase_add_loop_test(stories, a_restored_grace_period_does_not_hide_a_stop, 0, 3);
+    tcase_add_loop_test(stories, an_approved_twin_outlasts_an_expiry, 0, 3);
     tcase_add_test(stories, a_vote_for_another_environment_is_no_stop);
     tcase_add_loop_test(stories, an_observed_artifact_can_have_another_approval, 0, 2);
     suite_add_tcase(suite, stories);

@@ -48,6 +48,17 @@ struct known_subject {
     bool is_named; /* by the registration of that runner or of another such input */
 };
 
+/* The versions of one model with one artifact that were approved in an environment before the
+ * interval ended. */
+struct twins {
+    const char *first;
+    bool has_several;
+};
+
+struct known_policy {
+    uint64_t version, effective_ms, grace_ms;
+};
+
 struct search {
     const struct pack *pack;
     struct region *region;
@@ -59,9 +70,11 @@ struct search {
     MAP_OF(bool) base_content;
     MAP_OF(struct records) passes; /* by pack_test_name() */
     MAP_OF(bool) cited;            /* the results that requests name, by event hash */
-    MAP_OF(uint64_t) graces_ms;    /* by version of the policy */
+    MAP_OF(struct twins) twins;    /* by twins_key() */
     MAP_OF(bool) missing;          /* by record */
     struct known_stops compromises;
+    struct known_policy *policies;
+    uint32_t policies_count;
 
     /* The runner that is being examined. */
     const struct pack_runner *runner;
@@ -216,21 +229,49 @@ static enum pack_stop_kind kind_of(const struct search *search,
     }
 }
 
-static uint64_t *grace_of(struct search *search, uint64_t policy_version)
+static uint64_t grace_of(const struct search *search, uint64_t policy_version)
 {
-    char key[24];
-
-    (void)snprintf(key, sizeof key, "%llu", (unsigned long long)policy_version);
-    return REGION_MAP_PUT(search->region, &search->graces_ms, key);
+    for (uint32_t i = search->policies_count; i-- > 0;)
+        if (search->policies[i].version == policy_version) return search->policies[i].grace_ms;
+    return default_grace_ms;
 }
 
-static void learn_policy(struct search *search, struct bytes encoded, uint64_t version)
+static void learn_policy(struct search *search, struct bytes encoded, uint64_t version,
+                         uint64_t effective_ms)
 {
     struct policy *policy = region_alloc(search->region, sizeof *policy);
+    struct known_policy known = {version, effective_ms, default_grace_ms};
 
     if (encoded.size > 0 &&
-        policy_decode(encoded, region_arena(search->region), policy, NULL) == TALLY_OK)
-        *grace_of(search, version) = policy->keep_withdrawn_ms;
+        policy_decode(encoded, region_arena(search->region), policy, NULL) == TALLY_OK &&
+        policy->keep_withdrawn_ms != 0)
+        known.grace_ms = policy->keep_withdrawn_ms;
+    REGION_APPEND(search->region, search->policies, search->policies_count, known);
+}
+
+static const char *twins_key(const struct search *search, const char *version,
+                             const struct tally_hash *root, const char *environment)
+{
+    return region_printf(search->region, "%s %s %s", SUBJECT_TOP(version), OUT_HEX(root->bytes),
+                         environment);
+}
+
+static void learn_approval(struct search *search, const struct pack_record *record,
+                           struct known_subject *subject)
+{
+    const struct event *event = &record->item->event;
+    const struct event_artifact *artifact =
+        subject->registration == NULL ? NULL
+                                      : event_own_artifact(&subject->registration->item->event);
+
+    add_record(search, &subject->approvals, record);
+    if (artifact == NULL || time_of(record) >= search->account->range.until_ms) return;
+    const char *key =
+        twins_key(search, event->subject, &artifact->manifest_root, event->environment);
+    struct twins *twins = REGION_MAP_PUT(search->region, &search->twins, key);
+
+    if (twins->first == NULL) twins->first = event->subject;
+    twins->has_several |= !text_same(twins->first, event->subject);
 }
 
 static void learn_stop(struct search *search, const struct pack_record *record,
@@ -249,8 +290,7 @@ static void learn_stop(struct search *search, const struct pack_record *record,
     known->target = target;
     if (kind == STOP_DATA_WITHDRAWAL) {
         known->stop.from_ms = max_u64(time_of(record), event->bytes_changed.effective_ms);
-        known->grace_ms = *grace_of(search, record->item->record.event.decision.policy_version);
-        if (known->grace_ms == 0) known->grace_ms = default_grace_ms;
+        known->grace_ms = grace_of(search, record->item->record.event.decision.policy_version);
     }
     add_stop(search, kind == STOP_COMPROMISE ? &search->compromises : &subject->stops, known);
 }
@@ -290,17 +330,17 @@ static void learn_record(struct search *search, const struct pack_record *record
     *REGION_MAP_PUT(region, &search->records, OUT_HEX(event->hash.bytes)) = record;
     if (event_own_artifact(event) != NULL || event->type == EVENT_RUN_STARTED)
         subject->registration = earlier(subject->registration, record);
-    if (event->type == EVENT_STAGE_TRANSITIONED)
-        add_record(search, &subject->approvals, record);
+    if (event->type == EVENT_STAGE_TRANSITIONED) learn_approval(search, record, subject);
     if (event->type == EVENT_STAGE_TRANSITIONED || event->type == EVENT_APPROVAL_GRANTED)
         add_record(search, &subject->votes, record);
     if (event->type == EVENT_APPROVAL_REQUESTED)
         for (uint32_t i = 0; i < event->transition.named_count; i++)
             *REGION_MAP_PUT(region, &search->cited, OUT_HEX(event->transition.named[i].bytes)) =
                 true;
-    if (event->type == EVENT_LEDGER_GENESIS) learn_policy(search, event->genesis.policy, 1);
+    if (event->type == EVENT_LEDGER_GENESIS) learn_policy(search, event->genesis.policy, 1, 0);
     if (event->type == EVENT_POLICY_PUBLISHED)
-        learn_policy(search, event->policy_published.policy, event->policy_published.version);
+        learn_policy(search, event->policy_published.policy, event->policy_published.version,
+                     later_by(time_of(record), event->policy_published.delay_ms));
     if (pack_may_pass(event) && !may_be_failure(record))
         add_record(search,
                    REGION_MAP_PUT(region, &search->passes,
@@ -502,6 +542,21 @@ static enum pack_effect effect_on(const struct pack_case *found, struct pack_ran
                                                                     : EFFECT_POSSIBLE;
 }
 
+/* A check asks about an artifact. These stops concern one version, so another approved version
+ * of the model with that artifact may have let it run. */
+static bool twin_may_run(const struct search *search, enum pack_stop_kind kind)
+{
+    const struct pack_runner *runner = search->runner;
+
+    if (kind != STOP_EXPIRY && kind != STOP_RETIREMENT && kind != STOP_COMPROMISE &&
+        kind != STOP_LOST_RESULT)
+        return false;
+    const char *key = twins_key(search, runner->version, runner->root, runner->environment);
+    const struct twins *twins = MAP_GET(&search->twins, key);
+
+    return twins != NULL && (twins->has_several || !text_same(twins->first, runner->version));
+}
+
 /* The stop applies until `ending`, which may be NULL. It is certain from found.certain.from_ms
  * until `certain_ms`. */
 static void add_case(struct search *search, struct pack_stop *stop, struct pack_case found,
@@ -511,6 +566,7 @@ static void add_case(struct search *search, struct pack_stop *stop, struct pack_
     const struct pack_range interval = search->account->range;
     const struct pack_record *registration = search->own->registration;
 
+    if (twin_may_run(search, stop->kind)) certain_ms = 0;
     found.runner = runner;
     found.range.from_ms =
         max_u64(stop->from_ms, registration == NULL ? 0 : time_of(registration));
@@ -532,19 +588,29 @@ static void add_case(struct search *search, struct pack_stop *stop, struct pack_
     REGION_APPEND(search->region, stop->cases, stop->cases_count, found);
 }
 
-/* A proof has the deadline under the newest policy. If that has shortened the grace period, the
- * stop is certain only from the original deadline on. */
-static void set_grace(const struct known_stop *known, const struct pack_open_finding *open,
-                      struct pack_case *found)
+/* A proof has the deadline under the newest policy. If any policy since the withdrawal has
+ * shortened the grace period, the stop is possible from the earliest deadline on, and certain
+ * only from the original one. */
+static void set_grace(const struct search *search, const struct known_stop *known,
+                      const struct pack_open_finding *open, struct pack_case *found)
 {
     if (known->stop.kind != STOP_DATA_WITHDRAWAL) return;
     const uint64_t effective_ms = known->stop.record->item->event.bytes_changed.effective_ms;
     const uint64_t original_ms = later_by(effective_ms, known->grace_ms);
+    const uint64_t version = known->stop.record->item->record.event.decision.policy_version;
 
     found->grace_until_ms =
         open != NULL && open->deadline_ms != 0 ? open->deadline_ms : original_ms;
     if (found->grace_until_ms > effective_ms)
         found->certain.from_ms = max_u64(original_ms, found->grace_until_ms);
+    for (uint32_t i = 0; i < search->policies_count; i++) {
+        const struct known_policy *policy = &search->policies[i];
+        const uint64_t end_ms =
+            max_u64(policy->effective_ms, later_by(effective_ms, policy->grace_ms));
+
+        if (policy->version > version)
+            found->grace_until_ms = min_u64(found->grace_until_ms, end_ms);
+    }
 }
 
 /* Do the records alone show that a finding was binding for the runner? */
@@ -577,7 +643,7 @@ static void examine_finding(struct search *search, struct known_stop *known,
     const bool is_sure = surely_binds(search, known, through);
     struct pack_case found = {.through = through};
 
-    set_grace(known, open, &found);
+    set_grace(search, known, open, &found);
     if (open != NULL && !open->is_binding) return;
     if (record->only_in != NULL && !text_same(record->only_in, search->runner->environment))
         return;

@@ -135,9 +135,11 @@ static void put_effects(struct page *page, struct pack_stop *const *stops, uint3
 static void put_case_end(struct page *page, const struct pack_case *found)
 {
     if (found->grace_until_ms > found->range.from_ms) {
-        page_put(page, " The grace period for artifacts that had served lasts until ");
+        page_put(page, " The grace period for artifacts that had served %s due to end on ",
+                 found->grace_until_ms <= page->pack->time_ms ? "was" : "is");
         put_time(page, found->grace_until_ms);
-        page_put(page, ".");
+        page_put(page, "%s.",
+                 found->certain.from_ms > found->grace_until_ms ? " at the earliest" : "");
     }
     if (found->ended_by == 0) {
         page_put(page, " This pack shows no end of the stop.");

@@ -11,6 +11,7 @@
 #include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/subjects.h"
+#include "governance/state/governance.h"
 #include "governance/state/subject.h"
 #include "program/region.h"
 #include "report/serving.h"
@@ -73,6 +74,41 @@ static void choose_class(struct pack_work *work, const struct entries *entries,
 static bool has_interval(const struct pack_work *work)
 {
     return work->report->has_from || work->report->has_to;
+}
+
+/* One approval of another version of the model with the same artifact shows that the artifact
+ * may have been allowed to run while this version was not. */
+static void choose_twin_approval(struct pack_work *work, const struct pack_asked *asked)
+{
+    const struct entries *entries = replay_entries(work->report->replay, &work->diag);
+    struct names versions;
+
+    if (!pack_work_ok(work, verdict_versions(entries, &asked->root,
+                                             text_bytes(asked->environment), &versions)))
+        return;
+    for (uint32_t i = versions.count; i-- > 0;) {
+        const char *twin = versions.items[i];
+
+        if (!text_same(twin, asked->version) && subject_same_top(twin, asked->version) &&
+            pack_choose_approval(work, twin, asked->environment, work->to))
+            return;
+    }
+}
+
+/* Adds the policies that changed the grace period before the interval ended. */
+static void choose_grace_changes(struct pack_work *work)
+{
+    const struct entries *entries = replay_entries(work->report->replay, &work->diag);
+    uint64_t index = 0, before_ms = 0;
+
+    for (uint64_t version = 1;
+         report_policy_record(work->report, version, &index) && index < work->to; version++) {
+        struct policy_note note = {.keep_withdrawn_ms = 0};
+
+        if (!pack_work_ok(work, policy_note_get(entries, version, &note))) return;
+        if (note.keep_withdrawn_ms != before_ms) pack_choose(work, index);
+        before_ms = note.keep_withdrawn_ms;
+    }
 }
 
 /* Adds what the account of the interval reads about a version, beyond the records of its
@@ -152,6 +188,7 @@ static void choose_for_version(struct pack_work *work, const char *version,
     work->err = replay_eligibility(report->replay, &question, &eligibility, &work->diag);
     if (work->err == TALLY_OK) choose_for_answer(work, &eligibility);
     choose_grounds(work, asked);
+    if (has_interval(work) && environment[0] != '\0') choose_twin_approval(work, asked);
 }
 
 /* ---- the questions ----------------------------------------------------------------------- */
@@ -269,6 +306,7 @@ void pack_choose_answers(struct pack_work *work)
 {
     const char *version = work->report->subject;
 
+    if (has_interval(work)) choose_grace_changes(work);
     if (version == NULL) {
         choose_for_environment(work);
         return;

@@ -102,24 +102,25 @@ static uint32_t end_of(const struct pack_chain *chain, const struct service_peri
 
 /* ---- required records -------------------------------------------------------------------- */
 
-void pack_choose_approval(struct pack_work *work, const char *version, const char *environment,
+bool pack_choose_approval(struct pack_work *work, const char *version, const char *environment,
                           uint64_t before)
 {
     struct mirror_matches matches = {.count = 0};
     struct replay_item item;
 
-    if (work->err != TALLY_OK) return;
+    if (work->err != TALLY_OK) return false;
     work->err = prover_find_subject(work->prover, version, true, &matches, &work->diag);
     for (size_t i = matches.count; i-- > 0;) {
         const struct mirror_match record = matches.items[i];
 
         if (record.type != EVENT_STAGE_TRANSITIONED || !record.allowed) continue;
         if (record.index >= before) continue;
-        if (!pack_work_read(work, record.index, work->other, &item)) return;
+        if (!pack_work_read(work, record.index, work->other, &item)) return false;
         if (!text_same(item.event.environment, environment)) continue;
         pack_choose(work, record.index);
-        return;
+        return true;
     }
+    return false;
 }
 
 /* Adds the approval under which a rollback restored a version. A verifier would take a later

@@ -160,8 +160,9 @@ TALLY_NODISCARD enum tally_err pack_learn_link(struct pack_work *work,
                                                const struct replay_item *item);
 /* Does the page list the periods of this endpoint? */
 bool pack_lists_chain(const struct pack_work *work, const struct pack_chain *chain);
-/* Add the version's newest approval in the environment before a record, if it has one. */
-void pack_choose_approval(struct pack_work *work, const char *version, const char *environment,
+/* Add the version's newest approval in the environment before a record. Returns whether it has
+ * one. */
+bool pack_choose_approval(struct pack_work *work, const char *version, const char *environment,
                           uint64_t before);
 /* Add the beginning, the end and the approval of each period that the pack is asked for. */
 void pack_choose_periods(struct pack_work *work);
