@@ -113,6 +113,7 @@ START_TEST(lineage_follows_corrections_and_stops)
     HAS(component(VERSION), "{'ref':'dataset/exam'}");
     HAS(component("dataset/quiz"), "'tally:use','value':'test'");
     LACKS(document, "unused");
+    LACKS(document, "not binding");
 
     ck_assert_int_eq(cli_run("adapter root b"), 0);
     const json_t *hash = json_array_get(json_object_get(component(VERSION), "hashes"), 0);
@@ -203,6 +204,22 @@ START_TEST(every_kind_of_version_has_one)
 }
 END_TEST
 
+/* The owner of another model has no authority over m. */
+START_TEST(a_finding_that_is_not_binding_is_marked)
+{
+    team_open(LEVEL_AGEING);
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "");
+    team_approve("m/1");
+    team_do("oda", "register other/1 --base=b a");
+    team_do("oda", "quarantine other/1 --cause=safety");
+    read_document("m/1");
+    HAS(component(VERSION), "; not binding: it only blocks a new approval'");
+    LACKS(document, "tally:refused");
+    close_all();
+}
+END_TEST
+
 static struct {
     const char *texts[2], *json;
 } licences[] = {
@@ -237,6 +254,7 @@ int main(void)
     tcase_add_test(all, lineage_follows_corrections_and_stops);
     tcase_add_loop_test(all, no_failure_is_hidden, LEVEL_EVIDENCE - 1, LEVEL_AGEING + 1);
     tcase_add_test(all, a_missed_threshold_is_a_failure);
+    tcase_add_test(all, a_finding_that_is_not_binding_is_marked);
     tcase_add_test(all, every_kind_of_version_has_one);
     tcase_add_loop_test(all, only_spdx_is_called_spdx, 0, COUNT(licences));
     suite_add_tcase(suite, all);

@@ -215,6 +215,16 @@ static const char *property_of(const struct finding *finding)
     return NULL;
 }
 
+/* Says so if a revocation, a quarantine or a withdrawal does not stop an approved version. */
+static const char *stop_text(struct region *region, const char *text,
+                             const struct concerns *concerns, const struct finding *finding)
+{
+    if (finding->kind == FINDING_QUARANTINE && finding->label[0] != '\0')
+        return region_printf(region, "%s; not binding outside %s", text, finding->label);
+    if (concerns_bind(concerns, finding)) return text;
+    return region_printf(region, "%s; not binding: it only blocks a new approval", text);
+}
+
 /* The version states every finding, so that a reader need not search the components. */
 static void add_findings(struct mlbom *bom, struct inquiry *inquiry,
                          const struct concerns *concerns)
@@ -230,6 +240,8 @@ static void add_findings(struct mlbom *bom, struct inquiry *inquiry,
 
         if (strcmp(first, version) != 0)
             text = region_printf(bom->report->region, "test data %s: %s", first, text);
+        else if (concern->finding->kind <= FINDING_WITHDRAWAL)
+            text = stop_text(bom->report->region, text, concerns, concern->finding);
         mlbom_state_once(bom, version, name, text);
         mlbom_state_once(bom, concern->item->subject, name, text);
     }
