@@ -208,14 +208,28 @@ def at_terminal(ledger: Ledger, words: list[str]) -> str:
 def a_terminal_gets_the_answer_first(ledger: Ledger) -> None:
     """The answer counts the rows that a pipe gets, and those rows follow it unchanged."""
     texts = {
-        "live --periods": ["said no: 3 of 7", "quarantined: 3 rows, about 2 models", "2 alias, 1 observed"],
+        "live --periods": [
+            "said no: 3 of 7",
+            "quarantined: 3 rows, concerning 2 models",
+            "2 alias, 1 observed",
+            "Z until the end of the log",
+        ],
         "live": ["may not run: 3 of 3", "quarantined: 3 rows"],
-        "derived --base=small": ["serve but may not run: 2 of 3", "quarantined: 2 rows, about 2 models"],
+        "derived --base=small": [
+            "versions that used it: 3",
+            "serve but may not run: 2 of 3",
+            "quarantined: 2 rows, concerning 2 models",
+            "not serving: 1 row",
+        ],
         "changes --model=twin": ["1 version.registered"],
         "overdue --max-age=1s": [],
         "bundle m/2": ["1 version.quarantined"],
         "access": [],
-        "inventory": ["that need attention: 2 of", "refused: 2 rows, about 2 models", "2 serving what may not run"],
+        "inventory": [
+            "that need attention: 2 of",
+            "refused: 2 rows, concerning 2 models",
+            "2 serving what may not run",
+        ],
         "denied": ["denied events: 0"],
     }
     for kind, expected in texts.items():
@@ -226,6 +240,9 @@ def a_terminal_gets_the_answer_first(ledger: Ledger) -> None:
         if not kind.startswith("overdue"):  # its rows depend on the clock
             rows, _, footer = ("\n" + piped).rpartition("\nrows ")
             check(rows in shown and shown.split("\n")[0].split()[-1] == footer.split()[0], f"{shown}\n{piped}")
+    shown, piped = at_terminal(ledger, ["show", "m/2"]), ledger.tally("show m/2")
+    check(shown.index("\nno ") < shown.index("\n  artifact "), shown)
+    check(piped.index("\nno ") > piped.index("\n  artifact "), piped)
 
 
 def main() -> None:

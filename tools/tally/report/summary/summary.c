@@ -22,6 +22,7 @@ struct summary_subject {
 struct summary_cause {
     const char *name;
     bool is_warning;
+    bool is_plain;          /* from summary_list(); `is_warning` is set too */
     bool has_more_subjects; /* than the map */
     uint64_t rows, newest_row;
     uint32_t models_count; /* among the subjects */
@@ -91,6 +92,15 @@ void summary_note(struct summary *summary, struct summary_note note)
     note_subject(summary, cause, note);
 }
 
+void summary_list(struct summary *summary, struct summary_note note)
+{
+    note.is_warning = true;
+    summary_note(summary, note);
+    struct summary_cause **cause = MAP_GET(&summary->causes, note.cause);
+
+    if (cause != NULL) (*cause)->is_plain = true;
+}
+
 /* ---- printing ---- */
 
 static const char *counted(struct region *region, uint64_t count, const char *noun)
@@ -100,6 +110,11 @@ static const char *counted(struct region *region, uint64_t count, const char *no
 
 void summary_print_answer(struct output *output, const struct summary *summary)
 {
+    if (summary->lead != NULL) {
+        out_line(output, "answer", "%s %s: %" PRIu64, summary->noun, summary->lead,
+                 summary->rows);
+        if (summary->rows == 0) return;
+    }
     if (summary->question == NULL || summary->rows == 0)
         out_line(output, "answer", "%s: %" PRIu64, summary->noun, summary->rows);
     else
@@ -139,10 +154,11 @@ static const char *subjects_text(struct region *region, const struct summary_cau
 static void print_cause(struct output *output, struct region *region,
                         const struct summary_cause *cause, uint64_t examples_max)
 {
+    const char *label = cause->is_plain ? "others" : cause->is_warning ? "warning" : "cause";
     json_t *table = json_array();
     uint64_t shown_rows = 0;
 
-    out_line(output, cause->is_warning ? "warning" : "cause", "%s: %s, about %s%s", cause->name,
+    out_line(output, label, "%s: %s, concerning %s%s", cause->name,
              counted(region, cause->rows, "row"), cause->has_more_subjects ? "at least " : "",
              subjects_text(region, cause));
     MAP_EACH (&cause->subjects, subject) {
@@ -160,12 +176,13 @@ static void print_cause(struct output *output, struct region *region,
     out_table(output, "", table);
 }
 
-/* Problems precede warnings, and larger groups precede smaller ones. */
+/* Problems come first, then warnings, then the rest. Larger groups precede smaller ones. */
 static int compare_causes(const void *a, const void *b)
 {
     const struct summary_cause *x = a, *y = b;
 
     if (x->is_warning != y->is_warning) return x->is_warning ? 1 : -1;
+    if (x->is_plain != y->is_plain) return x->is_plain ? 1 : -1;
     if (x->rows != y->rows) return x->rows > y->rows ? -1 : 1;
     return strcmp(x->name, y->name);
 }

@@ -25,6 +25,7 @@ struct summary {
     struct region *region;
     const char *noun;     /* what the rows are, in the plural */
     const char *question; /* names the rows with a problem; NULL if no row can have one */
+    const char *lead;     /* describes all rows, if their number is the first answer; or NULL */
 
     uint64_t rows, problems;
     uint64_t newest_problem; /* the number of the row, from 1 */
@@ -39,8 +40,10 @@ void summary_begin_row(struct summary *summary);
 void summary_count(struct summary *summary, const char *word);
 /* Counts the row under a cause, once however often it is called. */
 void summary_note(struct summary *summary, struct summary_note note);
+/* Likewise for a group of rows that have no problem, which is shown after the warnings. */
+void summary_list(struct summary *summary, struct summary_note note);
 
-/* Prints one line with the answer. */
+/* Prints the answer. */
 void summary_print_answer(struct output *output, const struct summary *summary);
 /* Prints the totals and every cause, each with its first subjects. */
 void summary_print_groups(struct output *output, const struct summary *summary);

@@ -61,6 +61,7 @@ static void add_live(struct summary *summary, const struct row *row)
 {
     const bool is_observed = text_same(cell(row, "serving"), "observed");
     const char *version = cell(row, is_observed ? "observed_version" : "version");
+    const char *state = cell(row, "state");
     const struct row_warnings *warnings = value_of(row, "warnings");
     struct summary_note note = {
         .cause = cell(row, "reason"),
@@ -69,29 +70,39 @@ static void add_live(struct summary *summary, const struct row *row)
                                  place_of(row), cell(row, "environment")),
     };
 
-    summary_count(summary, cell(row, "state"));
+    /* In a summary of periods, "observed" alone stands for an artifact that is not deployed. */
+    summary_count(summary, text_same(state, "observed") ? "deployed and observed" : state);
     if (text_same(cell(row, "may_run"), "no")) summary_note(summary, note);
     note.is_warning = true;
     note.cause = "the endpoint differs from its deployments";
-    if (text_same(cell(row, "state"), "differs")) summary_note(summary, note);
+    if (text_same(state, "differs")) summary_note(summary, note);
     for (size_t i = 0; i < warnings->count; i++) {
         note.cause = region_printf(row->region, "%s (may run)", warnings->items[i].type);
         summary_note(summary, note);
     }
 }
 
-static void add_period(struct summary *summary, const struct row *row)
+static const char *minute_text(const struct row *row, uint64_t time_ms)
 {
     enum { MINUTE_LENGTH = sizeof "2026-03-01T12:00" - 1 };
-    const struct row_refusals *refusals = value_of(row, "not_allowed");
-    const char *version = cell(row, "version");
 
-    summary_count(summary, either(cell(row, "undeployed"), "deployed"));
+    return region_printf(row->region, "%.*sZ", (int)MINUTE_LENGTH, OUT_TIME_MS(time_ms));
+}
+
+static void add_period(struct summary *summary, const struct row *row)
+{
+    const struct row_refusals *refusals = value_of(row, "not_allowed");
+    const char *version = cell(row, "version"), *way = cell(row, "undeployed");
+    const char *mark = way[0] == '\0' ? "" : region_printf(row->region, " (%s)", way);
+
+    summary_count(summary, either(way, "deployed"));
     for (size_t i = 0; i < refusals->count; i++) {
         const struct row_refusal *part = &refusals->items[i];
-        const char *example =
-            region_printf(row->region, "%s at %s, from %.*sZ", version_text(row, version),
-                          place_of(row), (int)MINUTE_LENGTH, OUT_TIME_MS(part->from_ms));
+        const char *example = region_printf(
+            row->region, "%s at %s%s, from %s until %s", version_text(row, version),
+            place_of(row), mark, minute_text(row, part->from_ms),
+            part->until_ms == UINT64_MAX ? "the end of the log"
+                                         : minute_text(row, part->until_ms));
 
         summary_note(summary, (struct summary_note){part->reason, false,
                                                     either(version, place_of(row)), example});
@@ -116,9 +127,16 @@ static void add_derived(struct summary *summary, const struct row *row)
         for (size_t k = 0; k < answers->count; k++) {
             if (strncmp(answers->items[k], place, size) != 0) continue;
             note.cause = answers->items[k] + size;
-            if (!text_same(note.cause, "yes")) summary_note(summary, note);
+            if (text_same(note.cause, "yes"))
+                summary_list(summary, (struct summary_note){"serving and allowed to run", false,
+                                                            version, note.example});
+            else
+                summary_note(summary, note);
         }
     }
+    if (places->count == 0)
+        summary_list(summary, (struct summary_note){"not serving", false, version,
+                                                    version_text(row, version)});
     if (relation[0] == '\0') return;
     note.is_warning = true;
     note.cause = region_printf(row->region, "relation %s", relation);
@@ -198,7 +216,10 @@ struct summary summary_of_kind(const struct report_kind *kind, struct region *re
 {
     const struct summarised_kind *found = find_kind(kind);
 
-    return (struct summary){.region = region, .noun = found->noun, .question = found->question};
+    return (struct summary){.region = region,
+                            .noun = found->noun,
+                            .question = found->question,
+                            .lead = kind == &report_derived ? "that used it" : NULL};
 }
 
 void summary_add_row(struct summary *summary, const struct report_kind *kind,
