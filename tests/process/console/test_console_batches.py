@@ -70,7 +70,8 @@ def test_queries() -> None:
     check(ask("receipts?indexes=9999,1")[0] == 404, "a missing record is not reported")
     for query in "inputs?to=m", *(f"receipts?indexes={text}" for text in ("x", "1,", "-1", "1," * 256 + "1")):
         check(ask(query)[0] == 400, query)
-    check(json.loads(ask("serving")[1]) == {"serving": [], "refused": 0}, "the badge gets more than its number")
+    numbers = {"refused": 0, "refused_models": 0, "refused_unregistered": 0}
+    check(json.loads(ask("serving")[1]) == {"serving": []} | numbers, "the badge gets more than its numbers")
 
 
 def review(browser: Browser, number: int, outcome: str) -> tuple[list[str], int]:
