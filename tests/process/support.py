@@ -4,15 +4,19 @@ TALLY_BIN_DIR holds tally and tallyd, TALLY_SOURCE_DIR the project. Nothing here
 something: `until` asks again until a condition holds, for at most a minute.
 """
 import contextlib
+import fcntl
 import json
 import os
 import pathlib
+import pty
 import secrets
 import select
 import shutil
+import struct
 import subprocess
 import sys
 import tempfile
+import termios
 import time
 from collections.abc import Iterator
 
@@ -69,6 +73,35 @@ def good(*arguments, **options):
     result = run(*arguments, **options)
     check(result.status == 0, "%s: exit %d\n%s" % (" ".join(map(str, arguments)), result.status, result.text))
     return result
+
+
+def at_terminal(*arguments, answer="no", meanwhile=lambda: None, size=(0, 0), **options):
+    """Run a program at a terminal of `size` (rows, columns), and return a Result whose `out` is all that it showed.
+
+    For each "Type yes" that it shows, call `meanwhile`, and then type `answer`. `options` are those of Popen.
+    """
+    ours, theirs = pty.openpty()
+    fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("4H", *size, 0, 0))
+    streams = {"stdin": theirs, "stdout": theirs, "stderr": theirs}
+    shown, answered = b"", 0
+    with subprocess.Popen([str(a) for a in arguments], **streams | options) as process:
+        os.close(theirs)
+        with open(ours, "r+b", buffering=0, closefd=False) as terminal:
+            while more := read_terminal(terminal):
+                shown += more
+                if shown.count(b"Type yes") > answered:
+                    answered += 1
+                    meanwhile()
+                    terminal.write(answer.encode() + b"\n")
+    os.close(ours)
+    return Result(process.returncode, shown.decode().replace("\r", ""), "")
+
+
+def read_terminal(terminal):
+    try:
+        return terminal.read(65536)
+    except OSError:  # the program has closed the terminal
+        return b""
 
 
 class Cluster:

@@ -4,7 +4,6 @@ If Chromium is installed, it also opens the console."""
 
 import json
 import os
-import pty
 import random
 import subprocess
 import sys
@@ -16,7 +15,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from review_diff import safetensors
 from runner.browser import Browser, has_chromium
 from runner.console import console
-from support import SOURCE, Cluster, check, good, run
+from support import SOURCE, Cluster, at_terminal, check, good, run
 
 ROLES = "admin+approver+author+deployer+evaluator"
 REASON = "The job took the <b>wrong</b> folder."
@@ -26,18 +25,13 @@ def by(person: str, line: str) -> None:
     good("tally", *line.split(), f"--key=keys/{person}", "--ack=committed")
 
 
-def at_terminal(line: str, answer: str, change: str) -> int:
+def answered(line: str, answer: str, change: str) -> int:
     """Runs a command that must name the change and then ask. Returns its status."""
-    ours, theirs = pty.openpty()
-    with subprocess.Popen(["tally", *line.split()], stdin=theirs, stdout=subprocess.DEVNULL, stderr=theirs) as process:
-        os.close(theirs)
-        shown = b""
-        while b"Type yes" not in shown:
-            shown += os.read(ours, 4096)
-        os.write(ours, answer.encode() + b"\n")
-    os.close(ours)
-    check(f"model/m/version/1, which is approved: it {change} the input dataset/q2" in shown.decode(), shown.decode())
-    return process.returncode
+    result = at_terminal("tally", *line.split(), answer=answer, stdout=subprocess.DEVNULL)
+    before, question, _ = result.out.partition("Type yes")
+    named = f"model/m/version/1, which is approved: it {change} the input dataset/q2" in before
+    check(named and question, result.out)
+    return result.status
 
 
 def set_up() -> None:
@@ -61,16 +55,16 @@ def set_up() -> None:
 
 def a_registration_asks() -> None:
     line = "register m/2 --key=keys/ada --base=base/llama --kind=full --trained-on=q2 --out=second old"
-    check(at_terminal(line, "", "gains") != 0 and not list(Path().glob("second*")), "it signed without a yes")
-    check(at_terminal(line, "yes", "gains") == 0, "it did not register after a yes")
+    check(answered(line, "", "gains") != 0 and not list(Path().glob("second*")), "it signed without a yes")
+    check(answered(line, "yes", "gains") == 0, "it did not register after a yes")
 
 
 def both_signers_see_the_loss() -> None:
     line = "retract --subject=model/m/version/2 --file=why.txt --key=keys/bo --with=keys/cem.pub --out=undo"
-    check(at_terminal(line, "yes", "loses") != 0, "one signature sufficed")
+    check(answered(line, "yes", "loses") != 0, "one signature sufficed")
     sign = "sign --key=keys/cem undo.pending"
-    check(at_terminal(sign, "no", "loses") != 0 and run("tally", *line.split()).status != 0, "it signed after a no")
-    check(at_terminal(sign, "yes", "loses") == 0, "it did not sign after a yes")
+    check(answered(sign, "no", "loses") != 0 and run("tally", *line.split()).status != 0, "it signed after a no")
+    check(answered(sign, "yes", "loses") == 0, "it did not sign after a yes")
     good("tally", *line.split())
     check("retracted" in good("tally", "get", "--subject=model/m/version/2").out, "the state of the subject")
 

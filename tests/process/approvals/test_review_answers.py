@@ -5,22 +5,16 @@ Method: a sidecar records seeded runs at a real node. The counts and marks of th
 terminal are compared with a plain scan of those runs. One version has so many runs that its pages are abridged.
 """
 
-import fcntl
 import json
 import os
-import pty
 import random
 import re
 import secrets
-import struct
-import subprocess
 import sys
 import tempfile
-import termios
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
@@ -28,7 +22,7 @@ from runner.browser import Browser, has_chromium
 from runner.console import console
 from runner.http_api import Client, serve, token
 from runner.tile_server import free_address
-from support import SOURCE, Cluster, check, digest, good
+from support import SOURCE, Cluster, at_terminal, check, digest, good
 
 ROLES = "admin+approver+author+deployer+evaluator"
 RULE = """
@@ -44,19 +38,11 @@ def by(people, line):
     return good("tally", *line.split(), f"--key={first}", *(f"--with={key}" for key in others), "--ack=committed").out
 
 
-def at_terminal(line):
+def on_screen(line):
     """Return the lines that a command prints to a terminal of 80 columns."""
-    reader, writer = pty.openpty()
-    fcntl.ioctl(writer, termios.TIOCSWINSZ, struct.pack("4H", SCREEN, 80, 0, 0))
-    with subprocess.Popen(["tally", *line.split()], stdout=writer) as process:
-        os.close(writer)
-        text = b""
-        with suppress(OSError):  # the command has closed the terminal
-            while part := os.read(reader, 65536):
-                text += part
-    os.close(reader)
-    check(process.returncode == 0, line)
-    return text.decode().splitlines()
+    result = at_terminal("tally", *line.split(), size=(SCREEN, 80), stderr=None)
+    check(result.status == 0, line)
+    return result.out.splitlines()
 
 
 def first_screen(lines):
@@ -113,10 +99,10 @@ def set_up():
 
 def test_terminal(history):
     """The first screen has the counts, every warning and the scores. A pipe and --full have every line."""
-    listed = "\n".join(at_terminal("pending"))
+    listed = "\n".join(on_screen("pending"))
     check(listed.startswith("pending    2 requests: 2 with warnings or stops"), listed)
     for model, suites in history.items():
-        lines = at_terminal(f"pending {model}/1")
+        lines = on_screen(f"pending {model}/1")
         screen, piped = first_screen(lines), good("tally", "pending", f"{model}/1").out
         [request] = good("tally", "pending", f"{model}/1", "--json").json()["requests"]
         entry = listed.split(f"request    {model}/1")[1].split("\nrequest")[0]
@@ -132,7 +118,7 @@ def test_terminal(history):
         check("lora_A" not in text and '": null' not in text and "3 settings that are null" in text, text)
         check('"lora_alpha": 32' in text and "--full" in text, text)
         check(piped.index("at least 0.8: met") < piped.index('"revision": null'), piped)
-        full = at_terminal(f"pending {model}/1 --full")
+        full = on_screen(f"pending {model}/1 --full")
         check(sum(line.startswith("  run ") for line in full) == piped.count("\n  run ") > 0, full)
 
 
@@ -193,13 +179,13 @@ def test_stops():
         by("ada", f"model create --model={model} --owner=ada --risk-tier=low")
         by("ada", f"register {model}/1 --base=tinyllama {inputs} {model}")
         by("ada", f"request {model}/1 --environment=production")
-    check("; no stop, " in first_screen(at_terminal("pending own/1")), "a version without a finding has a stop")
+    check("; no stop, " in first_screen(on_screen("pending own/1")), "a version without a finding has a stop")
     by("bo", "quarantine own/1 --cause=safety")
     by("bo", "dataset quarantine --dataset=tickets --cause=safety")
-    listed = "\n".join(at_terminal("pending"))
+    listed = "\n".join(on_screen("pending"))
     check(listed.startswith("pending    4 requests: 4 with warnings or stops"), listed)
     for model in "own", "fed":
-        page = "\n".join(at_terminal(f"pending {model}/1")).split("\ndetails")[0]
+        page = "\n".join(on_screen(f"pending {model}/1")).split("\ndetails")[0]
         check("; stopped, " in page and "\n  tier     low" in page, page)
         for text in page, listed.split(f"request    {model}/1")[1].split("\nrequest")[0]:
             check(len(re.findall(r"\n  stop .* in quarantine", text)) == 1, text)

@@ -4,7 +4,6 @@ all three say what the policy still needs. Method: lists of versions in a sandbo
 
 import json
 import os
-import pty
 import re
 import shutil
 import subprocess
@@ -14,7 +13,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.mock_witness import MockWitness
-from support import BIN, check, good, run
+from support import BIN, at_terminal, check, good, run
 
 TALLY = Path(BIN, "tally")
 INVALID, TOO_LARGE, CONFLICT, QUORUM, DENIED, SIGNERS, USAGE = 1, 24, 13, 14, 16, 25, 64
@@ -331,28 +330,11 @@ def replace_request(version):
     tally(f"request --key=alice --version={version} --environment=production")
 
 
-def at_terminal(answer, meanwhile=lambda: None):
+def approve_list(answer, meanwhile=lambda: None):
     """Runs `approve` at a terminal, and answers its question. Returns the status and the output."""
-    ours, theirs = pty.openpty()
-    words = [TALLY, "approve", "--key=bob", "--list=list.csv"]
-    with subprocess.Popen(words, stdin=theirs, stdout=theirs, stderr=theirs) as process:
-        os.close(theirs)
-        shown = b""
-        while b"Type yes" not in shown:
-            shown += os.read(ours, 4096)
-        meanwhile()
-        os.write(ours, answer)
-        while b"" != (more := read_rest(ours)):
-            shown += more
-    os.close(ours)
-    return process.returncode, shown.decode()
-
-
-def read_rest(terminal):
-    try:
-        return os.read(terminal, 4096)
-    except OSError:  # the command has ended
-        return b""
+    result = at_terminal(TALLY, "approve", "--key=bob", "--list=list.csv", answer=answer, meanwhile=meanwhile)
+    check("Type yes" in result.out, result.out)
+    return result.status, result.out
 
 
 def changes_meanwhile():
@@ -367,11 +349,11 @@ def changes_meanwhile():
         before = size()
         listed("approve", "bob", included, f"--confirm={shown['confirm']}", status=CONFLICT)
         check(size() == before, "a vote for another table")
-    check(at_terminal(b"no\n")[0] == SIGNERS and size() == before, "a vote without a yes")
+    check(approve_list("no")[0] == SIGNERS and size() == before, "a vote without a yes")
     add("i/1")
     write("h/1", "i/1", "one/1")
     listed("request", "alice")
-    status, shown = at_terminal(b"yes\n", lambda: replace_request("h/1"))
+    status, shown = approve_list("yes", lambda: replace_request("h/1"))
     check(status == DENIED and "1 recorded, 1 unchanged, 1 left out" in shown, shown)
     check(not tally("pending --json --version=h/1").json()["requests"][0]["approvals"], "a vote for an unseen request")
 

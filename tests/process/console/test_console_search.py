@@ -4,7 +4,6 @@ gives true totals at a terminal. Method: a seeded history, followed by more reco
 
 import json
 import os
-import pty
 import random
 import subprocess
 import sys
@@ -17,7 +16,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.browser import Browser, has_chromium
 from runner.console import console
 from runner.tile_server import free_address
-from support import SOURCE, Cluster, check, digest, good, model, oversized, run, until
+from support import SOURCE, Cluster, at_terminal, check, digest, good, model, oversized, run, until
 
 ADDRESS = free_address()
 URL = f"http://{ADDRESS}/"
@@ -237,18 +236,9 @@ def test_actor(log):
             follower.kill()
 
 
-def at_terminal(*words):
+def on_screen(*words):
     """Return the lines of a command whose output is a terminal, without their alignment."""
-    ours, theirs = pty.openpty()
-    output = b""
-    with subprocess.Popen(["tally", *words], stdout=theirs, stderr=theirs), open(ours, "rb", buffering=0) as terminal:
-        os.close(theirs)
-        try:
-            while part := terminal.read(4096):
-                output += part
-        except OSError:  # the command has closed the terminal
-            pass
-    return [" ".join(line.split()) for line in output.decode().splitlines()]
+    return [" ".join(line.split()) for line in at_terminal("tally", *words).out.splitlines()]
 
 
 def test_lists():
@@ -260,14 +250,14 @@ def test_lists():
     record("observe --endpoint=south --method=files --root=m")
     piped = good("tally", "list").out.splitlines()
     count = len(piped) - 1
-    lines = at_terminal("list")
+    lines = on_screen("list")
     check(lines[:2] == [f"total {count} models", "1 with a serving version that must stop"], lines)
     rows = [line for line in lines if " active " in line]
     check(len(rows) == 20 and rows[0].startswith("scorer ") and f"not shown {count - 20} models" in lines, lines)
-    check({" ".join(row.split()) for row in piped} <= set(at_terminal("list", "--all")), "--all omits a row")
-    lines = at_terminal("list", "scorer")
+    check({" ".join(row.split()) for row in piped} <= set(on_screen("list", "--all")), "--all omits a row")
+    lines = on_screen("list", "scorer")
     check(lines[1] == "1 serving that must stop" and lines[6].startswith("scorer/spring "), lines)
-    check("later records may match" in at_terminal("log", "--limit=2")[-1], "a selection does not say so")
+    check("later records may match" in on_screen("log", "--limit=2")[-1], "a selection does not say so")
 
 
 def test_pages(browser, log):

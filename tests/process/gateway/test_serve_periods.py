@@ -5,11 +5,7 @@ Method: a real server and one history, in which two versions have the same artif
 Aliases, observations and a quarantine follow, and each report is then also read at a terminal.
 """
 
-import contextlib
 import json
-import os
-import pty
-import subprocess
 import sys
 import tempfile
 import urllib.error
@@ -18,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from support import BIN, SOURCE, check
+from support import BIN, SOURCE, at_terminal, check
 
 sys.path.insert(0, SOURCE + "/cluster")
 from demo_ledger import Ledger
@@ -193,16 +189,8 @@ def the_impact_counts_stops(url: str) -> None:
     check([item["model"] for item in page["items"]] == ["model/twin", "model/m"] and page["total"] == 2, page)
 
 
-def at_terminal(ledger: Ledger, words: list[str]) -> str:
-    ours, theirs = pty.openpty()
-    shown = b""
-    with subprocess.Popen([BIN + "/tally", *words], stdout=theirs, cwd=ledger.folder, env=ledger.env):
-        os.close(theirs)
-        with contextlib.suppress(OSError):  # the command has ended
-            while more := os.read(ours, 4096):
-                shown += more
-    os.close(ours)
-    return shown.decode().replace("\r", "")
+def on_screen(ledger: Ledger, words: list[str]) -> str:
+    return at_terminal(BIN + "/tally", *words, stderr=None, cwd=ledger.folder, env=ledger.env).out
 
 
 def a_terminal_gets_the_answer_first(ledger: Ledger) -> None:
@@ -234,13 +222,13 @@ def a_terminal_gets_the_answer_first(ledger: Ledger) -> None:
     }
     for kind, expected in texts.items():
         words = ["report", *kind.split(), "--from-log=" + ledger.env["TALLY_CLUSTER"]]
-        shown, piped = at_terminal(ledger, words), ledger.tally(" ".join(words))
+        shown, piped = on_screen(ledger, words), ledger.tally(" ".join(words))
         check(shown.startswith("answer ") and "answer  " not in piped, shown)
         check(all(text in shown for text in expected), shown)
         if not kind.startswith("overdue"):  # its rows depend on the clock
             rows, _, footer = ("\n" + piped).rpartition("\nrows ")
             check(rows in shown and shown.split("\n")[0].split()[-1] == footer.split()[0], f"{shown}\n{piped}")
-    shown, piped = at_terminal(ledger, ["show", "m/2"]), ledger.tally("show m/2")
+    shown, piped = on_screen(ledger, ["show", "m/2"]), ledger.tally("show m/2")
     check(shown.index("\nno ") < shown.index("\n  artifact "), shown)
     check(piped.index("\nno ") > piped.index("\n  artifact "), piped)
 
