@@ -428,6 +428,16 @@ static enum tally_err screen_names(const struct result_values *values,
     return TALLY_OK;
 }
 
+bool result_omits_name(const struct result_values *file, const char *what, const char *name)
+{
+    if (!file->screens_names || !free_text_in_name(name)) return false;
+    context_note(file->context,
+                 "warning: %s: the name of the %s may be free text, and is left out; "
+                 "--record-names records it",
+                 file->path, what);
+    return true;
+}
+
 /* ---- metrics ----------------------------------------------------------------------------- */
 
 /* Leaving out one group could hide the largest gap between groups. */

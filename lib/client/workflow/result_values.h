@@ -46,5 +46,7 @@ enum tally_err result_values_suite(const struct result_values *values, const cha
 /* Percent-encode what an event cannot hold, such as non-ASCII letters. Returns false if the
  * result is empty or too long. */
 bool result_name_encode(const char *name, char to[LIMIT_METRIC_NAME_SIZE + 1]);
+/* Returns true, with a warning, if the name of the tool or the model must not be recorded. */
+bool result_omits_name(const struct result_values *file, const char *what, const char *name);
 
 #endif
