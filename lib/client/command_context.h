@@ -29,6 +29,9 @@ struct command_context {
     /* Set if the options come from another machine and must not name files; see remote.h. */
     const struct command_remote *remote;
     struct documents_client *documents; /* NULL: the document store must be a folder */
+    /* Puts a question to a person, and returns whether the answer is yes. It receives
+     * `context`. NULL: nobody can be asked, so a warning must suffice. */
+    bool (*ask)(void *context, const char *question);
 };
 
 /* Return the value of an option, or NULL if it is absent. */

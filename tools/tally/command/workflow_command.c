@@ -24,6 +24,7 @@
 #include "explain/builtin_policies.h"
 #include "formats/event/event.h"
 #include "formats/event/roles.h"
+#include "submit/confirm.h"
 #include "submit/leftover.h"
 #include "submit/recipe_file.h"
 #include "submit/submit_receipt.h"
@@ -82,6 +83,8 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     run->recipe = recipe_file_read;
     run->ledger_id = submit->has_ledger_id ? &submit->ledger_id : NULL;
     submit->run = run;
+    if (!cli->command->is_stop && !cli_any(cli, "draft", "dry-run"))
+        confirm_offer(cli->output, &cli->context);
     err = workflow_make(run);
     if (err == TALLY_E_FAULT && cli->command->is_stop)
         cli_note(cli, "%s", stop_fault_remedy(row->type));

@@ -1,6 +1,7 @@
 #include "submit/confirm.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -14,16 +15,32 @@ static bool can_ask(const struct output *output)
     return foreground <= 0 || foreground == getpgrp();
 }
 
+/* It reads the whole line, so that the rest of a long answer does not answer a later
+ * question. */
+static bool ask(void *context, const char *question)
+{
+    const struct output *output = context;
+    char *answer = NULL;
+    size_t capacity = 0;
+
+    (void)fflush(output->out);
+    (void)fprintf(output->err, "%s Type yes: ", question);
+    (void)fflush(output->err);
+    const bool is_yes = getline(&answer, &capacity, stdin) > 0 && strcmp(answer, "yes\n") == 0;
+
+    free(answer);
+    return is_yes;
+}
+
+void confirm_offer(const struct output *output, struct command_context *context)
+{
+    context->ask = can_ask(output) ? ask : NULL;
+}
+
 enum tally_err confirm_changes(struct output *output, const struct tally_ask_result *dry_run)
 {
-    char answer[8] = "";
-
-    if (!dry_run->changes_approved || !can_ask(output)) return TALLY_OK;
-    (void)fflush(output->out);
-    (void)fputs("This changes another version, which is approved. Sign it? Type yes: ",
-                output->err);
-    (void)fflush(output->err);
-    if (fgets(answer, sizeof answer, stdin) != NULL && strcmp(answer, "yes\n") == 0)
+    if (!dry_run->changes_approved || !can_ask(output) ||
+        ask(output, "This changes another version, which is approved. Sign it?"))
         return TALLY_OK;
     return output_failf(output, TALLY_E_SIGNERS,
                         "nothing was signed, because the answer was not 'yes'");

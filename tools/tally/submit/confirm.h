@@ -1,5 +1,5 @@
-/* confirm - The question that a person at a terminal answers before signing an event that
- * changes an approved version. One thread. */
+/* confirm - The questions that a person at a terminal answers before signing an event. Nobody
+ * is asked with --json, without a terminal, or in a background job. One thread. */
 #ifndef SUBMIT_CONFIRM_H
 #define SUBMIT_CONFIRM_H
 
@@ -7,9 +7,11 @@
 
 #include "output/output.h"
 
-/* Call it after the remarks of the dry run are printed. It asks nothing with --json, without a
- * terminal, or in a background job. Errors, reported: TALLY_E_SIGNERS if the answer is not
- * yes. */
+/* Let a workflow ask its questions, if a person can answer. `context` reports to `output`. */
+void confirm_offer(const struct output *output, struct command_context *context);
+
+/* Ask about an event that changes an approved version. Call it after the remarks of the dry run
+ * are printed. Errors, reported: TALLY_E_SIGNERS if the answer is not yes. */
 TALLY_NODISCARD enum tally_err confirm_changes(struct output *output,
                                                const struct tally_ask_result *dry_run);
 
