@@ -33,7 +33,7 @@ static bool names_hub_base(struct workflow_run *run, const char *text)
 
 enum tally_err prompts_find(struct workflow_run *run, struct prompts_weights *ret_weights)
 {
-    static const char *const others[] = {"base", "merges", "quantises",
+    static const char *const others[] = {"base", "merges", "quantises", "converts",
                                          "run",  "kind",   "hosted"};
     const struct command_context *context = run->context;
     const char *text = context_text(context, PROMPTS_OPTION);

@@ -237,7 +237,7 @@ static enum tally_err inspect_described(struct workflow_run *run, struct adapter
  *   --base=NAME, --base=base/NAME   that subject, even if a path has the same name
  *   --base=DIR                      the only registered base that has the directory's files
  *   --base=ORG/NAME[@REVISION]      the only registered base that has this hub id
- *   no --base                       the base that all of --merges and --quantises share
+ *   no --base                       the base that all source versions share
  *
  * A remote caller cannot name a directory. */
 
@@ -361,26 +361,34 @@ static enum tally_err find_input(struct workflow_run *run, const char *subject,
         is_data ? "data set" : "source version", subject, is_data ? "dataset " : "");
 }
 
+/* Reads the registration of the version that `option` calls `name`. */
+static enum tally_err find_source(struct workflow_run *run, const char *option,
+                                  const char *name, struct history_event *ret_source)
+{
+    char version[LIMIT_SUBJECT_SIZE + 1];
+    struct found_subject subject;
+    enum tally_err err = workflow_subject(run->context, option, SUBJECT_VERSION, name, version);
+
+    if (err == TALLY_OK) err = find_input(run, version, &subject);
+    if (err == TALLY_OK) err = find_event(run, &subject.registered, ret_source);
+    if (err != TALLY_OK || ret_source->event.type == EVENT_VERSION_REGISTERED) return err;
+    return context_failf(run->context, TALLY_E_MALFORMED,
+                         "the node did not return the registration of %s", version);
+}
+
 /* Take the base of each version that the option lists. It must equal `base` unless that is
  * empty. */
 static enum tally_err base_from_sources(struct workflow_run *run, const char *option,
                                         char base[LIMIT_SUBJECT_SIZE + 1])
 {
-    char name[LIMIT_SUBJECT_SIZE + 1], version[LIMIT_SUBJECT_SIZE + 1];
+    char name[LIMIT_SUBJECT_SIZE + 1];
     const char *at = context_text(run->context, option);
 
     while (text_part(&at, name, sizeof name)) {
         struct history_event source;
-        struct found_subject subject;
-        enum tally_err err =
-            workflow_subject(run->context, option, SUBJECT_VERSION, name, version);
+        const enum tally_err err = find_source(run, option, name, &source);
 
-        if (err == TALLY_OK) err = find_input(run, version, &subject);
-        if (err == TALLY_OK) err = find_event(run, &subject.registered, &source);
         if (err != TALLY_OK) return err;
-        if (source.event.type != EVENT_VERSION_REGISTERED)
-            return context_failf(run->context, TALLY_E_MALFORMED,
-                                 "the node did not return the registration of %s", version);
         const char *found = source.event.version_registered.base;
 
         if (base[0] != '\0' && strcmp(base, found) != 0)
@@ -408,6 +416,7 @@ static enum tally_err choose_base(struct workflow_run *run,
         enum tally_err err = base_from_sources(run, "merges", ret_base);
 
         if (err == TALLY_OK) err = base_from_sources(run, "quantises", ret_base);
+        if (err == TALLY_OK) err = base_from_sources(run, "converts", ret_base);
         if (err != TALLY_OK) return err;
         if (ret_base[0] == '\0') return fail_unidentified_base(run);
         context_note(context, "using %s, the base of every source version", ret_base);
@@ -490,7 +499,20 @@ static enum tally_err check_name(const struct command_context *context, const ch
         context_text(context, option), LIMIT_NAME_SIZE);
 }
 
-/* The names must be valid and belong to one model, and a quantised copy has only one source. */
+static enum tally_err check_converts(const struct command_context *context)
+{
+    const char *source = context_text(context, "converts");
+
+    if (source == NULL) return TALLY_OK;
+    if (source[0] == '\0' || strchr(source, ',') != NULL ||
+        context_text(context, "merges") != NULL || context_text(context, "quantises") != NULL)
+        return context_failf(context, TALLY_E_INVALID,
+                             "--converts names the only source of a version; if there are "
+                             "several, name them all with --merges instead");
+    return TALLY_OK;
+}
+
+/* The names must be valid and belong to one model, and a copy has only one source. */
 enum tally_err register_subject(struct workflow_run *run)
 {
     const struct command_context *context = run->context;
@@ -502,6 +524,7 @@ enum tally_err register_subject(struct workflow_run *run)
         err = check_name(context, "version", names.version, names.model, TALLY_E_INVALID);
     if (err == TALLY_OK && names.run != NULL)
         err = check_name(context, "run", names.run, names.model, TALLY_E_MALFORMED);
+    if (err == TALLY_OK) err = check_converts(context);
     if (err != TALLY_OK) return err;
     if (source != NULL && strchr(source, ',') != NULL)
         return context_failf(
@@ -603,10 +626,34 @@ static enum kind implied_kind(const struct command_context *context,
     return kind_of(view);
 }
 
+/* A conversion keeps the kind of its source, unless the files show another one. */
+static enum kind converted_kind(const struct kind_view *view, enum kind source)
+{
+    const enum kind shown = kind_of(view);
+
+    if (shown == KIND_QUANTISED) return shown;
+    if (kind_denied(view, source) == NULL) return source;
+    return source == KIND_ADAPTER ? KIND_MERGE : shown;
+}
+
+/* The kind of the version of --converts, or KIND_UNKNOWN without that option. */
+static enum tally_err find_source_kind(struct workflow_run *run, enum kind *ret_kind)
+{
+    const char *name = context_text(run->context, "converts");
+    struct history_event source;
+
+    *ret_kind = KIND_UNKNOWN;
+    if (name == NULL) return TALLY_OK;
+    const enum tally_err err = find_source(run, "converts", name, &source);
+
+    if (err == TALLY_OK) *ret_kind = (enum kind)source.event.version_registered.kind;
+    return err;
+}
+
 /* Choose the version's kind from the options and the files, which must not contradict
- * --kind. */
+ * --kind. `source` is the result of find_source_kind(). */
 static enum tally_err choose_kind(struct workflow_run *run, const struct kind_view *view,
-                                  enum kind *ret_kind)
+                                  enum kind source, enum kind *ret_kind)
 {
     const struct command_context *context = run->context;
     const char *word = context_text(context, "kind");
@@ -625,7 +672,8 @@ static enum tally_err choose_kind(struct workflow_run *run, const struct kind_vi
                              "--kind=%s contradicts the files: %s indicates the kind %s", word,
                              denied, kind_word(shown));
     if (declared != KIND_UNKNOWN) return TALLY_OK;
-    *ret_kind = implied_kind(context, view);
+    *ret_kind =
+        source != KIND_UNKNOWN ? converted_kind(view, source) : implied_kind(context, view);
     if (*ret_kind != KIND_UNKNOWN) return TALLY_OK;
     *ret_kind = shown;
     if (run->before != NULL && run->before->type == EVENT_VERSION_REGISTERED)
@@ -673,6 +721,12 @@ static void note_findings_in_files(const struct command_context *context, const 
     else if (config->base_name[0] != '\0' && !same_name)
         context_note(context, "the base is %s; %s calls it '%s'", base, config->file,
                      config->base_name);
+    if (kind->gguf != NULL && kind->whole == NULL && context_text(context, "base") == NULL)
+        context_note(context,
+                     "the approval will hold only on the weights of %s; to run the adapter on "
+                     "a GGUF file that was converted from them, register that file as a base, "
+                     "and name it with --base",
+                     base);
     if (strchr(config->file, '/') != NULL)
         context_note(context, "the configuration is %s", config->file);
     if (config->target_modules.count > LIMIT_REPEATED)
@@ -721,7 +775,7 @@ static void advise_on_sources(struct workflow_run *run, enum kind kind)
 
     if ((kind != KIND_MERGE && kind != KIND_QUANTISED) ||
         context_text(context, "merges") != NULL || context_text(context, "quantises") != NULL ||
-        run_starts_from_version(run))
+        context_text(context, "converts") != NULL || run_starts_from_version(run))
         return;
     if (kind == KIND_MERGE)
         context_note(
@@ -757,7 +811,7 @@ enum tally_err register_check_version(struct workflow_run *run)
     enum kind kind = KIND_UNKNOWN;
     const enum tally_err err = inspect_files(run, &adapter, &view);
 
-    return err == TALLY_OK ? choose_kind(run, &view, &kind) : err;
+    return err == TALLY_OK ? choose_kind(run, &view, KIND_UNKNOWN, &kind) : err;
 }
 
 /* With --run, the directory's manifest root must be the run's recorded output. */
@@ -802,7 +856,7 @@ enum tally_err register_inspect(struct workflow_run *run, struct adapter *ret_ad
     enum kind kind = KIND_UNKNOWN;
     enum tally_err err = inspect_files(run, ret_adapter, ret_view);
 
-    if (err == TALLY_OK) err = choose_kind(run, ret_view, &kind);
+    if (err == TALLY_OK) err = choose_kind(run, ret_view, KIND_UNKNOWN, &kind);
     if (err != TALLY_OK) return err;
     struct adapter own = *ret_adapter;
 
@@ -832,19 +886,21 @@ static enum tally_err set_refs(struct workflow_run *run, const char *base,
     if (err == TALLY_OK && source != NULL) err = find_add_ref(run, "REL_MERGES", source, true);
     if (err == TALLY_OK) err = add_inputs(run, "trained-on", "REL_TRAINED_ON", SUBJECT_DATASET);
     if (err == TALLY_OK) err = add_inputs(run, "merges", "REL_MERGES", SUBJECT_VERSION);
+    if (err == TALLY_OK) err = add_inputs(run, "converts", "REL_MERGES", SUBJECT_VERSION);
     return err == TALLY_OK ? add_inputs(run, "quantises", "REL_MERGES", SUBJECT_VERSION) : err;
 }
 
 /* The provider runs a whole model, however it was tuned. */
-static enum tally_err make_hosted(struct workflow_run *run, const char *base)
+static enum tally_err make_hosted(struct workflow_run *run, const char *base, enum kind source)
 {
     const struct adapter adapter = {.config = adapter_nothing()};
     const struct kind_view view = {.whole = OPTION_WORDS(run->context, "--hosted")};
     enum kind kind = implied_kind(run->context, &view);
     enum tally_err err = register_hosted(run, "adapter");
 
-    if (err == TALLY_OK && context_text(run->context, "kind") != NULL)
-        err = choose_kind(run, &view, &kind);
+    if (err == TALLY_OK &&
+        (source != KIND_UNKNOWN || context_text(run->context, "kind") != NULL))
+        err = choose_kind(run, &view, source, &kind);
     if (err == TALLY_OK) err = set_refs(run, base, NULL);
     if (err != TALLY_OK) return err;
     return set_payload(run, base, &adapter, kind == KIND_UNKNOWN ? KIND_FULL : kind);
@@ -873,15 +929,17 @@ enum tally_err register_make(struct workflow_run *run)
     if (context_text(run->context, PROMPTS_OPTION) != NULL) return make_prompts(run);
     struct adapter adapter = {.pickles_count = 0};
     struct kind_view view = {.calls_count = 0};
-    enum kind kind = KIND_UNKNOWN;
+    enum kind kind = KIND_UNKNOWN, source = KIND_UNKNOWN;
     char base[LIMIT_SUBJECT_SIZE + 1];
     enum tally_err err = choose_base(run, base);
 
-    if (err == TALLY_OK && register_is_hosted(run->context)) return make_hosted(run, base);
+    if (err == TALLY_OK) err = find_source_kind(run, &source);
+    if (err == TALLY_OK && register_is_hosted(run->context))
+        return make_hosted(run, base, source);
     if (err == TALLY_OK)
         err = run->context->remote != NULL ? inspect_described(run, &adapter, &view)
                                            : inspect_directory(run, &adapter, &view);
-    if (err == TALLY_OK) err = choose_kind(run, &view, &kind);
+    if (err == TALLY_OK) err = choose_kind(run, &view, source, &kind);
     if (!config_applies(&view, kind)) {
         adapter.config = adapter_nothing();
         (void)json_object_del(run->payload, "config"); /* of an inspection */
@@ -905,6 +963,7 @@ static const struct workflow_option options[] = {
     {"trained-on", .argument = "DATASET[,...]", .text = "the data sets used in training"},
     {"merges", .argument = "MODEL/VERSION[,...]", .text = "the versions merged into this one"},
     {"quantises", .argument = "MODEL/VERSION", .text = "the source of this quantised version"},
+    {"converts", .argument = "MODEL/VERSION", .text = "the source of this converted version"},
     {PROMPTS_OPTION, .argument = PROMPTS_ARGUMENT, .text = "the prompts' version or base"},
     {"run", .argument = "NAME", .text = "the completed training run that produced the version"},
     {"hosted", .argument = REGISTER_HOSTED_ARGUMENT, .text = "a hosted model, as PROVIDER:ID"},

@@ -425,6 +425,7 @@ class Ledger:
         trained_on: Sequence[str] = (),
         merges: Sequence[str] = (),
         quantises: str | None = None,
+        converts: str | None = None,
         prompts_for: str | None = None,
         run: str | None = None,
         source: str | None = None,
@@ -455,6 +456,8 @@ class Ledger:
                 their findings and inputs.
             quantises: The version that was quantised, as "MODEL/VERSION". The new version inherits
                 its findings and inputs.
+            converts: The version that was converted to this format, as "MODEL/VERSION". The new
+                version inherits its findings and inputs, and by default its base and kind.
             prompts_for: The version ("MODEL/VERSION") or the base ("base/NAME") whose weights run
                 with the prompts and settings in `folder`. `check()` takes those weights as `base`.
             run: The training run that produced the artifact. If the run was repeated, the version
@@ -462,7 +465,7 @@ class Ledger:
             source: Where the files came from. By default, a location is recorded with its commit or
                 digest and without credentials, and a path is not recorded.
             root: The manifest root, instead of `folder`. The version is recorded as uninspected,
-                and as an adapter unless you pass `kind`, `merges` or `quantises`.
+                and as an adapter unless you pass `kind` or a source version.
             weights: With `root`, the weight digests as `tally adapter root --json` prints them.
             behaviour: With `weights`, the behaviour digest from the same output.
             pickle: With `root`, declares that a file can run code when it is loaded.
@@ -487,6 +490,7 @@ class Ledger:
                 trained_on=trained_on,
                 merges=merges or None,
                 quantises=quantises,
+                converts=converts,
                 prompts_for=prompts_for,
                 run=run,
                 **more,

@@ -30,8 +30,8 @@ static const struct cli_option options[] = {
     OPTION_TEXT(
         "base", "NAME|DIR",
         "registered base model that the version was trained on, as NAME, its hub id or the "
-        "path of its directory, such as ./llama; required unless all versions of --merges "
-        "and --quantises have the same base"),
+        "path of its directory, such as ./llama; required unless all source versions "
+        "have the same base"),
     OPTION_TEXT(
         "hosted", "PROVIDER:ID",
         "identifier of a model that runs at a provider, such as "
@@ -44,6 +44,9 @@ static const struct cli_option options[] = {
     OPTION_TEXT(
         "quantises", "MODEL/VERSION",
         "registered version of which this is a quantised copy; implies --kind=quantised"),
+    OPTION_TEXT("converts", "MODEL/VERSION",
+                "registered version that was converted to this format, such as GGUF or ONNX; "
+                "it supplies the base, the kind and the inputs"),
     OPTION_TEXT(
         PROMPTS_OPTION, PROMPTS_ARGUMENT,
         "DIR holds only prompts and settings for the weights of this registered version "
@@ -94,7 +97,7 @@ const struct cli_command command_register = {
         "when it is loaded.\n\n"
         "The command detects from the files whether DIR is an adapter or a whole model. --kind "
         "states how it was produced, and must not contradict the files.\n\n"
-        "A merge or a quantised copy inherits the findings and inputs of the versions that "
+        "A version inherits the findings and inputs of the source versions that --converts, "
         "--merges or --quantises names. A merge without a source version is recorded, but the "
         "default policy keeps it out of production.\n\n"
         "With --prompts-for, DIR needs no copy of the weights. The version inherits their "
