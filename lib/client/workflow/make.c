@@ -12,6 +12,7 @@
 #include "client/read/history.h"
 #include "client/terms.h"
 #include "client/workflow/erase.h"
+#include "client/workflow/missing.h"
 #include "client/workflow/once.h"
 #include "client/workflow/register/by_root.h"
 #include "client/workflow/register/register.h"
@@ -103,20 +104,18 @@ static enum tally_err check_option(const struct command_context *context,
 enum tally_err workflow_check(const struct command_context *context, const struct workflow *row)
 {
     const bool takes_directory = event_type_info(row->type)->artifact != NULL;
-    struct workflow_option option;
 
     for (size_t i = 0; i < context->options_count; i++) {
         const enum tally_err err = check_option(context, row, &context->options[i]);
 
         if (err != TALLY_OK) return err;
     }
-    for (size_t n = 0; workflow_option_at(row, n, &option); n++)
-        if (option.required && context_text(context, option.name) == NULL)
-            return context_failf(context, TALLY_E_INVALID, "--%s is missing", option.name);
-    if (context->remote == NULL && !register_is_hosted(context) &&
-        takes_directory != (context->directory != NULL))
-        return context_failf(context, TALLY_E_INVALID, "%s %s directory", row->name,
-                             takes_directory ? "needs a" : "takes no");
+    const enum tally_err err = missing_check(context, row);
+
+    if (err != TALLY_OK) return err;
+    if (context->remote == NULL && !register_is_hosted(context) && !takes_directory &&
+        context->directory != NULL)
+        return context_failf(context, TALLY_E_INVALID, "%s takes no directory", row->name);
     return TALLY_OK;
 }
 

@@ -84,7 +84,7 @@ static const struct workflow rows[] = {
      .find = find_organisation_kind,
      .summary = "register an organisation, or one of its units or sites",
      .text = "Write a unit as acme/unit/credit and a site as acme/site/oslo.",
-     .example = "--organisation=acme/unit/credit"},
+     .example = "acme/unit/credit"},
     {.name = "principal register",
      .type = EVENT_PRINCIPAL_REGISTERED,
      .next = "tally key enrol --principal={principal} --public-key=FILE.pub, and tally role "
@@ -92,7 +92,7 @@ static const struct workflow rows[] = {
      .summary = "register a principal: a person, service or robot",
      .text = "The id can never be removed from the ledger, so use a random id instead of a "
              "person's name, and record the name with 'tally principal name'.",
-     .example = "--principal=p7f3 --kind=human"},
+     .example = "p7f3 --kind=human"},
     {.name = "principal update",
      .type = EVENT_PRINCIPAL_UPDATED,
      .filled = "unit site responsible",
@@ -100,7 +100,7 @@ static const struct workflow rows[] = {
      .summary = "change a principal's unit, site or responsible person",
      .text = "An omitted option keeps its current value. --unit=none, --site=none and "
              "--responsible=none clear the value.",
-     .example = "--principal=p7f3 --unit=acme/unit/credit"},
+     .example = "p7f3 --unit=acme/unit/credit"},
     {.name = "principal name",
      .type = EVENT_PRINCIPAL_NAMED,
      .found = "commitment",
@@ -112,12 +112,12 @@ static const struct workflow rows[] = {
              "of it. 'tally pending' and the reports then show the name beside the id. The "
              "newest name counts, and 'tally erase request' can erase it. The role admin is "
              "enough, whatever the policy is. The command needs feature level 4.",
-     .example = "--principal=p7f3 --name='Ada Example'"},
+     .example = "p7f3 --name='Ada Example'"},
     {.name = "principal suspend",
      .type = EVENT_PRINCIPAL_SUSPENDED,
      .next = "tally principal reinstate --principal={principal} ends the suspension",
      .summary = "suspend a principal until it is reinstated",
-     .example = "--principal=p7f3 --cause=investigation"},
+     .example = "p7f3 --cause=investigation"},
     {.name = "principal reinstate",
      .type = EVENT_PRINCIPAL_REINSTATED,
      .filled = "suspension",
@@ -126,7 +126,7 @@ static const struct workflow rows[] = {
      .summary = "end the suspension of a principal",
      .text = "The principal's links, tokens and sessions become valid again, unless they have "
              "expired or were revoked. End those of a lost device first.",
-     .example = "--principal=p7f3"},
+     .example = "p7f3"},
     {.name = "key enrol",
      .type = EVENT_KEY_ENROLLED,
      .found = "credential_id",
@@ -136,7 +136,7 @@ static const struct workflow rows[] = {
              "public key is needed here; the secret key stays with its owner. For a passkey, "
              "FILE.pub comes from the page of 'tally key invite'. A person who has had a key "
              "must consent to another one: name one of their keys in --with.",
-     .example = "--principal=p7f3 --public-key=p7f3.pub"},
+     .example = "p7f3 --public-key=p7f3.pub"},
     {.name = "key rotate",
      .type = EVENT_KEY_ROTATED,
      .found = "credential_id",
@@ -145,23 +145,23 @@ static const struct workflow rows[] = {
      .find = find_own_key,
      .summary = "replace a principal's key with a new one",
      .text = "The key that is replaced is the one of --key, unless --old-key-id names another.",
-     .example = "--principal=p7f3 --public-key=new.pub"},
+     .example = "p7f3 --public-key=new.pub"},
     {.name = "key revoke",
      .type = EVENT_KEY_REVOKED,
      .summary = "revoke a key, so that it cannot sign further events",
      .text = "If the key was compromised, --compromised-since names the first record that an "
              "attacker may have signed. The key's signatures on that record and on later ones "
              "stop counting.",
-     .example = "--principal=p7f3 --public-key=p7f3.pub"},
+     .example = "p7f3 --public-key=p7f3.pub"},
     {.name = "role grant",
      .type = EVENT_ROLE_GRANTED,
      .summary = "grant a role to a principal",
-     .example = "--principal=p7f3 --role=approver --scope=model/credit-scorer --expires=365d"},
+     .example = "p7f3 --role=approver --scope=model/credit-scorer --expires=365d"},
     {.name = "role revoke",
      .type = EVENT_ROLE_REVOKED,
      .summary = "revoke a role of a principal",
      .text = "Give the role and the scope exactly as they were granted.",
-     .example = "--principal=p7f3 --role=approver --scope=model/credit-scorer"},
+     .example = "p7f3 --role=approver --scope=model/credit-scorer"},
     {.name = "delegation grant",
      .type = EVENT_DELEGATION_GRANTED,
      .found = "scopes types",
@@ -185,7 +185,7 @@ static const struct workflow rows[] = {
              "retiring and archiving. The other types that can be delegated are "
              "endpoint.registered, dataset.quarantined, version.quarantined and "
              "annotation.added.",
-     .example = "--principal=ci --scope=model/credit-scorer,dataset --events=train,evaluate "
+     .example = "ci --scope=model/credit-scorer,dataset --events=train,evaluate "
                 "--expires=90d"},
     {.name = "delegation revoke",
      .type = EVENT_DELEGATION_REVOKED,
@@ -195,7 +195,7 @@ static const struct workflow rows[] = {
      .text = "The person who granted it or an admin can revoke it, whatever the policy is. By "
              "default the service's only current delegation is revoked. Events that the "
              "delegation has already covered stay valid.",
-     .example = "--principal=ci"},
+     .example = "ci"},
     {.name = "root rotate",
      .type = EVENT_ROOT_ROTATED,
      .filled = "previous",
@@ -205,7 +205,7 @@ static const struct workflow rows[] = {
              "may do, and the policy is not consulted. A rotation must be signed by the "
              "current threshold of the current keys, and by --threshold of the new keys. "
              "--keys lists the complete new set.",
-     .example = "--ledger=acme --keys=r1.pub,r2.pub,r3.pub --threshold=2 --with=r1,r2"},
+     .example = "acme --keys=r1.pub,r2.pub,r3.pub --threshold=2 --with=r1,r2"},
 
     /* ---- Write policies ---- */
     {.name = "policy publish",
@@ -224,7 +224,7 @@ static const struct workflow rows[] = {
              "From feature level 7 on, the policy replaces one that is not in force yet, and "
              "only its own --delay counts. To cancel such a pending policy, publish the policy "
              "in force again. If none is pending, that records nothing.",
-     .example = "--policy=default --file=default.yaml --delay=1d --with=bob.pub"},
+     .example = "default --file=default.yaml --delay=1d --with=bob.pub"},
 
     /* ---- Operate a cluster ---- */
     {.name = "cluster acknowledge",
@@ -236,7 +236,7 @@ static const struct workflow rows[] = {
              "until an administrator runs this command. First record again every revocation, "
              "quarantine and suspension that was made after the snapshot. The role admin is "
              "enough, whatever the policy is. By default the newest recovery is acknowledged.",
-     .example = "--ledger=acme"},
+     .example = "acme"},
 
     /* ---- Register models and their inputs ---- */
     {.name = "base register",
@@ -252,7 +252,7 @@ static const struct workflow rows[] = {
      .text = "DIR may also be a hub id, ORG/NAME[@REVISION], of a model in the local Hugging "
              "Face cache. The command downloads nothing, and refuses an unfinished download. "
              "With --hosted, the base is a model at a provider, and needs no DIR.",
-     .example = "--base=tiny-llama-1.1b --name=TinyLlama/TinyLlama-1.1B --licence=apache-2.0 "
+     .example = "tiny-llama-1.1b --name=TinyLlama/TinyLlama-1.1B --licence=apache-2.0 "
                 "./tiny-llama"},
     {.name = "dataset register",
      .type = EVENT_DATASET_REGISTERED,
@@ -267,38 +267,38 @@ static const struct workflow rows[] = {
              "data set, base/NAME or MODEL/VERSION. Separate several names with commas.\n\n"
              "--data-class needs feature level 7. Data keep the highest class of their sources "
              "and of the same content under other names; only 'tally correct' lowers a class.",
-     .example = "--dataset=loans-2025 --licence=cc-by-4.0 ./loans"},
+     .example = "loans-2025 --licence=cc-by-4.0 ./loans"},
     {.name = "code register",
      .type = EVENT_CODE_REGISTERED,
      .filled = "name",
      .find = find_name,
      .summary = "register training or evaluation code by its manifest root",
-     .example = "--code=trainer-1.2 --revision=8b1f2c ./trainer"},
+     .example = "trainer-1.2 --revision=8b1f2c ./trainer"},
     {.name = "model create",
      .type = EVENT_MODEL_CREATED,
      .filled = "name",
      .find = find_name,
      .next = "tally register {model}/1 --base=NAME ADAPTER_DIR",
      .summary = "create a model, with an owner and a risk tier",
-     .example = "--model=credit-scorer --owner=p7f3 --risk-tier=high"},
+     .example = "credit-scorer --owner=p7f3 --risk-tier=high"},
     {.name = "model update",
      .type = EVENT_MODEL_UPDATED,
      .summary = "change the owner or the risk tier of a model",
      .text = "An omitted option keeps its current value. The built-in policies need a second "
              "signer to change a tier, and below feature level 7 also to change the owner of a "
              "model of medium or high risk.",
-     .example = "--model=credit-scorer --owner=p9a1"},
+     .example = "credit-scorer --owner=p9a1"},
     {.name = "model archive",
      .type = EVENT_MODEL_ARCHIVED,
      .summary = "archive a model, so that nothing new can be registered under it",
      .text = "This cannot be undone. An approved version still gets a yes where it has served. "
              "The command lists these versions, and 'tally withdraw --approval' stops each.",
-     .example = "--model=credit-scorer --cause=replaced --successor=credit-scorer-2"},
+     .example = "credit-scorer --cause=replaced --successor=credit-scorer-2"},
     {.name = "change request",
      .type = EVENT_CHANGE_REQUESTED,
      .summary = "request a change to a model",
      .text = "The rationale stays off the ledger; its SHA-256 is recorded.",
-     .example = "--request=2026-4 --model=credit-scorer --kind=new-data --rationale=why.md"},
+     .example = "2026-4 --model=credit-scorer --kind=new-data --rationale=why.md"},
     {.name = "run start",
      .type = EVENT_RUN_STARTED,
      .more = OPTIONS(
@@ -312,7 +312,7 @@ static const struct workflow rows[] = {
      .find = find_run_inputs,
      .next = "tally run complete --run={run}, or tally run fail",
      .summary = "record the start of a training run, with its base and data sets",
-     .example = "--run=credit-scorer/r12 --base=tiny-llama-1.1b --trained-on=loans-2025 "
+     .example = "credit-scorer/r12 --base=tiny-llama-1.1b --trained-on=loans-2025 "
                 "--method=lora --hyper-parameters=config.yaml --seed=42"},
     {.name = "run complete",
      .type = EVENT_RUN_COMPLETED,
@@ -321,8 +321,7 @@ static const struct workflow rows[] = {
      .find = find_effort,
      .next = "tally register --run={run} registers the output as a version",
      .summary = "record the output of a training run and the compute that it used",
-     .example =
-         "--run=credit-scorer/r12 --output-root=./adapter --flop=1.2e18 --duration=3h20m"},
+     .example = "credit-scorer/r12 --output-root=./adapter --flop=1.2e18 --duration=3h20m"},
     {.name = "run fail",
      .type = EVENT_RUN_FAILED,
      .found = "effort",
@@ -330,7 +329,7 @@ static const struct workflow rows[] = {
      .find = find_effort,
      .summary = "record that a training run ended without a result",
      .text = "The compute that the run used is still counted.",
-     .example = "--run=credit-scorer/r12 --cause=diverged --flop=3e17"},
+     .example = "credit-scorer/r12 --cause=diverged --flop=3e17"},
 
     /* ---- Evaluate and review ---- */
     {.name = "evaluate",
@@ -465,18 +464,19 @@ static const struct workflow rows[] = {
     {.name = "promote",
      .type = EVENT_STAGE_TRANSITIONED,
      .found = "manifest_root from_stage to_stage approvals policy_digest",
-     .filled = "request",
+     .filled = "environment request",
      .find = find_promoted,
      .next = "tally deploy start {version} --endpoint=ENDPOINT",
      .summary = "complete a request, so that the version is approved for the environment",
      .text =
          "The policy in force decides whether the approvals, results and waiting time are "
-         "sufficient; a denial lists the unmet requirements.\n\nIf the version is already "
+         "sufficient; a denial lists the unmet requirements. --environment may be left out "
+         "if the version has only one open request.\n\nIf the version is already "
          "approved for the environment, the command renews the approval (from feature "
          "level 4 on). The request must be newer than the last promotion or withdrawal."
          "\n\nWith --recipe, the recipe's service gets a version approved without a request, "
          "if the version matches the recipe and the policy accepts the recipe's approvals.",
-     .example = "credit-scorer/7 --environment=production"},
+     .example = "credit-scorer/7"},
     {.name = "revoke",
      .type = EVENT_VERSION_REVOKED,
      .found = "manifest_root",
@@ -502,7 +502,7 @@ static const struct workflow rows[] = {
          "The file names the service, the models, the environment, the permitted bases, "
          "training code and data, and the test suites with their thresholds. A recipe cannot "
          "be changed; propose a new one under another name.",
-     .example = "--recipe=customer-lora --file=recipe.yaml"},
+     .example = "customer-lora --file=recipe.yaml"},
     {.name = "recipe approve",
      .type = EVENT_RECIPE_APPROVED,
      .filled = "proposal",
@@ -511,7 +511,7 @@ static const struct workflow rows[] = {
      .text =
          "Read the recipe first with 'tally recipe show'. The person who is responsible for "
          "the recipe's service cannot approve it.",
-     .example = "--recipe=customer-lora"},
+     .example = "customer-lora"},
     {.name = "recipe withdraw",
      .type = EVENT_RECIPE_WITHDRAWN,
      .filled = "proposal",
@@ -519,17 +519,17 @@ static const struct workflow rows[] = {
      .summary = "withdraw a recipe, so that it approves no further versions",
      .text = "This cannot be undone. Versions that the recipe has approved keep running, with "
              "the warning recipe_withdrawn.",
-     .example = "--recipe=customer-lora"},
+     .example = "customer-lora"},
 
     /* ---- Deploy and monitor ---- */
     {.name = "environment register",
      .type = EVENT_ENVIRONMENT_REGISTERED,
      .summary = "register an environment, for which versions can be approved",
-     .example = "--environment=production --kind=production"},
+     .example = "production --kind=production"},
     {.name = "endpoint register",
      .type = EVENT_ENDPOINT_REGISTERED,
      .summary = "register an endpoint that serves models",
-     .example = "--endpoint=scoring-eu --environment=production --kind=online"},
+     .example = "scoring-eu --environment=production --kind=online"},
     {.name = "alias set",
      .type = EVENT_ALIAS_SET,
      .found = "new_root old_root",
@@ -541,7 +541,7 @@ static const struct workflow rows[] = {
      .found = "old_root",
      .find = find_alias,
      .summary = "remove an alias of a model",
-     .example = "--model=credit-scorer --alias=champion"},
+     .example = "credit-scorer --alias=champion"},
     {.name = "deploy start",
      .type = EVENT_DEPLOYMENT_STARTED,
      .found = "manifest_root transition",
@@ -563,14 +563,14 @@ static const struct workflow rows[] = {
          "there with 'tally adapter root'. Any artifact other than the approved one is "
          "denied.\n\nThe version replaces everything that is live at the endpoint. With --add "
          "it is served beside the other versions, up to 1,024 (from feature level 4 on).",
-     .example = "--endpoint=scoring-eu --root=/srv/model"},
+     .example = "scoring-eu --root=/srv/model"},
     {.name = "deploy fail",
      .type = EVENT_DEPLOYMENT_FAILED,
      .found = "manifest_root",
      .filled = "deployment",
      .find = find_under_way,
      .summary = "record that a deployment failed",
-     .example = "--endpoint=scoring-eu --cause=health"},
+     .example = "scoring-eu --cause=health"},
     {.name = "deploy rollback",
      .type = EVENT_DEPLOYMENT_ROLLED_BACK,
      .filled = "deployment from_root to_root",
@@ -585,7 +585,7 @@ static const struct workflow rows[] = {
          "run, the newest earlier one of the same model that may run is preferred. The target "
          "must have been approved for the environment, and must not be revoked or in "
          "quarantine.",
-     .example = "--endpoint=scoring-eu --cause=safety"},
+     .example = "scoring-eu --cause=safety"},
     {.name = "deploy retire",
      .type = EVENT_DEPLOYMENT_RETIRED,
      .filled = "deployment manifest_root",
@@ -596,7 +596,7 @@ static const struct workflow rows[] = {
      .text = "If several versions are live, --version or --root names the one to remove. They "
              "can also name an artifact that was only observed at the endpoint (from feature "
              "level 4 on).",
-     .example = "--endpoint=scoring-eu"},
+     .example = "scoring-eu"},
     {.name = "observe",
      .type = EVENT_DEPLOYMENT_OBSERVED,
      .filled = "observed_ms",
@@ -613,7 +613,7 @@ static const struct workflow rows[] = {
          "would stay the same. --stopped ends the observation of --root, or without --root "
          "all observations of the replica, such as one that is gone for good. No deployment "
          "changes.",
-     .example = "--endpoint=scoring-eu --method=files --root=/srv/model"},
+     .example = "scoring-eu --method=files --root=/srv/model"},
     {.name = "monitor",
      .type = EVENT_MONITORING_REPORTED,
      .filled = "manifest_root to_ms outcome",
@@ -631,7 +631,7 @@ static const struct workflow rows[] = {
              "policy's thresholds decide. With any other outcome and no --select, metrics are "
              "read only from a known tool's file, or one with the field 'metrics', or 'metric' "
              "and 'value'. Otherwise the report is recorded without metrics.",
-     .example = "--endpoint=scoring-eu --kind=drift --outcome=within --from=-1d "
+     .example = "scoring-eu --kind=drift --outcome=within --from=-1d "
                 "--report=drift.json --metrics=psi=0.04"},
     {.name = "anchor",
      .type = EVENT_OPLOG_ANCHORED,
@@ -640,7 +640,7 @@ static const struct workflow rows[] = {
      .summary = "record the hash of a segment of an operational log",
      .text = "The log itself stays off the ledger. Segments of the same kind form a chain, and "
              "the command finds the previous segment automatically.",
-     .example = "--endpoint=scoring-eu --kind=inference --root=./log-2026-03 --from=-30d "
+     .example = "scoring-eu --kind=inference --root=./log-2026-03 --from=-30d "
                 "--entries-count=9120"},
 
     /* ---- Block or retire models and data ---- */
@@ -648,14 +648,14 @@ static const struct workflow rows[] = {
      .type = EVENT_BASE_MODEL_STATUS,
      .found = "manifest_root",
      .summary = "change the status of a base model, for example to revoke it",
-     .example = "--base=tiny-llama-1.1b --status=advisory --advisory=advisory.pdf"},
+     .example = "tiny-llama-1.1b --status=advisory --advisory=advisory.pdf"},
     {.name = "dataset quarantine",
      .type = EVENT_DATASET_QUARANTINED,
      .found = "manifest_root",
      .more = OPTIONS(RELATED_INCIDENT),
      .next = "tally dataset release --dataset={dataset} --report=FILE ends the quarantine",
      .summary = "quarantine a data set until it is released",
-     .example = "--dataset=loans-2025 --cause=privacy"},
+     .example = "loans-2025 --cause=privacy"},
     {.name = "dataset release",
      .type = EVENT_DATASET_RELEASED,
      .found = "manifest_root",
@@ -663,7 +663,7 @@ static const struct workflow rows[] = {
      .answers_field = "quarantine",
      .answers = EVENT_DATASET_QUARANTINED,
      .summary = "end the quarantine of a data set",
-     .example = "--dataset=loans-2025 --report=review.pdf"},
+     .example = "loans-2025 --report=review.pdf"},
     {.name = "dataset withdraw",
      .type = EVENT_DATASET_CONSENT_WITHDRAWN,
      .found = "manifest_root",
@@ -675,7 +675,7 @@ static const struct workflow rows[] = {
              "trained on the data can be approved. Artifacts that had already served may run "
              "until the policy's grace period ends.\n\nThe names of the people stay off the "
              "ledger: --commit records a salted hash of the file that lists them.",
-     .example = "--dataset=loans-2025 --scope=part --records-count=3 --commit=who.txt"},
+     .example = "loans-2025 --scope=part --records-count=3 --commit=who.txt"},
     {.name = "quarantine",
      .type = EVENT_VERSION_QUARANTINED,
      .found = "manifest_root",
@@ -765,16 +765,16 @@ static const struct workflow rows[] = {
      .type = EVENT_INCIDENT_OPENED,
      .next = "tally incident update --incident={incident}, and finally tally incident close",
      .summary = "open an incident",
-     .example = "--incident=2026-17 --severity=high --kind=discrimination "
+     .example = "2026-17 --severity=high --kind=discrimination "
                 "--about=endpoint/scoring-eu"},
     {.name = "incident update",
      .type = EVENT_INCIDENT_UPDATED,
      .summary = "update the severity or status of an incident",
-     .example = "--incident=2026-17 --severity=serious --status=contained"},
+     .example = "2026-17 --severity=serious --status=contained"},
     {.name = "incident close",
      .type = EVENT_INCIDENT_CLOSED,
      .summary = "close an incident and record its resolution",
-     .example = "--incident=2026-17 --resolution=fixed --report=closing.pdf"},
+     .example = "2026-17 --resolution=fixed --report=closing.pdf"},
     {.name = "breakglass open",
      .type = EVENT_BREAKGLASS_OPENED,
      .next = "run the commands for the permitted actions ({actions}) with "
@@ -784,7 +784,7 @@ static const struct workflow rows[] = {
      .text = "The emergency applies to one environment, and only to the actions that --actions "
              "lists. From feature level 6 on, it covers only versions that are approved or "
              "in use there, and only while you keep the role with which you opened it.",
-     .example = "--incident=2026-17 --environment=production --actions=roll-back,quarantine "
+     .example = "2026-17 --environment=production --actions=roll-back,quarantine "
                 "--expires=4h --uses-max=2 --review-due=3d"},
     {.name = "breakglass close",
      .type = EVENT_BREAKGLASS_CLOSED,
@@ -795,14 +795,14 @@ static const struct workflow rows[] = {
      .summary = "close an emergency",
      .text =
          "The command counts how often the emergency was used, unless --uses gives the number.",
-     .example = "--incident=2026-17"},
+     .example = "2026-17"},
     {.name = "breakglass review",
      .type = EVENT_BREAKGLASS_REVIEWED,
      .filled = "opening",
      .answers_field = "opening",
      .answers = EVENT_BREAKGLASS_OPENED,
      .summary = "review the actions that others took in an emergency",
-     .example = "--incident=2026-17 --finding=justified --report=review.pdf"},
+     .example = "2026-17 --finding=justified --report=review.pdf"},
 
     /* ---- Retain and erase data ---- */
     {.name = "erase request",
@@ -834,12 +834,11 @@ static const struct workflow rows[] = {
      .type = EVENT_HOLD_PLACED,
      .next = "tally hold release --hold={hold} --order=FILE ends the hold",
      .summary = "place a legal hold, which forbids erasure within a scope",
-     .example =
-         "--hold=2026-1 --scope=model/credit-scorer --authority=court --order=order.pdf"},
+     .example = "2026-1 --scope=model/credit-scorer --authority=court --order=order.pdf"},
     {.name = "hold release",
      .type = EVENT_HOLD_RELEASED,
      .summary = "release a legal hold",
-     .example = "--hold=2026-1 --order=order.pdf"},
+     .example = "2026-1 --order=order.pdf"},
     {.name = "retention set",
      .type = EVENT_RETENTION_SET,
      .summary = "set the retention period of a subject's off-ledger data",
@@ -853,7 +852,7 @@ static const struct workflow rows[] = {
                                  .required = true)),
      .find = find_exported,
      .summary = "record that the log was exported, and for whom",
-     .example = "--ledger=acme --log=acme-log --purpose=external-audit --recipient=acme"},
+     .example = "acme --log=acme-log --purpose=external-audit --recipient=acme"},
 };
 
 const struct workflow *workflow_row(size_t n)

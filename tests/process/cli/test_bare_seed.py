@@ -37,6 +37,8 @@ def command_lines(values: dict[str, str], *, every: bool) -> Iterator[list[str]]
             for option, required in re.findall(r"`(--[a-z-]+)`(\s\(required\))?", named)
             if option + "=" in common
         ]
+        # A leading word before the options replaces one of them.
+        usage = re.sub(r"^ \[?[A-Z/]+\]?(?=\s+(\[?-|\[common))", "", usage)
         arguments = [word for word in usage.split() if re.match(r"\[?[A-Z]", word) and word != "MODEL/VERSION"]
         words = {
             option: option + values.get(option, values.get(form, "x"))

@@ -332,7 +332,7 @@ def errors_name_members(gateway, key):
         for options in {}, valid, *({**valid, name: value} for name in members for value in ("?", True)):
             text = said(command, options)
             if not options and valid:
-                check(any(f"'{name}' is missing" in text for name in valid), f"{command}: {text}")
+                check(" missing" in text and all(f"'{name}'" in text for name in valid), f"{command}: {text}")
     evaluation = {"version": "m/1", "category": "quality"}
     for command, options, says in (
         ("model-create", creation("x") | {"risk-tier": "--low %s"}, "'risk-tier' = --low %s: the value must be"),

@@ -84,8 +84,17 @@ static size_t usual_options(const struct workflow *row, char *line, size_t size,
     char *rest = line;
     const char *example =
         row->example != NULL ? row->example : "--model=m --version=2 --base=b";
+    const enum event_subject_kind kind = event_type_info(row->type)->subject;
+    /* A remote caller gives every argument as an option, and always names an environment. */
+    const char *first =
+        row->type == EVENT_DEPLOYMENT_STARTED ? "version" : event_subject_word(kind);
 
-    (void)snprintf(line, size, "%s%s", example[0] == '-' ? "" : "--version=", example);
+    if (example[0] == '-')
+        (void)snprintf(line, size, "%s", example);
+    else
+        (void)snprintf(line, size, "--%s=%s%s", first, example,
+                       row->type == EVENT_STAGE_TRANSITIONED ? " --environment=production"
+                                                             : "");
     for (char *word; (word = strsep(&rest, " ")) != NULL;) {
         const char *name = strncmp(word, "--", 2) == 0 ? strsep(&word, "=") + 2 : "";
 

@@ -24,7 +24,9 @@
 #include "base/text/redact.h"
 #include "base/text/text.h"
 #include "cli/cli_help.h"
+#include "cli/cli_subject.h"
 #include "client/documents/documents_client.h"
+#include "client/workflow/missing.h"
 #include "crypto/sign.h"
 #include "output/expiring.h"
 
@@ -300,34 +302,65 @@ static int expand_paths(struct cli *cli, struct texts *texts)
     return 0;
 }
 
-static int check_complete(struct cli *cli, struct texts *texts)
+static bool is_required(const struct cli *cli, const struct cli_option *option)
 {
-    const struct cli_command *command = cli->command;
-    bool complete = true;
-
-    if (take_variables(cli, texts) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    if (check_variables(cli) != 0) return CLI_USAGE;
-    for (size_t i = 0; i < command->options_count; i++) {
-        const struct cli_option *option = &command->options[i];
-        const bool required = option->unless == NULL
-                                  ? option->required
+    return option->unless == NULL ? option->required
                                   : cli_first_of(cli, option->unless) == NULL;
-
-        if (!required || cli->options[i].value != NULL) continue;
-        cli_note(cli, "--%s=%s is missing%s%s", option->name, option->argument,
-                 option->variable != NULL ? "; give the option or set $"
-                 : option == cli_version_option(command)
-                     ? "; give the option, or MODEL/VERSION as the first argument"
-                     : "",
-                 option->variable != NULL ? option->variable : "");
-        complete = false;
-    }
-    if (cli->arguments_count < cli_arity(command->arguments).min)
-        return usage(cli, "the argument %s is missing", command->arguments);
-    return complete ? expand_paths(cli, texts) : refer_to_help(cli);
 }
 
-/* Take the first argument as --version, --subject, or --model and --version, if it can mean
+/* Says how else the option can be given, or else what it means and which values it takes. */
+static void note_missing(struct cli *cli, const struct cli_option *option)
+{
+    const struct cli_command *command = cli->command;
+    char advice[OUTPUT_MESSAGE_SIZE], name[CLI_SYNTAX_SIZE];
+    struct text text = text_begin(advice, sizeof advice);
+
+    if (option->variable != NULL)
+        text_put(&text, "; give the option or set $%s", option->variable);
+    else if (option == cli_version_option(command))
+        text_put(&text, "; give the option, or MODEL/VERSION as the first argument");
+    else if (option == cli_subject_option(command))
+        text_put(&text, "; give the option, or %s as the first argument",
+                 cli_subject_placeholder(command, name, sizeof name));
+    else if (option->unless != NULL && text_same(option->unless[0], "report"))
+        text_put(&text, "; give the option, or a result file with --report");
+    else
+        text_put(&text, ": %s", option->text);
+    cli_note(cli, "--%s=%s is missing%s", option->name, option->argument, advice);
+}
+
+/* Names everything that the command line lacks, if it lacks anything. */
+static int check_complete(struct cli *cli)
+{
+    const struct cli_command *command = cli->command;
+    const struct workflow *row = workflow_named(command->name);
+    const struct command_context given = {.options = cli->options,
+                                          .options_count = command->options_count,
+                                          .directory = cli->arguments[0]};
+    const bool lacks_argument = cli->arguments_count < cli_arity(command->arguments).min;
+    const bool lacks_directory = row != NULL && missing_directory(&given, row);
+    bool complete = !lacks_argument && !lacks_directory;
+
+    for (size_t i = 0; i < command->options_count; i++)
+        if (cli->options[i].value == NULL && is_required(cli, &command->options[i]))
+            complete = false;
+    if (complete) return 0;
+    for (size_t i = 0; i < command->options_count; i++) {
+        const struct cli_option *option = &command->options[i];
+
+        if (cli->options[i].value == NULL &&
+            (is_required(cli, option) ||
+             (row != NULL && missing_is_needed(&given, row, option->name))))
+            note_missing(cli, option);
+    }
+    if (lacks_argument) return usage(cli, "the argument %s is missing", command->arguments);
+    if (lacks_directory)
+        return usage(cli, "the argument %s is missing; only --hosted makes it optional",
+                     row == &workflow_register ? "DIR" : "DIR|ROOT");
+    return refer_to_help(cli);
+}
+
+/* Take a leading argument as --version, --subject, or --model and --version, if it can mean
  * nothing else. The only argument of 'tally check' is always DIR: if a missing directory
  * scorer/7 became a version, the answer would be a yes about files that nobody has read. */
 static bool take_version(struct cli *cli, const char *word, bool alone, struct texts *texts)
@@ -355,6 +388,64 @@ static bool take_version(struct cli *cli, const char *word, bool alone, struct t
     }
     cli_default(cli, option->name, word);
     return true;
+}
+
+/* Take one argument. The version and the subject, in either order, precede the command's own
+ * arguments. `next` is the following argument, or NULL. Returns 0 or CLI_USAGE. */
+static int take_argument(struct cli *cli, const char *word, const char *next, bool first,
+                         struct texts *texts)
+{
+    const struct cli_option *subject = cli_subject_option(cli->command);
+    const bool leads = cli->arguments_count == 0;
+    const enum cli_subject_reading reading =
+        leads ? cli_subject_read(cli, word, next) : CLI_SUBJECT_OTHER;
+
+    if (leads && reading != CLI_SUBJECT_NAME && take_version(cli, word, next == NULL, texts))
+        return 0;
+    switch (reading) {
+    case CLI_SUBJECT_NAME:
+        cli_default(cli, subject->name, word);
+        return 0;
+    case CLI_SUBJECT_INVALID:
+        return usage(cli,
+                     "unexpected argument '%s'; the first argument stands for --%s=%s, and a "
+                     "name has 1 to %d of the characters a-z 0-9 . _ -",
+                     word, subject->name, subject->argument, LIMIT_NAME_SIZE);
+    case CLI_SUBJECT_PATH:
+        return usage(cli,
+                     "unexpected argument '%s', which can be a name or %s; give the name as "
+                     "--%s=%s",
+                     word, cli_has(cli, "file") ? "meant for --file" : "an artifact",
+                     subject->name, subject->argument);
+    case CLI_SUBJECT_OTHER:
+        break;
+    }
+    if (cli->arguments_count == cli_arity(cli->command->arguments).max)
+        return usage(cli, "unexpected argument '%s'%s", word,
+                     first && cli_version_option(cli->command) != NULL &&
+                             strchr(word, '/') == NULL
+                         ? "; a version is written MODEL/VERSION"
+                         : "");
+    if (word[0] == '\0') return usage(cli, "an argument is empty");
+    cli->arguments[cli->arguments_count++] = word;
+    return 0;
+}
+
+/* Returns 0, CLI_USAGE or TALLY_E_NO_MEMORY. */
+static int take_arguments(struct cli *cli, poptContext context, struct texts *texts)
+{
+    const char *word = NULL;
+    int status = 0;
+
+    for (bool first = true; status == 0 && (word = poptGetArg(context)) != NULL;
+         first = false) {
+        char *copy = strdup(word);
+
+        if (copy == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+        status = take_argument(cli, keep_text(texts, CLI_TEXT, copy), poptPeekArg(context),
+                               first, texts);
+    }
+    return status;
 }
 
 static int refuse_option(struct cli *cli, poptContext context, int error)
@@ -390,26 +481,11 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
     if (status == 0 && value < -1) status = refuse_option(cli, context, value);
     if (status == 0 && cli->command->takes_program && cli->program_count == 0)
         return usage(cli, "no command was given; end the line with -- COMMAND...");
-    const char *argument = NULL;
-    for (bool first = true; status == 0 && (argument = poptGetArg(context)) != NULL;
-         first = false) {
-        char *copy = strdup(argument);
-
-        if (copy == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-        argument = keep_text(texts, CLI_TEXT, copy);
-        if (first && take_version(cli, argument, poptPeekArg(context) == NULL, texts)) continue;
-        if (cli->arguments_count == cli_arity(cli->command->arguments).max)
-            status = usage(cli, "unexpected argument '%s'%s", argument,
-                           first && cli_version_option(cli->command) != NULL &&
-                                   strchr(argument, '/') == NULL
-                               ? "; a version is written MODEL/VERSION"
-                               : "");
-        else if (argument[0] == '\0')
-            status = usage(cli, "an argument is empty");
-        else
-            cli->arguments[cli->arguments_count++] = argument;
-    }
-    return status == 0 ? check_complete(cli, texts) : status;
+    if (status == 0) status = take_arguments(cli, context, texts);
+    if (status != 0) return status;
+    if (take_variables(cli, texts) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (check_variables(cli) != 0 || check_complete(cli) != 0) return CLI_USAGE;
+    return expand_paths(cli, texts);
 }
 
 /* Returns the number of words before another program's command line. `command` may be NULL. */
@@ -448,20 +524,21 @@ void cli_expiry_warn(struct cli *cli)
  * command succeeds although it could not use the store's server, a warning gives the cause. */
 static enum tally_err run_parsed(struct cli *cli)
 {
-    struct documents_client client = {
-        .trust_file = cli_text_if_any(cli, "trust"),
-        .ca_file = cli_text_if_any(cli, "ca"),
-        /* Root keys are not enrolled, so the server does not know them. */
-        .key_file = cli_any(cli, "as-root") ? NULL : cli_text_if_any(cli, "key"),
-        .timeout_ms = cli_has(cli, "documents") && cli_has(cli, "timeout")
-                          ? (uint32_t)cli_duration_ms(cli, "timeout", 0)
-                          : 0};
+    struct documents_client client = {.trust_file = cli_text_if_any(cli, "trust"),
+                                      .ca_file = cli_text_if_any(cli, "ca"),
+                                      .timeout_ms =
+                                          cli_has(cli, "documents") && cli_has(cli, "timeout")
+                                              ? (uint32_t)cli_duration_ms(cli, "timeout", 0)
+                                              : 0};
     struct tally_diag diag = {""};
 
     if (sign_init() != TALLY_OK) return cli_fail(cli, TALLY_E_IO, NULL);
     if (arena_open(cli->command->arena_size_max, &cli->arena) != TALLY_OK)
         return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     cli->region = region_open();
+    cli_find_keys(cli);
+    /* Root keys are not enrolled, so the server does not know them. */
+    if (!cli_any(cli, "as-root")) client.key_file = cli_text_if_any(cli, "key");
     cli->context.documents = &client;
     cli->kept = json_array();
     const enum tally_err err = cli->command->run(cli);

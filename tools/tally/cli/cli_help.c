@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/text/text.h"
+#include "cli/cli_subject.h"
 #include "output/likeness.h"
 
 /* ---- sections -------------------------------------------------------------------------- */
@@ -364,13 +365,19 @@ static void print_usage(const struct cli_command *command, FILE *out)
     const struct cli_option *version = cli_version_option(command);
     const bool leads =
         version != NULL && version->required && text_same(version->name, "version");
+    const struct cli_option *subject = leads ? NULL : cli_subject_option(command);
+    char name[CLI_SYNTAX_SIZE];
     bool omitted = false;
 
     text_put(&usage, "tally %s%s", command->name, leads ? " MODEL/VERSION" : "");
+    if (subject != NULL)
+        text_put(&usage, subject->required ? " %s" : " [%s]",
+                 cli_subject_placeholder(command, name, sizeof name));
     for (size_t i = 0; i < command->options_count; i++) {
         const struct cli_option *option = &command->options[i];
         char text[CLI_SYNTAX_SIZE];
 
+        if (option == subject) continue;
         if (leads && (option == version || text_same(option->argument, "M"))) continue;
         if (cli_is_common(option) && (!option->required || option->variable != NULL))
             omitted = true;
@@ -824,6 +831,10 @@ void cli_markdown(const char *variables, FILE *out)
         "supplies the value when the option is absent, even if the option is required. Results "
         "go to standard output, and errors and notes go to standard error. Every command exits "
         "with status 0 on success and 64 if the command line is invalid.\n"
+        "The first argument may replace the option that names a command's subject, so 'tally "
+        "model create scorer' means 'tally model create --model=scorer'. A command that reads "
+        "a folder takes the name before the folder. If the name is also the path of another "
+        "folder, give it as the option.\n"
         "In an option that takes a path, and in its variable, a leading ~/ means the home "
         "folder. This holds for each path of a list, and never for a text such as a comment.");
     (void)fputs("- [Common options](#common-options)\n- [Variables](#variables)\n", out);

@@ -24,6 +24,9 @@ const char *cli_unknown_option(const struct cli_command *command, const char *wo
 /* Suggest another value for an option after the command has returned `err`. The program defines
  * this function, as it does cli_command_at(). */
 void cli_hint(struct cli *cli, enum tally_err err);
+/* Replace names in --key and --with by the paths of a sandbox's keys, in cli->region. The
+ * program defines this function too. */
+void cli_find_keys(struct cli *cli);
 /* Describe one command: usage, examples, description, options and exit statuses. */
 void cli_help_command(const struct cli_command *command, FILE *out);
 /* Describe the common options. */

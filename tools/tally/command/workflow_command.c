@@ -59,10 +59,6 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     run->context = &cli->context;
     run->row = row;
     run->explains_denial = true;
-    if (event_type_info(row->type)->artifact != NULL && cli->arguments_count == 0 &&
-        !register_is_hosted(run->context))
-        return cli_usage(cli, "the argument %s is missing; only --hosted makes it optional",
-                         row == &workflow_register ? "DIR" : "DIR|ROOT");
     enum tally_err err = workflow_begin(run);
     if (err != TALLY_OK) return err;
     options_name_receipt(cli, run->subject, row->type, skip);
@@ -86,6 +82,9 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     if (!cli->command->is_stop && !cli_any(cli, "draft", "dry-run"))
         confirm_offer(cli->output, &cli->context);
     err = workflow_make(run);
+    if (err == TALLY_E_INVALID && row->type == EVENT_STAGE_TRANSITIONED &&
+        !workflow_has(run, "environment"))
+        return (enum tally_err)CLI_USAGE; /* as for every other missing option */
     if (err == TALLY_E_FAULT && cli->command->is_stop)
         cli_note(cli, "%s", stop_fault_remedy(row->type));
     if (run->outdated)

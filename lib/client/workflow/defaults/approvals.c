@@ -18,6 +18,7 @@
 #include "client/documents/inventory.h"
 #include "client/read/history.h"
 #include "client/workflow/defaults/defaults.h"
+#include "client/workflow/defaults/environment.h"
 #include "client/workflow/discussion.h"
 #include "client/workflow/remote.h"
 #include "client/workflow/workflow.h"
@@ -427,6 +428,8 @@ static enum tally_err find_open(struct workflow_run *run, bool ends,
                    find_short_version(run->subject, version));
     err = find_choose(run, &choice, "request", nothing);
     ASSERT(err != TALLY_OK || *ret_row != NULL);
+    if (err == TALLY_OK && !workflow_has(run, "request"))
+        environment_tell(run, (*ret_row)->environment);
     return err;
 }
 
@@ -588,8 +591,10 @@ enum tally_err find_promoted(struct workflow_run *run)
 {
     const struct tally_approval *row = NULL;
     struct find_choice choice = {0};
-    enum tally_err err = read_approvals(run, run->subject, workflow_environment(run->context));
+    enum tally_err err = environment_infer(run);
 
+    if (err == TALLY_OK)
+        err = read_approvals(run, run->subject, out_text_in(run->payload, "environment"));
     if (err == TALLY_OK && is_none(run->approvals->policy_digest))
         err = context_failf(run->context, TALLY_E_NOT_FOUND,
                             "cannot promote a version while no policy is in force; publish one "

@@ -696,6 +696,8 @@ enum tally_err take_observed(struct workflow_run *run)
     const enum tally_err err = take_served(run);
 
     if (err != TALLY_OK) return err;
+    if (!stopped && !workflow_has(run, "manifest_root") && !workflow_has(run, "method"))
+        return context_failf(run->context, TALLY_E_INVALID, "--root and --method are missing");
     if (!workflow_has(run, "manifest_root") && !(stopped && named))
         return context_failf(
             run->context, TALLY_E_INVALID, "--root is missing%s",

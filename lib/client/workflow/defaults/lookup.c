@@ -274,7 +274,10 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
                              "%s has too many matching events to list them all; select one "
                              "with --%s, and see 'tally log' for older ones",
                              run->subject, option);
-    return context_failf(run->context, TALLY_E_INVALID,
-                         "%u events match; select one with one of the options listed above",
-                         choice->count);
+    const bool is_request = choice->items[0]->event.type == EVENT_APPROVAL_REQUESTED;
+
+    return context_failf(
+        run->context, TALLY_E_INVALID,
+        "%u events match; select one with one of the options listed above%s", choice->count,
+        is_request ? OPTION_WORDS(run->context, ", or with --environment") : "");
 }

@@ -547,6 +547,13 @@ enum tally_err check_shared_options(struct cli *cli)
 
 static enum tally_err check_options(struct cli *cli, const char *directory)
 {
+    const bool has_artifact =
+        directory != NULL || cli_any(cli, "roots", "root", "version", "hosted");
+
+    if (!has_artifact && !cli_any(cli, "environment", "endpoint"))
+        return cli_invalid(cli,
+                           "give exactly one of --environment and --endpoint, and identify "
+                           "the artifact with DIR, --root, --version or --hosted");
     const enum tally_err err = check_shared_options(cli);
 
     if (err != TALLY_OK) return err;
@@ -558,7 +565,7 @@ static enum tally_err check_options(struct cli *cli, const char *directory)
         return cli_invalid(cli,
                            "--roots identifies the artifact and its base; omit DIR, --root, "
                            "--base and --hosted");
-    if (directory == NULL && !cli_any(cli, "roots", "root", "version", "hosted"))
+    if (!has_artifact)
         return cli_invalid(
             cli, "no artifact was given; identify it with DIR, --root or --version, or "
                  "give --hosted");

@@ -157,7 +157,7 @@ static const char variables[] =
     "  TALLY_ENFORCEMENT      a gate's mode; TALLY_ENFORCEMENT_FILE can change it\n"
     "  TALLY_PASSPHRASE_FILE  file with the passphrase of an encrypted key\n"
     "  TALLY_SIGNER_TIMEOUT   seconds to wait for an external signer\n"
-    "  TALLY_SANDBOX          directory that 'tally sandbox stop' removes\n\n"
+    "  TALLY_SANDBOX          the sandbox's directory, where --key=bob finds its key\n\n"
     "TALLY_KEY signs events, and opens the document store's server. It never stands for a\n"
     "root key, and does not replace --key in exec, gateway, bench, pending, status,\n"
     "policy explain, or the append of an event that lists its signers.\n";

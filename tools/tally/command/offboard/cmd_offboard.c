@@ -263,9 +263,8 @@ const struct cli_command command_principal_offboard = {
         "of the first step that is left. Repeating the command is safe.\n\n"
         "A signer in --with=FILE.pub is awaited only for the events that need that signature. "
         "Each event's receipt or .pending file is in $TALLY_RECEIPTS or the working directory.",
-    .examples =
-        "tally principal offboard --principal=carol --key=alice --with=bob.pub --dry-run\n"
-        "tally principal offboard --principal=carol --key=alice --with=bob",
+    .examples = "tally principal offboard carol --key=alice --with=bob.pub --dry-run\n"
+                "tally principal offboard carol --key=alice --with=bob",
     CLI_EXITS(exits),
     .run = run,
 };

@@ -74,7 +74,7 @@ const struct cli_command command_delegation_list = {
         "ended has the status expired, revoked, giver_replaced or compromised. The status is "
         "unknown if an older node cannot tell whether it depends on a compromised key. The "
         "output is an unverified response from one node; 'tally report access' proves it.",
-    .examples = "tally delegation list --principal=ci",
+    .examples = "tally delegation list ci",
     .arena_size_max = ARENA_SIZE_MAX,
     .run = run,
 };

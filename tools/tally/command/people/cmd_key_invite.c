@@ -94,7 +94,7 @@ const struct cli_command command_key_invite = {
         "The invitation grants nothing, and the command contacts neither the console nor a "
         "node. The page saves the file NAME.pub. The passkey can sign only after an "
         "administrator has enrolled that file with 'tally key enrol'.",
-    .examples = "tally key invite --principal=p7f3 https://console.acme.example:7700/",
+    .examples = "tally key invite p7f3 https://console.acme.example:7700/",
     CLI_EXITS(invite_exits),
     .run = run_invite,
 };

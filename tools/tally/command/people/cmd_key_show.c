@@ -139,10 +139,10 @@ static enum tally_err describe_owner(struct cli *cli)
     struct shown_key key = {.name = ""};
 
     if (!cli_flag(cli, "key"))
-        return cli_usage(cli, "no key is given; pass FILE or --key=FILE, or set $TALLY_KEY");
+        cli_note(cli, "no key is given; pass FILE or --key=FILE, or set $TALLY_KEY");
     if (!cli_flag(cli, "cluster"))
-        return cli_usage(
-            cli, "--cluster=URL[,URL] is missing; give the option or set $TALLY_CLUSTER");
+        cli_note(cli, "--cluster=URL[,URL] is missing; give the option or set $TALLY_CLUSTER");
+    if (!cli_flag(cli, "key") || !cli_flag(cli, "cluster")) return (enum tally_err)CLI_USAGE;
     enum tally_err err = load_key(cli, &key);
 
     if (err == TALLY_OK) err = options_connect(cli, true);

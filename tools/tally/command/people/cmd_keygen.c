@@ -222,10 +222,10 @@ const struct cli_command command_keygen = {
                    "key service, and FILE only refers to it. Every command accepts such a file "
                    "in place of a secret key.\n\n"
                    "To generate the keys of a node, run 'tallyd keygen' on that node.",
-    .examples = "tally keygen --name=alice --out=alice\n"
-                "tally keygen --name=bob --out=bob --passphrase\n"
-                "tally keygen --name=carol --out=carol --ssh-agent=id_ed25519.pub\n"
-                "tally keygen --name=ci --out=ci --signer=vault --uri=transit/ci/1",
+    .examples = "tally keygen alice --out=alice\n"
+                "tally keygen bob --out=bob --passphrase\n"
+                "tally keygen carol --out=carol --ssh-agent=id_ed25519.pub\n"
+                "tally keygen ci --out=ci --signer=vault --uri=transit/ci/1",
     CLI_EXITS(exits),
     .run = run,
 };

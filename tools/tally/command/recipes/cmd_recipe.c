@@ -212,7 +212,7 @@ const struct cli_command command_recipe_show = {
     .description =
         "The output is a node's unverified response. It lists each person's newest approval, "
         "says why one no longer counts, and says how many more the policy requires.",
-    .examples = "tally recipe show --recipe=customer-lora",
+    .examples = "tally recipe show customer-lora",
     CLI_EXITS(exits),
     .arena_size_max = ARENA_SIZE_MAX,
     .run = run,

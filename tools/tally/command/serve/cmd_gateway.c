@@ -26,13 +26,15 @@ static enum tally_err check_needs(struct cli *cli, const char *address)
                                            {"state", "key"},
                                            {"key", "tokens"},
                                            {"key", "trust"}};
+    enum tally_err err = TALLY_OK;
 
     if (!cli_flag(cli, "cluster"))
-        return cli_invalid(cli,
-                           "no nodes are specified; pass --cluster=URL or set $TALLY_CLUSTER");
+        err = cli_invalid(cli,
+                          "no nodes are specified; pass --cluster=URL or set $TALLY_CLUSTER");
     for (size_t i = 0; i < COUNT(needs); i++)
         if (cli_flag(cli, needs[i][0]) && !cli_flag(cli, needs[i][1]))
-            return cli_invalid(cli, "--%s requires --%s", needs[i][0], needs[i][1]);
+            err = cli_invalid(cli, "--%s requires --%s", needs[i][0], needs[i][1]);
+    if (err != TALLY_OK) return err;
     if (!http_address_is_loopback(address) && !cli_flag(cli, "tls-cert"))
         return cli_invalid(
             cli,

@@ -9,6 +9,7 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/workflow/missing.h"
 #include "client/workflow/once.h"
 #include "output/out.h"
 #include "program/allocated.h"
@@ -113,7 +114,8 @@ static json_t *describe_own_options(const struct workflow *row, bool exact, json
     for (size_t n = 0; workflow_option_at(row, n, &option); n++) {
         if (remote_form(row, &option) == REMOTE_REFUSED) continue;
         out_put(properties, option.name, describe_option(row, &option, exact));
-        if (option.required) out_push(required, json_string(option.name));
+        if (missing_is_required_remotely(row, &option))
+            out_push(required, json_string(option.name));
     }
     if (once_is_offered(row->type)) {
         option = (struct workflow_option){"once", .flag = true, .text = ONCE_TEXT};
