@@ -1,4 +1,4 @@
-/* Requests, approves or promotes the versions of a CSV file.
+/* Requests, approves or promotes the versions of a CSV file, or a version and its conversions.
  *
  * Each row gets the event and the dry run that the command would make for that version alone.
  * The events are then signed as one batch, and the ledger decides each by itself. A row that
@@ -16,21 +16,18 @@
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "artifact/results/csv.h"
 #include "base/fail.h"
 #include "base/map.h"
 #include "base/os/clock.h"
-#include "base/os/file.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
 #include "client/read/demands.h"
 #include "client/sign_batch.h"
 #include "client/workflow/workflow_documents.h"
 #include "command/list_columns.h"
+#include "command/list_rows.h"
 #include "command/options.h"
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
@@ -41,7 +38,7 @@
 #include "status/denial.h"
 #include "submit/submit_receipt.h"
 
-enum { ROWS_MAX = 1000, FILE_SIZE_MAX = 16 * 1024 * 1024, PROOF_WAIT_MS = 10 * 1000 };
+enum { PROOF_WAIT_MS = 10 * 1000 };
 
 enum state { READY, RECORDED, UNCHANGED, LEFT_OUT, DENIED, FAILED, STATES };
 static const char *const state_words[STATES] = {"ready",    "recorded", "unchanged",
@@ -74,6 +71,7 @@ struct row_facts {
 struct row {
     struct region *region;             /* holds the texts of its facts */
     const char *version, *environment; /* as the table shows them */
+    const char *source, *origin;       /* as in struct list_entry */
     char subject[LIMIT_SUBJECT_SIZE + 1];
     struct table_row *lines; /* of the file that name this version and environment */
     uint32_t lines_count;
@@ -91,8 +89,8 @@ struct list {
     struct cli *cli;
     const struct workflow *workflow;
     struct submit submit;
-    struct table table;
-    const char *path; /* of the table's file, or "-" if that is a pipe or a descriptor */
+    struct list_rows given;
+    bool of_conversions; /* the command has --conversions */
     MAP_OF(struct row) rows;
     struct history_policy policy;
     struct arena *scratch;           /* of one row */
@@ -117,12 +115,13 @@ static json_t *texts_json(const struct dossier_texts *texts)
 /* ---- reading the list -------------------------------------------------------------------- */
 
 /* Adds a row for each of a cell's environments that --environment allows. */
-static enum tally_err add_rows(struct list *list, const struct table_row *line,
-                               const char *version, const char *environments)
+static enum tally_err add_rows(struct list *list, const struct list_entry *entry)
 {
     struct cli *cli = list->cli;
+    const struct table_row *line = entry->line;
+    const char *version = entry->version;
     const char *only = workflow_environment(&cli->context);
-    char subject[LIMIT_SUBJECT_SIZE + 1], *rest = arena_strdup(cli->arena, environments);
+    char subject[LIMIT_SUBJECT_SIZE + 1], *rest = arena_strdup(cli->arena, entry->environments);
 
     if (rest == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     (void)inert_copy(text_bytes(rest), true, rest);
@@ -133,82 +132,25 @@ static enum tally_err add_rows(struct list *list, const struct table_row *line,
         if (workflow_subject(&(struct command_context){0}, "version", SUBJECT_VERSION, version,
                              subject) != TALLY_OK)
             return cli_invalid(cli, "line %u of the list: '%.200s' is not MODEL/VERSION",
-                               line->line, version);
+                               line == NULL ? 0 : line->line, version);
         const char *key = arena_printf(cli->arena, "%s %s", subject, name);
         struct row *row = key == NULL ? NULL : MAP_PUT(cli->arena, &list->rows, key);
 
-        if (row == NULL ||
-            ARENA_APPEND(cli->arena, row->lines, row->lines_count, *line) != TALLY_OK)
+        if (row == NULL || (line != NULL && ARENA_APPEND(cli->arena, row->lines,
+                                                         row->lines_count, *line) != TALLY_OK))
             return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
         row->region = cli->region;
         row->version = version;
         row->environment = name;
+        row->source = entry->source;
+        row->origin = entry->origin;
         memcpy(row->subject, subject, sizeof subject);
-        if (list->rows.map.count > ROWS_MAX)
+        if (list->rows.map.count > LIST_ROWS_MAX)
             return cli_failf(cli, TALLY_E_TOO_LARGE,
                              "the list has more than %d rows with an environment; split it",
-                             ROWS_MAX);
+                             LIST_ROWS_MAX);
     }
     return TALLY_OK;
-}
-
-/* Reads the file or the pipe of --list into cli->arena, and sets list->path. */
-static enum tally_err read_list(struct list *list, const char *path, struct bytes *ret_file,
-                                struct tally_diag *diag)
-{
-    struct stat status;
-    uint8_t *data = NULL;
-    size_t size = 0;
-    const enum tally_err err = file_read_input(path, FILE_SIZE_MAX, &data, &size, diag);
-
-    if (err != TALLY_OK) return err;
-    const bool is_descriptor = text_same(path, "/dev/stdin") || text_begins(path, "/dev/fd/") ||
-                               text_begins(path, "/proc/self/fd/");
-
-    list->path =
-        !is_descriptor && stat(path, &status) == 0 && S_ISREG(status.st_mode) ? path : "-";
-    *ret_file = arena_copy(list->cli->arena, bytes_of(data, size));
-    free(data);
-    return ret_file->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-}
-
-static enum tally_err read_rows(struct list *list)
-{
-    struct cli *cli = list->cli;
-    const char *path = cli_text(cli, "list"), *given = cli_text(cli, "environment");
-    uint32_t version = 0, environment = 0, versions = 0, environments = 0;
-    struct tally_diag diag = {""};
-    struct table table = {0};
-    struct bytes file = {0};
-
-    if (text_same(path, "-")) path = "/dev/stdin";
-    enum tally_err err = read_list(list, path, &file, &diag);
-
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    err = csv_parse(file, cli->arena, &table, &diag);
-    if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
-    list->table = table;
-    for (uint32_t i = 0; table.count > 0 && i < table.rows[0].count; i++) {
-        const char *name = table.rows[0].cells[i];
-
-        if (strcasecmp(name, "version") == 0 && versions++ == 0) version = i;
-        if (strcasecmp(name, "environment") == 0 && environments++ == 0) environment = i;
-    }
-    if (versions != 1 || environments > 1 || (environments == 0 && given == NULL))
-        return cli_invalid(cli,
-                           "%s: the first row must name one column 'version', and one column "
-                           "'environment' unless --environment is given",
-                           path);
-    for (uint32_t i = 1; err == TALLY_OK && i < table.count; i++) {
-        const char *const *cells = table.rows[i].cells;
-
-        if (cells[version][0] != '\0')
-            err = add_rows(list, &table.rows[i], cells[version],
-                           environments == 0 ? given : cells[environment]);
-    }
-    if (err != TALLY_OK || list->rows.map.count > 0) return err;
-    return cli_invalid(cli, "%s: no row has both a version and %s environment", path,
-                       given == NULL ? "an" : "that");
 }
 
 static enum tally_err take_included(struct list *list)
@@ -228,6 +170,23 @@ static enum tally_err take_included(struct list *list)
             return cli_invalid(list->cli, "--include: the list has no row for %s", name);
     }
     return TALLY_OK;
+}
+
+/* The rows are read once, so a conversion that is registered later gets no event. */
+static enum tally_err read_rows(struct list *list)
+{
+    struct cli *cli = list->cli;
+    enum tally_err err =
+        list->of_conversions
+            ? list_rows_of_conversions(cli, cluster_of(list->submit.client), &list->given)
+            : list_rows_of_file(cli, &list->given);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < list->given.count; i++)
+        err = add_rows(list, &list->given.entries[i]);
+    if (err != TALLY_OK) return err;
+    if (list->rows.map.count > 0) return take_included(list);
+    return cli_invalid(cli, "%s: no row has both a version and %s environment",
+                       cli_text(cli, "list"), cli_any(cli, "environment") ? "that" : "an");
 }
 
 /* ---- examining a row --------------------------------------------------------------------- */
@@ -268,8 +227,8 @@ static void note_uncompared(void *context, const char *column)
 static enum tally_err compare_lines(struct list *list, struct row *row, struct tally_diag *diag)
 {
     struct list_line line = {
-        .path = list->path,
-        .table = &list->table,
+        .path = list->given.path,
+        .table = &list->given.table,
         .version = row->subject,
         .not_compared = note_uncompared,
         .context = row,
@@ -297,8 +256,28 @@ static enum tally_err skip_withdrawn(struct list *list, struct row *row,
 
     for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
         if (strcmp(history.events[i].event.environment, row->environment) == 0)
-            settle(row, LEFT_OUT, "its approval was withdrawn; request it again");
+            settle(row, LEFT_OUT,
+                   list->workflow->type == EVENT_APPROVAL_REQUESTED
+                       ? "its approval was withdrawn; to request it again, name it in --include"
+                       : "its approval was withdrawn; request it again");
     return err;
+}
+
+/* Nobody chose the rows of --conversions one by one, so a stopped version gets no event. */
+static enum tally_err skip_stopped(struct list *list, struct row *row, struct tally_diag *diag)
+{
+    static const char stops[] = "revoked quarantined input_revoked input_quarantined retired "
+                                "data_quarantined data_withdrawn evaluation_failed";
+    const struct tally_question question = {
+        .check = {.version = row->subject, .environment = row->environment}};
+    const struct tally_answer *answer = NULL;
+    const enum tally_err err =
+        cluster_calls->answer(list->submit.client, &question, &answer, diag);
+
+    if (err != TALLY_OK) return err;
+    if (workflow_word_in(stops, answer->reason)) settle(row, LEFT_OUT, answer->check.why);
+    cluster_calls->free_result(answer);
+    return TALLY_OK;
 }
 
 static void take_needs(struct row *row, const struct demands *demands)
@@ -335,7 +314,8 @@ static enum tally_err read_standing(struct list *list, struct row *row, struct t
         !(type == EVENT_APPROVAL_REQUESTED && row->included))
         err = cluster_calls->check(list->submit.client, &check, &answer, diag);
     if (err == TALLY_OK && !demands.is_open && !demands.was_promoted &&
-        type == EVENT_STAGE_TRANSITIONED)
+        (type == EVENT_STAGE_TRANSITIONED ||
+         (type == EVENT_APPROVAL_REQUESTED && row->source != NULL && !row->included)))
         err = skip_withdrawn(list, row, diag);
     row->votes_then = demands.votes_missing_then;
     row->is_new = type == EVENT_APPROVAL_REQUESTED && !demands.is_open;
@@ -345,6 +325,10 @@ static enum tally_err read_standing(struct list *list, struct row *row, struct t
         settle(row, LEFT_OUT, demands.stuck != NULL ? demands.stuck : "no request is open");
     else if (err == TALLY_OK)
         take_needs(row, &demands);
+    if (err == TALLY_OK && row->state == READY && type == EVENT_STAGE_TRANSITIONED &&
+        list->of_conversions && !demands.is_open && demands.votes_missing > 0 &&
+        !cli_any(list->cli, "recipe"))
+        settle(row, LEFT_OUT, demands.stuck != NULL ? demands.stuck : "no request is open");
     if (demands.is_open && type == EVENT_APPROVAL_REQUESTED)
         settle(row, UNCHANGED, "a request is open");
     if (answer != NULL) cluster_calls->free_result(answer);
@@ -518,6 +502,8 @@ static enum tally_err make_event(struct list *list, struct row *row)
                                .signer = &submit->actor,
                                .ledger_id = &submit->ledger_id};
 
+    for (size_t i = 0; i < own.command->options_count; i++) /* it names only the first row */
+        if (text_same(own.options[i].name, "version")) own.options[i].value = NULL;
     cli_default(&own, "version", row->subject);
     cli_default(&own, "environment", row->environment);
     if (cli_has(&own, "request"))
@@ -543,7 +529,9 @@ static enum tally_err examine(struct list *list, struct row *row)
 
     arena_reset(list->scratch);
     row->facts = (struct row_facts){0};
-    enum tally_err err = compare_lines(list, row, &diag);
+    if (row->origin != NULL) hear(row, TALLY_OK, row->origin);
+    enum tally_err err =
+        list->of_conversions ? skip_stopped(list, row, &diag) : compare_lines(list, row, &diag);
 
     if (err == TALLY_OK && row->state == READY) err = read_standing(list, row, &diag);
     if (err == TALLY_OK && row->state == READY && votes) err = read_review(list, row, &diag);
@@ -662,6 +650,7 @@ static json_t *row_json(const struct row *row)
 
     out_set_text(object, "version", row->subject);
     out_set_text(object, "environment", row->environment);
+    if (row->source != NULL) out_set_text(object, "converts", row->source);
     if (facts->has_needs) {
         out_put(object, "needs", texts_json(&facts->needs));
         out_put(object, "votes_missing", out_json_number(facts->votes_missing));
@@ -716,7 +705,6 @@ static enum tally_err report(const struct list *list, enum tally_err err)
     struct output *output = list->cli->output;
     const size_t undone =
         count_rows(list, LEFT_OUT) + count_rows(list, DENIED) + count_rows(list, FAILED);
-    const char *only = cli_text(list->cli, "environment");
     char line[256];
     struct text total = text_begin(line, sizeof line);
 
@@ -734,9 +722,9 @@ static enum tally_err report(const struct list *list, enum tally_err err)
     if (!output->json) out_line(output, "total", "%s", line);
     if (!output->json && count_rows(list, RECORDED) > 0 &&
         list->workflow->type != EVENT_STAGE_TRANSITIONED)
-        out_line(output, "next", "tally %s --list=%s%s%s",
+        out_line(output, "next", "tally %s %s",
                  list->workflow->type == EVENT_APPROVAL_REQUESTED ? "approve" : "promote",
-                 list->path, only == NULL ? "" : " --environment=", only == NULL ? "" : only);
+                 list->given.arguments);
     if (err == TALLY_OK) err = printed;
     return err == TALLY_OK && undone > 0 ? TALLY_E_DENIED : err;
 }
@@ -843,7 +831,7 @@ static enum tally_err record(struct list *list)
 {
     struct cli *cli = list->cli;
     struct submit *submit = &list->submit;
-    struct bytes events[ROWS_MAX];
+    struct bytes events[LIST_ROWS_MAX];
     const struct tally_append_result *result = NULL;
     struct tally_diag diag = {""};
     struct batch batch;
@@ -909,15 +897,17 @@ static enum tally_err run_rows(struct list *list)
 
 enum tally_err version_list_run(struct cli *cli, const struct workflow *workflow)
 {
-    const char *of_one =
-        cli_first_given(cli, "version", "request", "out", "with", "draft", "as-root");
-    struct list list = {.cli = cli, .workflow = workflow};
+    struct list list = {
+        .cli = cli, .workflow = workflow, .of_conversions = cli_flag(cli, "conversions")};
+    const char *of_one = cli_first_given(cli, list.of_conversions ? "list" : "version",
+                                         "request", "out", "with", "draft", "as-root");
     struct cli opener = *cli; /* a submission needs the name of a receipt */
 
-    if (of_one != NULL) return cli_usage(cli, "--%s cannot be used with --list", of_one);
-    enum tally_err err = read_rows(&list);
+    if (of_one != NULL)
+        return cli_usage(cli, "--%s cannot be used with --%s", of_one,
+                         list.of_conversions ? "conversions" : "list");
+    enum tally_err err = list.of_conversions ? TALLY_OK : read_rows(&list);
 
-    if (err == TALLY_OK) err = take_included(&list);
     if (err != TALLY_OK) return err;
     options_name_receipt(&opener, "list", workflow->type, UINT32_MAX);
     err = options_open_submit(&opener, &list.submit);
@@ -932,6 +922,7 @@ enum tally_err version_list_run(struct cli *cli, const struct workflow *workflow
             "the folder for receipts, and --ack=committed does without them",
             folder);
     if (err == TALLY_OK) err = submit_ledger(&list.submit);
+    if (err == TALLY_OK && list.of_conversions) err = read_rows(&list);
     if (err == TALLY_OK && arena_open(0, &list.scratch) != TALLY_OK)
         err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     if (err == TALLY_OK) err = run_rows(&list);
@@ -947,16 +938,20 @@ size_t version_list_options(enum event_type type, struct cli_option *to)
                     "CSV file (- for standard input) with the columns 'version' and "
                     "'environment', whose rows are "
                     "signed together; the status is 16 if one is denied, left out or fails"),
+        OPTION_FLAG("conversions",
+                    "treat the version and all versions of its model that were converted from "
+                    "it as the rows of a list; the policy decides each separately"),
         OPTION_TEXT("include", "VERSION[,VERSION]",
-                    "versions of --list to approve despite their warnings, or to request "
+                    "versions of the list to approve despite their warnings, or to request "
                     "although they are approved"),
         OPTION_TEXT(
             "confirm", "HASH",
-            "sign for the table of --list that ended with this hash, without a question"),
+            "sign for the table of the list that ended with this hash, without a question"),
     };
-    const size_t count = type == EVENT_APPROVAL_GRANTED     ? 3
-                         : type == EVENT_APPROVAL_REQUESTED ? 2
-                                                            : type == EVENT_STAGE_TRANSITIONED;
+    const size_t count = type == EVENT_APPROVAL_GRANTED     ? 4
+                         : type == EVENT_APPROVAL_REQUESTED ? 3
+                         : type == EVENT_STAGE_TRANSITIONED ? 2
+                                                            : 0;
 
     memcpy(to, options, count * sizeof *to);
     return count;

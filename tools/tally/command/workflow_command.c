@@ -488,10 +488,10 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, uint32_t yields,
 static enum tally_err run_workflow(struct cli *cli)
 {
     if (cli_any(cli, "older-than")) return old_observations_run(cli);
-    if (cli_any(cli, "list"))
+    if (cli_any(cli, "list", "conversions"))
         return version_list_run(cli, workflow_row((size_t)(cli->command - commands)));
     if (cli_any(cli, "include", "confirm"))
-        return cli_usage(cli, "--include and --confirm need --list=FILE");
+        return cli_usage(cli, "--include and --confirm need --list=FILE or --conversions");
     for (uint32_t skip = 0, yields = 0;;) {
         struct submit_workflow made;
         const enum tally_err err = attempt(cli, skip, yields, &made);

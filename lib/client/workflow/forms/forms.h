@@ -1,0 +1,85 @@
+/* forms - A graph of registered versions, which links the forms of one model: a version and its
+ * conversions (docs/reference/rules.md, "Conversions").
+ *
+ * The graph is read from the newest records only, so its cost does not grow with the ledger. It
+ * consists of unverified responses, and lives in the caller's arena. One thread. */
+#ifndef FORMS_FORMS_H
+#define FORMS_FORMS_H
+
+#include "artifact/kind.h"
+#include "base/map.h"
+#include "client/read/history.h"
+
+enum { FORMS_RECORDS_MAX = 4096 }; /* of one type that one search reads */
+
+struct form_refs {
+    struct tally_hash *items; /* the hashes of registrations */
+    uint32_t count;
+};
+
+/* A registered version. */
+struct form {
+    const char *subject, *model, *base;
+    const char *run;    /* the subject of its training run, or NULL */
+    const char *schema; /* of an adapter's configuration, such as "peft"; or "" */
+    uint64_t index;     /* of its registration */
+    struct tally_hash registration;
+    struct tally_hash weights;   /* covers its primary digests */
+    struct tally_hash behaviour; /* zeros: it has none */
+    enum kind kind;
+    bool is_prompts, is_hosted;
+    struct form_refs sources, data; /* that the registration or the run names */
+
+    /* Each of these is an earlier version, or NULL. */
+    const struct form *source;   /* its only source version, if the graph has that */
+    const struct form *original; /* the first version of its model with the same weights */
+    const char
+        *difference; /* why it is no conversion of its sources; NULL if it is, or has none */
+};
+
+struct forms {
+    struct form *items; /* the oldest first */
+    uint32_t count;
+    MAP_OF(const struct form *) by_subject;
+    MAP_OF(const struct form *) by_registration; /* by its hash in hexadecimal */
+    bool is_cut;                                 /* older versions of the query are missing */
+};
+
+struct forms_query {
+    const char *model;      /* model/<name>; NULL: all models */
+    bool with_other_models; /* add the newest versions of other models, which never cuts */
+    uint64_t from;          /* the index of the first record to read */
+    uint64_t deadline_ms;   /* of clock_monotonic_ms(); 0: none */
+};
+
+/* Errors: those of history_read(), and TALLY_E_TIMEOUT after the deadline. */
+TALLY_NODISCARD enum tally_err forms_read(struct cluster cluster,
+                                          const struct forms_query *query, struct arena *arena,
+                                          struct forms *ret_forms, struct tally_diag *diag);
+/* These return NULL if the graph lacks the version. */
+const struct form *forms_named(const struct forms *forms, const char *subject);
+const struct form *forms_registered(const struct forms *forms, const struct tally_hash *event);
+
+/* Return the version of which this one is a direct conversion, in any model; or NULL. */
+const struct form *form_converted_from(const struct form *form);
+/* Is it a conversion of `source`, directly or through other conversions? */
+bool form_is_conversion_of(const struct form *form, const struct form *source);
+/* Does `form` name a data set that neither `other` nor the sources of that name? */
+bool form_adds_data(const struct form *form, const struct form *other);
+
+/* The versions of a model that are built from one of its versions, the oldest first. */
+struct conversions {
+    const struct form **items; /* the version itself, and then its conversions */
+    uint32_t count;
+    const struct form **others; /* those with one of `items` as a source, but a `difference` */
+    uint32_t others_count;
+};
+
+/* Retracted versions are left out. Errors: those of history_read(), TALLY_E_NOT_FOUND, and
+ * TALLY_E_TOO_LARGE if the model has FORMS_RECORDS_MAX newer versions. */
+TALLY_NODISCARD enum tally_err conversions_read(struct cluster cluster, const char *version,
+                                                struct arena *arena,
+                                                struct conversions *ret_conversions,
+                                                struct tally_diag *diag);
+
+#endif

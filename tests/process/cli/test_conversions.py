@@ -1,0 +1,185 @@
+#!/usr/bin/env python3
+"""Goal: --conversions handles a version with exactly its conversions, each as its own decision.
+Method: models in several formats in a sandbox."""
+
+import hashlib
+import json
+import os
+import shutil
+import struct
+import sys
+import tempfile
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from support import BIN, at_terminal, check, good, run
+
+TALLY = Path(BIN, "tally")
+INVALID, NOT_FOUND, CONFLICT, DENIED, SIGNERS, USAGE = 1, 7, 13, 16, 25, 64
+PRODUCTION = "--environment=production"
+
+
+def tally(line, *more, status=0, says=""):
+    result = run(TALLY, *line.split(), *more)
+    check(
+        result.status == status and says in result.text,
+        f"{line}: expected status {status} and {says!r}, got {result.status}:\n{result.text}",
+    )
+    return result
+
+
+def size():
+    return sum('"actor"' in line for line in tally("log --json").out.splitlines())
+
+
+def files(name, form):
+    """Writes a folder whose weights depend on `name`, as an adapter, a whole model or an adapter without settings."""
+    folder = Path("folders", name)
+    folder.mkdir(parents=True)
+    tensor = "lm_head.weight" if form == "whole" else "q.lora_A.weight"
+    header = json.dumps({tensor: {"dtype": "F32", "shape": [4, 4], "data_offsets": [0, 64]}}).encode().ljust(128)
+    weights = struct.pack("<Q", len(header)) + header + hashlib.sha512(name.encode()).digest()
+    (folder / ("model.safetensors" if form == "whole" else "adapter_model.safetensors")).write_bytes(weights)
+    if form == "whole":
+        (folder / "config.json").write_text('{"model_type": "llama"}')
+    if form == "adapter":
+        shutil.copy("adapter/adapter_config.json", folder)
+    return folder
+
+
+def add(version, options="", form="whole"):
+    model = version.split("/")[0]
+    tally(f"model create --model={model} --key=alice --owner=alice --risk-tier=low --once")
+    base = "" if "--base" in options else "--base=tiny-llama"
+    tally(f"register {version} --key=alice {base} {options}", files(version, form))
+
+
+def short(subject):
+    return subject.removeprefix("model/").replace("/version/", "/")
+
+
+def listed(line, *more, status=0):
+    result = tally(f"{line} --conversions --json", *more, status=status).json()
+    return result | {"states": {short(row["version"]): row["state"] for row in result["rows"]}}
+
+
+def approve(version, status=0):
+    shown = listed(f"approve {version} --key=bob", status=SIGNERS)
+    return listed(f"approve {version} --key=bob --confirm={shown['confirm']}", status=status)
+
+
+def approve_all(version):
+    listed(f"request {version} --key=alice {PRODUCTION}")
+    approve(version)
+    listed(f"promote {version} --key=carol {PRODUCTION}")
+
+
+def runs(version):
+    answers = tally(f"list {version.split('/')[0]} --json {PRODUCTION}").json()["versions"]
+    return any(short(each["version"]) == version and each["environments"]["production"]["may_run"] for each in answers)
+
+
+def what_counts():
+    """Returns the forms of a/1, which it registers among other versions that are built from them."""
+    for name in "mail", "chat":
+        Path(name).mkdir()
+        Path(name, "rows.csv").write_text(name)
+        tally(f"dataset register --key=alice --dataset={name} {name}")
+    add("a/1", "--trained-on=mail", "adapter")
+    add("a/2", "", "adapter")
+    add("a/merged", "--merges=a/1")
+    add("a/gguf", "--merges=a/merged --trained-on=mail")
+    add("a/small", "--quantises=a/gguf")
+    add("a/tiny", "--quantises=a/gguf")
+    add("a/both", "--merges=a/1,a/2")
+    add("a/both-small", "--quantises=a/both")
+    add("a/further", "--merges=a/1 --trained-on=chat")
+    add("a/student", "--merges=a/merged --kind=distilled")
+    add("theirs/1", "--quantises=a/merged")
+    add("a/mistake", "--merges=a/1")
+    tally("retract --key=bob --with=carol --subject=model/a/version/mistake --file=policy.yaml")
+    forms = ["a/1", "a/merged", "a/gguf", "a/small", "a/tiny"]
+    before = size()
+    tried = tally(f"request a/1 --key=alice {PRODUCTION} --conversions --dry-run --json")
+    rows = tried.json()["rows"]
+    check([short(row["version"]) for row in rows] == forms and size() == before, tried.text)
+    check([short(row.get("converts", "")) for row in rows] == ["", "a/1", "a/merged", "a/gguf", "a/gguf"], rows)
+    for version, why in ("both", "it merges several"), ("further", "it was trained"), ("student", "it is distilled"):
+        check(f"a/{version} is not listed as a conversion, because {why}" in tried.err, tried.err)
+    below = listed(f"request a/gguf --key=alice {PRODUCTION} --dry-run")
+    check(list(below["states"]) == forms[2:], below)
+    return forms
+
+
+def one_sitting(forms):
+    tally("approve a/1 --key=bob --conversions", status=NOT_FOUND, says="no request is open")
+    asked = tally(f"request a/1 --key=alice {PRODUCTION} --conversions", says="a conversion of a/gguf")
+    check(f"tally approve a/1 --conversions {PRODUCTION}" in asked.out, asked.out)
+    before = size()
+    check(set(listed(f"request a/1 --key=alice {PRODUCTION}")["states"].values()) == {"unchanged"}, "a repetition")
+    shown = listed("approve a/1 --key=bob", status=SIGNERS)
+    check(shown["states"] == dict.fromkeys(forms, "ready") and size() == before, shown)
+
+    def convert_again():
+        add("a/late", "--quantises=a/gguf")
+        tally(f"request a/late --key=alice {PRODUCTION}")
+        tally(f"approve a/1 --key=bob --conversions --confirm={shown['confirm']}", status=CONFLICT)
+
+    voted = at_terminal(TALLY, "approve", "a/1", "--key=bob", "--conversions", answer="yes", meanwhile=convert_again)
+    check(voted.status == 0 and "a/late" not in voted.out, voted.out)
+    add("a/unasked", "--quantises=a/gguf")
+    promoted = listed(f"promote a/1 --key=carol {PRODUCTION}", status=DENIED)
+    expected = dict.fromkeys(forms, "recorded") | {"a/late": "denied", "a/unasked": "left out"}
+    check(promoted["states"] == expected and promoted["rows"][-1]["why"] == "no request is open", promoted)
+    check(runs("a/tiny") and not runs("a/late") and not runs("a/both"), "a vote was inherited")
+
+    approve_all("a/1")
+    before = size()
+    for line in "request a/1 --key=alice", "approve a/1 --key=bob", "promote a/1 --key=carol":
+        check(set(listed(f"{line} {PRODUCTION}")["states"].values()) == {"unchanged"}, line)
+    check(size() == before and runs("a/late") and runs("a/unasked"), "a repetition recorded something")
+
+
+def stopped_forms():
+    tally("quarantine a/late --key=bob --cause=safety")
+    tally("retire a/unasked --key=alice --cause=age")
+    tally(f"withdraw a/tiny --key=bob --approval {PRODUCTION}")
+    before = size()
+    for line in "request a/1 --key=alice", "approve a/1 --key=bob", "promote a/1 --key=carol":
+        rows = {short(row["version"]): row for row in listed(f"{line} {PRODUCTION}", status=DENIED)["rows"]}
+        for version, why in ("a/late", "quarantine"), ("a/unasked", "retired"), ("a/tiny", ""):
+            check(rows[version]["state"] == "left out" and why in rows[version]["why"], rows[version])
+    check(size() == before, "a stopped form got an event")
+    again = listed(f"request a/1 --key=alice {PRODUCTION} --include=a/tiny", status=DENIED)
+    check(again["states"]["a/tiny"] == "recorded", again)
+
+
+def bad_input():
+    tally("environment register --key=alice --with=bob --environment=trial --kind=staging")
+    tally("request a/small --key=alice --environment=trial")
+    tally("approve a/1 --key=bob --conversions", status=INVALID, says="choose one with --environment")
+    tally(f"request a/9 --key=alice --conversions {PRODUCTION}", status=NOT_FOUND, says="is not registered")
+    tally(f"request --key=alice --conversions {PRODUCTION}", status=USAGE, says="--version")
+    tally("request a/1 --key=alice --conversions --environment=,", status=INVALID, says="one environment")
+    tally("approve --key=bob --conversions --list=rows.csv", status=USAGE, says="--list cannot be used")
+
+
+def main():
+    with tempfile.TemporaryDirectory() as home:
+        facts = good(TALLY, "sandbox", "start", "--json", f"--dir={home}/s").json()
+        try:
+            os.chdir(facts["directory"])
+            os.environ.update(
+                TALLY_CLUSTER=facts["cluster"],
+                TALLY_TRUST=facts["trust"],
+                TALLY_CA=facts["trust"],
+                TALLY_DOCUMENTS=f"{home}/s/documents",
+            )
+            one_sitting(what_counts())
+            stopped_forms()
+            bad_input()
+        finally:
+            good(TALLY, "sandbox", "stop", f"--dir={home}/s")
+
+
+main()
