@@ -13,6 +13,7 @@
 #ifndef TALLY_WORKFLOW_H
 #define TALLY_WORKFLOW_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <tally/client.h>
 #include <tally/err.h>
@@ -102,6 +103,26 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_models_list(struct tally_client *
                                                            const char *environment,
                                                            char **ret_json,
                                                            struct tally_diag *diag);
+
+/* Lists a version ("model/<name>/version/<version>") and its conversions, which the option
+ * --conversions of `tally request` selects, as a JSON array of subjects. The list is an
+ * unverified response. Free it with tally_event_free(). The errors are TALLY_E_INVALID,
+ * TALLY_E_NOT_FOUND, TALLY_E_TOO_LARGE and those of tally/client.h. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_conversions_list(struct tally_client *client,
+                                                                const char *version,
+                                                                char **ret_json,
+                                                                struct tally_diag *diag);
+
+/* Lists the forms of a model that an encoded stop leaves running, as the JSON object `forms` of
+ * docs/reference/effects.md. Other events have an empty list. The search can take some seconds,
+ * so call the function after the stop is recorded. If `is_recorded` is false, the list is a
+ * forecast for a dry run. A failed search gives an incomplete list, and no error. Free the
+ * result with tally_event_free(). The errors are TALLY_E_MALFORMED, TALLY_E_TOO_LARGE and
+ * TALLY_E_NO_MEMORY. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_forms_running(struct tally_client *client,
+                                                             const void *event, size_t size,
+                                                             bool is_recorded, char **ret_json,
+                                                             struct tally_diag *diag);
 
 /* Frees a result of the functions above. NULL is accepted. */
 TALLY_API void tally_event_free(char *event);

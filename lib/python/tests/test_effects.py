@@ -140,3 +140,18 @@ def test_a_stop_needs_no_dry_run_and_no_store(people, tmp_path, monkeypatch, cap
 @pytest.mark.parametrize(("refused", "lines"), [(None, 0), (0, 0), (300, 1)])
 def test_refusals_that_are_not_listed_are_counted(refused, lines):
     assert len(refusals(Effects(refused=refused))) == lines
+
+
+def test_a_stop_names_the_forms_that_still_run(people, tmp_path, caplog):  # noqa: F811
+    folder = approved_version(people, "formed", tmp_path)
+    weights = folder / "adapter_model.safetensors"
+    weights.write_bytes(weights.read_bytes()[:-1] + b"!")
+    people.author.register(folder, model="formed", version="small", quantises="formed/1")
+    assert people.author.conversions("formed/1") == ["formed/1", "formed/small"]
+    told = "formed/1 is a source of formed/small, and "
+    options = {"version": "formed/small", "cause": "safety"}
+    expected = people.approver.command("quarantine", dry_run=True, **options)
+    assert any(remark.startswith(told + "would") for remark in expected.remarks)
+    people.approver.record(people.approver.draft("quarantine", **options))
+    assert caplog.text.count(told + "may still run in production") == 1
+    assert "tally quarantine formed/1 --cause=safety" in caplog.text

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Goal: --conversions handles a version with exactly its conversions, each as its own decision.
-Method: models in several formats in a sandbox."""
+"""Goal: --conversions handles a version with exactly its conversions, each as its own decision, and a stop names
+exactly the forms that it leaves running. Method: models in several formats in a sandbox."""
 
 import hashlib
 import json
@@ -63,14 +63,11 @@ def listed(line, *more, status=0):
     return result | {"states": {short(row["version"]): row["state"] for row in result["rows"]}}
 
 
-def approve(version, status=0):
-    shown = listed(f"approve {version} --key=bob", status=SIGNERS)
-    return listed(f"approve {version} --key=bob --confirm={shown['confirm']}", status=status)
-
-
 def approve_all(version):
-    listed(f"request {version} --key=alice {PRODUCTION}")
-    approve(version)
+    """Includes the rows whose review warns of the change of format since the last approval."""
+    asked = listed(f"request {version} --key=alice {PRODUCTION}")
+    line = f"approve {version} --key=bob --include={','.join(asked['states'])}"
+    listed(f"{line} --confirm={listed(line, status=SIGNERS)['confirm']}")
     listed(f"promote {version} --key=carol {PRODUCTION}")
 
 
@@ -164,6 +161,82 @@ def bad_input():
     tally("approve --key=bob --conversions --list=rows.csv", status=USAGE, says="--list cannot be used")
 
 
+def left_running(line, *more):
+    """Makes a stop, and returns the forms that it names. Its dry run must forecast the same ones."""
+    tried = tally(f"{line} --dry-run", *more)
+    forecast, told = (tally(f"{line} --json {how}", *more).json()["forms"] for how in ("--dry-run", ""))
+    facts = [[item | {"text": ""} for item in forms["items"]] for forms in (forecast, told)]
+    check(told["complete"] and facts[0] == facts[1], (forecast, told))
+    check(tried.err.count("to stop it, run: ") == len(told["items"]), tried.err)
+    return {short(item["subject"]): item for item in told["items"]}
+
+
+def relations(items):
+    return {name: item["relation"] for name, item in items.items()}
+
+
+def declared_forms():
+    """Whichever form is stopped, and in whichever way, the commands that it names stop all the others."""
+    ways = {
+        "withdraw": (f"--key=bob --approval {PRODUCTION}", {"gguf": "conversion"}),
+        "retire": ("--key=alice --cause=age", {"gguf": "conversion"}),
+        "quarantine": ("--key=bob --cause=safety", {}),
+        "revoke": ("--key=bob --with=carol --cause=safety", {}),
+    }
+    for verb, (options, below) in ways.items():
+        add(f"{verb}/1", "", "adapter")
+        add(f"{verb}/2", "", "adapter")
+        add(f"{verb}/merged", f"--merges={verb}/1")
+        add(f"{verb}/gguf", f"--quantises={verb}/merged")
+        add(f"{verb}/onnx", f"--merges={verb}/1")
+        for first in 1, 2:
+            approve_all(f"{verb}/{first}")
+        add(f"{verb}/unapproved", f"--merges={verb}/1")
+        items = left_running(f"{verb} {verb}/merged {options}")
+        expected = {"1": "source", "onnx": "sibling"} | below
+        check(relations(items) == {f"{verb}/{name}": word for name, word in expected.items()}, items)
+        for item in reversed(items.values()):
+            signers = [option for option in options.split() if option.startswith(("--key", "--with"))]
+            last = tally(item["command"].removeprefix("tally "), *signers)
+        check("to stop it" not in last.text and runs(f"{verb}/2"), last.text)
+        check(not any(runs(f"{verb}/{name}") for name in ("1", "merged", "gguf", "onnx")), verb)
+
+
+def other_forms():
+    add("b/1", "", "adapter")
+    add("c/1", "--merges=b/1")
+    shutil.copytree("folders/b/1", "card")
+    Path("card/README.md").write_text("A model card.")
+    tally("register b/card --key=alice --base=tiny-llama card")
+    for version in "b/1", "b/card", "c/1":
+        approve_all(version)
+    check(relations(left_running(f"withdraw b/1 --key=bob --approval {PRODUCTION}")) == {"c/1": "conversion"}, "b/1")
+    tally(f"request b/1 --key=alice {PRODUCTION}")
+    check(left_running("withdraw b/1 --key=alice") == {}, "the withdrawal of a request names forms")
+
+
+def undeclared_forms():
+    for base in "big-7b", "big-7b.q4_k_m", "big-70b", "other-name":
+        tally(f"base register --key=alice --base={base}", files(base, "whole"))
+    add("d/1", "--base=big-7b --trained-on=chat", "adapter")
+    add("d/2026-q3", "--base=big-70b", "adapter")
+    add("d/2026-q4", "--base=big-70b", "adapter")
+    add("d/1-gguf", "--base=other-name", "bare")
+    add("e/1", "--base=big-70b", "adapter")
+    add("e/2", "--base=big-70b", "bare")
+    for version in "d/1", "d/2026-q3", "d/2026-q4", "d/1-gguf", "e/1", "e/2":
+        approve_all(version)
+    check(left_running("quarantine d/2026-q3 --key=bob --cause=safety") == {}, "a quarter is no format")
+    check(relations(left_running("quarantine e/1 --key=bob --cause=safety")) == {"e/2": "likely"}, "by format")
+    items = left_running("dataset withdraw --key=alice --dataset=chat --scope=part")
+    check(relations(items) == {"d/1-gguf": "likely"}, items)
+    items = left_running("base status --key=alice --with=bob --base=big-7b --status=revoked")
+    check(relations(items) == dict.fromkeys(["d/1-gguf", "base/big-7b.q4_k_m", "base/other-name"], "likely"), items)
+    told = tally(items["base/big-7b.q4_k_m"]["command"].removeprefix("tally "), "--key=alice", "--with=bob")
+    check("to stop it" not in told.text, "a revoked base is named")
+    tally("revoke d/1 --key=bob --with=carol --cause=safety", says="run: tally revoke d/1-gguf --cause=safety")
+
+
 def main():
     with tempfile.TemporaryDirectory() as home:
         facts = good(TALLY, "sandbox", "start", "--json", f"--dir={home}/s").json()
@@ -178,6 +251,9 @@ def main():
             one_sitting(what_counts())
             stopped_forms()
             bad_input()
+            declared_forms()
+            other_forms()
+            undeclared_forms()
         finally:
             good(TALLY, "sandbox", "stop", f"--dir={home}/s")
 

@@ -31,6 +31,7 @@
 #include "submit/confirm.h"
 #include "submit/declaration.h"
 #include "submit/leftover.h"
+#include "submit/still_running.h"
 #include "submit/submit_receipt.h"
 #include "submit/summary.h"
 
@@ -211,6 +212,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
                       "subject", event->subject, "warnings", submit->warnings);
 
         if (result->outcome.allowed) declaration_add_json(object, submit->client, event);
+        if (result->outcome.allowed) still_running_add_json(object, submit);
         if (json_object_update_new(object, preview_json(&preview)) == 0 &&
             (submit->extra == NULL || json_object_update_missing(object, submit->extra) == 0))
             err = out_json(output, json_incref(object));
@@ -221,6 +223,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
                  out_actor(event->actor));
         err = preview_print(output, &preview);
         if (result->outcome.allowed) declaration_print(output, submit->client, event);
+        if (result->outcome.allowed) still_running_print(submit);
     }
     return err == TALLY_OK ? preview_status(output, &preview) : output_fail(output, err, NULL);
 }

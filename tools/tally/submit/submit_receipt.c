@@ -33,6 +33,7 @@
 #include "status/denial.h"
 #include "status/effects.h"
 #include "submit/declaration.h"
+#include "submit/still_running.h"
 #include "submit/summary.h"
 
 /* ---- files that must not be replaced ---- */
@@ -337,6 +338,7 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
     (void)json_object_set(object, "effects", submit->effects);
     if (outcome->allowed) out_set_text(object, "next", submit->next);
     if (outcome->allowed) declaration_add_json(object, submit->client, &submit->pending.event);
+    if (outcome->allowed) still_running_add_json(object, submit);
     if (submit->extra != NULL) (void)json_object_update_missing(object, submit->extra);
     return out_json(submit->output, object);
 }
@@ -406,6 +408,7 @@ static void print_allowed(struct submit *submit, const struct tally_outcome *out
         print_sequel(submit, &summary);
     }
     declaration_print(submit->output, submit->client, &submit->pending.event);
+    still_running_print(submit);
     region_close(region);
 }
 

@@ -3,8 +3,10 @@
  * the oldest version resolves every link, and the links have no cycle. */
 #include "client/workflow/forms/forms.h"
 
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
+#include <tally/workflow.h>
 
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -234,12 +236,11 @@ enum tally_err forms_read(struct cluster cluster, const struct forms_query *quer
     struct reading reading = {cluster, query, arena, diag, .forms = ret_forms};
 
     *ret_forms = (struct forms){0};
-    enum tally_err err =
-        read_type(&reading, query->model, EVENT_VERSION_REGISTERED, query->from);
+    enum tally_err err = read_type(&reading, query->model, EVENT_VERSION_REGISTERED, 0);
 
     ret_forms->is_cut = reading.is_cut;
     if (err == TALLY_OK && reading.by_run.map.count > 0)
-        err = read_type(&reading, query->model, EVENT_RUN_STARTED, query->from);
+        err = read_type(&reading, query->model, EVENT_RUN_STARTED, 0);
     if (err == TALLY_OK && query->with_other_models && ret_forms->count > 0) {
         reading.skipped = query->model;
         err = read_type(&reading, NULL, EVENT_VERSION_REGISTERED,
@@ -299,5 +300,28 @@ enum tally_err conversions_read(struct cluster cluster, const char *version,
         err = listed[i] ? ARENA_APPEND(arena, found->items, found->count, form)
                         : ARENA_APPEND(arena, found->others, found->others_count, form);
     }
+    return err;
+}
+
+enum tally_err tally_conversions_list(struct tally_client *client, const char *version,
+                                      char **ret_json, struct tally_diag *diag)
+{
+    const struct cluster cluster = {&cluster_client_calls, client};
+    struct conversions found = {0};
+    struct arena *arena = NULL;
+
+    if (event_subject_kind(version, NULL) != SUBJECT_VERSION)
+        return fail(diag, TALLY_E_INVALID, "'%.200s' is not the subject of a version", version);
+    enum tally_err err = arena_open(0, &arena);
+    json_t *list = json_array();
+
+    if (err == TALLY_OK) err = conversions_read(cluster, version, arena, &found, diag);
+    for (uint32_t i = 0; err == TALLY_OK && i < found.count; i++)
+        if (json_array_append_new(list, json_string(found.items[i]->subject)) != 0)
+            err = TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK) *ret_json = json_dumps(list, JSON_COMPACT);
+    if (err == TALLY_OK && *ret_json == NULL) err = TALLY_E_NO_MEMORY;
+    json_decref(list);
+    arena_close(arena);
     return err;
 }

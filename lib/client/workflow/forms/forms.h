@@ -48,7 +48,6 @@ struct forms {
 struct forms_query {
     const char *model;      /* model/<name>; NULL: all models */
     bool with_other_models; /* add the newest versions of other models, which never cuts */
-    uint64_t from;          /* the index of the first record to read */
     uint64_t deadline_ms;   /* of clock_monotonic_ms(); 0: none */
 };
 

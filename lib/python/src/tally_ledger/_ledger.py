@@ -397,7 +397,11 @@ class Ledger:
         batch = self._batch(lib.tally_batch_prepare, [event], trust)
         encoded = batch.events[0]
         with self._client(brief=brief) as client:
-            return ask(dry_run_of, lib.tally_client_effects, client, encoded.data, encoded.size)
+            result = ask(dry_run_of, lib.tally_client_effects, client, encoded.data, encoded.size)
+        if brief or not result.allowed:  # a brief dry run precedes the event, which must not wait
+            return result
+        forms = _forms.warn(self, event, trust, recorded=False)
+        return replace(result, remarks=result.remarks + forms)
 
     @hides_seeds
     def post(self, event: Event) -> Posted:
@@ -754,6 +758,16 @@ class Ledger:
         The list is an unverified response. Use `check()` to decide whether a version may run.
         """
         return list(self._catalog("model/" + model.removeprefix("model/"), environment)["versions"])
+
+    @waits
+    def conversions(self, version: str, /) -> list[str]:
+        """List a version and its conversions, as `tally request --conversions` selects them.
+
+        Each is "MODEL/VERSION", for methods such as `request()`. The list is an unverified response.
+        """
+        keep: list[Any] = []
+        found = self._json(lib.tally_conversions_list, chars(subject_of("version", version), keep))
+        return ["/".join(subject.split("/")[1::2]) for subject in found]
 
     def _catalog(self, model: str | None, environment: str | None) -> Any:
         keep: list[Any] = []

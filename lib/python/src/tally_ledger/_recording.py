@@ -10,6 +10,7 @@ from concurrent.futures import TimeoutError as FutureTimeoutError
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from . import _forms
 from ._calls import waits
 from ._documents import Store
 from ._effects import Effects, refusals
@@ -206,6 +207,7 @@ def record(
     effects = expected.effects if expected is not None and expected.allowed else Effects()
     for refusal_text in refusals(effects):
         log.warning("after record %d, %s", receipt.index, refusal_text)
+    _forms.warn(ledger, event, service.trust, recorded=True)
     if erasure := event.get("erasure_executed"):
         with ledger._client() as client:
             Store(folder, ledger._trust, client, ledger._signers).erase(erasure["commitments"])
