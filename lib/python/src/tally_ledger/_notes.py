@@ -23,6 +23,8 @@ _ROUTINE = (
     r"the test digest is the one that record \d+ has for this test",
     r"the task '.+' is recorded as the suite .+",
     r"using base/\S+, the base of every source version",
+    r"using the only open request, which is for \S+",
+    r"using the environment \S+, the only one with an approval",
     r"using kind \w+, as .+ indicates.*",
     r"reading \S+ from .+",
     r"text for reviewers, which goes to the document store: .+",
