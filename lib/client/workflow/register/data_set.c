@@ -10,107 +10,24 @@
 #include "client/workflow/register/register.h"
 
 #include <jansson.h>
-#include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "artifact/file_list.h"
-#include "artifact/file_names.h"
 #include "artifact/weights.h"
-#include "artifact/weights/classify.h"
-#include "artifact/weights/digests.h"
-#include "base/count.h"
 #include "base/map.h"
-#include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/read/history.h"
 #include "client/read/releases.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/register/contents.h"
+#include "client/workflow/register/data_files.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/workflow.h"
 #include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
 #include "formats/event/event_documents.h"
 #include "formats/event/level.h"
-
-/* ---- the files through which data sets can overlap ------------------------------------- */
-
-/* Unrelated data sets often have the same documentation, schema or marker files, so these are
- * left out. docs/reference/model-folders.md, "Data sets", lists them. */
-
-/* The SHA-256 of each data file, ascending and without duplicates. */
-struct data_files {
-    size_t count;
-    struct tally_hash *digests;
-};
-
-static bool is_metadata(const char *path)
-{
-    static const char names[] =
-        "_success _metadata _common_metadata version vocab.txt vocab.json merges.txt "
-        "requirements.txt ";
-    static const char stems[] =
-        "config croissant datapackage dataset_dict dataset_info dataset_infos features info "
-        "manifest meta metadata schema special_tokens_map state tokenizer tokenizer_config ";
-    static const char labels[] = "class_names classes id2label label2id label_list label_map "
-                                 "label_names labelmap labels ";
-    const char *name = text_last_segment(path), *dot = strrchr(name, '.');
-
-    if (name[0] == '.' || text_word_in(names, name, strlen(name))) return true;
-    if (dot == NULL) return false;
-    /* Tables such as labels.csv usually have a row for each sample, so they are data. */
-    if (faults_ends(name, ".json .names .pbtxt .txt .yaml .yml") &&
-        text_word_in(labels, name, (size_t)(dot - name)))
-        return true;
-    if (faults_ends(name, ".avsc .proto .xsd .schema.json")) return true;
-    return text_word_in(".json .toml .xml .yaml .yml ", dot, strlen(dot)) &&
-           text_word_in(stems, name, (size_t)(dot - name));
-}
-
-static bool is_empty(const struct tally_manifest_file *file)
-{
-    static const char *const contents[] = {"", "\n", "\r\n", "[]", "[]\n", "{}", "{}\n"};
-
-    for (size_t i = 0; i < COUNT(contents); i++) {
-        struct tally_hash digest;
-
-        if (file->size != strlen(contents[i])) continue;
-        hash_sha256(contents[i], strlen(contents[i]), &digest);
-        if (hash_equal(&digest, &file->digest)) return true;
-    }
-    return false;
-}
-
-/* Errors: TALLY_E_NO_MEMORY. */
-static enum tally_err data_files_of(const struct tally_manifest *manifest, struct arena *arena,
-                                    struct data_files *ret_files)
-{
-    struct tally_hash *digests = arena_zalloc(arena, manifest->files_count, sizeof *digests);
-    size_t count = 0;
-
-    if (digests == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < manifest->files_count; i++) {
-        const struct tally_manifest_file *file = &manifest->files[i];
-
-        if (!is_empty(file) && !classify_is_documentation(file->path) &&
-            !is_metadata(file->path))
-            digests[count++] = file->digest;
-    }
-    *ret_files = (struct data_files){digests_distinct(digests, count), digests};
-    return TALLY_OK;
-}
-
-/* The position of a digest, or files->count if it is not among them. */
-static size_t data_files_find(const struct data_files *files, const struct tally_hash *digest)
-{
-    const struct tally_hash *found =
-        bsearch(digest, files->digests, files->count, sizeof *digest, hash_compare);
-
-    return found == NULL ? files->count : (size_t)(found - files->digests);
-}
 
 /* ---- the search for overlaps ------------------------------------------------------------- */
 
@@ -145,27 +62,12 @@ struct search {
     bool has_sources;
     MAP_OF(enum naming) related; /* all that have a file in common with it */
 
-    struct documents store;
-    bool has_store;
+    struct data_lists lists;
     MAP_OF(struct tally_hash) unknown; /* the primary digests of those with unknown files */
     MAP_OF(bool) compared; /* by primary digest: whether these data overlap, if that is known */
 };
 
 enum comparison { UNKNOWN, APART, OVERLAP };
-
-static uint32_t count_listed(const struct event_artifact *other)
-{
-    return other->files_count + other->primary_count;
-}
-
-/* The position of the other data set's listed file with this number, as data_files_find(). */
-static size_t find_listed(const struct search *search, const struct event_artifact *other,
-                          uint32_t number)
-{
-    return data_files_find(&search->files, number < other->files_count
-                                               ? &other->files[number]
-                                               : &other->digests[number - other->files_count]);
-}
 
 /* List a file if there is space. Is it listed now? */
 static bool choose(struct search *search, size_t at)
@@ -182,8 +84,8 @@ static size_t common_file(const struct search *search, const struct event_artifa
 {
     size_t best = search->files.count;
 
-    for (uint32_t i = 0; i < count_listed(other); i++) {
-        const size_t at = find_listed(search, other, i);
+    for (uint32_t i = 0; i < data_files_listed(other); i++) {
+        const size_t at = data_files_find_listed(&search->files, other, i);
 
         if (at == search->files.count) continue;
         if (search->listed[at]) return at;
@@ -229,8 +131,8 @@ static enum tally_err compare_flagged(void *context, const struct history_event 
 
     *ret_stop = false;
     if (MAP_GET(&search->flagged, item->event.subject) == NULL) return TALLY_OK;
-    for (uint32_t i = 0; i < count_listed(flagged); i++) {
-        const size_t at = find_listed(search, flagged, i);
+    for (uint32_t i = 0; i < data_files_listed(flagged); i++) {
+        const size_t at = data_files_find_listed(&search->files, flagged, i);
 
         if (at == search->files.count) continue;
         if (search->ranks[at] == IN_SOURCE) search->ranks[at] = IN_SOURCE_AND_FLAGGED;
@@ -240,43 +142,15 @@ static enum tally_err compare_flagged(void *context, const struct history_event 
     return TALLY_OK;
 }
 
-/* Read the file list that the event commits to, or else the one beside its receipt. */
-static enum tally_err read_list(const struct search *search, const struct event *event,
-                                struct arena *arena, struct tally_manifest *ret_list)
-{
-    const uint8_t *root = event_artifact(event, "data")->manifest_root.bytes;
-    char folder[PATH_MAX], path[PATH_MAX + LIMIT_SUBJECT_SIZE + 64];
-    struct event_documents documents;
-    struct document list;
-    enum tally_err err = event_documents(event, arena, &documents);
-
-    if (err != TALLY_OK) return err;
-    const struct event_document *named = event_document(&documents, MODEL_CARD_FILES);
-
-    if (named != NULL && search->has_store &&
-        documents_get(&search->store, &named->id, &list, NULL) == TALLY_OK) {
-        err = file_list_parse(bytes_of(list.data, (size_t)list.size), root, arena, ret_list,
-                              NULL);
-        document_free(&list);
-        return err;
-    }
-    if (search->run->context->remote != NULL) return TALLY_E_NOT_FOUND;
-    const char *receipts = text_variable("TALLY_RECEIPTS", folder, PATH_MAX);
-
-    (void)snprintf(path, sizeof path, "%s/dataset-%s.dataset.registered.tlog-proof.files",
-                   receipts != NULL ? receipts : ".", event->subject + strlen("dataset/"));
-    return file_list_read(disk_exists(path) ? path : text_last_segment(path), root, arena,
-                          ret_list, NULL);
-}
-
 /* If the source's file list is not available, only the files that it lists are known. */
 static enum tally_err rank_by_source(struct search *search, const struct event *source)
 {
     const struct event_artifact *data = event_artifact(source, "data");
     struct tally_manifest list = {0};
-    const enum tally_err err = event_lists_all_files(data)
-                                   ? TALLY_OK
-                                   : read_list(search, source, search->arena, &list);
+    const enum tally_err err =
+        event_lists_all_files(data)
+            ? TALLY_OK
+            : data_files_read_list(&search->lists, source, search->arena, &list);
 
     search->has_sources = true;
     for (size_t i = 0; err == TALLY_OK && i < list.files_count; i++) {
@@ -285,8 +159,8 @@ static enum tally_err rank_by_source(struct search *search, const struct event *
         if (at < search->files.count && search->ranks[at] == NOT_IN_SOURCE)
             search->ranks[at] = IN_SOURCE;
     }
-    for (uint32_t i = 0; i < count_listed(data); i++) {
-        const size_t at = find_listed(search, data, i);
+    for (uint32_t i = 0; i < data_files_listed(data); i++) {
+        const size_t at = data_files_find_listed(&search->files, data, i);
 
         if (at < search->files.count) search->ranks[at] = LISTED_BY_SOURCE;
     }
@@ -328,7 +202,7 @@ static enum tally_err compare_unlisted(const struct search *search, const struct
     if (event_lists_all_files(other)) return TALLY_OK;
     enum tally_err err = arena_open(0, &arena);
 
-    if (err == TALLY_OK) err = read_list(search, event, arena, &list);
+    if (err == TALLY_OK) err = data_files_read_list(&search->lists, event, arena, &list);
     if (err != TALLY_OK) *ret_comparison = UNKNOWN;
     for (size_t i = 0; err == TALLY_OK && i < list.files_count; i++)
         if (data_files_find(own, &list.files[i].digest) < own->count) *ret_comparison = OVERLAP;
@@ -427,7 +301,7 @@ static enum tally_err compare_candidates(struct search *search)
  * TALLY_E_NO_MEMORY. */
 static enum tally_err find_overlaps(struct workflow_run *run, struct search *search)
 {
-    search->has_store = workflow_store(run, &search->store, NULL) == TALLY_OK;
+    data_lists_open(run, &search->lists);
     search->listed = arena_zalloc(search->arena, search->files.count, sizeof(bool));
     enum tally_err err = search->listed == NULL ? TALLY_E_NO_MEMORY : rank_files(search);
 

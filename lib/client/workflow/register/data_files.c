@@ -1,0 +1,128 @@
+#include "client/workflow/register/data_files.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "artifact/file_list.h"
+#include "artifact/file_names.h"
+#include "artifact/weights/classify.h"
+#include "artifact/weights/digests.h"
+#include "base/count.h"
+#include "base/os/disk.h"
+#include "base/text/text.h"
+#include "client/workflow/register/contents.h"
+#include "client/workflow/workflow_documents.h"
+#include "crypto/hash.h"
+#include "formats/event/event_documents.h"
+
+static bool is_metadata(const char *path)
+{
+    static const char names[] =
+        "_success _metadata _common_metadata version vocab.txt vocab.json merges.txt "
+        "requirements.txt ";
+    static const char stems[] =
+        "config croissant datapackage dataset_dict dataset_info dataset_infos features info "
+        "manifest meta metadata schema special_tokens_map state tokenizer tokenizer_config ";
+    static const char labels[] = "class_names classes id2label label2id label_list label_map "
+                                 "label_names labelmap labels ";
+    const char *name = text_last_segment(path), *dot = strrchr(name, '.');
+
+    if (name[0] == '.' || text_word_in(names, name, strlen(name))) return true;
+    if (dot == NULL) return false;
+    /* Tables such as labels.csv usually have a row for each sample, so they are data. */
+    if (faults_ends(name, ".json .names .pbtxt .txt .yaml .yml") &&
+        text_word_in(labels, name, (size_t)(dot - name)))
+        return true;
+    if (faults_ends(name, ".avsc .proto .xsd .schema.json")) return true;
+    return text_word_in(".json .toml .xml .yaml .yml ", dot, strlen(dot)) &&
+           text_word_in(stems, name, (size_t)(dot - name));
+}
+
+static bool is_empty(const struct tally_manifest_file *file)
+{
+    static const char *const contents[] = {"", "\n", "\r\n", "[]", "[]\n", "{}", "{}\n"};
+
+    for (size_t i = 0; i < COUNT(contents); i++) {
+        struct tally_hash digest;
+
+        if (file->size != strlen(contents[i])) continue;
+        hash_sha256(contents[i], strlen(contents[i]), &digest);
+        if (hash_equal(&digest, &file->digest)) return true;
+    }
+    return false;
+}
+
+enum tally_err data_files_of(const struct tally_manifest *manifest, struct arena *arena,
+                             struct data_files *ret_files)
+{
+    struct tally_hash *digests = arena_zalloc(arena, manifest->files_count, sizeof *digests);
+    size_t count = 0;
+
+    if (digests == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        const struct tally_manifest_file *file = &manifest->files[i];
+
+        if (!is_empty(file) && !classify_is_documentation(file->path) &&
+            !is_metadata(file->path))
+            digests[count++] = file->digest;
+    }
+    *ret_files = (struct data_files){digests_distinct(digests, count), digests};
+    return TALLY_OK;
+}
+
+size_t data_files_find(const struct data_files *files, const struct tally_hash *digest)
+{
+    const struct tally_hash *found =
+        bsearch(digest, files->digests, files->count, sizeof *digest, hash_compare);
+
+    return found == NULL ? files->count : (size_t)(found - files->digests);
+}
+
+uint32_t data_files_listed(const struct event_artifact *data)
+{
+    return data->files_count + data->primary_count;
+}
+
+size_t data_files_find_listed(const struct data_files *files, const struct event_artifact *data,
+                              uint32_t number)
+{
+    return data_files_find(files, number < data->files_count
+                                      ? &data->files[number]
+                                      : &data->digests[number - data->files_count]);
+}
+
+void data_lists_open(struct workflow_run *run, struct data_lists *ret_lists)
+{
+    ret_lists->has_store = workflow_store(run, &ret_lists->store, NULL) == TALLY_OK;
+    ret_lists->is_remote = run->context->remote != NULL;
+}
+
+enum tally_err data_files_read_list(const struct data_lists *lists, const struct event *event,
+                                    struct arena *arena, struct tally_manifest *ret_list)
+{
+    const uint8_t *root = event_artifact(event, "data")->manifest_root.bytes;
+    char folder[PATH_MAX], path[PATH_MAX + LIMIT_SUBJECT_SIZE + 64];
+    struct event_documents documents;
+    struct document list;
+    enum tally_err err = event_documents(event, arena, &documents);
+
+    if (err != TALLY_OK) return err;
+    const struct event_document *named = event_document(&documents, MODEL_CARD_FILES);
+
+    if (named != NULL && lists->has_store &&
+        documents_get(&lists->store, &named->id, &list, NULL) == TALLY_OK) {
+        err = file_list_parse(bytes_of(list.data, (size_t)list.size), root, arena, ret_list,
+                              NULL);
+        document_free(&list);
+        return err;
+    }
+    if (lists->is_remote) return TALLY_E_NOT_FOUND;
+    const char *receipts = text_variable("TALLY_RECEIPTS", folder, PATH_MAX);
+
+    (void)snprintf(path, sizeof path, "%s/dataset-%s.dataset.registered.tlog-proof.files",
+                   receipts != NULL ? receipts : ".", event->subject + strlen("dataset/"));
+    return file_list_read(disk_exists(path) ? path : text_last_segment(path), root, arena,
+                          ret_list, NULL);
+}
