@@ -3,7 +3,7 @@
  * What a registration or a run claims about some content applies to every version with that
  * content, until it is retracted. Each version is read without and with the event, by the
  * functions that decide. A new claim is reported for approved versions, which changes.c finds,
- * and a retraction for all versions. */
+ * and for others if it lowers their class. A retraction is reported for all versions. */
 #include <stdio.h>
 
 #include "governance/eligibility/ancestry.h"
@@ -11,6 +11,7 @@
 #include "governance/eligibility/input_licences.h"
 #include "governance/policy/policy_words.h"
 #include "governance/rules/artifacts/registrations.h"
+#include "governance/state/classes.h"
 #include "ledger/remarks/remarks.h"
 
 enum {
@@ -158,14 +159,19 @@ enum tally_err claim_search_compare(struct claim_search *search, const char *ver
 
     if (err != TALLY_OK) return err;
     const bool is_approved = has_approval && !state.ended;
+    const bool tells_all = is_approved || event_retracts_registration(remarks->event);
+    bool has_classes = false;
 
-    if (!is_approved && !event_retracts_registration(remarks->event)) return TALLY_OK;
+    if (!tells_all && !state.ended) err = classes_exist(&stored, &has_classes);
+    if (err != TALLY_OK || !(tells_all || has_classes)) return err;
     err = read_side(search, &stored, version, false, &before);
     if (err != TALLY_OK || !before.touched ||
         before.provenance.items[0].registration.retracted_index != 0)
         return err;
     err = read_side(search, &stored, version, true, &after);
-    if (err == TALLY_OK) tell_changes(search, &before, &after, is_approved);
+    if (err == TALLY_OK &&
+        (tells_all || remarks_class_falls(&before.classes.value, &after.classes.value)))
+        tell_changes(search, &before, &after, is_approved);
     return err;
 }
 
@@ -270,6 +276,8 @@ static bool visit_registration(void *context, struct bytes key, struct bytes val
     search->expired = options->expired != NULL && options->expired(options->context);
     if (!search->expired && event_subject_kind(subject, NULL) == SUBJECT_VERSION)
         search->err = claim_search_compare(search, subject, false);
+    if (!search->expired && event_subject_kind(subject, NULL) == SUBJECT_DATASET)
+        search->err = remarks_of_lost_class(search, subject);
     return !search->expired && search->err == TALLY_OK;
 }
 
@@ -277,10 +285,14 @@ enum tally_err claim_search_end(struct claim_search *search)
 {
     struct remarks *remarks = search->remarks;
     const bool retracts = event_retracts_registration(remarks->event);
+    bool has_classes = false;
     enum tally_err err = TALLY_OK;
 
     if (retracts)
         err = remarks_scan(remarks, 'O', text_bytes("model/"), visit_registration, search);
+    if (err == TALLY_OK && retracts) err = classes_exist(&remarks->before, &has_classes);
+    if (err == TALLY_OK && has_classes && search->err == TALLY_OK && !search->expired)
+        err = remarks_scan(remarks, 'O', text_bytes("dataset/"), visit_registration, search);
     if (err == TALLY_OK) err = search->err;
     if (err != TALLY_OK) return err;
     if (search->changed > VERSIONS_LISTED)
@@ -293,7 +305,7 @@ enum tally_err claim_search_end(struct claim_search *search)
             "the node had no time to examine them all; 'tally report derived' lists those "
             "that use the content of %s",
             remarks->event->subject);
-    else if (retracts && search->changed == 0)
+    else if (retracts && search->changed == 0 && search->lowered == 0)
         remarks_add(remarks, "the event changes no input, licence or risk tier of another "
                              "version, and no data class");
     return TALLY_OK;

@@ -18,7 +18,6 @@
 #include "formats/event/outcome.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/corrected.h"
-#include "governance/eligibility/input_classes.h"
 #include "governance/rule_table/rules.h"
 #include "ledger/storage/codec.h"
 #include "ledger/views/version_inputs.h"
@@ -471,12 +470,13 @@ static enum tally_err remarks_of_version(struct remarks *remarks)
     struct registration registration;
     enum tally_err err = registration_get(&remarks->after, version, &registration);
 
+    tell_if_long(remarks, &remarks->facts->usage.provenance);
     if (err == TALLY_OK && registration.index != 0)
         err = find_unusable(&remarks->after, remarks->govern->time_ms, version, &registration,
                             &text);
     if (err == TALLY_OK && text != NULL)
         remarks_add(remarks, "%s cannot be approved at present: %s", version, text);
-    return err;
+    return err == TALLY_OK ? remarks_of_training_class(remarks) : err;
 }
 
 /* ---- the inputs for which an event is denied ---- */
@@ -591,36 +591,6 @@ static enum tally_err judge_kind(struct remarks *remarks)
     return err;
 }
 
-/* Say so if a data set does not get the class that its registration or correction states. */
-static enum tally_err judge_class(struct remarks *remarks, uint32_t stated)
-{
-    const char *subject = remarks->event->subject;
-    struct provenance provenance;
-    struct input_classes classes;
-
-    if (stated == 0) return TALLY_OK;
-    enum tally_err err = provenance_read(&remarks->after, remarks->facts->governance.level,
-                                         subject, NULL, NULL, &provenance);
-
-    if (err == TALLY_OK) err = input_classes_find(&remarks->after, &provenance, &classes);
-    if (err != TALLY_OK) return err;
-    if (classes.value.highest > stated)
-        remarks_add(
-            remarks, "%s counts as %s, and not as %s, because %s states that class; %s",
-            subject, class_word(classes.value.highest), class_word((uint8_t)stated),
-            classes.value.stated_by,
-            remarks->event->type == EVENT_CORRECTION_RECORDED
-                ? "if that class is wrong, correct that data set too"
-                : "'tally correct' can lower the class of an edition, but an unchanged copy "
-                  "keeps the class of its original");
-    else if (class_value_class(&classes.value) == 0 && classes.value.unclassified != NULL)
-        remarks_add(
-            remarks,
-            "the class of %s stays unknown, because %s has none; 'tally correct' states it",
-            subject, classes.value.unclassified);
-    return TALLY_OK;
-}
-
 /* Judge the event by the state after it. */
 static enum tally_err judge_outcome(struct remarks *remarks)
 {
@@ -638,7 +608,7 @@ static enum tally_err judge_outcome(struct remarks *remarks)
     case EVENT_CORRECTION_RECORDED:
         if (event->correction_recorded.kind != 0) return judge_kind(remarks);
         if (event->correction_recorded.data_class != 0)
-            return judge_class(remarks, event->correction_recorded.data_class);
+            return remarks_of_class(remarks, event->correction_recorded.data_class);
         if (!bytes_begin_with(text_bytes(event->correction_recorded.field),
                               text_bytes(EVENT_OVERRIDE)))
             return TALLY_OK;
@@ -663,7 +633,7 @@ static enum tally_err judge_outcome(struct remarks *remarks)
     case EVENT_BREAKGLASS_REVIEWED:
         return remarks_of_review(remarks);
     case EVENT_DATASET_REGISTERED: {
-        const enum tally_err err = judge_class(remarks, event->stated_class);
+        const enum tally_err err = remarks_of_class(remarks, event->stated_class);
 
         return err == TALLY_OK ? remarks_of_data_set(remarks) : err;
     }
@@ -676,9 +646,8 @@ static enum tally_err judge_outcome(struct remarks *remarks)
         return TALLY_OK;
     case EVENT_RUN_STARTED:
         tell_if_long(remarks, &remarks->facts->usage.provenance);
-        return TALLY_OK;
+        return remarks_of_training_class(remarks);
     case EVENT_VERSION_REGISTERED:
-        tell_if_long(remarks, &remarks->facts->usage.provenance);
         return remarks_of_version(remarks);
     case EVENT_BASE_MODEL_STATUS:
         return event->bytes_changed.status == STATUS_REVOKED ? remarks_of_stop(remarks)

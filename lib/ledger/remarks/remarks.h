@@ -95,6 +95,7 @@ struct claim_search {
     struct arena *arena; /* holds one version, and is reset for the next */
     MAP_OF(bool) seen;   /* the versions that were compared */
     uint32_t changed;    /* of those */
+    uint32_t lowered;    /* the data sets whose class a retraction lowers */
     bool expired;
     enum tally_err err;
 };
@@ -108,5 +109,18 @@ TALLY_NODISCARD enum tally_err claim_search_compare(struct claim_search *search,
                                                     const char *version, bool has_approval);
 /* For a retraction, compare all other versions. Then say what the remarks leave out. */
 TALLY_NODISCARD enum tally_err claim_search_end(struct claim_search *search);
+
+/* ---- data classes (classes.c) ---- */
+
+struct class_value;
+/* Can a policy require less after this change? */
+bool remarks_class_falls(const struct class_value *before, const struct class_value *after);
+/* A registration or a correction that states this class for a data set; 0: it states none. */
+TALLY_NODISCARD enum tally_err remarks_of_class(struct remarks *remarks, uint32_t stated);
+/* A run or a version that rests on data of unknown class. */
+TALLY_NODISCARD enum tally_err remarks_of_training_class(struct remarks *remarks);
+/* Say so if a retraction lowers the class of this data set. */
+TALLY_NODISCARD enum tally_err remarks_of_lost_class(struct claim_search *search,
+                                                     const char *data_set);
 
 #endif
