@@ -33,8 +33,10 @@
 #include "client/workflow/metrics.h"
 #include "client/workflow/notes.h"
 #include "client/workflow/once.h"
+#include "client/workflow/register/data_sources.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/register.h"
+#include "client/workflow/register/same_weights.h"
 #include "client/workflow/remote.h"
 #include "client/workflow/result_file.h"
 #include "client/workflow/workflow_documents.h"
@@ -859,6 +861,7 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK && run->row == &workflow_register) {
         err = register_make(run);
         if (err == TALLY_OK) err = once_find(run);
+        if (err == TALLY_OK) err = same_weights_tell(run);
         return err == TALLY_OK ? workflow_screen_staged(run) : err;
     }
     if (err == TALLY_OK) err = report_path_take(run);
@@ -873,6 +876,7 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK) err = workflow_commit_files(run);
     if (err == TALLY_OK) err = find_incident(run);
     if (err == TALLY_OK) err = find_all(run);
+    if (err == TALLY_OK) err = data_sources_recall(run);
     if (err == TALLY_OK) err = once_find(run);
     if (err == TALLY_OK && run->row->type == EVENT_DATASET_REGISTERED && run->repeated == NULL)
         err = data_set_take(run);

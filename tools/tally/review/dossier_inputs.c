@@ -8,6 +8,7 @@
 #include "client/read/mistakes.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/provenance.h"
+#include "review/dossier_overlaps.h"
 #include "review/dossier_work.h"
 #include "review/subject_state.h"
 
@@ -23,6 +24,7 @@ struct walk {
     MAP_OF(bool) seen;            /* the set of the subjects and the referenced hashes so far */
     struct dossier_inputs found;  /* the queue, in the order in which they were found */
     size_t visited;               /* how many of those have their state */
+    struct dossier_overlaps overlaps;
     /* The connection of the inputs that are being added: */
     enum dossier_link link;
     const char *from;
@@ -128,6 +130,7 @@ static enum tally_err visit_next(struct walk *walk)
         return add_named(walk, registered);
     }
     if (registered->type == EVENT_DATASET_REGISTERED) {
+        dossier_overlaps_keep(&walk->overlaps, registered, walk->scratch);
         walk->link = DOSSIER_LINK_DERIVED;
         for (uint32_t i = 0; i < registered->derived_from.count; i++)
             add_input(walk, registered->derived_from.items[i]);
@@ -235,6 +238,7 @@ enum tally_err dossier_inputs_add(struct dossier_work *work, bool only_base)
     }
     if (err == TALLY_OK) err = only_base ? find_base(&walk) : find_all(&walk);
     for (size_t i = 0; i < walk.found.count; i++) keep_input(work, &walk.found.items[i]);
+    if (err == TALLY_OK) err = dossier_overlaps_add(work, &walk.overlaps, walk.scratch);
     arena_close(walk.records.arena);
     region_close(walk.scratch);
     return err;

@@ -22,6 +22,7 @@
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/register/contents.h"
 #include "client/workflow/register/data_files.h"
+#include "client/workflow/register/data_sources.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/workflow.h"
 #include "client/workflow/workflow_documents.h"
@@ -60,7 +61,8 @@ struct search {
     uint32_t listed_count;
     enum rank *ranks; /* for each of `files` */
     bool has_sources;
-    MAP_OF(enum naming) related; /* all that have a file in common with it */
+    MAP_OF(enum naming) related;   /* all that have a file in common with it */
+    struct data_overlaps overlaps; /* the registrations that were found to have one */
 
     struct data_lists lists;
     MAP_OF(struct tally_hash) unknown; /* the primary digests of those with unknown files */
@@ -222,6 +224,18 @@ static enum tally_err add_related(struct search *search, const char *subject,
     return TALLY_OK;
 }
 
+static enum tally_err keep_overlap(struct search *search, const struct history_event *item)
+{
+    const struct bytes bytes = arena_copy(search->arena, item->event.bytes);
+    struct history_event kept = {.index = item->index};
+    const enum tally_err err = bytes.data == NULL
+                                   ? TALLY_E_NO_MEMORY
+                                   : event_decode(bytes, search->arena, &kept.event, NULL);
+
+    if (err != TALLY_OK) return err;
+    return ARENA_APPEND(search->arena, search->overlaps.items, search->overlaps.count, kept);
+}
+
 static enum tally_err compare_registration(void *context, const struct history_event *item,
                                            bool *ret_stop)
 {
@@ -253,8 +267,11 @@ static enum tally_err compare_registration(void *context, const struct history_e
 
     if (overlap == NULL) return TALLY_E_NO_MEMORY;
     *overlap = comparison == OVERLAP;
-    return *overlap ? add_related(search, subject, connected ? UNNAMED : OVERLAPPING)
-                    : TALLY_OK;
+    if (!*overlap) return TALLY_OK;
+    const enum tally_err err = keep_overlap(search, item);
+
+    return err == TALLY_OK ? add_related(search, subject, connected ? UNNAMED : OVERLAPPING)
+                           : err;
 }
 
 static bool is_fully_listed(void *context, const struct history_event *item)
@@ -473,6 +490,27 @@ static enum tally_err describe_new(struct workflow_run *run, struct search *sear
     return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, NULL);
 }
 
+/* The sources decide which files of a large data set are listed, so a new source needs a second
+ * comparison. */
+static enum tally_err compare(struct workflow_run *run, struct search *search, bool may_ask)
+{
+    const struct search empty = *search;
+    bool has_new_source = false;
+    enum tally_err err = describe_new(run, search);
+
+    if (err == TALLY_OK) err = find_overlaps(run, search);
+    search->overlaps.files = &search->files;
+    search->overlaps.primary = &search->primary;
+    search->overlaps.lists = &search->lists;
+    if (err == TALLY_OK)
+        err = data_sources_declare(run, &search->overlaps, may_ask, &has_new_source);
+    if (err != TALLY_OK || !has_new_source || search->files.count <= OVERLAPS_LISTED_MAX)
+        return err;
+    *search = empty;
+    err = describe_new(run, search);
+    return err == TALLY_OK ? find_overlaps(run, search) : err;
+}
+
 static enum tally_err connect_data_set(struct workflow_run *run, struct tally_hash root,
                                        bool is_first_attempt)
 {
@@ -480,8 +518,7 @@ static enum tally_err connect_data_set(struct workflow_run *run, struct tally_ha
     enum tally_err err = arena_open(0, &search.arena);
 
     if (err != TALLY_OK) return context_fail(run->context, err, NULL);
-    err = describe_new(run, &search);
-    if (err == TALLY_OK) err = find_overlaps(run, &search);
+    err = compare(run, &search, is_first_attempt);
     if (err == TALLY_OK) err = list_files(run, &search);
     if (err == TALLY_OK && is_first_attempt && search.files.count >= OVERLAPS_LISTED_MAX)
         err = commit_list(run);

@@ -947,11 +947,6 @@ enum tally_err register_make(struct workflow_run *run)
     if (err == TALLY_OK) note_findings_in_files(run->context, base, &adapter, &view);
     if (err == TALLY_OK) err = set_refs(run, base, NULL);
     if (err == TALLY_OK) advise_on_sources(run, kind);
-    if (err == TALLY_OK && run->context->remote == NULL && prompts_are_layers_for(run, base))
-        context_note(run->context,
-                     "the model has only the weights of %s, so revoking it can stop every "
-                     "model with them; --prompts-for=%s registers only its other layers",
-                     base, base);
     return err == TALLY_OK ? set_payload(run, base, &adapter, kind) : err;
 }
 

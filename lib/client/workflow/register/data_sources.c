@@ -1,0 +1,495 @@
+/* Common files prove an overlap, but not its direction. The one source that they prove is the
+ * oldest data set that holds every data file of the new one; a later holder may be a mixture
+ * with unrelated sources.
+ *
+ * Invariant: a link that nobody asked for only adds findings and classes. Naming a source can
+ * also take some away (docs/reference/eligibility.md), in the three ways that find_obstacle()
+ * excludes. Where one of them is possible, the link counts as only likely. */
+#include "client/workflow/register/data_sources.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/map.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "client/workflow/defaults/defaults.h"
+#include "crypto/hash.h"
+
+static const char sources_field[] = "derived_from";
+
+enum { NAMES_DECLARED_MAX = 8, LIKELY_SHOWN = 3 };
+
+/* What is known about a subject that is related to the new data set. */
+struct relative {
+    const struct event *event; /* its registration, if it has a common file; or NULL */
+    bool is_overlap;           /* it has a common file, or --shares-files-with names it */
+    bool is_retracted;
+    bool has_exemption;   /* an override exempts some subject from a finding against it */
+    bool is_reclassified; /* it has a correction of its class */
+    bool is_input;        /* the new data set is derived from it, directly or not */
+    bool adds_nothing;    /* naming it would bring no further findings */
+    bool is_descendant;   /* it is the proven source, or is derived from that */
+};
+
+struct linking {
+    struct workflow_run *run;
+    const struct data_overlaps *overlaps;
+    struct arena *arena;
+    MAP_OF(struct relative) relatives; /* by subject */
+    bool *declared; /* for each data file: a source that the user named has it */
+    bool *held;     /* scratch space of the same size */
+    const struct history_event *holder; /* the oldest with all data files, or NULL */
+    const char *obstacle;               /* why the holder is not declared, or NULL */
+};
+
+static const struct event_artifact *data_of(const struct event *event)
+{
+    return event_artifact(event, "data");
+}
+
+static bool has_content(const struct event *event, const struct tally_hash *primary)
+{
+    return data_of(event)->primary_count > 0 && hash_equal(data_of(event)->digests, primary);
+}
+
+static bool are_same_data(const struct event *a, const struct event *b)
+{
+    return hash_equal(&data_of(a)->manifest_root, &data_of(b)->manifest_root) ||
+           (data_of(b)->primary_count > 0 && has_content(a, data_of(b)->digests));
+}
+
+/* Mark the data files that a registered data set is known to have. */
+static enum tally_err mark_files(const struct data_files *files, const struct data_lists *lists,
+                                 const struct event *event, bool *marks, bool *ret_is_complete)
+{
+    struct tally_manifest list = {0};
+    struct arena *arena = NULL;
+
+    for (uint32_t i = 0; i < data_files_listed(data_of(event)); i++) {
+        const size_t at = data_files_find_listed(files, data_of(event), i);
+
+        if (at < files->count) marks[at] = true;
+    }
+    *ret_is_complete = event_lists_all_files(data_of(event));
+    if (*ret_is_complete) return TALLY_OK;
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err == TALLY_OK) err = data_files_read_list(lists, event, arena, &list);
+    *ret_is_complete = err == TALLY_OK;
+    for (size_t i = 0; err == TALLY_OK && i < list.files_count; i++) {
+        const size_t at = data_files_find(files, &list.files[i].digest);
+
+        if (at < files->count) marks[at] = true;
+    }
+    arena_close(arena);
+    return err == TALLY_E_NO_MEMORY ? err : TALLY_OK;
+}
+
+/* Count the common files that no declared source has. */
+static enum tally_err count_undeclared(const struct linking *linking, const struct event *event,
+                                       size_t *ret_count)
+{
+    const struct data_files *files = linking->overlaps->files;
+    bool is_complete = false;
+
+    memset(linking->held, 0, files->count * sizeof *linking->held);
+    const enum tally_err err =
+        mark_files(files, linking->overlaps->lists, event, linking->held, &is_complete);
+
+    *ret_count = 0;
+    for (size_t i = 0; i < files->count; i++)
+        if (linking->held[i] && !linking->declared[i]) (*ret_count)++;
+    return err;
+}
+
+/* ---- what the ledger says about the related data sets ---- */
+
+/* Every subject that this file looks up has an entry from the start, so pointers stay valid. */
+static struct relative *relative_of(const struct linking *linking, const char *subject)
+{
+    return MAP_GET(&linking->relatives, subject);
+}
+
+static enum tally_err list_relatives(struct linking *linking)
+{
+    const json_t *payload = linking->run->payload;
+    struct relative *relative;
+
+    JSON_EACH (json_object_get(payload, sources_field), name) {
+        relative = MAP_PUT(linking->arena, &linking->relatives, json_string_value(name));
+        if (relative == NULL) return TALLY_E_NO_MEMORY;
+        relative->is_input = true;
+    }
+    JSON_EACH (json_object_get(payload, "shares_files_with"), name) {
+        relative = MAP_PUT(linking->arena, &linking->relatives, json_string_value(name));
+        if (relative == NULL) return TALLY_E_NO_MEMORY;
+        relative->is_overlap = true;
+    }
+    for (uint32_t i = 0; i < linking->overlaps->count; i++) {
+        const struct event *event = &linking->overlaps->items[i].event;
+
+        for (uint32_t k = 0; k < event->derived_from.count; k++)
+            if (MAP_PUT(linking->arena, &linking->relatives, event->derived_from.items[k]) ==
+                NULL)
+                return TALLY_E_NO_MEMORY;
+        relative = MAP_PUT(linking->arena, &linking->relatives, event->subject);
+        if (relative == NULL) return TALLY_E_NO_MEMORY;
+        relative->event = event;
+        relative->is_overlap = true;
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err note_correction(void *context, const struct history_event *item)
+{
+    const struct event *event = &item->event;
+    struct relative *relative = relative_of(context, event->subject);
+
+    if (relative == NULL) return TALLY_OK;
+    relative->is_retracted |= event_retracts_registration(event);
+    relative->is_reclassified |= event->correction_recorded.data_class != 0;
+    relative->has_exemption |=
+        text_same(event->correction_recorded.field, EVENT_OVERRIDE_FOR_VERSION);
+    return TALLY_OK;
+}
+
+/* Fill in linking->declared. A source whose files are unknown may have them all. */
+static enum tally_err mark_declared(struct linking *linking, bool *ret_any)
+{
+    const struct data_files *files = linking->overlaps->files;
+    enum tally_err err = TALLY_OK;
+
+    *ret_any = false;
+    JSON_EACH (json_object_get(linking->run->payload, sources_field), name) {
+        const struct event *source = relative_of(linking, json_string_value(name))->event;
+        bool is_complete = true;
+
+        if (err != TALLY_OK || source == NULL) continue;
+        *ret_any = true;
+        err = mark_files(files, linking->overlaps->lists, source, linking->declared,
+                         &is_complete);
+        for (size_t i = 0; i < files->count && !is_complete; i++) linking->declared[i] = true;
+    }
+    return err;
+}
+
+/* ---- the proven source ---- */
+
+static enum tally_err find_holder(struct linking *linking)
+{
+    const struct data_overlaps *overlaps = linking->overlaps;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < overlaps->count && err == TALLY_OK; i++) {
+        const struct event *event = &overlaps->items[i].event;
+        size_t count = 0;
+
+        if (relative_of(linking, event->subject)->is_retracted) continue;
+        const bool is_copy = has_content(event, overlaps->primary);
+
+        if (!is_copy && data_of(event)->file_count >= overlaps->files->count)
+            err = count_undeclared(linking, event, &count);
+        if (!is_copy && count < overlaps->files->count) continue;
+        linking->holder = &overlaps->items[i];
+        break;
+    }
+    return err;
+}
+
+/* Does the ledger know that an edition overlaps its source? */
+static bool overlaps_source(const struct event *edition, const struct event *source)
+{
+    const struct event_artifact *a = data_of(edition), *b = data_of(source);
+
+    for (uint32_t i = 0; i < edition->shares_files_with.count; i++)
+        if (strcmp(edition->shares_files_with.items[i], source->subject) == 0) return true;
+    for (uint32_t i = 0; i < a->files_count; i++)
+        if (hash_among(&a->files[i], b->files, b->files_count) ||
+            hash_among(&a->files[i], b->digests, b->primary_count))
+            return true;
+    return a->primary_count > 0 && (hash_among(a->digests, b->files, b->files_count) ||
+                                    hash_among(a->digests, b->digests, b->primary_count));
+}
+
+/* Is it an edition of the holder with none of its files, such as a change of format? */
+static bool converts_holder(void *context, const struct history_event *item)
+{
+    const struct linking *linking = context;
+    const struct event *event = &item->event;
+
+    for (uint32_t i = 0; i < event->derived_from.count; i++) {
+        const struct relative *source = relative_of(linking, event->derived_from.items[i]);
+
+        if (source != NULL && source->event != NULL &&
+            are_same_data(source->event, &linking->holder->event) &&
+            !overlaps_source(event, source->event))
+            return true;
+    }
+    return false;
+}
+
+/* An edition inherits the exemptions of its sources. Its files then have their class only
+ * through those sources, which a correction can have lowered. And a split that names its source
+ * is not suspected of being in a conversion of that source. */
+static enum tally_err find_obstacle(struct linking *linking)
+{
+    const struct history_search editions = {.types = SEARCH_TYPES(EVENT_DATASET_REGISTERED),
+                                            .from = linking->holder->index + 1,
+                                            .oldest_first = true,
+                                            .accept = converts_holder,
+                                            .context = linking};
+    const struct history_event *conversion = NULL;
+    bool is_reclassified = false, has_other_data = false;
+
+    MAP_EACH (&linking->relatives, relative) {
+        if (!relative->is_overlap) continue;
+        if (relative->has_exemption) linking->obstacle = "pass on an exemption from a finding";
+        is_reclassified |= relative->is_reclassified;
+        has_other_data |=
+            relative->event == NULL || !are_same_data(relative->event, &linking->holder->event);
+    }
+    if (is_reclassified && has_other_data) linking->obstacle = "lower the data class";
+    if (linking->obstacle != NULL) return TALLY_OK;
+    const enum tally_err err = search_first(linking->run->cluster, &editions, linking->arena,
+                                            &conversion, &linking->run->diag);
+
+    if (conversion != NULL) linking->obstacle = "hide that a test is on training data";
+    return err;
+}
+
+static enum tally_err add_source(const struct linking *linking, const char *subject)
+{
+    relative_of(linking, subject)->is_input = true;
+    return out_insert_sorted(workflow_list(linking->run->payload, sources_field), subject)
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
+}
+
+/* The sources that only a later name of the same data states count for that name alone. */
+static enum tally_err declare_holder(const struct linking *linking)
+{
+    const struct data_overlaps *overlaps = linking->overlaps;
+    enum tally_err err = TALLY_OK;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < overlaps->count && err == TALLY_OK; i++) {
+        const struct event *event = &overlaps->items[i].event;
+        struct relative *relative = relative_of(linking, event->subject);
+
+        if (relative->is_retracted || !are_same_data(event, &linking->holder->event)) continue;
+        relative->is_descendant = true;
+        if (count == NAMES_DECLARED_MAX || (count > 0 && event->derived_from.count == 0))
+            continue;
+        count++;
+        err = add_source(linking, event->subject);
+        context_note(linking->run->context,
+                     "%s holds every data file of %s, so it is declared as a source, as with "
+                     "--derived-from=%s",
+                     event->subject, linking->run->subject, text_last_segment(event->subject));
+    }
+    return err;
+}
+
+/* ---- likely sources ---- */
+
+/* A copy inherits the sources of the same data, and a source is older than its editions. */
+static void mark_inputs(const struct linking *linking)
+{
+    for (uint32_t i = linking->overlaps->count; i > 0; i--) {
+        const struct event *event = &linking->overlaps->items[i - 1].event;
+
+        if (!relative_of(linking, event->subject)->is_input &&
+            !has_content(event, linking->overlaps->primary))
+            continue;
+        for (uint32_t k = 0; k < event->derived_from.count; k++)
+            relative_of(linking, event->derived_from.items[k])->is_input = true;
+    }
+}
+
+/* Return a source of this data set whose findings would miss the new one, or NULL. Call it for
+ * the oldest first. */
+static const char *missed_source(const struct linking *linking, const struct event *event)
+{
+    struct relative *relative = relative_of(linking, event->subject);
+    const char *missed = NULL;
+
+    for (uint32_t i = 0; i < event->derived_from.count; i++) {
+        const struct relative *source = relative_of(linking, event->derived_from.items[i]);
+
+        relative->is_descendant |= source->is_descendant;
+        if (!source->is_input && !source->adds_nothing) missed = event->derived_from.items[i];
+    }
+    relative->adds_nothing = missed == NULL;
+    return relative->is_descendant || relative->is_retracted ? NULL : missed;
+}
+
+static enum tally_err offer_source(const struct linking *linking, const char *source,
+                                   const char *missed, bool may_ask)
+{
+    const struct command_context *context = linking->run->context;
+    const char *subject = linking->run->subject;
+    char question[2 * LIMIT_SUBJECT_SIZE + 64], reason[128] = "";
+
+    if (linking->obstacle != NULL && strcmp(source, linking->holder->event.subject) == 0)
+        (void)snprintf(reason, sizeof reason,
+                       "; the command does not add that itself, because it could %s",
+                       linking->obstacle);
+    context_note(context,
+                 "warning: %s has files of %s, but does not name it as a source, so a "
+                 "withdrawal or a quarantine of %s will not reach it; if it was made from "
+                 "that data set, it needs --derived-from=%s%s",
+                 subject, source, missed, text_last_segment(source), reason);
+    (void)snprintf(question, sizeof question, "Was %s made from %s, and should it say so?",
+                   subject, source);
+    if (!may_ask || context->ask == NULL || !context->ask(context->context, question))
+        return TALLY_OK;
+    const enum tally_err err = add_source(linking, source);
+
+    relative_of(linking, source)->is_descendant = true;
+    mark_inputs(linking);
+    context_note(context, "%s is declared as a source", source);
+    return err;
+}
+
+static enum tally_err offer_likely(const struct linking *linking, bool may_ask)
+{
+    enum tally_err err = TALLY_OK;
+    uint32_t shown = 0;
+
+    mark_inputs(linking);
+    for (uint32_t i = 0; i < linking->overlaps->count && err == TALLY_OK; i++) {
+        const struct event *event = &linking->overlaps->items[i].event;
+        const char *missed = missed_source(linking, event);
+        size_t count = 0;
+
+        if (missed != NULL) err = count_undeclared(linking, event, &count);
+        if (err != TALLY_OK || count == 0) continue;
+        if (shown++ == LIKELY_SHOWN) {
+            context_note(linking->run->context,
+                         "warning: further data sets with files of %s have sources that it "
+                         "does not name, such as %s",
+                         linking->run->subject, event->subject);
+            break;
+        }
+        err = offer_source(linking, event->subject, missed, may_ask);
+    }
+    return err;
+}
+
+static enum tally_err declare(struct linking *linking, bool may_ask)
+{
+    struct workflow_run *run = linking->run;
+    const size_t files_count = linking->overlaps->files->count;
+    bool has_declared = false;
+
+    linking->declared = arena_zalloc(linking->arena, files_count, sizeof(bool));
+    linking->held = arena_zalloc(linking->arena, files_count, sizeof(bool));
+    if (linking->declared == NULL || linking->held == NULL) return TALLY_E_NO_MEMORY;
+    enum tally_err err = list_relatives(linking);
+
+    if (err == TALLY_OK) err = mark_declared(linking, &has_declared);
+    if (err == TALLY_OK)
+        err = history_scan_type(run->cluster, EVENT_CORRECTION_RECORDED, note_correction,
+                                linking, &run->diag);
+    if (err == TALLY_OK && !has_declared) err = find_holder(linking);
+    if (err == TALLY_OK && linking->holder != NULL) {
+        /* Another name for the first data with these files inherits their sources. */
+        if (has_content(&linking->holder->event, linking->overlaps->primary)) return TALLY_OK;
+        err = find_obstacle(linking);
+        if (err == TALLY_OK && linking->obstacle == NULL) err = declare_holder(linking);
+    }
+    return err == TALLY_OK ? offer_likely(linking, may_ask) : err;
+}
+
+enum tally_err data_sources_declare(struct workflow_run *run,
+                                    const struct data_overlaps *overlaps, bool may_ask,
+                                    bool *ret_added)
+{
+    const size_t given = json_array_size(json_object_get(run->payload, sources_field));
+    struct linking linking = {.run = run, .overlaps = overlaps};
+
+    *ret_added = false;
+    if (run->context->remote != NULL || overlaps->count == 0 || overlaps->files->count == 0)
+        return TALLY_OK;
+    enum tally_err err = arena_open(0, &linking.arena);
+
+    if (err == TALLY_OK) err = declare(&linking, may_ask);
+    arena_close(linking.arena);
+    *ret_added = json_array_size(json_object_get(run->payload, sources_field)) > given;
+    return find_checked(run, err);
+}
+
+/* ---- the same command again ---- */
+
+/* Only a data set with a common file can have been added. */
+static enum tally_err may_be_added(struct workflow_run *run, const struct data_files *files,
+                                   const char *source, bool *ret_may)
+{
+    struct history history = {.count = 0};
+
+    *ret_may = false;
+    if (event_subject_kind(source, NULL) != SUBJECT_DATASET) return TALLY_OK;
+    enum tally_err err = find_history(run, source, EVENT_DATASET_REGISTERED, &history);
+
+    if (err != TALLY_OK || history.count == 0) return err;
+    bool *marks = arena_zalloc(run->arena, files->count, sizeof *marks);
+    bool is_complete = true;
+    struct data_lists lists;
+
+    data_lists_open(run, &lists);
+    if (marks == NULL ||
+        mark_files(files, &lists, &history.events[0].event, marks, &is_complete) != TALLY_OK)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    *ret_may = !is_complete;
+    for (size_t i = 0; i < files->count; i++) *ret_may |= marks[i];
+    return TALLY_OK;
+}
+
+static enum tally_err recall_from(struct workflow_run *run, const struct event *earlier)
+{
+    const json_t *given = json_object_get(run->payload, sources_field);
+    const struct event_subjects *sources = &earlier->derived_from;
+    struct data_files files;
+
+    if (sources->count <= json_array_size(given) ||
+        !hash_equal(&data_of(earlier)->manifest_root, &run->manifest.root))
+        return TALLY_OK;
+    if (data_files_of(&run->manifest, run->arena, &files) != TALLY_OK)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    size_t given_count = 0;
+
+    for (uint32_t i = 0; i < sources->count; i++) {
+        bool fits = false;
+
+        JSON_EACH (given, name) fits |= text_same(json_string_value(name), sources->items[i]);
+        if (fits) given_count++;
+        const enum tally_err err =
+            fits ? TALLY_OK : may_be_added(run, &files, sources->items[i], &fits);
+
+        if (err != TALLY_OK || !fits) return err;
+    }
+    if (given_count < json_array_size(given)) return TALLY_OK;
+    enum tally_err err = workflow_set(run, sources_field, json_array());
+
+    for (uint32_t i = 0; i < sources->count && err == TALLY_OK; i++)
+        err = workflow_append(run->context, json_object_get(run->payload, sources_field),
+                              json_string(sources->items[i]));
+    return err;
+}
+
+enum tally_err data_sources_recall(struct workflow_run *run)
+{
+    struct history history = {.count = 0};
+
+    if (run->row->type != EVENT_DATASET_REGISTERED || run->context->remote != NULL)
+        return TALLY_OK;
+    if (run->earlier != NULL) return recall_from(run, run->before);
+    if (!context_flag(run->context, "once")) return TALLY_OK;
+    const enum tally_err err =
+        find_history(run, run->subject, EVENT_DATASET_REGISTERED, &history);
+
+    return err == TALLY_OK && history.count > 0 ? recall_from(run, &history.events[0].event)
+                                                : err;
+}

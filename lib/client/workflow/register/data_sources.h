@@ -1,0 +1,29 @@
+/* data_sources - Declares the source of a new data set if hashes prove it, and asks or warns if
+ * a source is only likely.
+ *
+ * Findings pass between data sets with a common file, but those against the sources of the one
+ * do not reach the other. Only `derived_from` carries them. The drafts of remote callers are
+ * never changed. Errors, reported: TALLY_E_NO_MEMORY, and those of the client. One thread. */
+#ifndef REGISTER_DATA_SOURCES_H
+#define REGISTER_DATA_SOURCES_H
+
+#include "client/workflow/register/data_files.h"
+
+/* What the comparison of a new data set has found. */
+struct data_overlaps {
+    const struct data_files *files;   /* of the new data set */
+    const struct tally_hash *primary; /* its primary digest */
+    const struct data_lists *lists;
+    uint32_t count;
+    struct history_event *items; /* the registrations with one of its files, the oldest first */
+};
+
+/* Add to the payload's `derived_from`. *ret_added tells whether it did. */
+TALLY_NODISCARD enum tally_err data_sources_declare(struct workflow_run *run,
+                                                    const struct data_overlaps *overlaps,
+                                                    bool may_ask, bool *ret_added);
+/* For a retry or with --once, take over the sources that the same command has added before, so
+ * that the events are equal. Call it before once_find(). */
+TALLY_NODISCARD enum tally_err data_sources_recall(struct workflow_run *run);
+
+#endif

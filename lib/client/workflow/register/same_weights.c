@@ -1,0 +1,254 @@
+#include "client/workflow/register/same_weights.h"
+
+#include <string.h>
+
+#include "base/map.h"
+#include "base/text/text.h"
+#include "client/read/mistakes.h"
+#include "client/workflow/defaults/defaults.h"
+#include "client/workflow/register/prompts.h"
+#include "client/workflow/remote.h"
+#include "crypto/hash.h"
+#include "formats/event/prompts.h"
+
+/* No search term selects the versions on a base, so only the newest ones are read. */
+enum { MODELS_SHOWN = 8, VERSIONS_READ_MAX = 50000 };
+enum { MODELS_TEXT_SIZE = MODELS_SHOWN * (LIMIT_NAME_SIZE + 16) + 32 };
+
+struct owners {
+    struct workflow_run *run;
+    struct arena *arena;
+    char model[LIMIT_SUBJECT_SIZE + 1];    /* of the new version */
+    const struct event_artifact *artifact; /* of the new version */
+    struct tally_hash *own;                /* the digests to which its findings attach */
+    uint32_t own_count;
+    struct history mistakes;
+    bool knows_mistakes;
+    MAP_OF(bool) bases;  /* those that have these weights */
+    MAP_OF(bool) models; /* the other models concerned */
+    const char *first;   /* the oldest base with these weights, or else such a version */
+    uint32_t read_count;
+    bool has_more; /* further models are or may be concerned */
+};
+
+/* ---- the version's own weights ---- */
+
+/* A version owns the primary weights that no direct input contains, or else all of them. */
+static enum tally_err find_own(struct owners *owners, const struct event *event)
+{
+    const struct event_artifact *artifact = owners->artifact;
+    const size_t size = artifact->primary_count * sizeof *owners->own;
+    enum tally_err err = TALLY_OK;
+
+    if (artifact->primary_count == 0) return TALLY_OK;
+    owners->own = arena_alloc(owners->arena, size);
+    if (owners->own == NULL) return TALLY_E_NO_MEMORY;
+    memcpy(owners->own, artifact->digests, size);
+    owners->own_count = artifact->primary_count;
+    for (uint32_t i = 0; i < event->refs_count && artifact->primary_count > 1; i++) {
+        struct history_event input;
+        uint32_t kept = 0;
+
+        if (event->refs[i].rel != REL_BASE && event->refs[i].rel != REL_MERGES) continue;
+        err = history_event(owners->run->cluster, &event->refs[i].event_hash, owners->arena,
+                            &input, &owners->run->diag);
+        if (err != TALLY_OK) return err;
+        const struct event_artifact *contained = event_own_artifact(&input.event);
+
+        for (uint32_t k = 0; k < owners->own_count; k++)
+            if (contained == NULL ||
+                !hash_among(&owners->own[k], contained->digests, contained->digests_count))
+                owners->own[kept++] = owners->own[k];
+        owners->own_count = kept;
+    }
+    if (owners->own_count > 0) return TALLY_OK;
+    memcpy(owners->own, artifact->digests, size);
+    owners->own_count = artifact->primary_count;
+    return TALLY_OK;
+}
+
+static bool has_own_weights(const struct owners *owners, const struct event *event)
+{
+    const struct event_artifact *ours = owners->artifact, *theirs = event_own_artifact(event);
+
+    if (theirs == NULL) return false;
+    if (hash_equal(&ours->manifest_root, &theirs->manifest_root)) return true;
+    if (!hash_is_zero(&ours->weights) && hash_equal(&ours->weights, &theirs->weights))
+        return true;
+    for (uint32_t i = 0; i < owners->own_count; i++)
+        if (hash_among(&owners->own[i], theirs->digests, theirs->primary_count)) return true;
+    return false;
+}
+
+/* ---- who else has them ---- */
+
+/* Most registrations find nothing, and then need no list of retractions. */
+static enum tally_err is_retracted(struct owners *owners, const char *subject, bool *ret_is)
+{
+    const enum tally_err err = owners->knows_mistakes
+                                   ? TALLY_OK
+                                   : mistakes_read(owners->run->cluster, NULL, owners->arena,
+                                                   &owners->mistakes, &owners->run->diag);
+
+    owners->knows_mistakes = true;
+    *ret_is = err == TALLY_OK && mistakes_have(&owners->mistakes, subject);
+    return err;
+}
+
+static enum tally_err add_model(struct owners *owners, const char *version, bool *ret_stop)
+{
+    char model[LIMIT_SUBJECT_SIZE + 1];
+    bool retracted = false;
+
+    if (strcmp(find_model(version, model), owners->model) == 0 ||
+        MAP_GET(&owners->models, model) != NULL)
+        return TALLY_OK;
+    const enum tally_err err = is_retracted(owners, version, &retracted);
+
+    if (err != TALLY_OK || retracted) return err;
+    if (owners->models.map.count == MODELS_SHOWN) {
+        owners->has_more = *ret_stop = true;
+        return TALLY_OK;
+    }
+    if (owners->first == NULL) owners->first = arena_strdup(owners->arena, version);
+    return owners->first != NULL && MAP_PUT(owners->arena, &owners->models, model) != NULL
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
+}
+
+/* What is built on a retracted base has been retracted before it. */
+static enum tally_err visit_base(void *context, const struct history_event *item,
+                                 bool *ret_stop)
+{
+    struct owners *owners = context;
+    const char *subject = item->event.subject;
+    bool retracted = false;
+
+    *ret_stop = false;
+    if (!has_own_weights(owners, &item->event)) return TALLY_OK;
+    const enum tally_err err = is_retracted(owners, subject, &retracted);
+
+    if (err != TALLY_OK || retracted) return err;
+    if (owners->first == NULL) owners->first = arena_strdup(owners->arena, subject);
+    return owners->first != NULL && MAP_PUT(owners->arena, &owners->bases, subject) != NULL
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
+}
+
+static enum tally_err visit_copy(void *context, const struct history_event *item,
+                                 bool *ret_stop)
+{
+    *ret_stop = false;
+    return has_own_weights(context, &item->event)
+               ? add_model(context, item->event.subject, ret_stop)
+               : TALLY_OK;
+}
+
+static enum tally_err visit_user(void *context, const struct history_event *item,
+                                 bool *ret_stop)
+{
+    struct owners *owners = context;
+
+    *ret_stop = ++owners->read_count == VERSIONS_READ_MAX;
+    owners->has_more |= *ret_stop;
+    return MAP_GET(&owners->bases, item->event.version_registered.base) != NULL
+               ? add_model(owners, item->event.subject, ret_stop)
+               : TALLY_OK;
+}
+
+static enum tally_err find_owners(struct owners *owners)
+{
+    struct workflow_run *run = owners->run;
+    struct event_terms terms = {0};
+    const struct history_search bases = {.types = SEARCH_TYPES(EVENT_BASE_MODEL_REGISTERED),
+                                         .terms = &terms,
+                                         .oldest_first = true,
+                                         .context = owners};
+    const struct history_search users = {.types = SEARCH_TYPES(EVENT_VERSION_REGISTERED),
+                                         .context = owners};
+    struct history_search copies = bases;
+
+    copies.types = users.types;
+    event_terms_add(&terms, owners->arena, term_of_digest(&owners->artifact->manifest_root));
+    if (!hash_is_zero(&owners->artifact->weights))
+        event_terms_add(&terms, owners->arena, term_of_digest(&owners->artifact->weights));
+    for (uint32_t i = 0; i < owners->own_count; i++)
+        event_terms_add(&terms, owners->arena, term_of_digest(&owners->own[i]));
+    enum tally_err err = search_each(run->cluster, &bases, visit_base, &run->diag);
+
+    if (err == TALLY_OK) err = search_each(run->cluster, &copies, visit_copy, &run->diag);
+    if (err != TALLY_OK || owners->bases.map.count == 0 || owners->has_more) return err;
+    return search_each(run->cluster, &users, visit_user, &run->diag);
+}
+
+/* ---- the warning ---- */
+
+static void warn(const struct owners *owners)
+{
+    struct workflow_run *run = owners->run;
+    char models[MODELS_TEXT_SIZE];
+    struct text text = text_begin(models, sizeof models);
+
+    MAP_EACH (&owners->models, each)
+        text_put(&text, "%s%s", text.at == 0 ? "" : ", ", map_key(each));
+    if (owners->has_more)
+        text_put(&text, "%s", text.at == 0 ? "possibly older models" : " and possibly others");
+    context_note(run->context,
+                 "warning: %s has the weights of %s, so a failed result, a quarantine or a "
+                 "revocation of it can also stop everything that has those weights or is built "
+                 "on them; %s%s",
+                 run->subject, owners->first,
+                 text.at == 0 ? "no other model uses them yet" : "that concerns ", models);
+    if (run->context->remote == NULL && prompts_are_layers_for(run, owners->first))
+        context_note(run->context, "--prompts-for=%s registers only the model's other layers",
+                     owners->first);
+    else if (owners->bases.map.count > 0)
+        context_note(run->context,
+                     "register prompts for the base with --prompts-for=%s, and keep a score of "
+                     "the untuned base as a document of your own version, with 'tally attest'",
+                     owners->first);
+}
+
+static enum tally_err search(struct owners *owners)
+{
+    struct workflow_run *run = owners->run;
+    struct event *event = arena_alloc(owners->arena, sizeof *event);
+    struct bytes encoded = {0};
+
+    if (event == NULL) return TALLY_E_NO_MEMORY;
+    /* An invalid event is refused later. An application does not own the weights. */
+    if (workflow_encode(run, 1, NULL, &encoded, &run->diag) != TALLY_OK ||
+        event_decode(encoded, owners->arena, event, NULL) != TALLY_OK ||
+        event_is_hosted(event) || event_is_prompts(event))
+        return TALLY_OK;
+    owners->artifact = event_own_artifact(event);
+    const enum tally_err err = find_own(owners, event);
+
+    return err == TALLY_OK ? find_owners(owners) : err;
+}
+
+enum tally_err same_weights_tell(struct workflow_run *run)
+{
+    const struct command_context *context = run->context;
+    struct owners owners = {.run = run};
+
+    if (run->repeated != NULL || remote_is_confined(context)) return TALLY_OK;
+    (void)find_model(run->subject, owners.model);
+    enum tally_err err = arena_open(0, &owners.arena);
+
+    if (err == TALLY_OK) err = search(&owners);
+    if (err != TALLY_OK)
+        context_note(context, "warning: cannot tell which other models have these weights: %s",
+                     tally_err_text(err));
+    owners.has_more |= err != TALLY_OK;
+    const bool is_shared = owners.first != NULL;
+
+    if (is_shared) warn(&owners);
+    arena_close(owners.arena);
+    if (!is_shared || run->earlier != NULL || context->ask == NULL ||
+        context->ask(context->context,
+                     "Findings against this version can stop other models. Register it?"))
+        return TALLY_OK;
+    return context_failf(context, TALLY_E_SIGNERS,
+                         "nothing was signed, because the answer was not 'yes'");
+}
