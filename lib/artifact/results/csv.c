@@ -243,7 +243,7 @@ void csv_read(struct reader *reader, struct bytes text)
     bool has_values = false;
 
     if (reader->err == TALLY_OK && table.count > 0 && !sklearn_read_table(reader, &table)) {
-        table_read(reader, &table, "");
+        attributes_read(reader, &table, "");
         plain_interpret(reader);
     }
     if (results->incomplete != NULL) return;

@@ -478,7 +478,7 @@ static void add_records(struct reader *reader, const char *suite, struct element
                                      : row->written[column];
         }
     }
-    if (reader->err == TALLY_OK) table_read(reader, &table, suite);
+    if (reader->err == TALLY_OK) attributes_read(reader, &table, suite);
 }
 
 /* ---- the forms of Tally ---------------------------------------------------------------- */
@@ -577,6 +577,24 @@ static void add_object(struct reader *reader, const char *suite, struct elements
             reader_ignore(reader, document.items[i].key);
 }
 
+/* Reads a list of records as a table, if the only selector is its path. */
+static bool add_selected_table(struct reader *reader, const char *suite,
+                               struct elements document, bool is_array)
+{
+    const char *at = reader->select;
+    const struct selection found = follow_path(reader, document, is_array, &at);
+
+    if (*at != '\0' || found.value.kind != JSON_KIND_ARRAY) return false;
+    const struct elements list = element_open(reader, found.value);
+
+    if (list.count == 0 || !are_records(reader, list)) return false;
+    reader->results->is_selected = true;
+    add_records(reader, suite, list);
+    for (uint32_t i = 0; found.incomplete != NULL && i < reader->results->tasks_count; i++)
+        reader->results->tasks[i].incomplete = found.incomplete;
+    return true;
+}
+
 static void add_values(struct reader *reader, const char *suite, struct elements document,
                        bool is_array)
 {
@@ -598,7 +616,8 @@ static void add_values(struct reader *reader, const char *suite, struct elements
         }
     } else if (strcmp(reader->select, ".") != 0 && !flat &&
                (!has_form || selects_path(reader, document, is_array))) {
-        add_selected(reader, document, is_array, suite);
+        if (!add_selected_table(reader, suite, document, is_array))
+            add_selected(reader, document, is_array, suite);
         return;
     }
     reader->results->certain = metrics.kind == JSON_KIND_OBJECT;

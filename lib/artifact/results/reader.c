@@ -678,11 +678,13 @@ static const char *keep_selected(struct reader *reader, const struct results_tas
     for (uint32_t i = 0; reader->err == TALLY_OK && i < task->metrics_count; i++) {
         const struct results_metric *metric = &task->metrics[i];
 
-        if (selects(at, size, metric->name))
-            reader_add(reader, kept,
-                       name == NULL ? metric->name
-                                    : reader_text(reader, "%s%s", name, metric->name + size),
-                       metric->group, metric->number);
+        if (!selects(at, size, metric->name)) continue;
+        reader_add(reader, kept,
+                   name == NULL ? metric->name
+                                : reader_text(reader, "%s%s", name, metric->name + size),
+                   metric->group, metric->number);
+        if (reader->err == TALLY_OK)
+            kept->metrics[kept->metrics_count - 1].former_group = metric->former_group;
     }
     return at + size;
 }

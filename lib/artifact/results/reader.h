@@ -14,8 +14,10 @@
 struct reader {
     struct arena *arena;
     struct results *results;
-    const char *select; /* the value of --select, or NULL */
-    const char *path;   /* of the file */
+    const char *select;    /* the value of --select, or NULL */
+    const char *path;      /* of the file */
+    bool omits_attributes; /* see results_read_without_attributes() */
+    bool lists_features;   /* each row is a feature, which can have a name such as loan_total */
     enum tally_err err;
     uint32_t values;  /* added so far, to all tasks */
     uint64_t scanned; /* bytes of JSON, counting every pass */
@@ -188,6 +190,9 @@ const char *selector_name(struct reader *reader, const char **at);
 
 /* Add the metrics of a long or wide table. Rows without a suite go to the task `suite`. */
 void table_read(struct reader *reader, const struct table *table, const char *suite);
+/* table_read(), which also names each group after its attribute if a column has that. The
+ * results must have no task yet. */
+void attributes_read(struct reader *reader, const struct table *table, const char *suite);
 
 /* ---- the parsers ----------------------------------------------------------------------- */
 

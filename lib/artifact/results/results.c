@@ -159,12 +159,10 @@ static bool read_file(struct reader *reader, int fd, uint64_t size)
     return first == '{' && !is_rich_text;
 }
 
-enum tally_err results_read_selected(const char *path, const char *select,
-                                     const char *select_name, struct arena *arena,
-                                     struct results *ret_results)
+static enum tally_err read_path(struct reader reader, const char *select_name)
 {
-    struct reader reader = {
-        .arena = arena, .results = ret_results, .select = select, .path = path};
+    struct results *ret_results = reader.results;
+    const char *path = reader.path, *select = reader.select;
     const char *dot = strrchr(path, '.');
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     bool meant = dot != NULL && reader_word_in(".csv .tsv .json .eval", dot);
@@ -192,6 +190,29 @@ enum tally_err results_read_selected(const char *path, const char *select,
     ret_results->format = RESULTS_OTHER; /* `why` keeps the reason */
     ret_results->tasks_count = 0;
     return TALLY_OK;
+}
+
+enum tally_err results_read_selected(const char *path, const char *select,
+                                     const char *select_name, struct arena *arena,
+                                     struct results *ret_results)
+{
+    const struct reader reader = {
+        .arena = arena, .results = ret_results, .select = select, .path = path};
+
+    return read_path(reader, select_name);
+}
+
+enum tally_err results_read_without_attributes(const char *path, const char *select,
+                                               const char *select_name, struct arena *arena,
+                                               struct results *ret_results)
+{
+    const struct reader reader = {.arena = arena,
+                                  .results = ret_results,
+                                  .select = select,
+                                  .path = path,
+                                  .omits_attributes = true};
+
+    return read_path(reader, select_name);
 }
 
 /* ---- output folders -------------------------------------------------------------------- */

@@ -43,6 +43,8 @@ enum results_number {
 struct results_metric {
     const char *name;
     const char *group; /* "" for the overall value */
+    /* The group as release 0.6.0 named it, such as "F" for "sex=F"; NULL if it is equal. */
+    const char *former_group;
     enum results_number kind;
     const char *number; /* if finite, [-]DIGITS[e[-]DIGITS]; otherwise as written */
     bool is_setting;    /* its name shows that it is no measurement; it is not to be recorded */
@@ -77,7 +79,8 @@ struct results {
     const char *adapter;        /* that was loaded on top of it, likewise; or "" */
     bool names_adapters;        /* the tool would have named an adapter, had it loaded one */
     const char *choice;         /* why only one of the tasks is about the version, or NULL */
-    bool certain; /* it is a tool's file, or has "metrics", or "metric" and "value" */
+    bool certain;          /* it is a tool's file, or has "metrics", or "metric" and "value" */
+    bool needs_attributes; /* results_read_without_attributes() cannot read the file */
     struct results_task *tasks;
     uint32_t tasks_count;          /* at least 1, unless the format is RESULTS_OTHER */
     struct tally_hash file_digest; /* of the bytes that were parsed; zero for an archive */
@@ -104,6 +107,13 @@ TALLY_NODISCARD enum tally_err results_read_selected(const char *path, const cha
                                                      const char *select_name,
                                                      struct arena *arena,
                                                      struct results *ret_results);
+/* The same, but a column of attributes does not become a part of the groups' names. The drafts
+ * for released clients need that. */
+TALLY_NODISCARD enum tally_err results_read_without_attributes(const char *path,
+                                                               const char *select,
+                                                               const char *select_name,
+                                                               struct arena *arena,
+                                                               struct results *ret_results);
 /* Keep those metrics of one task, with all their groups, that `select` names. Does nothing if
  * it is NULL or has been applied. Errors, with `why`: TALLY_E_INVALID, TALLY_E_TOO_LARGE. */
 TALLY_NODISCARD enum tally_err results_narrow(struct results *results, uint32_t index,

@@ -167,7 +167,8 @@ static void check_label(const struct layout *layout, uint32_t row, int column)
     char word[WORD_SIZE];
     const char *last = strrchr(word_of(cell, word), '_');
 
-    if (is_sum(word) || is_mean(word) || (last != NULL && is_sum(last + 1)))
+    if (is_sum(word) || is_mean(word) ||
+        (!layout->reader->lists_features && last != NULL && is_sum(last + 1)))
         reader_fail(layout->reader, TALLY_E_INVALID,
                     "%s is labelled '%s', which may be a %s of the other rows; remove it, or "
                     "label it 'overall' if it has the values for all samples",

@@ -16,9 +16,12 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/command_context.h"
+#include "client/read/history.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/metrics.h"
+#include "client/workflow/remote.h"
 #include "client/workflow/result_digest.h"
+#include "client/workflow/result_limits.h"
 #include "client/workflow/result_model.h"
 #include "client/workflow/result_values.h"
 #include "client/workflow/workflow.h"
@@ -142,15 +145,18 @@ static enum tally_err check_options(const struct report *report)
 {
     struct workflow_run *run = report->run;
     const bool attached = context_flag(run->context, "attach");
+    const char *reading = report->file.select != NULL   ? "select"
+                          : report->file.derive != NULL ? "derive"
+                                                        : NULL;
 
-    if (report->file.path == NULL && (attached || report->file.select != NULL))
+    if (report->file.path == NULL && (attached || reading != NULL))
         return context_failf(run->context, TALLY_E_INVALID, "--%s needs --report",
-                             attached ? "attach" : "select");
-    if (report->file.select != NULL && (attached || workflow_has(run, "metrics")))
+                             attached ? "attach" : reading);
+    if (reading != NULL && (attached || workflow_has(run, "metrics")))
         return context_failf(
             run->context, TALLY_E_INVALID,
-            "--select reads the metrics from the report, so it cannot be combined with --%s",
-            attached ? "attach" : "metrics");
+            "--%s reads the metrics from the report, so it cannot be combined with --%s",
+            reading, attached ? "attach" : "metrics");
     return TALLY_OK;
 }
 
@@ -166,6 +172,8 @@ static struct report report_of(struct workflow_run *run, const char *field,
                  .path = run->report,
                  .suite = context_text(run->context, "suite"),
                  .select = context_text(run->context, "select"),
+                 .derive = context_text(run->context, "derive"),
+                 .is_for_remote = remote_is_confined(run->context),
                  .is_failure = workflow_word_in(failures, out_text_in(run->payload, field)),
                  .screens_names = !context_flag(run->context, "record-names"),
                  .remedy = remedy}};
@@ -323,15 +331,68 @@ static bool turns_out_failed(void *owner)
     return true;
 }
 
+static struct group_limits find_limits(void *owner, const struct result_values *file)
+{
+    const struct report *report = owner;
+
+    return result_limits_find(report->run, file);
+}
+
 /* The values of an attached file are not recorded, so they decide nothing. */
 static enum tally_err take_screened(struct report *report,
                                     enum tally_err (*take_file)(struct report *report))
 {
     report->take_file = take_file;
     report->file.owner = report;
-    if (!context_flag(report->run->context, "attach"))
+    if (!context_flag(report->run->context, "attach")) {
         report->file.turns_out_failed = turns_out_failed;
+        if (!report->file.is_for_remote) report->file.find_limits = find_limits;
+    }
     return take_file(report);
+}
+
+static bool attaches_same_file(void *context, const struct history_event *item)
+{
+    const struct report *report = context;
+
+    return item->event.metrics.count == 0 &&
+           hash_equal(&item->event.judged.report_digest, &report->file.results.file_digest);
+}
+
+/* Release 0.6.0 could not read some tables with attributes, and attached them to a typed
+ * result. Such a command must still succeed, and --once must find its record. Returns why the
+ * table stays attached, or NULL. */
+static const char *why_attached(struct report *report)
+{
+    struct workflow_run *run = report->run;
+    const struct command_context quiet = {.say = NULL};
+    struct result_values trial = report->file;
+    const struct history_search earlier = {
+        .subject = run->subject,
+        .types = SEARCH_TYPES(EVENT_EVALUATION_RECORDED),
+        .terms = SEARCH_TERM(term_of_text(out_text_in(run->payload, "suite"))),
+        .accept = attaches_same_file,
+        .context = report};
+    const struct history_event *found = NULL;
+    json_t *list = NULL;
+
+    if (!trial.results.needs_attributes || !trial.may_attach || trial.select != NULL ||
+        trial.derive != NULL || !workflow_has(run, "suite") ||
+        !workflow_has(run, "suite_digest"))
+        return NULL;
+    if (workflow_has(run, "metrics")) return "the metrics are typed";
+    trial.context = &quiet;
+    trial.turns_out_failed = NULL;
+    trial.find_limits = NULL;
+    const enum tally_err err = result_values_metrics(&trial, &list);
+
+    json_decref(list);
+    if (err != TALLY_OK) return "its values cannot be recorded; leave out --result to see why";
+    if (context_flag(run->context, "once") &&
+        search_first(run->cluster, &earlier, run->arena, &found, &run->diag) == TALLY_OK &&
+        found != NULL)
+        return "it is already recorded without them";
+    return NULL;
 }
 
 static enum tally_err take_evaluation_file(struct report *report)
@@ -349,6 +410,12 @@ static enum tally_err take_evaluation_file(struct report *report)
         err = read_report(report);
     if (err == TALLY_OK) err = find_level(run, &report->file.level);
     if (err != TALLY_OK) return err;
+    const char *why = why_attached(report);
+
+    if (why != NULL) {
+        report->file.results.format = RESULTS_OTHER;
+        (void)snprintf(report->file.results.why, sizeof report->file.results.why, "%s", why);
+    }
     if (report->file.results.format == RESULTS_OTHER) {
         if (!attached && !workflow_has(run, "metrics") && workflow_has(run, "result"))
             context_note(run->context, "no metrics were read from %s: %s", report->file.path,
@@ -412,8 +479,10 @@ static enum tally_err take_monitoring_file(struct report *report)
 {
     struct workflow_run *run = report->run;
     const char *outcome = out_text_or_null(run->payload, "outcome");
-    const bool typed = report->file.select == NULL && outcome != NULL &&
-                       strcmp(outcome, "MONITORING_OUTCOME_MEASURED") != 0;
+    const bool reads = report->file.select != NULL ||
+                       (report->file.derive != NULL && !report->file.is_failure);
+    const bool typed =
+        !reads && outcome != NULL && strcmp(outcome, "MONITORING_OUTCOME_MEASURED") != 0;
     const struct command_context notes = {.say = say_as_note, .context = report};
     enum tally_err err = find_level(run, &report->file.level);
 

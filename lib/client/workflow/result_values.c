@@ -17,7 +17,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/command_context.h"
-#include "client/workflow/metrics.h"
+#include "client/workflow/group_limits.h"
 #include "client/workflow/workflow.h"
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
@@ -290,8 +290,9 @@ enum tally_err result_values_read(struct result_values *values)
         return context_fail(values->context, TALLY_E_NO_MEMORY, NULL);
     struct results *results = &values->results;
     const char *select_name = values->context->remote == NULL ? "--select" : "'select'";
-    const enum tally_err err = results_read_selected(values->path, values->select, select_name,
-                                                     values->arena, results);
+    const enum tally_err err =
+        (values->is_for_remote ? results_read_without_attributes : results_read_selected)(
+            values->path, values->select, select_name, values->arena, results);
 
     if (err == TALLY_OK) return err;
     const bool unreadable = values->may_attach && values->select == NULL &&
@@ -475,7 +476,7 @@ static enum tally_err leave_out(const struct result_values *values,
 }
 
 static enum tally_err add_metric(const struct result_values *values,
-                                 const struct results_metric *metric, json_t *list)
+                                 const struct results_metric *metric, struct group_values *list)
 {
     char name[LIMIT_METRIC_NAME_SIZE + 1], group[sizeof name] = "", label[3 * sizeof name];
     const bool overall = metric->group[0] == '\0';
@@ -494,42 +495,91 @@ static enum tally_err add_metric(const struct result_values *values,
                              "characters each",
                              values->path, name, LIMIT_METRIC_NAME_SIZE);
     (void)snprintf(label, sizeof label, "%s%s%s", name, overall ? "" : " for ", group);
-    if (metric->kind != RESULTS_FINITE) return leave_out(values, metric, label);
+    struct group_value value = {
+        {arena_strdup(values->arena, name), arena_strdup(values->arena, group), {0, 0}},
+        .is_left_out = metric->kind != RESULTS_FINITE};
+
+    if (metric->former_group != NULL && result_name_encode(metric->former_group, group))
+        value.former_group = arena_strdup(values->arena, group);
+    if (value.is_left_out) {
+        const enum tally_err err = leave_out(values, metric, label);
+
+        return err == TALLY_OK ? group_values_append(list, value) : err;
+    }
     if (values->level < LEVEL_ELIGIBILITY && (!overall || !event_segment_valid(name)))
         return context_failf(values->context, TALLY_E_LEVEL,
                              "%s: the metric '%s' needs feature level %d, and this ledger has "
                              "level %u; an admin can raise it with 'tally cluster upgrade'",
                              values->path, label, LEVEL_ELIGIBILITY, values->level);
-    json_t *value = metrics_decimal(metric->number);
-
-    if (value == NULL)
+    if (!metric_number_parse(metric->number, &value.metric.value))
         return context_failf(values->context, TALLY_E_INVALID,
                              "%s: %s is %s, but a value has at most %d significant digits and "
                              "an exponent of at most %d; round it",
                              values->path, label, metric->number, METRIC_DIGITS_MAX,
                              METRIC_EXPONENT_MAX);
-    return workflow_append(values->context, list,
-                           json_pack("{s:s, s:o, s:s*}", "name", name, "value", value, "group",
-                                     overall ? NULL : group));
+    return group_values_append(list, value);
+}
+
+/* Adds what --derive and the limits ask for. */
+static enum tally_err derive_values(const struct result_values *values,
+                                    struct group_values *list)
+{
+    enum tally_err err = TALLY_OK;
+    bool has_groups = false;
+
+    list->is_failure = values->is_failure;
+    list->is_selected = values->select != NULL && strcmp(values->select, ".") != 0;
+    if (values->derive != NULL) err = group_values_derive(list, values->derive);
+    for (uint32_t i = 0; i < list->count; i++)
+        has_groups |= list->items[i].metric.group[0] != '\0';
+    if (err != TALLY_OK || !has_groups || values->find_limits == NULL) return err;
+    const struct group_limits limits = values->find_limits(values->owner, values);
+
+    return group_limits_apply(&limits, list);
+}
+
+/* Appends the known values to the JSON of a payload. */
+static enum tally_err put_values(const struct group_values *values, json_t *list)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; err == TALLY_OK && i < values->count; i++) {
+        const struct metric *metric = &values->items[i].metric;
+
+        if (values->items[i].is_left_out) continue;
+        err = workflow_append(values->context, list,
+                              json_pack("{s:s, s:{s:I, s:I}, s:s*}", "name", metric->name,
+                                        "value", "value", (json_int_t)metric->value.value,
+                                        "exponent", (json_int_t)metric->value.exponent, "group",
+                                        metric->group[0] == '\0' ? NULL : metric->group));
+    }
+    return err;
 }
 
 /* A name that is already percent-encoded can equal the encoded form of another one. */
-static enum tally_err refuse_collision(const struct result_values *values, const json_t *list)
+static enum tally_err refuse_collision(const struct result_values *values,
+                                       const struct group_values *list)
 {
-    JSON_EACH (list, metric) {
-        const char *group = out_text_in(metric, "group");
+    json_t *seen = json_object();
+    enum tally_err err = TALLY_OK;
 
-        JSON_EACH (list, earlier) {
-            if (earlier == metric) break;
-            if (out_same(earlier, metric, "name") && out_is(earlier, "group", group))
-                return context_failf(values->context, TALLY_E_INVALID,
-                                     "%s: two names are both recorded as %s%s%s, because "
-                                     "non-ASCII characters are percent-encoded; rename one",
-                                     values->path, out_text_in(metric, "name"),
-                                     group[0] == '\0' ? "" : " for ", group);
-        }
+    for (uint32_t i = 0; err == TALLY_OK && i < list->count; i++) {
+        const struct metric *metric = &list->items[i].metric;
+        char key[2 * (LIMIT_METRIC_NAME_SIZE + 1)];
+
+        if (list->items[i].is_left_out) continue;
+        (void)snprintf(key, sizeof key, "%s\n%s", metric->name, metric->group);
+        if (json_object_get(seen, key) != NULL)
+            err = context_failf(values->context, TALLY_E_INVALID,
+                                "%s: two names are both recorded as %s%s%s, because "
+                                "non-ASCII characters are percent-encoded; rename one",
+                                values->path, metric->name,
+                                metric->group[0] == '\0' ? "" : " for ", metric->group);
+        else if (json_object_set_new(seen, key, json_true()) != 0)
+            err = context_fail(values->context, TALLY_E_NO_MEMORY, NULL);
     }
-    return TALLY_OK;
+    json_decref(seen);
+    return err;
 }
 
 /* Returns the first name that can be typed between single quotes. */
@@ -557,14 +607,17 @@ static void note_only_groups(const struct result_values *values, const json_t *l
         context_note(
             values->context,
             "%s has no overall values, only values of groups, such as the metric '%s' "
-            "for the group '%s'; a threshold without a group needs a row 'overall', and "
+            "for the group '%s'; a threshold without a group needs a row 'overall'%s, and "
             "rows that are metrics need the columns 'metric' and 'value'",
-            values->path, out_text_or_null(first, "name"), out_text_or_null(first, "group"));
+            values->path, out_text_or_null(first, "name"), out_text_or_null(first, "group"),
+            values->is_for_remote ? "" : " or --derive");
 }
 
 enum tally_err result_values_metrics(struct result_values *values, json_t **ret_metrics)
 {
     json_t *list = json_array();
+    struct group_values read = {
+        .context = values->context, .path = values->path, .arena = values->arena};
     enum recorded recorded = RECORDED_ALL;
     enum tally_err err = select_task(values);
 
@@ -575,15 +628,17 @@ enum tally_err result_values_metrics(struct result_values *values, json_t **ret_
 
         if (metric->is_setting || recorded == RECORDED_NONE) continue;
         if (recorded == RECORDED_ALL || metric->group[0] == '\0')
-            err = add_metric(values, metric, list);
+            err = add_metric(values, metric, &read);
     }
+    if (err == TALLY_OK) err = refuse_collision(values, &read);
+    if (err == TALLY_OK) err = derive_values(values, &read);
+    if (err == TALLY_OK) err = put_values(&read, list);
     if (err == TALLY_OK && json_array_size(list) > LIMIT_REPEATED)
         err = context_failf(values->context, TALLY_E_TOO_LARGE,
                             "%s has %zu values, and an event holds at most %d; name the "
                             "metrics to record, as in --select='%s'",
                             values->path, json_array_size(list), LIMIT_REPEATED,
                             first_selector(values));
-    if (err == TALLY_OK) err = refuse_collision(values, list);
     if (err == TALLY_OK && json_array_size(list) == 0 && !values->is_failure)
         err = context_failf(values->context, TALLY_E_INVALID, "%s has no metric with a value",
                             values->path);

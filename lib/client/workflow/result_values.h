@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "client/command_context.h"
 
+struct group_limits;
 struct json_t;
 
 struct result_values {
@@ -18,6 +19,8 @@ struct result_values {
     const char *path;
     const char *suite;  /* of --suite, or NULL */
     const char *select; /* of --select, or NULL */
+    const char *derive; /* of --derive, or NULL */
+    bool is_for_remote; /* the values must be those that release 0.6.0 gave a remote caller */
     bool is_failure;    /* the user typed a verdict that can never count as a pass */
     bool may_attach;    /* the user typed values, so a file that cannot be read is no error */
     bool screens_names; /* names that may be free text are refused, or left out of a failure */
@@ -26,6 +29,8 @@ struct result_values {
     /* Asked before free text is refused; may be NULL. If the values fail, it sets `is_failure`
      * and returns true. */
     bool (*turns_out_failed)(void *owner);
+    /* Asked if the selected task has groups; may be NULL. */
+    struct group_limits (*find_limits)(void *owner, const struct result_values *values);
     void *owner;
 
     struct arena *arena;

@@ -41,6 +41,9 @@
     TEXT_OPTION("select", "SELECTOR[,...]",                                                    \
                 "the metrics to read from the report: names, or paths in JSON such as "        \
                 "results/acc; NAME=PATH renames one, and '.' selects all"),                    \
+        TEXT_OPTION("derive", "METRIC/STATISTIC[,...]",                                        \
+                    "also record statistics over a metric's groups: min, max, or the worst "   \
+                    "gap or ratio within an attribute, as in selection_rate/ratio"),           \
         FLAG_OPTION("attach", "record the report as it is, and read no values from it"),       \
         FLAG_OPTION("record-names",                                                            \
                     "record the report's names of metrics and groups for ever, even if they "  \

@@ -21,6 +21,31 @@ static bool includes(const json_t *all, const json_t *some)
     return true;
 }
 
+/* Does `all` have every name and value of `some`, in any group? */
+static bool includes_values(const json_t *all, const json_t *some)
+{
+    JSON_EACH (some, wanted) {
+        bool found = false;
+
+        JSON_EACH (all, item)
+            found = found || (agree(item, wanted, "name") && agree(item, wanted, "value"));
+        if (!found) return false;
+    }
+    return true;
+}
+
+/* A job that runs its tests in parallel can list the same metrics in another order. The names
+ * that the groups of one report get depend on the release and on the policy. */
+static bool are_same_metrics(const json_t *earlier, const json_t *wanted)
+{
+    const json_t *before = json_object_get(earlier, "metrics"),
+                 *now = json_object_get(wanted, "metrics");
+
+    if (json_object_get(wanted, "report_digest") != NULL)
+        return includes_values(before, now) && includes_values(now, before);
+    return includes(before, now) && includes(now, before);
+}
+
 /* Compares what the user stated, and not what the command looked up at the time. */
 static bool is_same_payload(enum event_type type, json_t *earlier, const json_t *wanted)
 {
@@ -37,11 +62,9 @@ static bool is_same_payload(enum event_type type, json_t *earlier, const json_t 
         (void)(given == NULL ? json_object_del(earlier, shares)
                              : json_object_set(earlier, shares, given));
     }
-    json_t *before = json_object_get(earlier, "metrics"),
-           *now = json_object_get(wanted, "metrics");
+    json_t *now = json_object_get(wanted, "metrics");
 
-    /* A job that runs its tests in parallel can list the same metrics in another order. */
-    if (now != NULL && includes(before, now) && includes(now, before))
+    if (now != NULL && are_same_metrics(earlier, wanted))
         (void)json_object_set(earlier, "metrics", now);
     return json_equal(earlier, wanted) != 0;
 }

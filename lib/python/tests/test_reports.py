@@ -64,6 +64,13 @@ def test_select_and_attach(evaluate, tmp_path):
     assert values(evaluate(report=FILES / "lm-eval.json", attach=True, **typed)) == {("auc", ""): 1}
 
 
+def test_derive(evaluate, tmp_path):
+    report = tmp_path / "groups.csv"
+    report.write_text("attribute,group,rate\nsex,F,0.4\nsex,M,0.5\n")
+    got = values(evaluate(report=report, derive=["rate/ratio", "rate/min"]))
+    assert (got["rate/ratio", "sex"], got["rate/min", ""], got["rate", "sex=F"]) == (0.8, 0.4, 0.4)
+
+
 def test_free_text(evaluate):
     question = "Is the loan of Ida Flint overdue"
     run = SimpleNamespace(

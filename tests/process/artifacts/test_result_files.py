@@ -342,7 +342,7 @@ def selections():
     whole = draft(saved(json.dumps(nested)), "--select=.")
     flat = draft(saved(json.dumps({"metrics": nested})))
     check((values(whole), whole["suite_digest"]) == (values(flat), flat["suite_digest"]), "all")
-    for select in ("score", "scores,", "runs", "runs/1/f1", "f1=", "time/x"):
+    for select in ("score", "scores,", "runs,time", "runs/1/f1", "f1=", "time/x"):
         refused(saved(text), "--select names", f"--select={select}")
     refused(saved(text), "cannot be combined", "--select=time", "--metrics=a=1")
     refused(saved('{"a": {"r": 1}, "args": {"limit": 5}}'), "not a complete", "--select=a")

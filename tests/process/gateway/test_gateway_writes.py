@@ -223,6 +223,9 @@ def documents_replace_files(gateway):
     result = gateway.command("evaluate", {**nested, "select": "auc=scores/auc"})
     recorded = event_at(result["index"])["evaluation_recorded"]
     check([metric["name"] for metric in recorded["metrics"]] == ["auc"], recorded)
+    table = gateway.upload(b"attribute,group,recall\nsex,F,0.7\nsex,M,0.8\n")
+    recorded = event_at(gateway.command("evaluate", {**options, "report": table})["index"])["evaluation_recorded"]
+    check([metric["group"] for metric in recorded["metrics"]] == ["F", "M"], f"not as in 0.6.0: {recorded}")
     request = {"version": "m/1", "environment": "production"}
     gateway.command("request", {**request, "reason-file": digest("absent")}, 404)
     note = gateway.upload(b"private")

@@ -207,7 +207,7 @@ START_TEST(the_filter_catches_a_local_workflow)
 END_TEST
 
 /* A new kind of option is refused, and this test then asks its author to classify it. */
-START_TEST(only_the_export_folder_is_refused)
+START_TEST(only_local_options_are_refused)
 {
     const struct workflow_option unknown = {.name = "later", .argument = "FILE"};
     const struct workflow *row = &workflow_register;
@@ -218,7 +218,8 @@ START_TEST(only_the_export_folder_is_refused)
         for (size_t n = 0; workflow_option_at(row, n, &option); n++)
             ck_assert_msg(
                 (remote_form(row, &option) == REMOTE_REFUSED) ==
-                    (row->type == EVENT_AUDIT_EXPORTED && strcmp(option.name, "log") == 0),
+                    (strcmp(option.name, "derive") == 0 ||
+                     (row->type == EVENT_AUDIT_EXPORTED && strcmp(option.name, "log") == 0)),
                 "classify %s --%s in client/workflow/remote.c", row->name, option.name);
 }
 END_TEST
@@ -231,7 +232,7 @@ int main(void)
     tcase_set_timeout(all, 120);
     tcase_add_test(all, no_option_accesses_a_file);
     tcase_add_test(all, the_filter_catches_a_local_workflow);
-    tcase_add_test(all, only_the_export_folder_is_refused);
+    tcase_add_test(all, only_local_options_are_refused);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

@@ -529,7 +529,8 @@ class Ledger:
             metrics: The measured values, if there is no result file.
             more: Other options. `select=["results/acc"]` names the metrics to read from the
                 report, and `attach=True` reads none. `record_names=True` records names of
-                metrics and groups that look like free text.
+                metrics and groups that look like free text. `derive=["selection_rate/ratio"]`
+                adds statistics over a metric's groups: "min", "max", "gap" or "ratio".
         """
         with as_file(report) as path:
             return self._command(

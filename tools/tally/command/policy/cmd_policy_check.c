@@ -8,6 +8,7 @@
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "client/command_context.h"
+#include "client/workflow/group_limits.h"
 #include "client/workflow/result_file.h"
 #include "client/workflow/result_values.h"
 #include "explain/policy_idle.h"
@@ -34,6 +35,7 @@ struct measured {
 
 struct judge {
     struct cli *cli;
+    const struct policy *policy;
     const char *suite, *category; /* the options, or NULL */
     const char *model;            /* the subject of --model, or NULL */
     struct measured result, baseline;
@@ -43,11 +45,29 @@ struct judge {
 
 /* ---- the files ----------------------------------------------------------------------- */
 
+static struct group_limits limits_of(void *owner, const struct result_values *file)
+{
+    const struct judge *judge = owner;
+    struct group_limits limits = {.suite = judge->suite, .subject = judge->model};
+
+    if (judge->category != NULL)
+        limits.kind = policy_word_value(POLICY_WORD_EVIDENCE, judge->category);
+    /* The baseline needs the same names of groups, but no second warning. */
+    if (file == &judge->baseline.file)
+        limits.pending = judge->policy;
+    else
+        limits.policy = judge->policy;
+    return limits;
+}
+
 static enum tally_err read_file(struct judge *judge, const char *path, struct measured *to)
 {
     to->file = (struct result_values){.context = &judge->cli->context,
                                       .suite = judge->suite,
                                       .select = cli_text(judge->cli, "select"),
+                                      .derive = cli_text(judge->cli, "derive"),
+                                      .find_limits = limits_of,
+                                      .owner = judge,
                                       .remedy = "'tally evaluate --result=inconclusive'",
                                       .level = LEVEL_NEWEST};
     enum tally_err err = report_path_resolve(&judge->cli->context, path, false,
@@ -301,6 +321,7 @@ static enum tally_err policy_result_judge(struct cli *cli, const struct policy *
                                           json_t **ret_judgement)
 {
     struct judge judge = {.cli = cli,
+                          .policy = policy,
                           .suite = cli_text(cli, "suite"),
                           .category = cli_text(cli, "category"),
                           .rows = cli_keep(cli, json_array()),
@@ -707,8 +728,8 @@ static enum tally_err run(struct cli *cli)
 {
     struct policy_findings *findings = arena_zalloc(cli->arena, 2, sizeof *findings);
     const char *persons = cli_text(cli, "persons");
-    const char *dependent =
-        cli_first_given(cli, "baseline", "suite", "select", "samples", "category", "model");
+    const char *dependent = cli_first_given(cli, "baseline", "suite", "select", "derive",
+                                            "samples", "category", "model");
     struct policy_load load;
 
     if (findings == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
@@ -744,6 +765,8 @@ static const struct cli_option options[] = {
     OPTION_TEXT("suite", "NAME", "the suite, as for 'tally evaluate'"),
     OPTION_TEXT("select", "SELECTOR[,...]",
                 "the metrics in other JSON, as for 'tally evaluate'"),
+    OPTION_TEXT("derive", "METRIC/STATISTIC[,...]",
+                "statistics over groups, as for 'tally evaluate'"),
     OPTION_NUMBER("samples", "N", 1, METRIC_SAMPLES_MAX,
                   "the number of samples, if the file does not state it"),
     OPTION_TEXT("category", "WORD",

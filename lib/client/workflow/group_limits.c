@@ -1,0 +1,331 @@
+#include "client/workflow/group_limits.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text/text.h"
+
+enum { NAME_SIZE = LIMIT_METRIC_NAME_SIZE + 1 };
+
+/* ---- the limits of the policies ---------------------------------------------------------- */
+
+struct limit {
+    struct threshold threshold;
+    bool may_apply;   /* its clause is for this kind of result */
+    const char *rule; /* its rule, if that is in force for this subject; or NULL */
+};
+
+struct work {
+    const struct group_limits *limits;
+    struct group_values *values;
+    struct limit *items;
+    uint32_t count;
+};
+
+static bool is_for_subject(const struct policy_match *match, const char *subject)
+{
+    for (uint32_t i = 0; subject != NULL && i < match->subjects_count; i++)
+        if (text_is_below(subject, match->subjects[i]) ||
+            text_is_below(match->subjects[i], subject))
+            return true;
+    return subject == NULL || match->subjects_count == 0;
+}
+
+static bool may_apply(const struct group_limits *limits, const struct policy_clause *clause)
+{
+    if (clause->type == POLICY_CLAUSE_MONITOR)
+        return limits->is_monitoring && clause->monitor.kind == limits->kind;
+    return !limits->is_monitoring &&
+           (limits->kind == 0 || clause->evidence.kind == limits->kind) &&
+           (limits->suite == NULL || clause->evidence.suite[0] == '\0' ||
+            strcmp(clause->evidence.suite, limits->suite) == 0);
+}
+
+static enum tally_err collect_rule(struct work *work, const struct policy_rule *rule,
+                                   bool is_in_force)
+{
+    const bool is_own = is_in_force && is_for_subject(&rule->match, work->limits->subject);
+
+    for (uint32_t i = 0; i < rule->clauses_count; i++) {
+        const struct policy_clause *clause = &rule->clauses[i];
+
+        if (clause->type != POLICY_CLAUSE_MONITOR && clause->type != POLICY_CLAUSE_EVIDENCE)
+            continue;
+        const struct thresholds *list = clause->type == POLICY_CLAUSE_MONITOR
+                                            ? &clause->monitor.thresholds
+                                            : &clause->evidence.thresholds;
+
+        for (uint32_t k = 0; k < list->count; k++) {
+            const struct limit limit = {list->items[k], may_apply(work->limits, clause),
+                                        is_own ? rule->name : NULL};
+
+            if (ARENA_APPEND(work->values->arena, work->items, work->count, limit) != TALLY_OK)
+                return context_fail(work->values->context, TALLY_E_NO_MEMORY, NULL);
+        }
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err collect(struct work *work, const struct policy *policy, bool is_in_force)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; err == TALLY_OK && policy != NULL && i < policy->rules_count; i++)
+        err = collect_rule(work, &policy->rules[i], is_in_force);
+    return err;
+}
+
+static bool is_named(const struct work *work, const char *name, const char *group)
+{
+    for (uint32_t i = 0; group != NULL && i < work->count; i++)
+        if (strcmp(work->items[i].threshold.group, group) == 0 &&
+            group_values_means(work->items[i].threshold.name, name))
+            return true;
+    return false;
+}
+
+/* Returns whether a limit of this kind may apply to the metric's overall value. */
+static bool has_overall_limit(const struct work *work, const char *name,
+                              enum threshold_kind kind)
+{
+    for (uint32_t i = 0; i < work->count; i++) {
+        const struct limit *limit = &work->items[i];
+
+        if (limit->may_apply && limit->threshold.kind == kind &&
+            limit->threshold.group[0] == '\0' &&
+            group_values_means(limit->threshold.name, name))
+            return true;
+    }
+    return false;
+}
+
+/* The measured values are sorted by name, and come before the derived ones. */
+static bool begins_metric(const struct group_values *values, uint32_t i)
+{
+    return !values->items[i].is_derived &&
+           (i == 0 ||
+            strcmp(values->items[i - 1].metric.name, values->items[i].metric.name) != 0);
+}
+
+/* ---- monitoring -------------------------------------------------------------------------- */
+
+/* Returns whether the values that are known already make the report a breach. */
+static bool is_breach(const struct work *work)
+{
+    const struct group_values *values = work->values;
+
+    for (uint32_t i = 0; i < work->count; i++) {
+        const struct threshold *limit = &work->items[i].threshold;
+
+        if (!work->items[i].may_apply || limit->kind > THRESHOLD_AT_MOST) continue;
+        const bool by_group =
+            limit->group[0] == '\0' && !group_values_range(values, limit->name).has_overall;
+
+        for (uint32_t k = 0; k < values->count; k++) {
+            const struct metric *metric = &values->items[k].metric;
+
+            if (!values->items[k].is_left_out && strcmp(limit->name, metric->name) == 0 &&
+                (by_group || strcmp(limit->group, metric->group) == 0) &&
+                metric_number_compare(metric->value, limit->limit) ==
+                    (limit->kind == THRESHOLD_AT_MOST ? 1 : -1))
+                return true;
+        }
+    }
+    return false;
+}
+
+static enum tally_err add_extreme(struct group_values *values, uint32_t position,
+                                  const char *word)
+{
+    const struct metric extreme = values->items[position].metric;
+    char number[METRIC_NUMBER_SIZE];
+
+    context_note(values->context,
+                 "%s has %s only by group, so the %s value, %s for %s, is recorded as overall",
+                 values->path, extreme.name, word, metric_number_print(extreme.value, number),
+                 extreme.group);
+    return group_values_append(
+        values, (struct group_value){{extreme.name, "", extreme.value}, .is_derived = true});
+}
+
+/* If a metric occurs twice, the ledger judges each limit by the less favourable value. Both
+ * extremes are therefore right for a range, and for limits that are not known. */
+static enum tally_err add_worst(const struct work *work, const char *name)
+{
+    struct group_values *values = work->values;
+    const bool unknown = work->limits->is_unknown;
+    const bool high = unknown || has_overall_limit(work, name, THRESHOLD_AT_MOST);
+    const bool low = unknown || has_overall_limit(work, name, THRESHOLD_AT_LEAST);
+    const char *lacking = NULL;
+
+    if (!high && !low) return TALLY_OK;
+    const struct group_range range = group_values_range(values, name);
+
+    if (range.count == 0 || range.has_overall) return TALLY_OK;
+    enum tally_err err = group_values_lacking(values, name, &lacking);
+
+    if (err != TALLY_OK) return err;
+    if (lacking != NULL)
+        return context_failf(
+            values->context, values->is_failure || unknown ? TALLY_OK : TALLY_E_INVALID,
+            "%s: the worst %s is unknown, because '%s' has no value; add it, or name the "
+            "metrics with --select if this one does not apply there",
+            values->path, name, lacking);
+    if (high) err = add_extreme(values, range.high, "highest");
+    if (err == TALLY_OK && low && !(high && range.low == range.high))
+        err = add_extreme(values, range.low, "lowest");
+    return err;
+}
+
+/* A report that lacks the metric of a limit is a breach, whatever its groups show. */
+static enum tally_err complete_report(const struct work *work)
+{
+    struct group_values *values = work->values;
+    const bool is_failure = values->is_failure || is_breach(work);
+    enum tally_err err = TALLY_OK;
+
+    values->is_failure = is_failure;
+    for (uint32_t i = 0; err == TALLY_OK && i < values->count; i++)
+        if (begins_metric(values, i)) err = add_worst(work, values->items[i].metric.name);
+    for (uint32_t i = 0; err == TALLY_OK && i < work->count; i++) {
+        const char *name = work->items[i].threshold.name;
+
+        /* The limit of another subject's rule must not cause a refusal. */
+        values->is_failure = is_failure || work->items[i].rule == NULL;
+        if (work->items[i].may_apply && group_values_can_derive(values, name))
+            err = group_values_derive(values, name);
+    }
+    return err;
+}
+
+/* ---- gaps across attributes -------------------------------------------------------------- */
+
+static void warn_of_gap(const struct work *work, const char *name, const char *rule)
+{
+    const struct group_values *values = work->values;
+    char first[NAME_SIZE] = "", other[NAME_SIZE];
+
+    for (uint32_t i = 0; i < values->count; i++) {
+        const struct group_value *value = &values->items[i];
+
+        if (value->is_left_out || strcmp(value->metric.name, name) != 0 ||
+            group_attribute(value->metric.group, other)[0] == '\0')
+            continue;
+        if (first[0] == '\0') memcpy(first, other, sizeof first);
+        if (strcmp(first, other) == 0) continue;
+        context_note(values->context,
+                     "warning: max_gap in the rule '%s' compares the %s of groups of different "
+                     "attributes, such as '%s' and '%s'; to compare within each attribute, "
+                     "limit the metric %s/gap with at_most, and add --derive=%s/gap",
+                     rule, name, first, other, name, name);
+        return;
+    }
+}
+
+static void warn_of_gaps(const struct work *work)
+{
+    for (uint32_t i = 0; i < work->values->count; i++) {
+        const char *name = work->values->items[i].metric.name;
+
+        for (uint32_t k = 0; k < work->count && begins_metric(work->values, i); k++) {
+            const struct limit *limit = &work->items[k];
+
+            if (limit->may_apply && limit->rule != NULL &&
+                limit->threshold.kind == THRESHOLD_MAX_GAP &&
+                group_values_means(limit->threshold.name, name)) {
+                warn_of_gap(work, name, limit->rule);
+                break;
+            }
+        }
+    }
+}
+
+/* ---- the size of an event ---------------------------------------------------------------- */
+
+static uint32_t count_recorded(const struct group_values *values)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < values->count; i++) count += values->items[i].is_left_out ? 0 : 1;
+    return count;
+}
+
+/* The extremes of a metric give the same gap as all its groups. An evaluation that lacks a
+ * group is no failure, so it is shortened only if the limits are known. */
+static void shorten(const struct work *work)
+{
+    struct group_values *values = work->values;
+    const uint32_t count = count_recorded(values);
+    struct group_range range = {0};
+
+    if (count <= LIMIT_REPEATED || !values->items[values->count - 1].is_derived ||
+        (work->limits->is_unknown && !work->limits->is_monitoring))
+        return;
+    for (uint32_t i = 0; i < values->count && !values->items[i].is_derived; i++) {
+        struct group_value *value = &values->items[i];
+
+        if (begins_metric(values, i)) range = group_values_range(values, value->metric.name);
+        value->is_left_out |= value->metric.group[0] != '\0' && i != range.low &&
+                              i != range.high &&
+                              !is_named(work, value->metric.name, value->metric.group) &&
+                              !is_named(work, value->metric.name, value->former_group);
+    }
+    if (count_recorded(values) > LIMIT_REPEATED) return;
+    context_note(
+        values->context,
+        "%s gives %u values, and an event holds %d, so only the lowest and the highest "
+        "group of each metric and those that the policy names are recorded; derived "
+        "values cover all groups",
+        values->path, count, LIMIT_REPEATED);
+}
+
+/* ---- former names ------------------------------------------------------------------------ */
+
+static bool needs_former(const struct work *work, const struct group_value *value)
+{
+    return value->former_group != NULL && !value->is_left_out &&
+           (work->limits->is_unknown ||
+            is_named(work, value->metric.name, value->former_group) ||
+            metrics_find(&work->limits->baseline, value->metric.name, value->former_group) !=
+                NULL);
+}
+
+/* A value gets both names if they fit. The only group of a metric never does, because max_gap
+ * would count it as two. */
+static enum tally_err add_former_names(const struct work *work)
+{
+    struct group_values *values = work->values;
+    const uint32_t count = values->count;
+    uint32_t recorded = count_recorded(values);
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; err == TALLY_OK && recorded <= LIMIT_REPEATED && i < count; i++) {
+        struct group_value former = values->items[i];
+
+        if (!needs_former(work, &former)) continue;
+        former.metric.group = former.former_group;
+        former.is_derived = true;
+        if (recorded < LIMIT_REPEATED &&
+            group_values_range(values, former.metric.name).count > 1) {
+            err = group_values_append(values, former);
+            recorded++;
+        } else if (!is_named(work, former.metric.name, values->items[i].metric.group)) {
+            values->items[i].metric.group = former.former_group;
+        }
+    }
+    return err;
+}
+
+enum tally_err group_limits_apply(const struct group_limits *limits,
+                                  struct group_values *values)
+{
+    struct work work = {.limits = limits, .values = values};
+    enum tally_err err = collect(&work, limits->policy, true);
+
+    if (err == TALLY_OK) err = collect(&work, limits->pending, false);
+    if (err == TALLY_OK && limits->is_monitoring) err = complete_report(&work);
+    if (err != TALLY_OK) return err;
+    warn_of_gaps(&work);
+    shorten(&work);
+    return add_former_names(&work);
+}

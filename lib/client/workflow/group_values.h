@@ -1,0 +1,61 @@
+/* group_values - The list of a result's values, and the statistics over its groups: the lowest
+ * and the highest value, and the gap and the ratio within each attribute.
+ *
+ * A statistic is an ordinary metric with the name METRIC/STATISTIC. It is derived only if every
+ * group has a value, and it is rounded only towards the worse side: a gap up, and a ratio down.
+ * Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY. One thread. */
+#ifndef WORKFLOW_GROUP_VALUES_H
+#define WORKFLOW_GROUP_VALUES_H
+
+#include "base/arena.h"
+#include "base/limits.h"
+#include "client/command_context.h"
+#include "formats/event/metric.h"
+
+/* The names are percent-encoded, and live as long as the list's arena. */
+struct group_value {
+    struct metric metric;
+    const char *former_group; /* as in struct results_metric */
+    bool is_left_out;         /* of the event, as a value that is missing or not finite is */
+    bool is_derived;
+};
+
+struct group_values {
+    const struct command_context *context;
+    const char *path; /* of the file, for messages */
+    struct arena *arena;
+    bool is_failure;  /* a statistic that cannot be derived is then left out, with a note */
+    bool is_selected; /* the user has named the metrics */
+    struct group_value *items;
+    uint32_t count;
+};
+
+/* What the groups of one metric have, without values that are derived or left out. */
+struct group_range {
+    uint32_t count;     /* of groups; the next two members are valid unless it is 0 */
+    uint32_t low, high; /* positions in the list; they differ if `count` is above 1 */
+    bool has_overall;
+};
+struct group_range group_values_range(const struct group_values *values, const char *name);
+/* Set *ret_group to a group of the list that has no value of the metric, or to NULL. A metric
+ * that the user has named need not apply to a group that the file does not list with it. */
+enum tally_err group_values_lacking(const struct group_values *values, const char *name,
+                                    const char **ret_group);
+
+/* Append a value, whose names must outlive the list. */
+enum tally_err group_values_append(struct group_values *values, struct group_value value);
+/* Return whether `wanted`, a name in a policy or an option, means the metric `name`. As in
+ * metrics_name(), "acc" means "acc,none" too. */
+bool group_values_means(const char *wanted, const char *name);
+
+/* Return whether a name has the form METRIC/STATISTIC, where the list has groups of METRIC but
+ * no metric of that whole name. */
+bool group_values_can_derive(const struct group_values *values, const char *name);
+/* Append the statistics that `names`, the value of --derive, lists. */
+enum tally_err group_values_derive(struct group_values *values, const char *names);
+
+/* Write the attribute of a group: "sex" for sex=F, "sex,age" for sex=F,age=old, and "" for a
+ * bare label such as F or >=65. Returns `to`. */
+const char *group_attribute(const char *group, char to[LIMIT_METRIC_NAME_SIZE + 1]);
+
+#endif
