@@ -5,13 +5,14 @@ model card, an import into Ollama. One node runs the policy `small`."""
 import hashlib
 import json
 import os
+import shutil
 import struct
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from review_diff import safetensors
-from support import SOURCE, Cluster, Result, check, good, run
+from support import SOURCE, Cluster, Result, at_terminal, check, good, run
 
 ROLES = "admin+approver+author+deployer+evaluator"
 
@@ -29,7 +30,7 @@ def tensors(name: str, seed: str) -> bytes:
 
 def adapter(folder: str) -> None:
     Path(folder).mkdir()
-    Path(folder, "adapter_config.json").write_text('{"peft_type": "LORA", "r": 8, "base_model_name_or_path": "llama"}')
+    Path(folder, "adapter_config.json").write_text('{"peft_type": "LORA", "base_model_name_or_path": "llama"}')
     Path(folder, "adapter_model.safetensors").write_bytes(tensors("lora_A.weight", folder))
 
 
@@ -137,7 +138,8 @@ def a_conversion_takes_the_rest_from_its_source() -> None:
         said = by("ada", f"register {version} --converts={source} {rest}").text
         payload, named = recorded(version)
         check("warning" not in said, said)
-        check((payload["kind"], payload["base_model"], named) == (f"VERSION_KIND_{kind}", f"base/{base}", {source}), said)
+        check((payload["kind"], payload["base_model"]) == (f"VERSION_KIND_{kind}", f"base/{base}"), str(payload))
+        check(named == {source}, str(named))
         promote(version)
         check(may_run(version, rest.split()[-1]), version)
     by("ada", "register c/q8 --once --converts=c/f32 c-q8.gguf", "nothing was recorded")
@@ -149,6 +151,138 @@ def a_conversion_takes_the_rest_from_its_source() -> None:
         check(not may_run(version, rest.split()[-1]), version)
 
 
+def train(name: str, folder: str, inputs: str = "--base=llama --trained-on=loans") -> None:
+    adapter(folder)
+    by("ada", f"run start --run={name} {inputs} --method=lora --hyper-parameters={folder}/adapter_config.json")
+    by("ada", f"run complete --run={name} --output-root={folder} --flop=1e15")
+
+
+def register(line: str, named: set[str], says: str = "", warns: bool = False) -> None:
+    """Register a version, and check its references. The same command with --once must find it."""
+    said = by("ada", f"register {line}", says).text
+    check(recorded(line.split()[0])[1] == named and ("warning" in said) == warns, f"{line}\n{said}")
+    by("ada", f"register --once {line}", "nothing was recorded")
+
+
+def asked(line: str, answer: str) -> Result:
+    return at_terminal("tally", "register", *line.split(), "--key=keys/ada", "--ack=committed", answer=answer)
+
+
+def review_warns(version: str) -> str:
+    by("ada", f"request {version} --environment=production")
+    (request,) = good("tally", "pending", version, "--json").json()["requests"]
+    text = "".join(warning["text"] for warning in request["warnings"] if warning["type"] == "unnamed_input")
+    check(not text or " ".join(text.split()[:8]) in " ".join(good("tally", "pending", version).out.split()), text)
+    return text
+
+
+def added_files_keep_the_inputs_of_the_run() -> None:
+    model("r")
+    cards = ["README.md"], ["README.md", "LICENSE", "loss.png", "scores.json"], [f"{n}.md" for n in range(12)]
+    for number, (files, option) in enumerate((files, option) for files in cards for option in (True, False)):
+        train(f"r/r{number}", f"r{number}", "--base=llama --trained-on=chats")
+        for file in files:
+            Path(f"r{number}", file).write_text("{}")
+        line = f"r/{number} --base=llama r{number}" + f" --run=r{number}" * option
+        register(line, {"dataset/chats"}, "the run's inputs")
+    promote("r/1")
+
+    train("r/exact", "r-exact", "--base=model/r/version/0 --trained-on=open")
+    register("r/exact --base=llama r-exact", set(), "names that run")
+    check(recorded("r/exact")[0]["run"] == "exact", "the run is named")
+    Path("r-exact/adapter_config.json").write_text('{"peft_type": "LORA"}')
+    register("r/edited --base=llama --run=exact r-exact", {"dataset/open", "r/0"}, "the run's inputs")
+
+    by("ada", "dataset quarantine --dataset=chats --cause=privacy")
+    check(not may_run("r/1", "r1"), "the quarantine reaches the version")
+
+
+def an_unproven_run_is_never_recorded() -> None:
+    model("u")
+    train("u/r1", "u1")
+    adapter("u-other")
+    Path("u1/adapter_config.json").write_text('{"peft_type": "LORA"}')
+    for folder in "u1", "u-other":
+        by("ada", f"register u/1 --base=llama --run=r1 {folder}", "inputs: --trained-on=loans", fails=True)
+    check(asked("u/1 --base=llama --run=r1 u1", "no").status != 0, "rule 83 stays")
+    register("u/other --base=llama u-other", set(), "--trained-on=loans", warns=True)
+    check("model/u/run/r1" in review_warns("u/other"), "the review shows the gap")
+    check(asked("u/1 --base=llama --run=r1 u1", "yes").status == 0 and recorded("u/1")[1] == {"dataset/loans"}, "yes")
+    by("ada", "register u/1 --once --base=llama --run=r1 u1", "nothing was recorded")
+
+    train("u/r2", "u2", "--base=llama-q8 --trained-on=loans")
+    Path("u2/README.md").write_text("# Card")
+    by("ada", "register u/2 --base=llama --run=r2 u2", "--base=base/llama-q8 --trained-on=loans", fails=True)
+
+
+def an_import_keeps_its_sources() -> None:
+    for name, data in ("i", "loans"), ("j", "open"):
+        model(name)
+        adapter(f"{name}1")
+        gguf(f"{name}.gguf", "quantised")
+        ollama(name, model=f"{name}.gguf")
+        register(f"{name}/1 --base=llama --trained-on={data} {name}1", {f"dataset/{data}"})
+        register(f"{name}/q --converts={name}/1 {name}.gguf", {f"{name}/1"})
+        promote(f"{name}/q")
+        register(f"{name}/ollama --base=llama ollama:{name}", {f"{name}/1"}, f"those of model/{name}/version/q")
+        promote(f"{name}/ollama")
+    model("k")
+    register("k/i --base=llama ollama:i", {"i/1"}, "the same sources")
+    # The link would turn the unknown class of the copy into `public`.
+    register("k/j --base=llama ollama:j", set(), "--converts=j/q", warns=True)
+
+
+def a_link_changes_no_other_version() -> None:
+    """The weights are approved without the run's data, as release 0.6.0 recorded a folder with a model card."""
+    model("o")
+    adapter("o1")
+    shutil.copytree("o1", "o-card")
+    Path("o-card/README.md").write_text("# Card")
+    register("o/1 --base=llama o-card", set())
+    promote("o/1")
+    by("ada", "dataset register --dataset=late o1/adapter_config.json")
+    by("ada", "run start --run=o/r1 --base=llama --trained-on=late --method=lora --hyper-parameters=loans.csv")
+    by("ada", "run complete --run=o/r1 --output-root=o1 --flop=1e15")
+    by("ada", "register o/1 --once --base=llama o-card", "nothing was recorded")
+    shutil.copytree("o-card", "o-edited")
+    Path("o-edited/README.md").write_text("# A better card")
+    register("o/2 --base=llama o-edited", set(), "--trained-on=late", warns=True)
+    by("ada", "dataset quarantine --dataset=late --cause=privacy")
+    check(may_run("o/1", "o-card"), "the approved version has gained no input")
+
+
+def a_retracted_claim_stays_retracted() -> None:
+    model("t")
+    train("t/r1", "t1")
+    register("t/1 --base=llama --run=r1 t1", set())
+    by("bo", "retract --subject=model/t/version/1 --file=loans.csv --with=keys/cem")
+    Path("t1/README.md").write_text("# Card")
+    register("t/2 --base=llama t1", set())
+
+
+def a_likely_conversion_needs_a_person() -> None:
+    model("l")
+    for name in "1", "2":
+        adapter(f"l{name}")
+        register(f"l/{name} --base=llama --trained-on=loans l{name}", {"dataset/loans"})
+        gguf(f"l{name}.gguf", "adapter")
+    check(not review_warns("l/2"), "a second adapter is no conversion")
+    register("l/1-gguf --base=llama-q8 l1.gguf", set(), "--converts=l/1", warns=True)
+    check("model/l/version/1" in review_warns("l/1-gguf"), "the review shows the gap")
+    register("l/1-source --base=llama-q8 --converts=l/1 l1.gguf", {"l/1"})
+    check("unnamed_input" not in good("tally", "pending", "l/1-gguf", "--json").out, "the remedy closes the gap")
+
+    declined = asked("l/gguf --base=llama-q8 l2.gguf", "no")
+    check(declined.status != 0 and "nothing was signed" in declined.out, declined.out)
+    check(asked("l/gguf --base=llama-q8 l2.gguf", "yes").status == 0 and recorded("l/gguf")[1] == {"l/2"}, "yes")
+    by("ada", "register l/gguf --once --base=llama-q8 l2.gguf", "nothing was recorded")
+
+    model("g")  # it is only ever registered as GGUF
+    for name in "1", "2":
+        gguf(f"g{name}.gguf", "adapter")
+        register(f"g/{name} --base=llama-q8 g{name}.gguf", set())
+
+
 def main() -> None:
     people = " ".join(f"{name}:{ROLES}" for name in ("ada", "bo", "cem"))
     with Cluster(nodes=1, options=[f"--policy={SOURCE}/tools/policies/small.yaml", "--people=" + people]) as cluster:
@@ -157,6 +291,12 @@ def main() -> None:
         os.environ.update(cluster.env, TALLY_DOCUMENTS=cluster.path("documents"), OLLAMA_MODELS=cluster.path("ollama"))
         set_up()
         a_conversion_takes_the_rest_from_its_source()
+        added_files_keep_the_inputs_of_the_run()
+        an_unproven_run_is_never_recorded()
+        an_import_keeps_its_sources()
+        a_link_changes_no_other_version()
+        a_retracted_claim_stays_retracted()
+        a_likely_conversion_needs_a_person()
 
 
 main()

@@ -361,7 +361,7 @@ START_TEST(base_told)
     ck_assert_msg(cli_run(REGISTER) == 0, "%s", cli_run_err);
     ck_assert_ptr_nonnull(
         strstr(cli_run_err, "the base is base/b; adapter_config.json calls it 'org/B'"));
-    ck_assert_ptr_null(strstr(cli_run_err, "warning"));
+    ck_assert_ptr_null(strstr(cli_run_err, "looks like a different model"));
     close_folder();
     open_folder();
     cli_run_write_text("d/adapter_config.json", "{\"peft_type\":\"LORA\","

@@ -237,6 +237,7 @@ enum tally_err review_add_facts(const struct review_work *work, struct review_re
     if (err == TALLY_OK) err = add_comparison(work, request);
     if (err == TALLY_OK) err = warn_of_source(work, request);
     if (err == TALLY_OK) err = warn_of_base(work, request);
+    if (err == TALLY_OK) err = review_add_likely_origin(work, request);
     if (err == TALLY_OK) err = warn_of_stopped_prompts(work, request);
     if (err == TALLY_OK) warn_of_misses(work, request);
     return err;

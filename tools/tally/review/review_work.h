@@ -35,6 +35,9 @@ TALLY_NODISCARD enum tally_err review_list(struct review_work *work, struct revi
  * from them (review_facts.c). */
 TALLY_NODISCARD enum tally_err review_add_facts(const struct review_work *work,
                                                 struct review_request *request);
+/* Add the warning `unnamed_input` to a request that has `facts` (review_origin.c). */
+TALLY_NODISCARD enum tally_err review_add_likely_origin(const struct review_work *work,
+                                                        struct review_request *request);
 /* Add the warnings `compromised_record` to a request that has `facts` (review_compromise.c). */
 TALLY_NODISCARD enum tally_err review_add_compromises(const struct review_work *work,
                                                       struct review_request *request);

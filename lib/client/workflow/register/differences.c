@@ -122,6 +122,19 @@ bool differences_has_file(const struct event *event, const struct tally_manifest
     return false;
 }
 
+bool differences_has_path(const struct event *event, const char *path, struct arena *arena)
+{
+    const struct event_artifact *artifact = event_own_artifact(event);
+    const struct checksum wanted =
+        checksum_of(&artifact->files_root, &(struct tally_manifest_file){.path = path});
+    struct checksums registered = {0};
+
+    if (read_aliases(event, artifact, arena, &registered) != TALLY_OK) return false;
+    for (size_t i = 0; i < registered.count; i++)
+        if (memcmp(registered.items[i].path, wanted.path, sizeof wanted.path) == 0) return true;
+    return false;
+}
+
 /* Looks for a file list with the registered root among the folder's leftovers. */
 static bool read_list(const char *directory, const struct tally_manifest *manifest,
                       const struct tally_hash *root, struct arena *arena,

@@ -31,6 +31,8 @@ struct arena;
 struct event;
 bool differences_has_file(const struct event *event, const struct tally_manifest_file *file,
                           struct arena *arena);
+/* The same for a path with any content. */
+bool differences_has_path(const struct event *event, const char *path, struct arena *arena);
 
 /* Append the checksums of a manifest to a JSON array of aliases; nothing if it has too many
  * files. False: there is no memory. */

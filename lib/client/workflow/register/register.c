@@ -31,6 +31,7 @@
 #include "client/workflow/register/contents.h"
 #include "client/workflow/register/description.h"
 #include "client/workflow/register/folder.h"
+#include "client/workflow/register/links.h"
 #include "client/workflow/register/prompts.h"
 #include "client/workflow/remote.h"
 #include "client/workflow/workflow.h"
@@ -748,48 +749,6 @@ static bool ask_about_run(struct workflow_run *run, struct found_subject *ret_fo
     return find_subject(run->cluster, subject, ret_found, NULL) == TALLY_OK;
 }
 
-/* Return whether the run of --run starts from a version; false also if a query fails. */
-static bool run_starts_from_version(struct workflow_run *run)
-{
-    struct history_event started, input;
-    struct found_subject found;
-
-    if (!ask_about_run(run, &found) ||
-        history_event(run->cluster, &found.registered, run->arena, &started, NULL) != TALLY_OK)
-        return false;
-    for (uint32_t i = 0; i < started.event.refs_count; i++) {
-        const struct event_ref *ref = &started.event.refs[i];
-
-        if (ref->rel == REL_BASE &&
-            history_event(run->cluster, &ref->event_hash, run->arena, &input, NULL) ==
-                TALLY_OK &&
-            input.event.type == EVENT_VERSION_REGISTERED)
-            return true;
-    }
-    return false;
-}
-
-static void advise_on_sources(struct workflow_run *run, enum kind kind)
-{
-    const struct command_context *context = run->context;
-
-    if ((kind != KIND_MERGE && kind != KIND_QUANTISED) ||
-        context_text(context, "merges") != NULL || context_text(context, "quantises") != NULL ||
-        context_text(context, "converts") != NULL || run_starts_from_version(run))
-        return;
-    if (kind == KIND_MERGE)
-        context_note(
-            context,
-            "warning: this merge names no source version, so findings about its sources "
-            "cannot reach it, and the default policy keeps it out of production; "
-            "register it as a new version with --merges=MODEL/VERSION[,...]");
-    else
-        context_note(context,
-                     "warning: this quantised copy names no source version, so findings "
-                     "about its source cannot reach it; if it was made from a version, "
-                     "register it as a new version with --quantises=MODEL/VERSION");
-}
-
 /* Read what the files of run->manifest are, and refuse them unless they are a model. */
 static enum tally_err inspect_files(struct workflow_run *run, struct adapter *adapter,
                                     struct kind_view *view)
@@ -946,8 +905,8 @@ enum tally_err register_make(struct workflow_run *run)
     }
     if (err == TALLY_OK) note_findings_in_files(run->context, base, &adapter, &view);
     if (err == TALLY_OK) err = set_refs(run, base, NULL);
-    if (err == TALLY_OK) advise_on_sources(run, kind);
-    return err == TALLY_OK ? set_payload(run, base, &adapter, kind) : err;
+    if (err == TALLY_OK) err = set_payload(run, base, &adapter, kind);
+    return err == TALLY_OK ? links_take(run) : err;
 }
 
 /* These texts describe the HTTP API. 'tally register' reads a folder, and has its own. */

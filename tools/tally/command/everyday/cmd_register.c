@@ -83,7 +83,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_UNKNOWN_KEY, "the event was refused because the key is not enrolled"},
     {TALLY_E_TOO_LARGE, "adapter_config.json is too large"},
     {TALLY_E_SIGNERS, "signatures are missing, so pass FILE.pending to the next signer; or you "
-                      "declined to change another, approved version"},
+                      "declined to sign at a terminal"},
 };
 const struct cli_command command_register = {
     .name = "register",
@@ -100,6 +100,10 @@ const struct cli_command command_register = {
         "A version inherits the findings and inputs of the source versions that --converts, "
         "--merges or --quantises names. A merge without a source version is recorded, but the "
         "default policy keeps it out of production.\n\n"
+        "If hashes prove that DIR has the output of a training run, or the weights of a "
+        "version "
+        "with sources, the command declares those inputs. If a link is only likely, it asks at "
+        "a terminal, and otherwise warns.\n\n"
         "With --prompts-for, DIR needs no copy of the weights. The version inherits their "
         "findings and risk tier, and 'tally check' takes them as --base. Of an Ollama "
         "model that has exactly these weights, it registers only the other layers.\n\n"

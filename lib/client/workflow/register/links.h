@@ -1,0 +1,15 @@
+/* links - Adds to a version's registration the inputs that its author did not name.
+ *
+ * A link that hashes prove is declared, unless it could change another version or lower a data
+ * class. A link that is only likely is declared if a person confirms it, and otherwise causes a
+ * warning. The event of a remote caller never changes. One thread. */
+#ifndef REGISTER_LINKS_H
+#define REGISTER_LINKS_H
+
+#include "client/workflow/workflow.h"
+
+/* Call it when run->event is otherwise complete. A failed search only causes a warning. Errors,
+ * reported: TALLY_E_SIGNERS (the person declined to sign), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err links_take(struct workflow_run *run);
+
+#endif
