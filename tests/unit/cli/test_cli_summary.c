@@ -209,6 +209,49 @@ START_TEST(a_stop_succeeds_although_its_state_is_unknown)
 }
 END_TEST
 
+static const struct cluster_calls *reliable;
+static bool has_appended, searched_early;
+
+static enum tally_err append_and_note(struct tally_client *client, const uint8_t *batch,
+                                      size_t size, enum tally_ack ack,
+                                      const struct tally_append_result **ret_result,
+                                      struct tally_diag *diag)
+{
+    has_appended = true;
+    return reliable->append(client, batch, size, ack, ret_result, diag);
+}
+
+static enum tally_err search_in_vain(struct tally_client *client,
+                                     const struct tally_log_query *query,
+                                     const struct log_filter *filter,
+                                     const struct tally_log_result **ret_result,
+                                     struct tally_diag *diag)
+{
+    if (query->type != EVENT_VERSION_REGISTERED)
+        return reliable->search(client, query, filter, ret_result, diag);
+    searched_early |= !has_appended;
+    return TALLY_E_TIMEOUT;
+}
+
+START_TEST(a_stop_precedes_the_search_for_forms_and_survives_its_failure)
+{
+    static struct cluster_calls calls;
+
+    open_with_version(LEVEL_NEWEST);
+    reliable = cluster_calls;
+    calls = *reliable;
+    calls.append = append_and_note;
+    calls.search = search_in_vain;
+    cluster_calls = &calls;
+    has_appended = searched_early = false;
+    team_do("ria+rob", REVOKE " --json");
+    ck_assert(has_appended && !searched_early);
+    cli_must_say("other forms of m/1 may still run, because the search for them is incomplete");
+    cli_must_print("\"remark\": \"other forms");
+    team_close();
+}
+END_TEST
+
 START_TEST(only_a_confirmed_record_is_announced)
 {
     open_with_version(LEVEL_NEWEST);
@@ -293,6 +336,7 @@ int main(void)
     tcase_add_test(all, a_new_version_with_failed_weights_is_not_sent_to_approval);
     tcase_add_test(all, the_end_of_a_renewal_leaves_the_approval);
     tcase_add_test(all, a_stop_succeeds_although_its_state_is_unknown);
+    tcase_add_test(all, a_stop_precedes_the_search_for_forms_and_survives_its_failure);
     tcase_add_test(all, only_a_confirmed_record_is_announced);
     tcase_add_test(all, the_effects_of_an_unconfirmed_stop_are_only_expected);
     tcase_add_test(all, a_second_vote_counts_once);

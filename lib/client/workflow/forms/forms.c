@@ -113,7 +113,8 @@ static enum tally_err take_record(void *context, const struct history_event *ite
 {
     struct reading *reading = context;
     const struct event *event = &item->event;
-    const uint64_t deadline_ms = reading->query->deadline_ms;
+    const uint64_t deadline_ms =
+        reading->skipped == NULL ? reading->query->deadline_ms : reading->query->others_ms;
 
     if (deadline_ms != 0 && clock_monotonic_ms() > deadline_ms)
         return fail(reading->diag, TALLY_E_TIMEOUT, "the search took too long");
@@ -241,10 +242,10 @@ enum tally_err forms_read(struct cluster cluster, const struct forms_query *quer
     ret_forms->is_cut = reading.is_cut;
     if (err == TALLY_OK && reading.by_run.map.count > 0)
         err = read_type(&reading, query->model, EVENT_RUN_STARTED, 0);
-    if (err == TALLY_OK && query->with_other_models && ret_forms->count > 0) {
+    if (err == TALLY_OK && query->others_ms != 0 && ret_forms->count > 0) {
         reading.skipped = query->model;
-        err = read_type(&reading, NULL, EVENT_VERSION_REGISTERED,
-                        ret_forms->items[ret_forms->count - 1].index);
+        ret_forms->others_err = read_type(&reading, NULL, EVENT_VERSION_REGISTERED,
+                                          ret_forms->items[ret_forms->count - 1].index);
     }
     return err == TALLY_OK ? link_forms(ret_forms, arena) : err;
 }

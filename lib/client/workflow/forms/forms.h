@@ -43,12 +43,14 @@ struct forms {
     MAP_OF(const struct form *) by_subject;
     MAP_OF(const struct form *) by_registration; /* by its hash in hexadecimal */
     bool is_cut;                                 /* older versions of the query are missing */
+    enum tally_err others_err; /* why versions of other models are missing, or TALLY_OK */
 };
 
 struct forms_query {
-    const char *model;      /* model/<name>; NULL: all models */
-    bool with_other_models; /* add the newest versions of other models, which never cuts */
-    uint64_t deadline_ms;   /* of clock_monotonic_ms(); 0: none */
+    const char *model; /* model/<name>; NULL: all models */
+    /* Times of clock_monotonic_ms(). */
+    uint64_t deadline_ms; /* 0: none */
+    uint64_t others_ms;   /* until then, add the newest versions of other models; 0: add none */
 };
 
 /* Errors: those of history_read(), and TALLY_E_TIMEOUT after the deadline. */

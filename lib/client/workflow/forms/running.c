@@ -192,7 +192,7 @@ static enum tally_err list_versions(struct listing *listing, bool *ret_cut)
     char model[LIMIT_SUBJECT_SIZE + 1];
     const struct forms_query query = {
         .model = of_version ? find_model(listing->stop->subject, model) : NULL,
-        .with_other_models = of_version,
+        .others_ms = of_version ? listing->deadline_ms - SEARCH_MS / 2 : 0,
         .deadline_ms = listing->deadline_ms};
     struct forms forms;
     enum tally_err err =
@@ -209,7 +209,9 @@ static enum tally_err list_versions(struct listing *listing, bool *ret_cut)
                            : forms.items[0].index > listing->input.index);
     for (uint32_t i = 0; err == TALLY_OK && i < forms.count; i++)
         err = examine_version(listing, &forms.items[i], &related[i]);
-    return err;
+    if (err != TALLY_OK || forms.others_err == TALLY_OK) return err;
+    return fail(&listing->diag, forms.others_err,
+                "the versions of other models were not all read");
 }
 
 /* ---- the list ---- */
