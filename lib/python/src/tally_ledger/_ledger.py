@@ -11,7 +11,7 @@ import threading
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
-from . import _deployments, _recording
+from . import _deployments, _forms, _recording
 from ._artifacts import digest_options, keep_path
 from ._calls import ask, call, chars, closing, enter_network, setting, text, waits
 from ._command_types import Command, commands
