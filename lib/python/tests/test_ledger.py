@@ -90,7 +90,9 @@ def test_an_empty_option_is_omitted(ledger, nothing):
     ledger.draft("model create", model="m", owner="author", risk_tier="low", no_such=nothing)
 
 
-@pytest.mark.parametrize("sources", [{"merges": ["scorer/1"]}, {"quantises": "scorer/1"}, {"converts": "scorer/1"}])
+@pytest.mark.parametrize(
+    "sources", [{"merges": ["scorer/1"]}, {"quantises": "scorer/1"}, {"converts": "scorer/1"}]
+)
 def test_a_version_names_its_sources(ledger, adapter, tmp_path, sources):
     [name] = sources
     (tmp_path / "weights.bin").write_text(name)

@@ -764,7 +764,7 @@ class Ledger:
     def conversions(self, version: str, /) -> list[str]:
         """List a version and its conversions, as `tally request --conversions` selects them.
 
-        Each is "MODEL/VERSION", for methods such as `request()`. The list is an unverified response.
+        Each is "MODEL/VERSION", as `request()` takes it. The list is an unverified response.
         """
         keep: list[Any] = []
         found = self._json(lib.tally_conversions_list, chars(subject_of("version", version), keep))
