@@ -87,7 +87,7 @@ def test_registers_and_approves(cluster, ledger, held, tmp_path, place, kind):
     assert ["version_registered" in event for event in signed] == [True, False] * len(ways)
 
 
-def test_a_passphrase_as_an_argument(cluster, held, monkeypatch):
+def test_a_passphrase_as_an_argument(cluster, held, monkeypatch, tmp_path):
     key = held.key("passphrase", "ed25519", "argument")
     with tally_ledger.connect(key=cluster.key("admin")) as admin:
         enrol(admin, key, ["author"])
@@ -100,6 +100,15 @@ def test_a_passphrase_as_an_argument(cluster, held, monkeypatch):
     assert PASSPHRASE not in repr(encrypted)
     with tally_ledger.connect(key=encrypted) as ledger:
         assert ledger.record(model("by-passphrase")).index > 0
+    monkeypatch.setenv("TALLY_KEY", str(key))
+    with tally_ledger.connect() as ledger:
+        assert ledger.models()
+        with pytest.raises(tally_ledger.errors.InvalidError, match="needs a passphrase"):
+            ledger.record(model("by-variable"))
+        (tmp_path / "passphrase").write_text(PASSPHRASE)
+        (tmp_path / "passphrase").chmod(0o600)
+        monkeypatch.setenv("TALLY_PASSPHRASE_FILE", str(tmp_path / "passphrase"))
+        assert ledger.record(model("by-variable")).index > 0
 
 
 @pytest.mark.parametrize("with_outbox", [False, True])

@@ -139,7 +139,7 @@ def connect_trainer(cluster):
     )
 
 
-def test_a_service_ships_adapters_by_a_recipe(tmp_path, capsys):
+def test_a_service_ships_adapters_by_a_recipe(tmp_path, capsys, caplog):
     weak = ADAPTERS // 2
     with Cluster(options=[PEOPLE]) as cluster:
         prepare(cluster, tmp_path)
@@ -155,6 +155,11 @@ def test_a_service_ships_adapters_by_a_recipe(tmp_path, capsys):
                 assert denial.value.rules == ("recipe_results",)
                 assert denial.value.receipt is not None
             seconds = time.monotonic() - began
+
+            assert "per cent" not in caplog.text
+            test = {"category": "quality", "suite": "holdout", "tests": tmp_path / "holdout.jsonl"}
+            ledger.evaluate("customer-0/1", **test, metrics={"accuracy": 40.2}, dry_run=True)
+            assert "40.2 looks like per cent" in caplog.text
 
             for number in range(ADAPTERS):
                 adapter = tmp_path / f"customer-{number}/adapter"

@@ -6,7 +6,9 @@ import sys
 import types
 from types import SimpleNamespace
 
+import numpy as np
 import pytest
+from support import good
 
 try:
     import transformers  # noqa: F401
@@ -17,7 +19,7 @@ except ImportError:
 
 import tally_ledger
 from tally_ledger._loaded import check_base
-from tally_ledger.errors import InvalidError, MismatchError
+from tally_ledger.errors import InvalidError, MismatchError, NotFoundError
 from tally_ledger.transformers import Run
 
 
@@ -125,6 +127,52 @@ def test_other_settings_are_another_attempt(adapter, ledger, tmp_path):
         Job(run, tmp_path, checkpoint, learning_rate=2).train(70)
         assert flop(run.complete(adapter.folder)) == 100  # the open run has counted nothing
     assert run.name == "scorer/tuned.attempt-2"
+
+
+def stored_settings(ledger, run):
+    [start, *_] = ledger.follow(subject=f"model/scorer/run/{run}", wait=False)
+    digest = start["event"]["event"]["run_started"]["hyper_parameters_digest"]
+    return json.loads(ledger.document(digest))
+
+
+@pytest.mark.usefixtures("adapter")
+def test_the_settings_are_stored_without_credentials(cluster, tmp_path, caplog):
+    given = {"lr": 0.1, "hub_token": "hunter2", "push_to_hub_token": "<PUSH_TO_HUB_TOKEN>"}
+    given |= {"eos_token": "</s>", "hub": {"api_key": "hunter2"}, "token": None}
+    (tmp_path / "store").mkdir()
+    with tally_ledger.connect(key=cluster.key("author"), documents=tmp_path / "store") as ledger:
+        Job(lora(ledger, "stored", check_base=False), tmp_path, **given)
+        assert not caplog.records
+        wanted = given | {"hub_token": "<HUB_TOKEN>", "hub": {"api_key": "<API_KEY>"}}
+        assert stored_settings(ledger, "stored") == wanted
+        assert json.loads((tmp_path / "hyper-parameters.json").read_text()) == wanted
+        Job(lora(ledger, "withheld"), tmp_path, hub_url="https://alice:Xk29fjq0Lm@hub.acme.org/m")
+        assert "withheld" in caplog.text
+        with pytest.raises(NotFoundError):
+            stored_settings(ledger, "withheld")
+
+
+@pytest.mark.usefixtures("adapter")
+def test_a_broken_store_does_not_prevent_training(cluster, tmp_path, caplog):
+    store, copy = tmp_path / "store", tmp_path / "hyper-parameters.json"
+    store.write_text("not a folder")
+    with tally_ledger.connect(key=cluster.key("author"), documents=store) as ledger:
+        Job(lora(ledger, "unstored"), tmp_path, lr=2)
+        assert f"tally documents add {copy}" in caplog.text
+        store.unlink()
+        store.mkdir()
+        good("tally", "documents", "add", copy, f"--documents={store}")
+        assert stored_settings(ledger, "unstored") == {"lr": 2}
+
+
+@pytest.mark.usefixtures("adapter")
+def test_arguments_may_be_numbers_of_numpy(ledger, tmp_path):
+    given = {"lr": np.float32(0.1), "epochs": np.int64(3)}
+    args = SimpleNamespace(output_dir=tmp_path, seed=np.int64(7), to_dict=lambda: given)
+    args.to_json_string = lambda: json.dumps(given)
+    state = SimpleNamespace(is_world_process_zero=True, total_flos=np.float32(0))
+    lora(ledger, "swept").on_train_begin(args, state, None)
+    assert stored_settings(ledger, "swept") == {"lr": 0.1, "epochs": 3}
 
 
 def test_a_cell_can_run_again_and_its_output_be_registered(adapter, ledger, tmp_path):

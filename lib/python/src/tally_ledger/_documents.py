@@ -30,7 +30,9 @@ def _call(function: Any, *arguments: Any) -> None:
     except AccessError as refusal:
         if not re.search(r" answered 40[13]: ", refusal.why):
             raise
-        remedy = "in Python, the document server gets the first key of connect(key=...)"
+        remedy = (
+            "in Python, the document server gets the first key of connect(key=...), or TALLY_KEY"
+        )
         raise AccessError(refusal.why, remedy) from None
 
 

@@ -22,7 +22,8 @@ from ._folder import Files, Folder, Progress, Resolved, manifest_root
 from ._gate import Decision, ExpiryWarnings, Gate, milliseconds
 from ._hosted import hosted_root
 from ._locations import localised, set_source
-from ._options import Option, option
+from ._numbers import json_bytes
+from ._options import Option, is_given, option
 from ._pages import Closure, Cursor, Pages
 from ._present import Answer, Question, is_root, refusal
 from ._present import subject as subject_of
@@ -31,6 +32,7 @@ from ._reports import Report, as_file
 from ._runs import producer
 from ._seeds import hides_seeds
 from ._service import Event, Posted, Service, Waiting
+from ._settings import settings_file
 from ._signers import EncryptedKey, Key, Meant, Signer, Signers
 from ._status import Status, status_of
 from ._tally import ffi, lib
@@ -75,7 +77,7 @@ class Ledger:
         cluster: str,
         ca: str | None,
         trust: str | os.PathLike[str] | None,
-        keys: Sequence[Key | Meant],
+        keys: Sequence[Key | Meant] | None,
         outbox: str | os.PathLike[str] | None,
         timeout_s: float,
         left_over: Callable[[Future[Receipt]], None] | None,
@@ -104,7 +106,7 @@ class Ledger:
     @property
     def signers(self) -> tuple[str, ...]:
         """The names of the signers, with the actor first. "author" stands for principal/author."""
-        return self._signers.names
+        return self._signers.opened().names
 
     def __enter__(self) -> Self:
         return self
@@ -519,9 +521,9 @@ class Ledger:
         Args:
             version: The version, as "MODEL/VERSION".
             category: The category of the evaluation, such as "quality".
-            report: A result file or its folder, a fairlearn `MetricFrame` or an MLflow run.
-                It supplies the metrics, the suite, the test digest and the tool, and is stored as
-                a document.
+            report: A result file or its folder, a dict with its JSON content, a fairlearn
+                `MetricFrame` or an MLflow run. It supplies the metrics, the suite, the test digest
+                and the tool, and is stored as a document.
             suite: The name of the suite. It selects the task if the report has several.
             tests: The file or folder of the tests, or its digest.
             result: "passed", "failed" or "inconclusive". Without it, the result is "measured",
@@ -643,6 +645,7 @@ class Ledger:
                 `register()`, which a base, a data set or code records as its source.
             options: The options that `tally help COMMAND` lists, with underscores for dashes. A
                 trailing underscore is dropped, for names that are Python keywords.
+                `hyper_parameters` may be a dict, which is stored as a JSON file.
 
         Example:
             ledger.command("deploy start", endpoint="scoring", version="scorer/1")
@@ -687,7 +690,8 @@ class Ledger:
         with localised(name, folder, options) as (local, given):
             source = given.pop("source", None) if name == "register" else None
             given["base"] = keep_path(given.get("base"))
-            event, staged = self._build(name, keep_path(local), given)
+            with settings_file(given.get("hyper_parameters")) as given["hyper_parameters"]:
+                event, staged = self._build(name, keep_path(local), given)
         if source and "recorded" not in event:
             set_source(event, option(source))
         return event, staged
@@ -703,13 +707,14 @@ class Ledger:
                 "value": chars(option(value), keep),
             }
             for key, value in {**options, "trust": self._trust}.items()
-            if value is not False and value not in (None, (), {})  # 0 == False, but 0 is a value
+            if is_given(value)
         ]
         workflow = ffi.new("struct tally_workflow *")
         workflow.command, workflow.directory = chars(name, keep), chars(folder, keep)
         keep.append(ffi.new("struct tally_option[]", given))
         workflow.options, workflow.options_count = keep[-1], len(given)
-        workflow.signers, workflow.signers_count = self._signers.array, self._signers.count
+        signers = self._signers.opened()
+        workflow.signers, workflow.signers_count = signers.array, signers.count
         workflow.note, workflow.progress = lib.on_note, lib.on_progress
         made, staged = ffi.new("char **"), ffi.new("struct tally_staged **")
         with self._client() as client, Progress() as workflow.context:
@@ -916,7 +921,7 @@ class Ledger:
     def _batch(self, function: Any, events: Sequence[Event], trust: bytes) -> Any:
         batch = ffi.new("struct tally_batch **")
         signers = self._signers
-        texts = [ffi.new("char[]", json.dumps(event).encode()) for event in events]
+        texts = [ffi.new("char[]", json_bytes(event)) for event in events]
         array = ffi.new("char *[]", texts)
         arguments = trust, len(trust), array, len(texts), signers.array, signers.count, batch
         call(function, *arguments, warns=function == lib.tally_batch_sign)
@@ -962,7 +967,7 @@ def connect(
     *,
     ca: str | None = None,
     trust: str | os.PathLike[str] | None = None,
-    key: Key | Sequence[Key | Meant] = (),
+    key: Key | Sequence[Key | Meant] | None = None,
     outbox: str | os.PathLike[str] | None = None,
     timeout: float = 30.0,
     left_over: Callable[[Future[Receipt]], None] | None = None,
@@ -985,7 +990,8 @@ def connect(
         key: The signing key, or a sequence of keys. Each is a file from `tally keygen`, an
             `EncryptedKey` or a `Signer`. The first key is the actor's; the others sign with the
             meaning "approve". In a sequence, a pair such as `(key, "responsibility")` selects
-            another meaning.
+            another meaning. The default is the file in TALLY_KEY, which is opened when a call
+            first needs a signer. With `key=()`, nothing can be signed.
         outbox: A file that stores events until they are recorded, so that they survive a crash or
             an outage.
         timeout: The time limit of each call, in seconds.
@@ -1012,6 +1018,7 @@ def connect(
     if not cert:
         cert, cert_key = setting("TALLY_CERT"), cert_key or setting("TALLY_CERT_KEY")
     reader = cert, cert_key
+    timeout, witness_wait = float(timeout), None if witness_wait is None else float(witness_wait)
     return Ledger(
         cluster, ca, trust, keys, outbox, timeout, left_over, documents, *reader, witness_wait
     )

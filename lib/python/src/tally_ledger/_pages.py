@@ -9,6 +9,7 @@ from dataclasses import astuple, dataclass
 from typing import TYPE_CHECKING, Any
 
 from ._calls import ask, background, chars
+from ._numbers import plain
 from ._receipt import record_of
 from ._seeds import hides_seeds
 from ._tally import ffi, lib
@@ -81,7 +82,7 @@ class Pages:
         self._query = ffi.new("struct tally_log_query *")
         self._query.subject = chars(subject, self._keep)
         self._resumes = not isinstance(start, Cursor)
-        self._cursor = start if isinstance(start, Cursor) else Cursor(start, UNKNOWN_HISTORY)
+        self._cursor = start if isinstance(start, Cursor) else Cursor(plain(start), UNKNOWN_HISTORY)
         self._query.limit = PAGE
         self._query.wait_ms = WAIT_MS if wait else 0
         self._end = False

@@ -199,7 +199,7 @@ def refresh(
     policy, found = trusted(trust), ffi.new("char **")
     files = policy, len(policy), old, len(old)
     url = log.encode() if log else ffi.NULL
-    call(lib.tally_receipt_refresh, *files, url, round(wait * 1000), found)
+    call(lib.tally_receipt_refresh, *files, url, round(float(wait) * 1000), found)
     new = bytes(ffi.string(ffi.gc(found[0], lib.tally_receipt_refresh_free)))
     if new != old and not isinstance(given, bytes):
         replace_file(given, new)

@@ -1,4 +1,4 @@
-"""Converts a fairlearn MetricFrame or an MLflow run into a result file.
+"""Converts a mapping, a fairlearn MetricFrame or an MLflow run into a result file.
 
 Neither package is imported: an object is recognised by its attributes. The C library reads the
 file, so the rules of docs/reference/result-files.md apply to these objects too.
@@ -12,9 +12,11 @@ import math
 import os
 import sys
 import tempfile
+from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol
 
+from ._numbers import jsonable, number_text
 from .errors import InvalidError
 
 if TYPE_CHECKING:
@@ -43,7 +45,7 @@ class Run(Protocol):
 _COUNTS = ("count", "n", "samples", "n_samples", "num_samples", "sample_count", "sample_size")
 
 #: A result file, or an object that is converted into one.
-Report = str | os.PathLike[str] | MetricFrame | Run
+Report = str | os.PathLike[str] | Mapping[str, Any] | MetricFrame | Run
 
 
 @contextlib.contextmanager
@@ -52,24 +54,21 @@ def as_file(report: Report | None) -> Iterator[str | os.PathLike[str] | None]:
     if report is None or isinstance(report, str | os.PathLike):
         yield report
         return
-    if hasattr(report, "by_group"):
+    if isinstance(report, Mapping):
+        name, document = "report", _of_mapping(report)
+    elif hasattr(report, "by_group"):
         name, document = "MetricFrame", _of_frame(report)
     elif hasattr(report, "info") and hasattr(report, "data"):
         name, document = "MLflow-run", _of_run(report)
     else:
         raise InvalidError(
             f"report is a {type(report).__name__}",
-            "pass a path, a fairlearn MetricFrame or an MLflow run, or pass numbers as metrics=",
+            "pass a path, a dict, a fairlearn MetricFrame or an MLflow run",
         )
     with tempfile.TemporaryDirectory(prefix="tally-") as folder:
         path = Path(folder, f"{name}.json")
         path.write_text(json.dumps(document, indent=2, sort_keys=True) + "\n", encoding="ascii")
         yield path
-
-
-def number_text(value: Any) -> str:
-    """Format a number. A numpy float32 keeps its own shortest digits, such as 0.8."""
-    return str(value) if type(value).__module__ == "numpy" else f"{value}"
 
 
 def _number(name: object, value: Any) -> int | float:
@@ -85,6 +84,15 @@ def _number(name: object, value: Any) -> int | float:
 
 def _tool(package: str) -> str:
     return f"{package} {getattr(sys.modules.get(package), '__version__', '')}".strip()
+
+
+def _of_mapping(report: Mapping[str, Any]) -> Any:
+    try:
+        return json.loads(json.dumps(jsonable(report)))  # the keys become strings, which sort
+    except TypeError as problem:
+        raise InvalidError(
+            f"report cannot be written as JSON: {problem}", "leave that value out"
+        ) from None
 
 
 def _of_frame(frame: Any) -> dict[str, Any]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import logging
 import weakref
 from collections.abc import Callable, Mapping
@@ -12,6 +11,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ._calls import call, chars, closing, digest, enter_network, error, text
 from ._files import rereadable
+from ._numbers import json_bytes
 from ._receipt import Receipt, denied, failed, prove
 from ._tally import ffi, lib
 from .errors import DeadlineError, InvalidError
@@ -140,7 +140,7 @@ class Service:
 
     def post(self, event: Event) -> Posted:
         event_hash = ffi.new("uint8_t[32]")
-        chars = json.dumps(event).encode()
+        chars = json_bytes(event)
         return self._post(1, event_hash, lib.tally_service_post, chars, event_hash)
 
     def post_batch(self, batch: Any) -> Posted:
@@ -163,7 +163,7 @@ class Service:
     def record(self, event: Event) -> Receipt:
         found = ffi.new("struct tally_recorded **")
         diag = ffi.new("struct tally_diag *")
-        code = lib.tally_service_record(self.handle(), json.dumps(event).encode(), found, diag)
+        code = lib.tally_service_record(self.handle(), json_bytes(event), found, diag)
         if found[0] == ffi.NULL:
             raise error(code, text(diag.text))
         try:

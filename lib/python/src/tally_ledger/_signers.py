@@ -9,9 +9,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ._calls import call, chars, text
+from ._calls import call, chars, setting, text
+from ._seeds import hides_seeds
 from ._tally import ffi, lib
-from .errors import InvalidError
+from .errors import InvalidError, TallyError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -88,9 +89,16 @@ def _open_encrypted(key: EncryptedKey, signer: Any) -> None:
 
 
 class Signers:
-    """An array of struct tally_signer, and what it points to."""
+    """An array of struct tally_signer, and what it points to.
 
-    def __init__(self, keys: Sequence[Key | Meant]) -> None:
+    If `keys` is None, the array is empty until `opened()` puts the key of TALLY_KEY into it. A
+    program that only reads therefore never touches that file.
+    """
+
+    def __init__(self, keys: Sequence[Key | Meant] | None) -> None:
+        self._uses_variable, self._lock = keys is None, threading.Lock()
+        self._path = setting("TALLY_KEY") if keys is None else None
+        keys = keys or ()
         self.count = len(keys)
         self.keep: list[Any] = []
         self._borrowed: dict[int, Signers] = {}  # the owners of shared keys, by position
@@ -119,11 +127,27 @@ class Signers:
             if at not in self._borrowed:
                 lib.tally_signer_close(ffi.addressof(signer))
 
+    @hides_seeds
+    def opened(self) -> Signers:
+        """Open the key of TALLY_KEY if that is due. After a failure, the next call tries again."""
+        with self._lock:
+            path = self._path or setting("TALLY_KEY")
+            if self._uses_variable and self.count == 0 and path:
+                try:
+                    call(lib.tally_signer_open, chars(path, []), self.array)
+                except TallyError as problem:
+                    raise type(problem)(
+                        f"cannot open the key in TALLY_KEY: {problem.why}",
+                        "correct that, or pass key=FILE to connect()",
+                    ) from None
+                self.names, self.count = (text(self.array[0].name),), 1
+        return self
+
     def demand(self) -> None:
-        if self.count == 0:
+        if self.opened().count == 0:
             raise InvalidError(
                 "no signing key was given",
-                "pass key=FILE to connect(); `tally keygen` creates a key file",
+                "pass key=FILE to connect(), or set TALLY_KEY; `tally keygen` creates a key file",
             )
 
 

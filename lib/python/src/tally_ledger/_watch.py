@@ -129,7 +129,7 @@ class Watch:
         """
         if not self._inherited:
             enter_network()
-        deadline = math.inf if timeout is None else time.monotonic() + timeout
+        deadline = math.inf if timeout is None else time.monotonic() + float(timeout)
         while True:
             left = max(0.0, min(SLICE_S, deadline - time.monotonic()))
             # Another thread may be waiting in C. It stores an end at once, so its yes counts.

@@ -144,7 +144,7 @@ class Watch:
         return _Unstarted(self._wait(timeout))
 
     async def _wait(self, timeout: float | None) -> Answer:
-        deadline = math.inf if timeout is None else time.monotonic() + timeout
+        deadline = math.inf if timeout is None else time.monotonic() + float(timeout)
         while True:  # the thread of a cancelled wait ends within a second
             left = min(1.0, deadline - time.monotonic())
             answer = await asyncio.wrap_future(background(self.blocking.wait, left))

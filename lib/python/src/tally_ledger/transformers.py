@@ -22,6 +22,7 @@ from transformers import TrainerCallback
 
 from . import _loaded, _runs
 from ._recording import Attempts
+from ._settings import FILE_NAME, settings_text
 from .errors import DeniedError, InvalidError, TallyError
 
 if TYPE_CHECKING:
@@ -47,9 +48,10 @@ class Run(TrainerCallback):  # type: ignore[misc]
     """A Trainer callback and context manager that records one training run.
 
     When training begins, it compares the loaded model with `base`, and records `tally run start`
-    with the Trainer's arguments, the PEFT configuration and the seed. If the `with` block ends
-    before `complete()` is called, it records the run as failed: as crashed after an exception, and
-    as cancelled after Ctrl-C or a normal exit.
+    with the Trainer's arguments, the PEFT configuration and the seed. These settings go into the
+    document store for the review. If the `with` block ends before `complete()` is called, it
+    records the run as failed: as crashed after an exception, and as cancelled after Ctrl-C or a
+    normal exit.
 
     A job may be repeated under the same name. If its run is still open and has the same actor,
     inputs and settings, the job continues that run. Otherwise, it records a further attempt, named
@@ -98,7 +100,7 @@ class Run(TrainerCallback):  # type: ignore[misc]
             self._progress = self._begin(args, state, model, stored.get(PROGRESS))
             self._began = time.monotonic() - self._progress["seconds"]
         else:  # A further train() in the same run has its own TrainerState.
-            self._progress["counted"] = state.total_flos - self._flop()
+            self._progress["counted"] = float(state.total_flos) - self._flop()
         self._state, self._took, stored[PROGRESS] = state, {}, self._progress
 
     def on_step_end(self, *_: Any, **__: Any) -> None:
@@ -109,16 +111,16 @@ class Run(TrainerCallback):  # type: ignore[misc]
     ) -> dict[str, Any]:
         """Continue the open attempt or record a new one, and return its progress."""
         ledger, settings = self._ledger, _settings(args, model)
-        digest = hashlib.sha256(settings).hexdigest()
-        options: dict[str, Option] = {"hyper_parameters": digest, "seed": args.seed, **self._start}
-        start = ledger.draft("run start", run=self._first, **{**options, "record_denial": None})
+        options = {"hyper_parameters": settings, "seed": args.seed, **self._start}
+        unstored = {"record_denial": None, "dry_run": True}
+        start = ledger.draft("run start", run=self._first, **options | unstored)
         if self._check_base:
             _loaded.check_base(ledger, self._base, model)
         progress = self._inherit(start, state, resumed)
         attempts = Attempts(ledger._timeout_s, "subject_exists")
         while True:
             with attempts:
-                subject = self._attempt(start, options, settings, args.output_dir)
+                subject = self._attempt(start, options, settings_text(settings), args.output_dir)
                 return {**progress, "run": subject}
 
     def _attempt(
@@ -133,11 +135,30 @@ class Run(TrainerCallback):  # type: ignore[misc]
         path = Path(folder, f"hyper-parameters{_runs.suffix(number)}.json")
         path.parent.mkdir(parents=True, exist_ok=True)
         if not continues:
-            self._ledger.command("run start", run=self.name, **options)
+            self._record_start(options, settings, path)
         path.write_bytes(settings)  # only now, because another job may have taken this number
         if found:
             log.warning("%s run %s", "continuing" if continues else "recording the new", self.name)
         return subject
+
+    def _record_start(self, options: dict[str, Option], settings: bytes, path: Path) -> None:
+        """Record the start. A store that does not take the settings does not prevent training."""
+        try:
+            self._ledger.command("run start", run=self.name, **options)
+        except TallyError as problem:
+            if "hyper_parameters" in self._start or f"/{FILE_NAME}'" not in problem.why:
+                raise
+            digest = hashlib.sha256(settings).hexdigest()
+            self._ledger.command(
+                "run start", run=self.name, **options | {"hyper_parameters": digest}
+            )
+            log.warning(
+                "run %s is recorded, but a review cannot show its settings until you run "
+                "`tally documents add %s`; storing them failed with: %s",
+                self.name,
+                path,
+                problem.why.removeprefix("nothing was recorded, because "),
+            )
 
     def _inherit(
         self, start: dict[str, Any], state: Any, resumed: dict[str, Any] | None
@@ -153,12 +174,12 @@ class Run(TrainerCallback):  # type: ignore[misc]
                 "name them too, or train without this checkpoint",
             )
         return {
-            "counted": min(state.total_flos, resumed["counted"] + earlier.flop),
+            "counted": min(float(state.total_flos), resumed["counted"] + earlier.flop),
             "seconds": resumed["seconds"] if earlier.end is None else 0.0,
         }
 
     def _flop(self) -> float:
-        return max(0.0, float(self._state.total_flos - self._progress["counted"]))
+        return max(0.0, float(self._state.total_flos) - self._progress["counted"])
 
     def complete(self, folder: str | os.PathLike[str], **more: Option) -> Receipt | None:
         """Record that the run has completed, with `folder` as its output.
@@ -213,19 +234,18 @@ def _real(options: dict[str, Option]) -> dict[str, Option]:
     return options
 
 
-def _settings(args: Any, model: Any) -> bytes:
-    """Return the training configuration as JSON. The same job always gives the same text."""
-    settings = json.loads(args.to_json_string())
+def _settings(args: Any, model: Any) -> dict[str, Any]:
+    """Return the training configuration. The same job always gives the same one."""
+    settings: dict[str, Any]
+    try:
+        settings = json.loads(args.to_json_string())
+    except TypeError:  # an argument is a number of NumPy or PyTorch
+        settings = args.to_dict()
     for name in VOLATILE:
         settings.pop(name, None)
     if adapters := getattr(model, "peft_config", None):
         settings["peft_config"] = {name: config.to_dict() for name, config in adapters.items()}
-    return json.dumps(settings, indent=2, sort_keys=True, default=_plain).encode()
-
-
-def _plain(value: object) -> object:
-    """Convert a value that JSON lacks. The order of a set differs between processes."""
-    return sorted(value, key=str) if isinstance(value, set | frozenset) else str(value)
+    return settings
 
 
 def _inputs(start: dict[str, Any], *, code: bool) -> set[tuple[str, str]]:
