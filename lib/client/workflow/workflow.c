@@ -7,6 +7,7 @@
  * recorded twice, unless the options may contradict them. Nothing is signed, sent or stored
  * here. */
 #include "client/workflow/workflow.h"
+#include "client/read/minutes.h"
 
 #include <ctype.h>
 #include <jansson.h>
@@ -330,6 +331,21 @@ static enum tally_err find_since(struct workflow_run *run, const char *text, uin
                          OUT_TIME_MS(time_ms));
 }
 
+/* Emergencies, incidents and observations are ordinarily measured in minutes. */
+static void warn_of_minutes(const struct workflow_run *run, const struct event_field *field,
+                            const char *option, const char *text)
+{
+    const bool is_interval = text[0] == '-' || strcmp(field->name, "delay_ms") == 0;
+    char doubt[MINUTES_TEXT_SIZE];
+
+    if (remote_is_confined(run->context) || run->row->type == EVENT_BREAKGLASS_OPENED ||
+        run->row->type == EVENT_OPLOG_ANCHORED ||
+        workflow_word_in("occurred_ms observed_ms to_ms", field->name))
+        return;
+    if (minutes_doubt(text, is_interval ? MINUTES_INTERVAL : MINUTES_LIFETIME, doubt))
+        context_note(run->context, "warning: --%s=%s", option, doubt);
+}
+
 /* Parses a count, a duration, a time or a record index. A time in place of an index selects the
  * first record since then. */
 static enum tally_err number_value(struct workflow_run *run, const struct event_field *field,
@@ -339,6 +355,7 @@ static enum tally_err number_value(struct workflow_run *run, const struct event_
     enum tally_err err = TALLY_OK;
     uint64_t number = 0;
 
+    warn_of_minutes(run, field, option, text);
     if (field->form == FORM_NUMBER && !text_ends(field->name, "_ms")) {
         number = context_number(run->context, option, 0);
     } else if (strcmp(field->name, "delay_ms") == 0) {

@@ -202,6 +202,7 @@ enum tally_err old_observations_run(struct cli *cli)
     /* A bare number is refused: as seconds, a forgotten unit would end nearly everything. */
     if (!duration_parse(cli_text(cli, "older-than"), &cleanup.age_ms))
         return cli_usage(cli, "--older-than needs a duration with a unit, such as 30d");
+    options_warn_of_minutes(cli, "older-than");
     enum tally_err err = cli_subject(cli, SUBJECT_ENDPOINT, &cleanup.endpoint);
     const struct tally_serving_query query = {.endpoint = cleanup.endpoint,
                                               .without_answers = true};

@@ -10,6 +10,7 @@
 #include "base/text/duration.h"
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
+#include "client/read/minutes.h"
 #include "formats/event/event_types.h"
 #include "log/audit/audit.h"
 #include "submit/members.h"
@@ -19,6 +20,15 @@ uint32_t options_timeout_ms(const struct cli *cli, uint32_t default_s)
 {
     return cli_has(cli, "timeout") ? (uint32_t)cli_duration_ms(cli, "timeout", default_s)
                                    : 1000 * default_s;
+}
+
+void options_warn_of_minutes(struct cli *cli, const char *name)
+{
+    const char *text = cli_has(cli, name) ? cli_text(cli, name) : NULL;
+    char doubt[MINUTES_TEXT_SIZE];
+
+    if (text != NULL && minutes_doubt(text, MINUTES_LIFETIME, doubt))
+        cli_note(cli, "warning: --%s=%s", name, doubt);
 }
 
 uint32_t options_threads(const struct cli *cli)

@@ -15,6 +15,8 @@
 
 /* Returns --timeout in milliseconds. */
 uint32_t options_timeout_ms(const struct cli *cli, uint32_t default_s);
+/* Warns if the command has this option, and its duration may be meant in months. */
+void options_warn_of_minutes(struct cli *cli, const char *name);
 /* Returns --jobs, or by default the number of cores. */
 uint32_t options_threads(const struct cli *cli);
 

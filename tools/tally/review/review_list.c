@@ -322,6 +322,7 @@ static enum tally_err add_request(struct review_work *work, struct review *revie
     }
     add_demands(work, &request, approval);
     if (metrics != NULL) request.metrics = metrics_of(work, metrics);
+    review_warn_of_units(work, &request);
     insert_request(review, &request);
     return TALLY_OK;
 }

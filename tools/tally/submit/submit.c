@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
+#include "client/read/units.h"
 #include "client/stops.h"
 #include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
@@ -59,12 +60,12 @@ static void print_warnings(struct output *output, json_t *warnings)
 }
 
 static json_t *read_warnings(struct tally_client *client, const struct event *event,
-                             const char *documents, struct documents_client *remote,
-                             const char *failure)
+                             const struct tally_ask_result *foreseen, const char *documents,
+                             struct documents_client *remote, const char *failure)
 {
     if (event->type != EVENT_APPROVAL_GRANTED && event->type != EVENT_APPROVAL_REJECTED &&
         event->type != EVENT_STAGE_TRANSITIONED)
-        return NULL;
+        return units_warnings(cluster_of(client), event, foreseen);
     struct region *region = region_open();
     struct dossier_texts warnings;
 
@@ -82,7 +83,7 @@ struct json_t *submit_warn(struct output *output, struct tally_client *client,
                            const struct event *event, const char *documents,
                            struct documents_client *remote, const char *failure)
 {
-    json_t *warnings = read_warnings(client, event, documents, remote, failure);
+    json_t *warnings = read_warnings(client, event, NULL, documents, remote, failure);
 
     print_warnings(output, warnings);
     return warnings;
@@ -308,9 +309,10 @@ static enum tally_err run_dry(struct submit *submit)
     submit->unheard = asked == TALLY_E_TIMEOUT && !event_is_stop(&submit->pending.event);
     submit->why = diag;
     json_decref(submit->warnings);
-    submit->warnings = read_warnings(
-        submit->client, &submit->pending.event, submit->options.documents,
-        submit->options.workflow->documents, asked == TALLY_E_TIMEOUT ? diag.text : NULL);
+    submit->warnings =
+        read_warnings(submit->client, &submit->pending.event, asked == TALLY_OK ? result : NULL,
+                      submit->options.documents, submit->options.workflow->documents,
+                      asked == TALLY_E_TIMEOUT ? diag.text : NULL);
     submit->expects_denial = asked == TALLY_OK && result->outcome.failed_rules_count > 0;
     if (!warns_last(submit)) print_warnings(submit->output, submit->warnings);
     json_decref(submit->effects);

@@ -8,6 +8,8 @@
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "client/command_context.h"
+#include "client/read/minutes.h"
+#include "client/read/scales.h"
 #include "client/workflow/group_limits.h"
 #include "client/workflow/result_file.h"
 #include "client/workflow/result_values.h"
@@ -215,7 +217,7 @@ static void add_threshold(struct judge *judge, const struct policy_rule *rule,
     const struct metrics *baseline = !cli_flag(judge->cli, "baseline") ? NULL : &usable;
     const bool relative = threshold_is_relative(threshold->kind);
     char value[METRIC_NUMBER_SIZE], before[METRIC_NUMBER_SIZE], limit[METRIC_NUMBER_SIZE];
-    char text[THRESHOLD_TEXT_SIZE], why[THRESHOLD_TEXT_SIZE];
+    char text[THRESHOLD_TEXT_SIZE], why[THRESHOLD_TEXT_SIZE], doubt[SCALES_TEXT_SIZE];
     struct threshold_miss miss;
     const enum threshold_outcome outcome =
         thresholds_judge(&(struct thresholds){1, threshold}, metrics, baseline, &miss);
@@ -234,6 +236,8 @@ static void add_threshold(struct judge *judge, const struct policy_rule *rule,
         "why", met ? NULL : threshold_miss_text(&miss, why), "nearest",
         outcome == THRESHOLD_LACKING ? nearest_json(metrics, threshold) : NULL);
 
+    if (scales_doubt(threshold, metrics, baseline, "the baseline", doubt))
+        cli_note(judge->cli, "warning: in rule '%s', %s", rule->name, doubt);
     judge->failed = judge->failed || !met;
     if (json_array_append_new(judge->rows, row) != 0) judge->out_of_memory = true;
 }
@@ -625,29 +629,45 @@ static void tell(struct report *report, const struct policy_findings *findings,
     }
 }
 
-/* Warnings count as notes, so that a policy that passed an earlier release still passes. */
+/* Warnings count as notes, so that a policy that passed an earlier release still passes. `rule`
+ * may be NULL. */
+static void warn(struct report *report, struct config_location location, const char *rule,
+                 const char *text)
+{
+    report->notes++;
+    if (cli_flag(report->cli, "json"))
+        out_push_pack(report->list, "{s:i, s:i, s:s?, s:b, s:s+}", "line", (int)location.line,
+                      "column", (int)location.column, "rule", rule, "note", true, "text",
+                      "warning: ", text);
+    else
+        cli_line(report->cli, NULL, "%s:%u:%u: warning: %s", report->cli->arguments[0],
+                 location.line, location.column, text);
+}
+
 static void warn_of_idle_rules(struct report *report)
 {
     const struct policy_file *file = &report->load->file;
 
     for (uint32_t i = 0; i < file->policy.rules_count; i++) {
         const struct policy_rule *rule = &file->policy.rules[i];
-        const struct config_location location = file->locations[i].rule;
         json_t *warnings = policy_idle_warnings(rule);
 
-        JSON_EACH (warnings, warning) {
-            report->notes++;
-            if (cli_flag(report->cli, "json"))
-                out_push_pack(report->list, "{s:i, s:i, s:s, s:b, s:s+}", "line",
-                              (int)location.line, "column", (int)location.column, "rule",
-                              rule->name, "note", true, "text",
-                              "warning: ", json_string_value(warning));
-            else
-                cli_line(report->cli, NULL, "%s:%u:%u: warning: %s", report->cli->arguments[0],
-                         location.line, location.column, json_string_value(warning));
-        }
+        JSON_EACH (warnings, warning)
+            warn(report, file->locations[i].rule, rule->name, json_string_value(warning));
         json_decref(warnings);
     }
+}
+
+static void warn_of_minutes(void *context, uint32_t rule, uint32_t clause, const char *text)
+{
+    struct report *report = context;
+    const struct policy_file *file = &report->load->file;
+
+    if (rule == MINUTES_NO_RULE)
+        warn(report, (struct config_location){1, 1}, NULL, text);
+    else
+        warn(report, file->locations[rule].clauses[clause], file->policy.rules[rule].name,
+             text);
 }
 
 static enum tally_err sum_up(struct report *report)
@@ -713,6 +733,7 @@ static void survey(struct report *report, struct policy_findings findings[2])
     sort_by_location(load, &findings[0]);
     tell(report, &findings[0], NULL);
     warn_of_idle_rules(report);
+    minutes_in_policy(&load->file.policy, warn_of_minutes, report);
     for (uint32_t i = 0; i < count && cli_flag(report->cli, "one-away"); i++) {
         if (!load->cases.persons[i].active) continue;
         memcpy(persons, load->cases.persons, count * sizeof *persons);
@@ -794,7 +815,8 @@ const struct cli_command command_policy_check = {
         "A note is not a problem and does not affect the exit status. For example, a note "
         "names the people whose own involvement in a change would leave too few others to "
         "approve it. A warning is a note about a rule that tests for a value which its events "
-        "never have, such as a data class outside approval events.\n\n"
+        "never have, such as a data class outside approval events, or about a duration such as "
+        "12m, which means minutes and not months.\n\n"
         "With --report, the command also reads a result as 'tally evaluate' does, and prints "
         "each threshold that applies to its suite, with the value and the outcome. If the file "
         "lacks a metric, a group or a suite, it prints the nearest name. It needs no ledger, "

@@ -337,6 +337,7 @@ static enum tally_err read_issue(struct cli *cli, struct issued *ret_reader)
         return cli_invalid(cli,
                            "--valid=%s is not a duration from 1s to %dd, such as 12h or 90d",
                            valid, VALID_DAYS_MAX);
+    options_warn_of_minutes(cli, "valid");
     (void)snprintf(ret_reader->name, sizeof ret_reader->name, "%s", name);
     (void)snprintf(ret_reader->access, sizeof ret_reader->access, "%s", access);
     ret_reader->end_s = (clock_wall_ms() + valid_ms) / 1000;

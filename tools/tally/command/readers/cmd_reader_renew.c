@@ -10,6 +10,7 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "command/options.h"
 #include "command/readers/cmd_reader.h"
 #include "command/readers/reader_ledger.h"
 #include "crypto/secret.h"
@@ -278,6 +279,8 @@ static enum tally_err renew_in(struct cli *cli, struct reader_folder *folder)
 
 static enum tally_err run_renew(struct cli *cli)
 {
+    options_warn_of_minutes(cli, "within");
+    options_warn_of_minutes(cli, "valid");
     return reader_with_folder(cli, renew_in);
 }
 

@@ -151,6 +151,9 @@ static enum tally_err read_options(struct cli *cli, struct report *report)
 {
     enum tally_err err = read_interval(cli, report);
 
+    options_warn_of_minutes(cli, "from");
+    options_warn_of_minutes(cli, "at");
+    options_warn_of_minutes(cli, "max-age");
     if (err == TALLY_OK) err = read_subject(cli, report);
     if (err == TALLY_OK)
         err = read_scope(cli, SUBJECT_MODEL, report->scopes[REPORT_MODEL].subject);
