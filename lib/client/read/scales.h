@@ -1,8 +1,8 @@
 /* scales - Finds a limit that is met while one number is a fraction and another is in per cent.
  *
- * The ledger compares plain numbers, so this module guesses from the values and from the name of
- * the metric. docs/reference/policy-language.md, "Fractions and per cent", states the cases. The
- * findings are only warnings. Pure and thread-safe. */
+ * The ledger compares plain numbers, so this module guesses from the values and from the name
+ * of the metric. docs/reference/policy-language.md, "Fractions and per cent", states the cases.
+ * The findings are only warnings. Pure and thread-safe. */
 #ifndef READ_SCALES_H
 #define READ_SCALES_H
 

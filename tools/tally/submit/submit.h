@@ -143,8 +143,9 @@ struct json_t *submit_json_missing(const struct pending *pending);
 /* ---- printing the result of a dry run ---- */
 
 /* Prints the texts of concerns_now() for a vote or a promotion, and otherwise those of
- * units_warnings(), as notes. Returns their list, which the caller releases. NULL: another event
- * without warnings, or out of memory. If `failure` says why no node responds, none is asked. */
+ * units_warnings(), as notes. Returns their list, which the caller releases. NULL: another
+ * event without warnings, or out of memory. If `failure` says why no node responds, none is
+ * asked. */
 struct json_t *submit_warn(struct output *output, struct tally_client *client,
                            const struct event *event, const char *documents,
                            struct documents_client *remote, const char *failure);

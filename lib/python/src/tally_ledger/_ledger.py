@@ -22,7 +22,7 @@ from ._folder import Files, Folder, Progress, Resolved, manifest_root
 from ._gate import Decision, ExpiryWarnings, Gate, milliseconds
 from ._hosted import hosted_root
 from ._locations import localised, set_source
-from ._numbers import json_bytes
+from ._numbers import json_bytes, plain, seconds
 from ._options import Option, is_given, option
 from ._pages import Closure, Cursor, Pages
 from ._present import Answer, Question, is_root, refusal
@@ -1018,7 +1018,7 @@ def connect(
     if not cert:
         cert, cert_key = setting("TALLY_CERT"), cert_key or setting("TALLY_CERT_KEY")
     reader = cert, cert_key
-    timeout, witness_wait = float(timeout), None if witness_wait is None else float(witness_wait)
+    timeout, witness_wait = seconds(timeout), plain(witness_wait)
     return Ledger(
         cluster, ca, trust, keys, outbox, timeout, left_over, documents, *reader, witness_wait
     )

@@ -41,6 +41,11 @@ def number_text(value: Any) -> str:
     return str(value.reshape(-1)[0] if _is_numpy(value) else value.item())
 
 
+def seconds(value: Any) -> float:
+    """Return a time limit as Python's float, because a float32 cannot hold a clock's reading."""
+    return float(plain(value))
+
+
 def jsonable(value: Any) -> Any:
     """Convert the numbers and arrays in nested data, including keys. Arrays keep their shape."""
     if isinstance(value, Mapping):

@@ -14,6 +14,7 @@ from ._calls import call, digest, setting, text, waits
 from ._effects import Effects
 from ._files import read, replace_file, save_receipt
 from ._folder import data_manifests
+from ._numbers import seconds
 from ._tally import ffi, lib
 from .errors import DeniedError, InvalidError, MismatchError, StaleError, TallyError
 
@@ -199,7 +200,7 @@ def refresh(
     policy, found = trusted(trust), ffi.new("char **")
     files = policy, len(policy), old, len(old)
     url = log.encode() if log else ffi.NULL
-    call(lib.tally_receipt_refresh, *files, url, round(float(wait) * 1000), found)
+    call(lib.tally_receipt_refresh, *files, url, round(seconds(wait) * 1000), found)
     new = bytes(ffi.string(ffi.gc(found[0], lib.tally_receipt_refresh_free)))
     if new != old and not isinstance(given, bytes):
         replace_file(given, new)

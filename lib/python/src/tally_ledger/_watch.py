@@ -14,6 +14,7 @@ import weakref
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from . import _numbers
 from ._assessment import Assessment
 from ._calls import call, chars, closing, enter_network, error, text
 from ._files import rereadable
@@ -129,7 +130,7 @@ class Watch:
         """
         if not self._inherited:
             enter_network()
-        deadline = math.inf if timeout is None else time.monotonic() + float(timeout)
+        deadline = math.inf if timeout is None else time.monotonic() + _numbers.seconds(timeout)
         while True:
             left = max(0.0, min(SLICE_S, deadline - time.monotonic()))
             # Another thread may be waiting in C. It stores an end at once, so its yes counts.

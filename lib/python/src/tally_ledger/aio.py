@@ -17,7 +17,7 @@ import time
 from collections.abc import Coroutine
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, cast
 
-from . import _ledger, _watch
+from . import _ledger, _numbers, _watch
 from ._calls import background
 from ._pages import Cursor, Pages
 
@@ -144,7 +144,7 @@ class Watch:
         return _Unstarted(self._wait(timeout))
 
     async def _wait(self, timeout: float | None) -> Answer:
-        deadline = math.inf if timeout is None else time.monotonic() + float(timeout)
+        deadline = math.inf if timeout is None else time.monotonic() + _numbers.seconds(timeout)
         while True:  # the thread of a cancelled wait ends within a second
             left = min(1.0, deadline - time.monotonic())
             answer = await asyncio.wrap_future(background(self.blocking.wait, left))

@@ -236,11 +236,10 @@ def _real(options: dict[str, Option]) -> dict[str, Option]:
 
 def _settings(args: Any, model: Any) -> dict[str, Any]:
     """Return the training configuration. The same job always gives the same one."""
-    settings: dict[str, Any]
     try:
-        settings = json.loads(args.to_json_string())
+        settings: dict[str, Any] = json.loads(args.to_json_string())
     except TypeError:  # an argument is a number of NumPy or PyTorch
-        settings = args.to_dict()
+        settings = dict(args.to_dict())
     for name in VOLATILE:
         settings.pop(name, None)
     if adapters := getattr(model, "peft_config", None):
