@@ -188,8 +188,9 @@ def added_files_keep_the_inputs_of_the_run() -> None:
     promote("r/1")
 
     train("r/exact", "r-exact", "--base=model/r/version/0 --trained-on=open")
-    register("r/exact --base=llama r-exact", set(), "names that run")
-    check(recorded("r/exact")[0]["run"] == "exact", "the run is named")
+    register("r/exact --base=llama r-exact", {"dataset/open", "r/0"}, "the output of model/r/run/exact")
+    check("run" not in recorded("r/exact")[0], "no recipe can approve the version")
+    register("r/named --base=llama --run=exact r-exact", set())
     Path("r-exact/adapter_config.json").write_text('{"peft_type": "LORA"}')
     register("r/edited --base=llama --run=exact r-exact", {"dataset/open", "r/0"}, "the run's inputs")
 
@@ -227,7 +228,7 @@ def an_import_keeps_its_sources() -> None:
         register(f"{name}/ollama --base=llama ollama:{name}", {f"{name}/1"}, f"those of model/{name}/version/q")
         promote(f"{name}/ollama")
     model("k")
-    register("k/i --base=llama ollama:i", {"i/1"}, "the same sources")
+    register("k/i --base=llama ollama:i", {"i/1"}, "the same sources", warns=True)  # of stops for model/i
     # The link would turn the unknown class of the copy into `public`.
     register("k/j --base=llama ollama:j", set(), "--converts=j/q", warns=True)
 

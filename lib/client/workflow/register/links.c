@@ -25,10 +25,10 @@ enum { WORDS_SIZE = 1024 };
 
 struct link {
     const char *origin; /* the subject of a run or a version; NULL: there is no link */
-    const char *run;    /* the run that the event names with the link, or "" */
     struct event_ref refs[LIMIT_REPEATED];
     uint32_t refs_count;
     const char *lost_base; /* the run's base, if the version has another; or NULL */
+    bool is_exact;         /* the folder is exactly the run's output */
     bool is_likely;        /* no hashes prove it */
     bool is_unsafe;        /* it could change another version, or lower a data class */
 };
@@ -214,7 +214,8 @@ static bool inherits_link(const struct linker *linker, const struct tally_hash *
     return false;
 }
 
-/* A claim about weights that are registered already would apply to those versions too, or
+/* The run itself is not named, because a recipe could then approve the version without a vote.
+ * A claim about weights that are registered already would apply to those versions too, or
  * restore a claim that was retracted. */
 static enum tally_err link_unnamed_run(struct linker *linker)
 {
@@ -223,26 +224,20 @@ static enum tally_err link_unnamed_run(struct linker *linker)
     enum tally_err err = origins_outputs(&linker->origins, &linker->run->manifest, &outputs);
 
     if (err != TALLY_OK || outputs.count == 0) return err;
-    const struct event *newest = &outputs.events[outputs.count - 1].event;
-    const struct tally_hash *output = &newest->run_completed.output_root;
-    const bool is_exact = hash_equal(output, &linker->run->manifest.root);
+    const struct tally_hash *output =
+        &outputs.events[outputs.count - 1].event.run_completed.output_root;
 
-    if (is_exact && !linker->has_copies && outputs.count == 1) {
-        *link = (struct link){newest->subject, .run = text_last_segment(newest->subject)};
-        return TALLY_OK;
-    }
-    /* The ledger itself gives an exact output the inputs of its runs. */
-    for (uint32_t i = 0; i < outputs.count && err == TALLY_OK; i++) {
-        const struct event *completed = &outputs.events[i].event;
-
-        if (!hash_equal(&completed->run_completed.output_root, &linker->run->manifest.root))
-            err = take_over(linker, text_last_segment(completed->subject));
-    }
-    link->is_unsafe = linker->has_copies;
-    if (has_refs_of(&linker->version, link) || inherits_link(linker, output) ||
-        (linker->has_copies && linker->copies.count == 0))
-        *link = (struct link){.run = ""};
+    for (uint32_t i = 0; i < outputs.count && err == TALLY_OK; i++)
+        err = take_over(linker, text_last_segment(outputs.events[i].event.subject));
     linker->has_run = true;
+    link->is_unsafe = linker->has_copies;
+    link->is_exact = hash_equal(output, &linker->run->manifest.root);
+    /* The ledger itself gives an exact output the base and the other inputs of its run. */
+    if (link->is_exact) link->lost_base = NULL;
+    if ((has_refs_of(&linker->version, link) && link->lost_base == NULL) ||
+        inherits_link(linker, output) ||
+        (linker->has_copies && (link->is_exact || linker->copies.count == 0)))
+        *link = (struct link){.origin = NULL};
     return err;
 }
 
@@ -345,9 +340,7 @@ static enum tally_err declare(struct workflow_run *run, const struct link *link)
             find_add_ref(run, link->refs[i].rel == REL_MERGES ? "REL_MERGES" : "REL_TRAINED_ON",
                          &link->refs[i].event_hash, true);
     (void)json_object_del(run->payload, "run");
-    return err != TALLY_OK || link->run[0] == '\0'
-               ? err
-               : workflow_set(run, "run", json_string(link->run));
+    return err;
 }
 
 /* Write what a dry run says about other versions, or "" if the event changes none of them. */
@@ -417,9 +410,7 @@ static void write_options(const struct linker *linker, char to[WORDS_SIZE])
     struct text text = text_begin(to, WORDS_SIZE);
     char name[LIMIT_SUBJECT_SIZE + 1];
 
-    if (link->run[0] != '\0') {
-        text_put(&text, "--run=%s", link->run);
-    } else if (event_subject_kind(link->origin, NULL) == SUBJECT_VERSION) {
+    if (event_subject_kind(link->origin, NULL) == SUBJECT_VERSION) {
         text_put(&text, "--converts=%s", find_short_version(link->origin, name));
     } else {
         if (link->lost_base != NULL || link->refs_count == 0)
@@ -440,9 +431,12 @@ static void tell_declared(const struct linker *linker)
 
     put_option(linker, REL_TRAINED_ON, "trained-on", &text);
     put_option(linker, REL_MERGES, "merges", &text);
-    if (link->run[0] != '\0')
-        context_note(context, "the files are the output of %s, so the version names that run",
-                     link->origin);
+    if (link->is_exact)
+        context_note(
+            context,
+            "the files are the output of %s, so the version declares the run's inputs: "
+            "%s; --run would also show the run to approvers",
+            link->origin, inputs);
     else if (event_subject_kind(link->origin, NULL) == SUBJECT_RUN)
         context_note(context,
                      "the folder has the weights of %s, but not exactly its output, so the "
@@ -567,8 +561,8 @@ static enum tally_err decide(struct linker *linker)
 static enum tally_err repeat(const struct linker *linker)
 {
     const struct link *link = &linker->link;
-    const bool was_declared = has_refs_of(linker->prior, link) &&
-                              text_same(linker->prior->version_registered.run, link->run);
+    const bool was_declared =
+        has_refs_of(linker->prior, link) && linker->prior->version_registered.run[0] == '\0';
 
     return was_declared ? declare(linker->run, link) : TALLY_OK;
 }
@@ -578,7 +572,7 @@ static bool read_version(struct linker *linker)
 {
     struct workflow_run *run = linker->run;
     struct tally_diag unused = {""};
-    struct link named = {.run = ""};
+    struct link named = {.origin = NULL};
     struct bytes event = {0};
 
     if (workflow_encode(run, 1, NULL, &event, &unused) != TALLY_OK ||
@@ -606,8 +600,7 @@ enum tally_err links_take(struct workflow_run *run)
 {
     struct linker linker = {.run = run,
                             .prior = run->earlier != NULL ? run->before : NULL,
-                            .origins = {run->cluster, run->arena, &run->diag, &linker.version},
-                            .link.run = ""};
+                            .origins = {run->cluster, run->arena, &run->diag, &linker.version}};
     enum tally_err err = TALLY_OK;
 
     if (!read_version(&linker)) return TALLY_OK;
