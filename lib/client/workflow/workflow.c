@@ -410,19 +410,18 @@ static enum tally_err hash_directory(struct workflow_run *run, const char *path,
                                      struct tally_hash *ret_hash)
 {
     struct tally_manifest manifest = {0}, whole = {0};
+    const bool is_served = event_subject_kind(run->subject, NULL) == SUBJECT_ENDPOINT;
     const enum tally_err err = folder_read(run->context, path, NULL, &manifest);
 
     if (err != TALLY_OK) return err;
     folder_tell(run->context, &manifest);
     *ret_hash = manifest.root;
-    if (event_subject_kind(run->subject, NULL) == SUBJECT_ENDPOINT &&
-        folder_with_leftovers(path, &manifest, &whole) && !is_known(run, &manifest.root) &&
-        is_known(run, &whole.root))
+    if (is_served && folder_with_leftovers(path, &manifest, &whole) &&
+        !is_known(run, &manifest.root) && is_known(run, &whole.root))
         *ret_hash = whole.root;
     tally_manifest_free(&whole);
-    if (event_subject_kind(run->subject, NULL) == SUBJECT_ENDPOINT &&
-        run->manifest.files == NULL)
-        run->manifest = manifest; /* for take_served() */
+    if (run->manifest.files == NULL && (is_served || run->row->type == EVENT_RUN_COMPLETED))
+        run->manifest = manifest; /* for take_served(), and the list beside the receipt */
     else
         tally_manifest_free(&manifest);
     return TALLY_OK;

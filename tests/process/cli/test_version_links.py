@@ -2,16 +2,14 @@
 """Tests that a version keeps its links to its sources and its training run through ordinary steps: a conversion, a
 model card, an import into Ollama. One node runs the policy `small`."""
 
-import hashlib
 import json
 import os
 import shutil
-import struct
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from review_diff import safetensors
+from model_formats import adapter, gguf, ollama, tensors, whole
 from support import SOURCE, Cluster, Result, at_terminal, check, good, run
 
 ROLES = "admin+approver+author+deployer+evaluator"
@@ -21,57 +19,6 @@ def by(person: str, line: str, says: str = "", fails: bool = False) -> Result:
     result = run("tally", *line.split(), f"--key=keys/{person}", "--ack=committed")
     check((result.status != 0) == fails and says in result.text, f"{line}: exit {result.status}\n{result.text}")
     return result
-
-
-def tensors(name: str, seed: str) -> bytes:
-    values = hashlib.sha256(seed.encode()).digest()[:4]
-    return safetensors({f"{i}.{name}": ("F32", [2, 2], value) for i, value in enumerate(values)})
-
-
-def adapter(folder: str) -> None:
-    Path(folder).mkdir()
-    Path(folder, "adapter_config.json").write_text('{"peft_type": "LORA", "base_model_name_or_path": "llama"}')
-    Path(folder, "adapter_model.safetensors").write_bytes(tensors("lora_A.weight", folder))
-
-
-def whole(folder: str) -> None:
-    Path(folder).mkdir()
-    Path(folder, "config.json").write_text('{"model_type": "llama"}')
-    Path(folder, "model.safetensors").write_bytes(tensors("lm_head.weight", folder))
-
-
-def gguf(file: str, kind: str) -> None:
-    def string(text: str) -> bytes:
-        return struct.pack("<Q", len(text)) + text.encode()
-
-    second, tensor, form, size = {
-        "adapter": (string("general.type") + struct.pack("<I", 8) + string("adapter"), "q.weight.lora_a", 0, 128),
-        "full": (string("general.file_type") + struct.pack("<II", 4, 0), "token_embd.weight", 0, 128),
-        "quantised": (string("general.file_type") + struct.pack("<II", 4, 7), "token_embd.weight", 8, 34),
-    }[kind]
-    head = b"GGUF" + struct.pack("<IQQ", 3, 1, 2) + string("general.architecture") + struct.pack("<I", 8)
-    head += string("llama") + second + string(tensor) + struct.pack("<IQIQ", 1, 32, form, 0)
-    Path(file).write_bytes(head + bytes(-len(head) % 32) + hashlib.shake_128(file.encode()).digest(size))
-
-
-def ollama(name: str, **layers: str) -> None:
-    """Write what `ollama create` leaves in its store. Each layer is given as a file."""
-
-    def blob(kind: str, data: bytes) -> dict[str, object]:
-        digest = hashlib.sha256(data).hexdigest()
-        Path(f"ollama/blobs/sha256-{digest}").write_bytes(data)
-        return {"mediaType": f"application/vnd.{kind}", "digest": f"sha256:{digest}", "size": len(data)}
-
-    folder = Path("ollama/manifests/registry.ollama.ai/library", name)
-    folder.mkdir(parents=True)
-    Path("ollama/blobs").mkdir(exist_ok=True)
-    manifest = {
-        "schemaVersion": 2,
-        "mediaType": "application/vnd.docker.distribution.manifest.v2+json",
-        "config": blob("docker.container.image.v1+json", b'{"model_format":"gguf"}'),
-        "layers": [blob(f"ollama.image.{kind}", Path(file).read_bytes()) for kind, file in layers.items()],
-    }
-    (folder / "latest").write_text(json.dumps(manifest))
 
 
 def model(name: str) -> None:
@@ -198,6 +145,21 @@ def added_files_keep_the_inputs_of_the_run() -> None:
     check(not may_run("r/1", "r1"), "the quarantine reaches the version")
 
 
+def the_file_list_of_a_run_proves_edited_folders() -> None:
+    model("e")
+    for name, option in ("named", "--run=named"), ("unnamed", ""), ("other", "--run=other"):
+        adapter(name)
+        Path(name, "README.md").write_text("The template of PEFT")
+        start = f"run start e/{name} --base=llama --trained-on=loans --method=lora --hyper-parameters=loans.csv"
+        by("ada", start)
+        good("tally", "run", "complete", f"e/{name}", f"--output-root={name}", "--flop=1e15", "--key=keys/ada")
+        Path(name, "README.md").write_text("The author's card")
+        if name != "other":
+            register(f"e/{name} --base=llama {option} {name}", {"dataset/loans"}, "the run's inputs")
+    Path("other/adapter_model.safetensors").write_bytes(tensors("lora_A.weight", "trained again"))
+    by("ada", "register e/other --base=llama --run=other other", "inputs: --trained-on=loans", fails=True)
+
+
 def an_unproven_run_is_never_recorded() -> None:
     model("u")
     train("u/r1", "u1")
@@ -293,6 +255,7 @@ def main() -> None:
         set_up()
         a_conversion_takes_the_rest_from_its_source()
         added_files_keep_the_inputs_of_the_run()
+        the_file_list_of_a_run_proves_edited_folders()
         an_unproven_run_is_never_recorded()
         an_import_keeps_its_sources()
         a_link_changes_no_other_version()

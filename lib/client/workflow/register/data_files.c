@@ -1,7 +1,5 @@
 #include "client/workflow/register/data_files.h"
 
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,9 +8,9 @@
 #include "artifact/weights/classify.h"
 #include "artifact/weights/digests.h"
 #include "base/count.h"
-#include "base/os/disk.h"
 #include "base/text/text.h"
 #include "client/workflow/register/contents.h"
+#include "client/workflow/register/receipt_list.h"
 #include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
 #include "formats/event/event_documents.h"
@@ -102,8 +100,7 @@ void data_lists_open(struct workflow_run *run, struct data_lists *ret_lists)
 enum tally_err data_files_read_list(const struct data_lists *lists, const struct event *event,
                                     struct arena *arena, struct tally_manifest *ret_list)
 {
-    const uint8_t *root = event_artifact(event, "data")->manifest_root.bytes;
-    char folder[PATH_MAX], path[PATH_MAX + LIMIT_SUBJECT_SIZE + 64];
+    const struct tally_hash *root = &event_artifact(event, "data")->manifest_root;
     struct event_documents documents;
     struct document list;
     enum tally_err err = event_documents(event, arena, &documents);
@@ -113,16 +110,11 @@ enum tally_err data_files_read_list(const struct data_lists *lists, const struct
 
     if (named != NULL && lists->has_store &&
         documents_get(&lists->store, &named->id, &list, NULL) == TALLY_OK) {
-        err = file_list_parse(bytes_of(list.data, (size_t)list.size), root, arena, ret_list,
-                              NULL);
+        err = file_list_parse(bytes_of(list.data, (size_t)list.size), root->bytes, arena,
+                              ret_list, NULL);
         document_free(&list);
         return err;
     }
-    if (lists->is_remote) return TALLY_E_NOT_FOUND;
-    const char *receipts = text_variable("TALLY_RECEIPTS", folder, PATH_MAX);
-
-    (void)snprintf(path, sizeof path, "%s/dataset-%s.dataset.registered.tlog-proof.files",
-                   receipts != NULL ? receipts : ".", event->subject + strlen("dataset/"));
-    return file_list_read(disk_exists(path) ? path : text_last_segment(path), root, arena,
-                          ret_list, NULL);
+    return lists->is_remote ? TALLY_E_NOT_FOUND
+                            : receipt_list_read(event, root, arena, ret_list);
 }

@@ -1,5 +1,6 @@
 /* A run records only the manifest root of its output. A folder is therefore proved to contain
- * that output by leaving files out until the roots are equal, which fails for an edited file.
+ * that output by leaving files out until the roots are equal. After a file was edited, only the
+ * list beside the run's receipt proves that the weights are the same.
  *
  * A registration holds no file names, so the format of a version is read from the checksums of
  * its paths (differences.h). */
@@ -13,12 +14,14 @@
 #include "artifact/kind.h"
 #include "artifact/manifest.h"
 #include "artifact/texts.h"
+#include "artifact/weights/classify.h"
 #include "base/count.h"
 #include "base/text/text.h"
 #include "client/read/mistakes.h"
 #include "client/read/search.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/register/differences.h"
+#include "client/workflow/register/receipt_list.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
 
@@ -152,6 +155,29 @@ static bool has_output_among(void *context, const struct history_event *item)
     return hash_among(&item->event.run_completed.output_root, roots->items, roots->count);
 }
 
+/* Does the run's file list have all weights of the folder? */
+static bool lists_weights(const struct event *completed, const struct tally_manifest *folder,
+                          struct arena *arena)
+{
+    struct tally_manifest list;
+    bool has_weights = false;
+
+    if (receipt_list_read(completed, &completed->run_completed.output_root, arena, &list) !=
+        TALLY_OK)
+        return false;
+    for (size_t i = 0; i < folder->files_count; i++) {
+        const struct tally_manifest_file *file = &folder->files[i];
+        const struct tally_manifest_file *listed = manifest_find(&list, file->path);
+        const bool is_weights =
+            faults_are_weights(file->path) || pickle_by_name(file->path) != PICKLE_NONE;
+
+        if (!is_weights || classify_is_auxiliary(folder, file->path)) continue;
+        if (listed == NULL || !hash_equal(&listed->digest, &file->digest)) return false;
+        has_weights = true;
+    }
+    return has_weights;
+}
+
 enum tally_err origins_outputs(const struct origins *origins,
                                const struct tally_manifest *folder,
                                struct history *ret_completed)
@@ -160,13 +186,23 @@ enum tally_err origins_outputs(const struct origins *origins,
     struct event_terms terms = {0};
     const struct history_search filter = {
         .terms = &terms, .accept = has_output_among, .context = &roots};
-    const enum tally_err err = list_roots(folder, origins->arena, &roots);
+    enum tally_err err = list_roots(folder, origins->arena, &roots);
 
     *ret_completed = (struct history){0};
     for (uint32_t i = 0; i < roots.count; i++)
         event_terms_add(&terms, origins->arena, term_of_digest(&roots.items[i]));
     if (err != TALLY_OK || terms.out_of_memory) return TALLY_E_NO_MEMORY;
-    return search_model(origins, EVENT_RUN_COMPLETED, filter, FOUND_MAX, ret_completed);
+    err = search_model(origins, EVENT_RUN_COMPLETED, filter, FOUND_MAX, ret_completed);
+    if (err != TALLY_OK || ret_completed->count > 0) return err;
+    err = search_model(origins, EVENT_RUN_COMPLETED, (struct history_search){0}, FOUND_MAX,
+                       ret_completed);
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; err == TALLY_OK && i < ret_completed->count; i++)
+        if (lists_weights(&ret_completed->events[i].event, folder, origins->arena))
+            ret_completed->events[kept++] = ret_completed->events[i];
+    ret_completed->count = kept;
+    return err;
 }
 
 /* ---- versions with the same weights ------------------------------------------------------ */
