@@ -1,4 +1,4 @@
-"""llama_model.py FILE: download SmolLM2-135M-Instruct (270 MB, Apache 2.0), and write it as GGUF.
+"""llama_model.py FILE [DIR]: write SmolLM2-135M-Instruct (270 MB, Apache 2.0), or its fine-tune in DIR, as GGUF.
 
 llama.cpp's own converter needs PyTorch. This one handles only this model, and needs the packages
 that llama_peers.py pins.
@@ -25,7 +25,7 @@ def add_settings(writer: gguf.GGUFWriter, config: dict[str, Any]) -> None:
     writer.add_head_count(config["num_attention_heads"])
     writer.add_head_count_kv(config["num_key_value_heads"])
     writer.add_layer_norm_rms_eps(config["rms_norm_eps"])
-    writer.add_rope_freq_base(config["rope_theta"])
+    writer.add_rope_freq_base(config.get("rope_parameters", config)["rope_theta"])
 
 
 def add_tokenizer(writer: gguf.GGUFWriter, folder: Path) -> None:
@@ -58,7 +58,7 @@ def add_tensors(writer: gguf.GGUFWriter, config: dict[str, Any], data: bytes) ->
 
 
 def main() -> None:
-    folder = Path(snapshot_download(MODEL, allow_patterns=FILES))
+    folder = Path(sys.argv[2] if sys.argv[2:] else snapshot_download(MODEL, allow_patterns=FILES))
     config = json.loads((folder / "config.json").read_text())
     writer = gguf.GGUFWriter(sys.argv[1], "llama")
     add_settings(writer, config)

@@ -1,5 +1,6 @@
-"""llama_train.py TICKETS FILE: train a LoRA adapter for the model of llama_model.py with PEFT, and write it as GGUF.
+"""llama_train.py TICKETS FILE: train a LoRA adapter for the model of llama_model.py with PEFT.
 
+The adapter is written as GGUF if FILE ends with .gguf, and otherwise as a folder of PEFT.
 Each row of the CSV file TICKETS has a text and a team. The adapter learns to continue "TEXT. Team:" with the team.
 """
 
@@ -25,7 +26,13 @@ def main(tickets: str, file: str) -> None:
     last_layers = list(range(llama_adapter.LAYERS))[-12:]  # a short backward pass saves time
     model = peft.get_peft_model(
         transformers.AutoModelForCausalLM.from_pretrained(MODEL, dtype="float32"),
-        peft.LoraConfig(r=8, lora_alpha=ALPHA, target_modules=["v_proj", "o_proj"], layers_to_transform=last_layers),
+        peft.LoraConfig(
+            task_type="CAUSAL_LM",
+            r=8,
+            lora_alpha=ALPHA,
+            target_modules=["v_proj", "o_proj"],
+            layers_to_transform=last_layers,
+        ),
     )
     rows = list(csv.reader(Path(tickets).read_text().splitlines()))
     batches = torch.utils.data.DataLoader(rows, BATCH, shuffle=True)
@@ -44,8 +51,11 @@ def main(tickets: str, file: str) -> None:
             schedule.step()
             optimizer.zero_grad()
             losses.append(loss.item())
-    tensors = peft.get_peft_model_state_dict(model, save_embedding_layers=False)
-    llama_adapter.write(file, {name: tensor.numpy() for name, tensor in tensors.items()}, ALPHA)
+    if file.endswith(".gguf"):
+        tensors = peft.get_peft_model_state_dict(model, save_embedding_layers=False)
+        llama_adapter.write(file, {name: tensor.numpy() for name, tensor in tensors.items()}, ALPHA)
+    else:
+        model.save_pretrained(file, save_embedding_layers=False)
     print(f"trained for {steps} steps; the loss went from {losses[0]:.2f} to {losses[-1]:.2f}")
 
 
