@@ -595,6 +595,83 @@ static bool add_selected_table(struct reader *reader, const char *suite,
     return true;
 }
 
+/* Anything but a number is a missing value, which matters only if another group has one. */
+static void add_group(struct reader *reader, const char *suite, struct element object,
+                      const char *group)
+{
+    const struct elements members = element_open(reader, object);
+
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < members.count; i++) {
+        const struct element item = members.items[i];
+
+        if (item.kind == JSON_KIND_OBJECT)
+            plain_add_members(reader, suite, element_open(reader, item),
+                              reader_text(reader, "%s/", item.key), group, true);
+        else
+            reader_add(reader, reader_task(reader, suite), item.key, group,
+                       is_value(reader, item) ? element_text(reader, item) : "");
+    }
+}
+
+/* Adds each member as a group whose name begins with `prefix`. A member that is a number is a
+ * value of `metric`, which is the key of the whole object. */
+static void add_labelled(struct reader *reader, const char *suite, struct elements members,
+                         const char *prefix, const char *metric)
+{
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < members.count; i++) {
+        const struct element item = members.items[i];
+        const char *group = reader_word_in("overall all", item.key)
+                                ? item.key
+                                : reader_text(reader, "%s%s", prefix, item.key);
+
+        if (item.key[0] != '\0' && item.kind == JSON_KIND_OBJECT && has_named_numbers(item))
+            add_group(reader, suite, item, group);
+        else if (item.key[0] != '\0' && metric[0] != '\0' && is_value(reader, item))
+            reader_add(reader, reader_task(reader, suite), metric, group,
+                       element_text(reader, item));
+        else
+            reader_fail(reader, TALLY_E_INVALID,
+                        "%s names a group without a name or without numbers, at position %u of "
+                        "its object; give the path of an object that has only groups",
+                        reader->results->select_name, i + 1);
+    }
+}
+
+/* Reads an object as groups, if the only selector is its path followed by one star for the
+ * groups, or by two for the attributes and their groups. */
+static bool add_selected_groups(struct reader *reader, const char *suite,
+                                struct elements document, bool is_array)
+{
+    const char *path = reader_text(reader, "/%s", reader->select);
+    const bool has_attributes = text_ends(path, "/*/*");
+
+    if (!text_ends(path, "/*") || selects_path(reader, document, is_array)) return false;
+    const int size = (int)strlen(path) - (has_attributes ? 4 : 2);
+    const char *at = reader_text(reader, "%.*s", size == 0 ? 0 : size - 1, path + 1);
+    const char *key = strrchr(at, '/') == NULL ? at : strrchr(at, '/') + 1;
+    const struct selection found = size == 0 ? (struct selection){.members = document}
+                                             : follow_path(reader, document, is_array, &at);
+
+    if (size == 0 ? is_array : *at != '\0' || found.value.kind != JSON_KIND_OBJECT)
+        return false;
+    reader->results->is_selected = true;
+    if (!has_attributes) add_labelled(reader, suite, found.members, "", key);
+    for (uint32_t i = 0; has_attributes && i < found.members.count; i++) {
+        const struct element item = found.members.items[i];
+
+        if (item.kind != JSON_KIND_OBJECT)
+            reader_ignore(reader, item.key);
+        else if (reader_word_in("overall all", item.key))
+            add_group(reader, suite, item, "");
+        else
+            add_labelled(reader, suite, element_open(reader, item),
+                         reader_text(reader, "%s=", item.key), key);
+    }
+    for (uint32_t i = 0; found.incomplete != NULL && i < reader->results->tasks_count; i++)
+        reader->results->tasks[i].incomplete = found.incomplete;
+    return true;
+}
+
 static void add_values(struct reader *reader, const char *suite, struct elements document,
                        bool is_array)
 {
@@ -614,6 +691,8 @@ static void add_values(struct reader *reader, const char *suite, struct elements
                 "numbers");
             return;
         }
+    } else if (!flat && add_selected_groups(reader, suite, document, is_array)) {
+        return;
     } else if (strcmp(reader->select, ".") != 0 && !flat &&
                (!has_form || selects_path(reader, document, is_array))) {
         if (!add_selected_table(reader, suite, document, is_array))

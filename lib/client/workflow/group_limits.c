@@ -1,11 +1,8 @@
 #include "client/workflow/group_limits.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/text/text.h"
-
-enum { NAME_SIZE = LIMIT_METRIC_NAME_SIZE + 1 };
 
 /* ---- the limits of the policies ---------------------------------------------------------- */
 
@@ -84,19 +81,28 @@ static bool is_named(const struct work *work, const char *name, const char *grou
     return false;
 }
 
-/* Returns whether a limit of this kind may apply to the metric's overall value. */
-static bool has_overall_limit(const struct work *work, const char *name,
-                              enum threshold_kind kind)
+/* Returns a limit of this kind that may apply to the metric's overall value, or NULL. One that
+ * is in force for the subject has priority. */
+static const struct limit *overall_limit(const struct work *work, const char *name,
+                                         enum threshold_kind kind)
 {
-    for (uint32_t i = 0; i < work->count; i++) {
+    const struct limit *found = NULL;
+
+    for (uint32_t i = 0; i < work->count && (found == NULL || found->rule == NULL); i++) {
         const struct limit *limit = &work->items[i];
 
         if (limit->may_apply && limit->threshold.kind == kind &&
             limit->threshold.group[0] == '\0' &&
             group_values_means(limit->threshold.name, name))
-            return true;
+            found = limit;
     }
-    return false;
+    return found;
+}
+
+/* The limit of a pending policy, or of another subject's rule, must not cause a refusal. */
+static bool binds(const struct limit *limit)
+{
+    return limit != NULL && limit->rule != NULL;
 }
 
 /* The measured values are sorted by name, and come before the derived ones. */
@@ -108,31 +114,6 @@ static bool begins_metric(const struct group_values *values, uint32_t i)
 }
 
 /* ---- monitoring -------------------------------------------------------------------------- */
-
-/* Returns whether the values that are known already make the report a breach. */
-static bool is_breach(const struct work *work)
-{
-    const struct group_values *values = work->values;
-
-    for (uint32_t i = 0; i < work->count; i++) {
-        const struct threshold *limit = &work->items[i].threshold;
-
-        if (!work->items[i].may_apply || limit->kind > THRESHOLD_AT_MOST) continue;
-        const bool by_group =
-            limit->group[0] == '\0' && !group_values_range(values, limit->name).has_overall;
-
-        for (uint32_t k = 0; k < values->count; k++) {
-            const struct metric *metric = &values->items[k].metric;
-
-            if (!values->items[k].is_left_out && strcmp(limit->name, metric->name) == 0 &&
-                (by_group || strcmp(limit->group, metric->group) == 0) &&
-                metric_number_compare(metric->value, limit->limit) ==
-                    (limit->kind == THRESHOLD_AT_MOST ? 1 : -1))
-                return true;
-        }
-    }
-    return false;
-}
 
 static enum tally_err add_extreme(struct group_values *values, uint32_t position,
                                   const char *word)
@@ -154,8 +135,10 @@ static enum tally_err add_worst(const struct work *work, const char *name)
 {
     struct group_values *values = work->values;
     const bool unknown = work->limits->is_unknown;
-    const bool high = unknown || has_overall_limit(work, name, THRESHOLD_AT_MOST);
-    const bool low = unknown || has_overall_limit(work, name, THRESHOLD_AT_LEAST);
+    const struct limit *at_most = overall_limit(work, name, THRESHOLD_AT_MOST);
+    const struct limit *at_least = overall_limit(work, name, THRESHOLD_AT_LEAST);
+    const bool high = unknown || at_most != NULL, low = unknown || at_least != NULL;
+    const bool refuses = !values->is_failure && !unknown && (binds(at_most) || binds(at_least));
     const char *lacking = NULL;
 
     if (!high && !low) return TALLY_OK;
@@ -167,7 +150,7 @@ static enum tally_err add_worst(const struct work *work, const char *name)
     if (err != TALLY_OK) return err;
     if (lacking != NULL)
         return context_failf(
-            values->context, values->is_failure || unknown ? TALLY_OK : TALLY_E_INVALID,
+            values->context, refuses ? TALLY_E_INVALID : TALLY_OK,
             "%s: the worst %s is unknown, because '%s' has no value; add it, or name the "
             "metrics with --select if this one does not apply there",
             values->path, name, lacking);
@@ -178,24 +161,65 @@ static enum tally_err add_worst(const struct work *work, const char *name)
 }
 
 /* A report that lacks the metric of a limit is a breach, whatever its groups show. */
-static enum tally_err complete_report(const struct work *work)
+static enum tally_err add_monitored(const struct work *work)
 {
     struct group_values *values = work->values;
-    const bool is_failure = values->is_failure || is_breach(work);
+    const bool is_failure = values->is_failure;
     enum tally_err err = TALLY_OK;
 
-    values->is_failure = is_failure;
     for (uint32_t i = 0; err == TALLY_OK && i < values->count; i++)
         if (begins_metric(values, i)) err = add_worst(work, values->items[i].metric.name);
     for (uint32_t i = 0; err == TALLY_OK && i < work->count; i++) {
         const char *name = work->items[i].threshold.name;
 
-        /* The limit of another subject's rule must not cause a refusal. */
-        values->is_failure = is_failure || work->items[i].rule == NULL;
+        values->is_failure = is_failure || !binds(&work->items[i]);
         if (work->items[i].may_apply && group_values_can_derive(values, name))
             err = group_values_derive(values, name);
     }
     return err;
+}
+
+/* Sets *ret_misses if a value misses a limit under its present or its former name. */
+static enum tally_err judge(const struct work *work, bool *ret_misses)
+{
+    const struct group_values *values = work->values;
+    struct metric *items =
+        arena_zalloc(values->arena, 2 * (size_t)values->count, sizeof *items);
+    struct metrics known = {.items = items};
+
+    if (items == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < values->count; i++) {
+        const struct group_value *value = &values->items[i];
+
+        if (value->is_left_out) continue;
+        items[known.count++] = value->metric;
+        if (value->former_group != NULL)
+            items[known.count++] =
+                (struct metric){value->metric.name, value->former_group, value->metric.value};
+    }
+    for (uint32_t i = 0; i < work->count; i++)
+        *ret_misses |= work->items[i].may_apply &&
+                       thresholds_judge(&(struct thresholds){1, &work->items[i].threshold},
+                                        &known, NULL, NULL) == THRESHOLD_MISSED;
+    return TALLY_OK;
+}
+
+/* A breach must not be refused. A further group can only make an extreme, a gap or a ratio
+ * worse, so the groups that have values can prove one. */
+static enum tally_err complete_report(const struct work *work)
+{
+    const struct command_context quiet = {.say = NULL};
+    struct group_values partial = *work->values;
+    struct work trial = *work;
+
+    partial.context = &quiet;
+    partial.is_partial = partial.is_failure = true;
+    trial.values = &partial;
+    enum tally_err err = add_monitored(&trial);
+
+    if (err == TALLY_OK) err = judge(&trial, &work->values->is_failure);
+    return err == TALLY_OK ? add_monitored(work)
+                           : context_fail(work->values->context, err, NULL);
 }
 
 /* ---- gaps across attributes -------------------------------------------------------------- */
@@ -203,23 +227,17 @@ static enum tally_err complete_report(const struct work *work)
 static void warn_of_gap(const struct work *work, const char *name, const char *rule)
 {
     const struct group_values *values = work->values;
-    char first[NAME_SIZE] = "", other[NAME_SIZE];
+    struct group_attributes seen = {0};
 
-    for (uint32_t i = 0; i < values->count; i++) {
-        const struct group_value *value = &values->items[i];
-
-        if (value->is_left_out || strcmp(value->metric.name, name) != 0 ||
-            group_attribute(value->metric.group, other)[0] == '\0')
-            continue;
-        if (first[0] == '\0') memcpy(first, other, sizeof first);
-        if (strcmp(first, other) == 0) continue;
+    for (uint32_t i = 0; i < values->count; i++)
+        if (!values->items[i].is_left_out && strcmp(values->items[i].metric.name, name) == 0)
+            group_attributes_add(&seen, values->items[i].metric.group);
+    if (seen.other[0] != '\0')
         context_note(values->context,
                      "warning: max_gap in the rule '%s' compares the %s of groups of different "
                      "attributes, such as '%s' and '%s'; to compare within each attribute, "
                      "limit the metric %s/gap with at_most, and add --derive=%s/gap",
-                     rule, name, first, other, name, name);
-        return;
-    }
+                     rule, name, seen.first, seen.other, name, name);
 }
 
 static void warn_of_gaps(const struct work *work)

@@ -55,10 +55,11 @@ struct group_range group_values_range(const struct group_values *values, const c
 enum tally_err group_values_lacking(const struct group_values *values, const char *name,
                                     const char **ret_group)
 {
+    *ret_group = NULL;
+    if (values->is_partial) return TALLY_OK;
     json_t *groups = json_object();
     bool stored = groups != NULL;
 
-    *ret_group = NULL;
     for (uint32_t i = 0; stored && i < values->count; i++)
         if (is_measured(&values->items[i], name))
             stored =
@@ -87,13 +88,15 @@ static bool is_title(const char *from, const char *equals)
     return has_letter && strchr("<>!=", equals[-1]) == NULL && equals[1] != '=';
 }
 
-const char *group_attribute(const char *group, char to[LIMIT_METRIC_NAME_SIZE + 1])
+/* Writes the attribute of a group: "sex" for sex=F, "sex,age" for sex=F,age=old, and "" for a
+ * bare label such as F or >=65. */
+static void group_attribute(const char *group, char to[NAME_SIZE])
 {
     struct text text = text_begin(to, NAME_SIZE);
     const char *equals = strchr(group, '=');
 
     to[0] = '\0';
-    if (equals == NULL || !is_title(group, equals)) return to;
+    if (equals == NULL || !is_title(group, equals)) return;
     text_put(&text, "%.*s", (int)(equals - group), group);
     for (const char *next; (next = strchr(equals + 1, '=')) != NULL; equals = next) {
         const char *comma = memrchr(equals, ',', (size_t)(next - equals));
@@ -101,7 +104,13 @@ const char *group_attribute(const char *group, char to[LIMIT_METRIC_NAME_SIZE + 
         if (comma != NULL && is_title(comma, next))
             text_put(&text, "%.*s", (int)(next - comma), comma);
     }
-    return to;
+}
+
+void group_attributes_add(struct group_attributes *seen, const char *group)
+{
+    if (seen->other[0] != '\0') return;
+    group_attribute(group, seen->first[0] == '\0' ? seen->first : seen->other);
+    if (strcmp(seen->first, seen->other) == 0) seen->other[0] = '\0';
 }
 
 /* ---- arithmetic -------------------------------------------------------------------------- */
@@ -239,6 +248,7 @@ static enum tally_err add_comparisons(struct group_values *values,
         const struct decimal low = members[first].value, high = members[end - 1].value;
 
         if (end - first == 1 || (!is_gap && (low.value < 0 || high.value == 0))) {
+            if (values->is_partial) continue;
             values->count = before;
             return refuse(values, request, attribute[0] == '\0' ? request->metric : attribute,
                           end - first == 1
@@ -266,7 +276,7 @@ static enum tally_err compare_groups(struct group_values *values, const struct r
 
         if (!is_measured(&values->items[i], request->metric) || metric->group[0] == '\0')
             continue;
-        (void)group_attribute(metric->group, members[filled].attribute);
+        group_attribute(metric->group, members[filled].attribute);
         members[filled++].value = metric->value;
     }
     qsort(members, count, sizeof *members, compare_members);

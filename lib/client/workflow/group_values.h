@@ -26,6 +26,7 @@ struct group_values {
     struct arena *arena;
     bool is_failure;  /* a statistic that cannot be derived is then left out, with a note */
     bool is_selected; /* the user has named the metrics */
+    bool is_partial;  /* statistics cover the groups that have values; they are not recorded */
     struct group_value *items;
     uint32_t count;
 };
@@ -54,8 +55,11 @@ bool group_values_can_derive(const struct group_values *values, const char *name
 /* Append the statistics that `names`, the value of --derive, lists. */
 enum tally_err group_values_derive(struct group_values *values, const char *names);
 
-/* Write the attribute of a group: "sex" for sex=F, "sex,age" for sex=F,age=old, and "" for a
- * bare label such as F or >=65. Returns `to`. */
-const char *group_attribute(const char *group, char to[LIMIT_METRIC_NAME_SIZE + 1]);
+/* The first two attributes of some groups, such as "sex" for sex=F, and "sex,age" for
+ * sex=F,age=old. Each is "" until it is seen. A bare label such as F or >=65 has none. */
+struct group_attributes {
+    char first[LIMIT_METRIC_NAME_SIZE + 1], other[LIMIT_METRIC_NAME_SIZE + 1];
+};
+void group_attributes_add(struct group_attributes *seen, const char *group);
 
 #endif

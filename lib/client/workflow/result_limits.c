@@ -6,6 +6,9 @@
 #include "client/read/history.h"
 #include "client/workflow/defaults/defaults.h"
 
+/* For each lookup about a result that may be a stop. */
+enum { STOP_TIMEOUT_MS = 2000 };
+
 /* Returns the suite that the evaluation will have, or NULL if that is not known yet. */
 static const char *suite_of(struct workflow_run *run, const struct result_values *file)
 {
@@ -81,10 +84,15 @@ struct group_limits result_limits_find(struct workflow_run *run,
             policy_word_value(monitors ? POLICY_WORD_MONITORING : POLICY_WORD_EVIDENCE, kind),
         .suite = monitors ? NULL : suite_of(run, file),
         .subject = run->subject};
+    const struct client_terms terms = cluster_terms(run->cluster);
+
+    if ((monitors || file->is_failure) && terms.timeout_ms > STOP_TIMEOUT_MS)
+        cluster_set_terms(run->cluster, (struct client_terms){STOP_TIMEOUT_MS, terms.fresh});
     enum tally_err err = read_policies(run, &limits);
 
     if (err == TALLY_OK && limits.suite != NULL && has_former_groups(file->task))
         err = read_baseline(run, &limits);
+    cluster_set_terms(run->cluster, terms);
     limits.is_unknown = err != TALLY_OK || (monitors && limits.kind == 0);
     run->diag.text[0] = '\0';
     return limits;

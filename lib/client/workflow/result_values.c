@@ -528,7 +528,6 @@ static enum tally_err derive_values(const struct result_values *values,
     bool has_groups = false;
 
     list->is_failure = values->is_failure;
-    list->is_selected = values->select != NULL && strcmp(values->select, ".") != 0;
     if (values->derive != NULL) err = group_values_derive(list, values->derive);
     for (uint32_t i = 0; i < list->count; i++)
         has_groups |= list->items[i].metric.group[0] != '\0';
@@ -616,8 +615,13 @@ static void note_only_groups(const struct result_values *values, const json_t *l
 enum tally_err result_values_metrics(struct result_values *values, json_t **ret_metrics)
 {
     json_t *list = json_array();
-    struct group_values read = {
-        .context = values->context, .path = values->path, .arena = values->arena};
+    /* A path, which the reader has applied by now, names no metric. */
+    struct group_values read = {.context = values->context,
+                                .path = values->path,
+                                .arena = values->arena,
+                                .is_selected = values->select != NULL &&
+                                               strcmp(values->select, ".") != 0 &&
+                                               !values->results.is_selected};
     enum recorded recorded = RECORDED_ALL;
     enum tally_err err = select_task(values);
 

@@ -30,6 +30,8 @@ RULES = """
       {monitor: {kind: fairness, metrics: [{name: rate/ratio, at_least: 0.8}]}},
       {monitor: {kind: safety, metrics: [{name: psi, at_most: 0.9, max_gap: 0.5},
                                          {name: psi, group: feature=f7, at_most: 0.1}]}}]}
+  - {id: 2903, require: elsewhere, events: [monitoring.reported], subjects: [endpoint/us], clauses: [
+      {monitor: {kind: drift, metrics: [{name: ks, at_most: 0.2}]}}]}
 """
 ROWS = (("sex", "F", "0.73"), ("sex", "M", "0.74"), ("disabled", "Yes", "0.5"), ("disabled", "No", "0.6"))
 
@@ -92,6 +94,17 @@ def layouts():
         got = values(f"{EVALUATE} --select=recall" if "model_id" in table else EVALUATE, table)
         check(got == want, f"{table}: {got}")
     check(values(f"{EVALUATE} --select=audit/rows", json.dumps({"audit": {"rows": records}})) == want, "a nested list")
+    nested, numbers = {}, {}
+    for attribute, group, value in rows:
+        nested.setdefault(attribute, {})[group] = {"recall": float(value), "status": "OK"}
+        numbers.setdefault(attribute, {})[group] = float(value)
+    for select, document in (("*/*", nested), ("a/b/*/*", {"a": {"b": nested}}), ("recall/*/*", {"recall": numbers})):
+        check(values(f"{EVALUATE} --select={select}", json.dumps(document)) == want, f"{document}")
+    got = values(f"{EVALUATE} --select=*/*", json.dumps(nested | {"overall": {"recall": 1}, "title": "Audit"}))
+    check(got == want | {("recall", ""): 1}, f"{got}")
+    for group, text in (({}, "without numbers"), ({"recall": "n/a", "n": 0}, "missing"), ({"n": 0}, "lacks the metric")):
+        table = json.dumps({"sex": nested["sex"] | {"X": group}})
+        refused(f"{EVALUATE} --select=*/* --derive=recall/min", table, text)
     got = values(EVALUATE, "feature,category,psi\nincome,numeric,0.1\nregion,text,0.2")
     check(("psi", "feature=income,category=numeric") in got, f"a description became a group: {got}")
     merged = "attribute,group,recall\nsex,F,0.7\n,M,0.8"
@@ -151,6 +164,8 @@ def monitoring():
             csv("feature,psi", "{},{}", [*((f"f{n}", "0.01") for n in range(400)), *rows]),
         ):
             check(is_breach(DRIFT, table) == breach, f"{value}: {table[:200]}")
+        by_feature = json.dumps({"drift": {"psi": {name: float(psi) for name, psi in rows}}})
+        check(is_breach(f"{DRIFT} --select=drift/psi/*", by_feature) == breach, by_feature)
     for low, high, breach in (("0.2", "0.6", False), ("0.1", "0.6", True), ("0.2", "0.7", True)):
         check(is_breach(f"{MONITOR} --kind=quality", f"sex,rate\nf,{low}\nm,{high}") == breach, f"{low}, {high}")
     for low, breach in (("0.4", False), ("0.39", True)):
@@ -164,8 +179,21 @@ def monitoring():
     refused(DRIFT, omitted.format("0.02"), "worst psi is unknown")
     check(is_breach(DRIFT, omitted.format("0.5")), "a breach was not recorded")
     check(not is_breach(f"{DRIFT} --select=psi,ks", omitted.format("0.02")), "the remedy does not work")
+    listed = [{"feature": name, "metric": metric, "value": 0.1} for name, metric in ("ax", "bx", ("a", "psi"))]
+    refused(f"{DRIFT} --select=rows", json.dumps({"rows": listed}), "worst psi is unknown")
     check(values(DRIFT, "feature,psi\noverall,0.1\na,0.05\nb,0.15")["psi", ""] == Decimal("0.1"), "overall was lost")
-    check(("ks", "") not in values(DRIFT, "feature,psi,ks\na,0.1,0.1\nb,0.1,0.2"), "no limit asks for ks")
+    check(("js", "") not in values(DRIFT, "feature,psi,js\na,0.1,0.1\nb,0.1,0.2"), "no limit asks for js")
+    partly = "feature,metric,value\na,psi,0.01\nb,psi,0.02\na,ks,0.1"
+    check(not is_breach(DRIFT, partly), "the limit of another endpoint caused a breach")
+
+    # An incomplete table is refused only if the rest of it proves no breach.
+    for kind, table, healthy, breach in (
+        ("fairness", "attribute,group,rate\nsex,f,{}\nsex,m,0.5\nage,old,0.5", "0.45", "0.1"),
+        ("fairness", "group,metric,value\nf,rate,{}\nm,rate,0.5\nx,auc,0.9", "0.45", "0.1"),
+        ("safety", "feature,metric,value\nf7,psi,0\nb,psi,{}\nc,ks,0.1", "0.1", "0.6"),
+    ):
+        check(tally(f"{MONITOR} --kind={kind} --draft", table.format(healthy)).status == 1, f"not refused: {table}")
+        check(is_breach(f"{MONITOR} --kind={kind}", table.format(breach)), f"no breach: {table}")
 
 
 def former_names():
@@ -205,6 +233,12 @@ def gaps_across_attributes():
         for suite, rows, warns in (("gaps", ROWS, True), ("gaps", ROWS[:2], False), ("other", ROWS, False)):
             text = tally(f"{line} --suite={suite}", csv("attribute,group,recall", rows=rows)).text
             check(("different attributes" in text) == warns, f"{line}, {suite}: {text}")
+    done("request scorer/1 --key=alice --environment=production")
+    for rows, warns in ((ROWS[:2], False), (ROWS, True)):
+        done(f"{EVALUATE} --suite=gaps", csv("attribute,group,recall", rows=rows))
+        [review] = done("pending scorer/1 --key=bob --json").json()["requests"]
+        check(any(one["type"] == "gap_across_attributes" for one in review["warnings"]) == warns, review["warnings"])
+    check("different attributes" in done("approve scorer/1 --key=bob --dry-run").err, "the approver is not told")
 
 
 def main():

@@ -1,10 +1,11 @@
-/* Warns an approver of numbers that may be in another unit than their author thinks. The node's
- * table of metrics and its demands have all the facts, so no request is made. */
+/* Warns an approver of numbers that may mean something else than their author thinks. The
+ * node's table of metrics and its demands have all the facts, so no request is made. */
 #include <string.h>
 
 #include "base/text/text.h"
 #include "client/read/minutes.h"
 #include "client/read/scales.h"
+#include "client/workflow/group_values.h"
 #include "review/review_work.h"
 
 static void warn(const struct review_work *work, struct review_request *request,
@@ -23,6 +24,12 @@ static enum threshold_kind kind_of(const struct tally_metric *row)
     return 0;
 }
 
+static bool is_same_metric(const struct tally_metric *a, const struct tally_metric *b)
+{
+    return text_same(a->name, b->name) && text_same(a->suite, b->suite) &&
+           text_same(a->category, b->category);
+}
+
 /* Collects the values that the table has for the metric of `row`, in all groups. */
 static struct metrics values_of(const struct review_metrics *table,
                                 const struct tally_metric *row, struct metric *space)
@@ -33,8 +40,7 @@ static struct metrics values_of(const struct review_metrics *table,
         const struct tally_metric *other = &table->items[i];
         struct metric metric = {.name = other->name, .group = other->group};
 
-        if (text_same(other->name, row->name) && text_same(other->suite, row->suite) &&
-            text_same(other->category, row->category) && kind_of(other) != THRESHOLD_MAX_GAP &&
+        if (is_same_metric(other, row) && kind_of(other) != THRESHOLD_MAX_GAP &&
             metric_number_parse(other->value, &metric.value))
             space[values.count++] = metric;
     }
@@ -69,6 +75,27 @@ static void warn_of_scales(const struct review_work *work, struct review_request
     }
 }
 
+static void warn_of_gaps(const struct review_work *work, struct review_request *request)
+{
+    const struct review_metrics *table = &request->metrics;
+
+    for (size_t i = 0; i < table->count; i++) {
+        const struct tally_metric *row = &table->items[i];
+        struct group_attributes seen = {0};
+
+        if (kind_of(row) != THRESHOLD_MAX_GAP) continue;
+        for (size_t k = 0; k < table->count; k++)
+            if (is_same_metric(&table->items[k], row))
+                group_attributes_add(&seen, table->items[k].group);
+        if (seen.other[0] != '\0')
+            warn(work, request, "gap_across_attributes",
+                 region_printf(work->region,
+                               "in the suite %s, max_gap compares the %s of groups of "
+                               "different attributes, such as '%s' and '%s'",
+                               row->suite, row->name, seen.first, seen.other));
+    }
+}
+
 /* A node sends only the text of a clause, as policy_text_clause() writes it. */
 static void warn_of_lifetime(const struct review_work *work, struct review_request *request)
 {
@@ -91,5 +118,6 @@ static void warn_of_lifetime(const struct review_work *work, struct review_reque
 void review_warn_of_units(const struct review_work *work, struct review_request *request)
 {
     warn_of_scales(work, request);
+    warn_of_gaps(work, request);
     warn_of_lifetime(work, request);
 }
