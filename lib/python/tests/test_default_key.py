@@ -43,6 +43,17 @@ def test_a_reader_never_opens_the_key(cluster, adapter, monkeypatch, tmp_path):
         assert ledger.command("model create", **model("key-4")).actor == "principal/author"
 
 
+def test_the_working_directory_may_change(cluster, monkeypatch, tmp_path):
+    for name in "author", "admin":
+        (tmp_path / name).mkdir()
+        shutil.copy(cluster.key(name), tmp_path / name / "key")
+    monkeypatch.setenv("TALLY_KEY", "key")
+    monkeypatch.chdir(tmp_path / "author")
+    with tally_ledger.connect() as ledger:
+        monkeypatch.chdir(tmp_path / "admin")
+        assert ledger.signers == ("author",)
+
+
 @pytest.mark.usefixtures("cluster")
 def test_a_seed_in_the_variable_is_not_repeated(monkeypatch):
     monkeypatch.setenv("TALLY_KEY", "5e" * 32)

@@ -96,3 +96,15 @@ def test_reports_settings_and_events(ledger):
     event["claimed_time_ms"] = np.int64(event["claimed_time_ms"])
     assert ledger.record(event, dry_run=True).allowed
     assert ledger.post(event).result().index == ledger.record(event).index
+
+
+def test_derived_metrics(ledger, tmp_path):
+    report = tmp_path / "groups.csv"
+    report.write_text("attribute,group,rate\nsex,F,0.4\nsex,M,0.5\n")
+    event = ledger.draft("evaluate", **TEST, report=report, derive=["rate/ratio", "rate/min"])
+    tenths = {
+        (one["name"], one.get("group")): one["value"]["value"]
+        for one in event["evaluation_recorded"]["metrics"]
+    }
+    assert tenths["rate/ratio", "sex"] == 8
+    assert tenths["rate/min", None] == tenths["rate", "sex=F"] == 4

@@ -49,8 +49,8 @@ def test_result_file(evaluate):
     assert values(payload)["accuracy", ""] == 1 / 6
     with pytest.raises(InvalidError, match="only 2 of 6 samples"):
         evaluate(report=FILES / "inspect-limited.eval")
-    with pytest.raises(InvalidError, match="report is a dict"):
-        evaluate(report={"auc": 1})
+    with pytest.raises(InvalidError, match="report is a list"):
+        evaluate(report=[1])
 
 
 def test_select_and_attach(evaluate, tmp_path):
@@ -62,13 +62,6 @@ def test_select_and_attach(evaluate, tmp_path):
     assert values(selected) == {("auc", ""): 0.5, ("scores/f1", ""): 0.25}
     typed = {"suite": "typed", "tests": report, "metrics": {"auc": 1}}
     assert values(evaluate(report=FILES / "lm-eval.json", attach=True, **typed)) == {("auc", ""): 1}
-
-
-def test_derive(evaluate, tmp_path):
-    report = tmp_path / "groups.csv"
-    report.write_text("attribute,group,rate\nsex,F,0.4\nsex,M,0.5\n")
-    got = values(evaluate(report=report, derive=["rate/ratio", "rate/min"]))
-    assert (got["rate/ratio", "sex"], got["rate/min", ""], got["rate", "sex=F"]) == (0.8, 0.4, 0.4)
 
 
 def test_free_text(evaluate):

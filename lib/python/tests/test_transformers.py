@@ -139,11 +139,14 @@ def stored_settings(ledger, run):
 def test_the_settings_are_stored_without_credentials(cluster, tmp_path, caplog):
     given = {"lr": 0.1, "hub_token": "hunter2", "push_to_hub_token": "<PUSH_TO_HUB_TOKEN>"}
     given |= {"eos_token": "</s>", "hub": {"api_key": "hunter2"}, "token": None}
+    names = "wandb_token", "aws_session_token", "apiKey", "api-key", "db_passwd", "private_key"
+    given |= dict.fromkeys(names, "hunter2") | {"use_token": True, "max_tokens": "512"}
     (tmp_path / "store").mkdir()
     with tally_ledger.connect(key=cluster.key("author"), documents=tmp_path / "store") as ledger:
         Job(lora(ledger, "stored", check_base=False), tmp_path, **given)
         assert not caplog.records
         wanted = given | {"hub_token": "<HUB_TOKEN>", "hub": {"api_key": "<API_KEY>"}}
+        wanted |= {name: f"<{name.upper()}>" for name in names}
         assert stored_settings(ledger, "stored") == wanted
         assert json.loads((tmp_path / "hyper-parameters.json").read_text()) == wanted
         Job(lora(ledger, "withheld"), tmp_path, hub_url="https://alice:Xk29fjq0Lm@hub.acme.org/m")

@@ -15,7 +15,8 @@ from ._numbers import jsonable
 FILE_NAME = "hyper-parameters.json"
 # A tokeniser's settings, such as eos_token, are no credentials.
 _CREDENTIAL = re.compile(
-    r"token|(.*_)?((hub|hf|auth|access|api)_token|(api|access|secret)_key|password|secret)",
+    r"(?!(.*_)?(bos|eos|eot|pad|unk|sep|cls|mask|start|end|stop|image)_token$)"
+    r".*(token|(api|access|secret|private|account)[_-]?key|passw(or)?d|passphrase|secret)",
     re.IGNORECASE,
 )
 

@@ -97,7 +97,9 @@ class Signers:
 
     def __init__(self, keys: Sequence[Key | Meant] | None) -> None:
         self._uses_variable, self._lock = keys is None, threading.Lock()
-        self._path = setting("TALLY_KEY") if keys is None else None
+        path = setting("TALLY_KEY") if keys is None else None
+        # The program may change its working directory before it signs.
+        self._path = os.path.abspath(path) if path and os.path.lexists(path) else path  # noqa: PTH100
         keys = keys or ()
         self.count = len(keys)
         self.keep: list[Any] = []
