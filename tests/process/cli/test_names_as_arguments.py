@@ -56,6 +56,8 @@ def drafts():
         ("base register gpt --hosted=openai:gpt-4o", "base register --base=gpt --hosted=openai:gpt-4o"),
         ("code register base ./base", "code register --code=base base"),
         ("principal suspend bob --cause=investigation", "principal suspend --principal=bob --cause=investigation"),
+        ("alias set assistant/1 --alias=a", "alias set --model=assistant --version=assistant/1 --alias=a"),
+        ("alias set --version=model/assistant/version/1 --alias=a", "alias set assistant assistant/1 --alias=a"),
         ("deploy retire endpoint/chat", "deploy retire --endpoint=chat"),
         ("deploy retire assistant/1 chat", "deploy retire --endpoint=chat --version=assistant/1"),
         ("deploy retire chat assistant/1", "deploy retire --endpoint=chat --version=assistant/1"),
@@ -106,6 +108,7 @@ def environments():
     expect(0, "request scorer/1 --environment=eu")
     expect(0, f"sign --key=bob {pending}")
     expect(0, f"{promote} --with=bob.pub", "scorer/1 for production")
+    expect(USAGE, f"{promote} --once", "an earlier promotion in another environment")
     expect(0, "withdraw scorer/1 --environment=eu")
     expect(0, "check adapter --environment=production")
     check(run("tally", "check", "adapter", "--environment=eu").status != 0, "another environment is approved")

@@ -360,6 +360,17 @@ static int check_complete(struct cli *cli)
     return refer_to_help(cli);
 }
 
+/* Returns the model of MODEL/VERSION or of a version's subject, which contains a slash. */
+static const char *model_of(const char *version, struct texts *texts)
+{
+    const bool is_subject = event_subject_kind(version, NULL) == SUBJECT_VERSION;
+    const int size =
+        (int)(strrchr(version, '/') - version) - (is_subject ? (int)strlen("/version") : 0);
+
+    (void)snprintf(texts->subject, sizeof texts->subject, "%.*s", size, version);
+    return texts->subject;
+}
+
 /* Take a leading argument as --version, --subject, or --model and --version, if it can mean
  * nothing else. The only argument of 'tally check' is always DIR: if a missing directory
  * scorer/7 became a version, the answer would be a yes about files that nobody has read. */
@@ -372,18 +383,14 @@ static bool take_version(struct cli *cli, const char *word, bool alone, struct t
     if (cli_arity(cli->command->arguments).max > (alone ? 0U : 1U) &&
         (!option->required || disk_exists(word)))
         return false;
-    const enum event_subject_kind kind = event_subject_kind(word, NULL);
-    const int model =
-        (int)(slash - word) - (kind == SUBJECT_VERSION ? (int)strlen("/version") : 0);
-
     if (strcmp(option->argument, "V") == 0) {
         if (cli_flag(cli, "model")) return false;
-        (void)snprintf(texts->subject, sizeof texts->subject, "%.*s", model, word);
-        cli_default(cli, "model", texts->subject);
+        cli_default(cli, "model", model_of(word, texts));
         word = slash + 1;
-    } else if (strcmp(option->name, "subject") == 0 && kind == SUBJECT_NONE) {
-        (void)snprintf(texts->subject, sizeof texts->subject, "model/%.*s/version%s", model,
-                       word, slash);
+    } else if (strcmp(option->name, "subject") == 0 &&
+               event_subject_kind(word, NULL) == SUBJECT_NONE) {
+        (void)snprintf(texts->subject, sizeof texts->subject, "model/%.*s/version%s",
+                       (int)(slash - word), word, slash);
         word = texts->subject;
     }
     cli_default(cli, option->name, word);
@@ -445,6 +452,9 @@ static int take_arguments(struct cli *cli, poptContext context, struct texts *te
         status = take_argument(cli, keep_text(texts, CLI_TEXT, copy), poptPeekArg(context),
                                first, texts);
     }
+    if (cli_subject_follows_version(cli->command) && cli_flag(cli, "version") &&
+        !cli_flag(cli, "model") && strchr(cli_text(cli, "version"), '/') != NULL)
+        cli_default(cli, "model", model_of(cli_text(cli, "version"), texts));
     return status;
 }
 

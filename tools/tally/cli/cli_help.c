@@ -378,6 +378,8 @@ static void print_usage(const struct cli_command *command, FILE *out)
         char text[CLI_SYNTAX_SIZE];
 
         if (option == subject) continue;
+        if (cli_subject_follows_version(command) && option == cli_subject_option(command))
+            continue;
         if (leads && (option == version || text_same(option->argument, "M"))) continue;
         if (cli_is_common(option) && (!option->required || option->variable != NULL))
             omitted = true;

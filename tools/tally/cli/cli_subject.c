@@ -68,6 +68,13 @@ const char *cli_subject_placeholder(const struct cli_command *command, char *to,
     return to;
 }
 
+bool cli_subject_follows_version(const struct cli_command *command)
+{
+    const struct cli_option *version = cli_version_option(command);
+
+    return subject_of(command).kind == SUBJECT_MODEL && version != NULL && version->required;
+}
+
 static bool is_name(const struct cli_command *command, const char *word)
 {
     char subject[LIMIT_SUBJECT_SIZE + 1];

@@ -27,4 +27,7 @@ enum cli_subject_reading {
 enum cli_subject_reading cli_subject_read(const struct cli *cli, const char *word,
                                           const char *next);
 
+/* Return whether the command's subject is by default the model of its version. */
+bool cli_subject_follows_version(const struct cli_command *command);
+
 #endif

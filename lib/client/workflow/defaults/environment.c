@@ -22,25 +22,55 @@ static enum tally_err fail_missing(const struct workflow_run *run, const char *w
                          why);
 }
 
+/* Sets *ret_environment to the only environment in which the version was promoted, or to NULL.
+ * `with`, unless it is NULL, counts as one of them. */
+static enum tally_err find_only_promoted(struct workflow_run *run, const char *with,
+                                         const char **ret_environment)
+{
+    struct history history;
+    const enum tally_err err =
+        find_history(run, run->subject, EVENT_STAGE_TRANSITIONED, &history);
+
+    *ret_environment = NULL;
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < history.count; i++) {
+        if (with == NULL) with = history.events[i].event.environment;
+        if (!text_same(history.events[i].event.environment, with)) return TALLY_OK;
+    }
+    *ret_environment = with;
+    return TALLY_OK;
+}
+
 /* A repeated command with --once finds no open request, because its first run completed it.
  * Sets the environment if the version was promoted in only one, and may still run there. */
 static enum tally_err take_promoted(struct workflow_run *run)
 {
-    struct history history;
+    struct tally_check_query query = {.version = run->subject};
     bool may_run = false;
-    enum tally_err err = find_history(run, run->subject, EVENT_STAGE_TRANSITIONED, &history);
+    enum tally_err err = find_only_promoted(run, NULL, &query.environment);
 
-    if (err != TALLY_OK || history.count == 0) return err;
-    const struct tally_check_query query = {.version = run->subject,
-                                            .environment = history.events[0].event.environment};
-
-    for (uint32_t i = 1; i < history.count; i++)
-        if (!text_same(history.events[i].event.environment, query.environment)) return TALLY_OK;
+    if (err != TALLY_OK || query.environment == NULL) return err;
     err = find_may_run(run, &query, &may_run);
     if (err != TALLY_OK || !may_run) return err;
     context_note(run->context, "using the environment %s, the only one with an approval",
                  query.environment);
     return workflow_set(run, "environment", json_string(query.environment));
+}
+
+/* A repeated command with --once must not complete a later request for another environment. */
+static enum tally_err check_not_repeated(struct workflow_run *run, const char *environment)
+{
+    const char *only = NULL;
+
+    if (!context_flag(run->context, "once") || workflow_has(run, "request")) return TALLY_OK;
+    const enum tally_err err = find_only_promoted(run, environment, &only);
+
+    if (err != TALLY_OK || only != NULL) return err;
+    return context_failf(run->context, TALLY_E_INVALID,
+                         "--environment is missing, and with --once the command can mean the "
+                         "open request for %s or an earlier promotion in another environment; "
+                         "give --environment=NAME",
+                         environment);
 }
 
 static enum tally_err take_requested(struct workflow_run *run,
@@ -70,9 +100,11 @@ static enum tally_err take_requested(struct workflow_run *run,
                              "of %s",
                              version, count, names);
     if (open == NULL) return TALLY_OK;
-    if (!workflow_has(run, "request")) environment_tell(run, open->environment);
-    const enum tally_err err = workflow_set_hash(run, "request", open->request);
+    enum tally_err err = check_not_repeated(run, open->environment);
 
+    if (err != TALLY_OK) return err;
+    if (!workflow_has(run, "request")) environment_tell(run, open->environment);
+    err = workflow_set_hash(run, "request", open->request);
     return err == TALLY_OK ? workflow_set(run, "environment", json_string(open->environment))
                            : err;
 }
