@@ -258,6 +258,93 @@ static void warn_of_gaps(const struct work *work)
     }
 }
 
+/* ---- values that no limit will judge ----------------------------------------------------- */
+
+static bool misses(const struct threshold *threshold, struct decimal value)
+{
+    const struct metric metric = {threshold->name, threshold->group, value};
+
+    return thresholds_judge(&(struct thresholds){1, threshold},
+                            &(struct metrics){.count = 1, .items = &metric}, NULL,
+                            NULL) == THRESHOLD_MISSED;
+}
+
+/* Returns whether the limit is the first of its name that is in force for this result. */
+static bool is_first_in_force(const struct work *work, const struct limit *limit)
+{
+    for (const struct limit *other = work->items; other <= limit; other++)
+        if (other->may_apply && other->rule != NULL &&
+            strcmp(other->threshold.name, limit->threshold.name) == 0)
+            return other == limit;
+    return false;
+}
+
+/* An evaluation gets a statistic only on request, so that --once finds an earlier record. */
+static void warn_of_underived(const struct work *work, const struct limit *limit)
+{
+    const struct command_context quiet = {.say = NULL};
+    const struct threshold *threshold = &limit->threshold;
+    struct group_values trial = *work->values;
+    char number[METRIC_NUMBER_SIZE] = "";
+
+    if (!group_values_can_derive(&trial, threshold->name) || !is_first_in_force(work, limit))
+        return;
+    trial.context = &quiet;
+    if (group_values_derive(&trial, threshold->name) != TALLY_OK)
+        trial.count = work->values->count;
+    for (uint32_t i = work->values->count; i < trial.count; i++)
+        if (strcmp(trial.items[i].metric.group, threshold->group) == 0 &&
+            misses(threshold, trial.items[i].metric.value))
+            (void)metric_number_print(trial.items[i].metric.value, number);
+    context_note(work->values->context,
+                 "warning: the rule '%s' limits %s, which this result lacks; run the command "
+                 "with --derive=%s%s%s",
+                 limit->rule, threshold->name, threshold->name,
+                 number[0] == '\0' ? "" : ", which misses the limit with the value ", number);
+}
+
+/* The ledger judges a table's own overall value, which can hide a feature that drifts. */
+static void warn_of_hidden_drift(const struct work *work, const struct limit *limit)
+{
+    const struct group_values *values = work->values;
+    const struct threshold *threshold = &limit->threshold;
+    const bool is_upper = threshold->kind == THRESHOLD_AT_MOST;
+    const struct group_range range = group_values_range(values, threshold->name);
+    char statistic[2 * LIMIT_METRIC_NAME_SIZE], number[METRIC_NUMBER_SIZE];
+
+    if (threshold->kind > THRESHOLD_AT_MOST || threshold->group[0] != '\0' ||
+        !range.has_overall || range.count == 0 || values->is_failure)
+        return;
+    const struct metric *worst = &values->items[is_upper ? range.high : range.low].metric;
+
+    (void)snprintf(statistic, sizeof statistic, "%s/%s", worst->name, is_upper ? "max" : "min");
+    for (uint32_t i = 0; i < work->count; i++)
+        if (work->items[i].may_apply && work->items[i].rule != NULL &&
+            strcmp(work->items[i].threshold.name, statistic) == 0)
+            return;
+    if (misses(threshold, worst->value) && !is_named(work, worst->name, worst->group))
+        context_note(
+            values->context,
+            "warning: %s for %s is %s, which is beyond the limit of the rule '%s', but "
+            "only the overall value in %s is judged; to let the worst group decide, "
+            "remove that value, or limit %s in the policy",
+            worst->name, worst->group, metric_number_print(worst->value, number), limit->rule,
+            values->path, statistic);
+}
+
+static void warn_of_unjudged(const struct work *work)
+{
+    for (uint32_t i = 0; i < work->count; i++) {
+        const struct limit *limit = &work->items[i];
+
+        if (!limit->may_apply || limit->rule == NULL) continue;
+        if (!work->limits->is_monitoring)
+            warn_of_underived(work, limit);
+        else if (work->limits->kind == policy_word_value(POLICY_WORD_MONITORING, "drift"))
+            warn_of_hidden_drift(work, limit);
+    }
+}
+
 /* ---- the size of an event ---------------------------------------------------------------- */
 
 static uint32_t count_recorded(const struct group_values *values)
@@ -344,6 +431,7 @@ enum tally_err group_limits_apply(const struct group_limits *limits,
     if (err == TALLY_OK && limits->is_monitoring) err = complete_report(&work);
     if (err != TALLY_OK) return err;
     warn_of_gaps(&work);
+    warn_of_unjudged(&work);
     shorten(&work);
     return add_former_names(&work);
 }

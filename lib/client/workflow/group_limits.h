@@ -4,6 +4,7 @@
  * - A group also gets its former name if a limit or the baseline uses that name.
  * - If derived values make the list too long for an event, only the groups that decide stay.
  * - A `max_gap` that compares groups of different attributes causes a warning.
+ * - So do a limit on a statistic that was not derived, and drift that an overall value hides.
  *
  * No step makes a list meet a limit that one of its values misses. One thread. */
 #ifndef WORKFLOW_GROUP_LIMITS_H

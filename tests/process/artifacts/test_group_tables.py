@@ -23,6 +23,7 @@ DRIFT = f"{MONITOR} --kind=drift"
 RULES = """
   - {id: 2901, require: by_label, events: [stage.transitioned], subjects: [model/scorer], clauses: [
       {evidence: {kind: fairness, suite: old, metrics: [{name: tnr, group: F, at_least: 0.7}]}},
+      {evidence: {kind: fairness, suite: fifths, metrics: [{name: rate/ratio, at_least: 0.8}]}},
       {evidence: {kind: fairness, suite: gaps, metrics: [{name: recall, max_gap: 0.5}]}}]}
   - {id: 2902, require: watched, events: [monitoring.reported], clauses: [
       {monitor: {kind: drift, metrics: [{name: psi, at_most: 0.2}]}},
@@ -241,6 +242,20 @@ def gaps_across_attributes():
     check("different attributes" in done("approve scorer/1 --key=bob --dry-run").err, "the approver is not told")
 
 
+def unjudged_values():
+    line = f"{EVALUATE} --suite=fifths"
+    for how in "--dry-run", "":
+        said = done(f"{line} {how}", "sex,rate\nf,0.2\nm,0.5").err
+        check("--derive=rate/ratio, which misses the limit with the value 0.4" in said, said)
+    said = done(f"{line} --dry-run", "sex,rate\nf,0.4\nm,0.5").err
+    check("--derive=rate/ratio" in said and "misses the limit" not in said, said)
+    for other in f"{line} --derive=rate/ratio", f"{EVALUATE} --suite=other":
+        check("this result lacks" not in done(f"{other} --dry-run", "sex,rate\nf,0.4\nm,0.5").text, other)
+    for income, overall, warns in ("0.33", "0.1", True), ("0.2", "0.1", False), ("0.33", "0.3", False):
+        said = done(f"{DRIFT} --dry-run", f"feature,psi\nincome,{income}\noverall,{overall}").err
+        check(("psi for feature=income is" in said) == warns, f"{income}, {overall}: {said}")
+
+
 def main():
     with tempfile.TemporaryDirectory() as home:
         sandbox = good(TALLY, "sandbox", "start", "--json", f"--dir={home}/sandbox").json()
@@ -261,7 +276,7 @@ def main():
                 "policy publish --key=alice --with=bob --policy=p --file=p.yaml",
             ):
                 done(line)
-            for test in (layouts, statistics, monitoring, former_names, gaps_across_attributes):
+            for test in (layouts, statistics, monitoring, former_names, gaps_across_attributes, unjudged_values):
                 test()
         finally:
             os.chdir("/")
