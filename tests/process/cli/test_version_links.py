@@ -246,6 +246,26 @@ def a_likely_conversion_needs_a_person() -> None:
         register(f"g/{name} --base=llama-q8 g{name}.gguf", set())
 
 
+def a_whole_model_has_a_likely_source() -> None:
+    model("w")
+    for name in "2", "3":
+        adapter(f"w{name}")
+        whole(f"w{name}-merged")
+        register(f"w/{name} --base=llama --trained-on=loans w{name}", {"dataset/loans"})
+    register("w/3-merged --base=llama w3-merged", set(), "--converts=w/3", warns=True)
+    check("model/w/version/3" in review_warns("w/3-merged"), "the review shows the gap")
+    check(asked("w/2-merged --base=llama w2-merged", "yes").status == 0 and recorded("w/2-merged")[1] == {"w/2"}, "yes")
+    by("ada", "register w/2-merged --once --base=llama w2-merged", "nothing was recorded")
+    gguf("w2.gguf", "quantised")
+    said = by("ada", "register w/2-gguf --base=llama w2.gguf", "new version with --converts=w/2-merged").text
+    check("--quantises" not in said, said)
+
+    adapter("w4")
+    whole("w5")
+    register("w/4 --base=llama --trained-on=loans w4", {"dataset/loans"})
+    register("w/5 --base=llama --trained-on=loans w5", {"dataset/loans"})  # trained in full
+
+
 def main() -> None:
     people = " ".join(f"{name}:{ROLES}" for name in ("ada", "bo", "cem"))
     with Cluster(nodes=1, options=[f"--policy={SOURCE}/tools/policies/small.yaml", "--people=" + people]) as cluster:
@@ -261,6 +281,7 @@ def main() -> None:
         a_link_changes_no_other_version()
         a_retracted_claim_stays_retracted()
         a_likely_conversion_needs_a_person()
+        a_whole_model_has_a_likely_source()
 
 
 main()

@@ -43,6 +43,7 @@ struct linker {
     bool has_copies;       /* another version has its weights, even if that one is retracted */
     struct history copies; /* those that are not retracted, the oldest first */
     struct link link;
+    const char *advice; /* the option that a warning has suggested for a source, or NULL */
 };
 
 /* ---- the inputs of a link ---------------------------------------------------------------- */
@@ -499,12 +500,14 @@ static void warn_if_untraced(const struct linker *linker)
             context,
             "warning: this merge names no source version, so findings about its sources "
             "cannot reach it, and the default policy keeps it out of production; "
-            "register it as a new version with --merges=MODEL/VERSION[,...]");
+            "register it as a new version with %s",
+            linker->advice != NULL ? linker->advice : "--merges=MODEL/VERSION[,...]");
     else if (kind == KIND_QUANTISED)
         context_note(context,
                      "warning: this quantised copy names no source version, so findings "
                      "about its source cannot reach it; if it was made from a version, "
-                     "register it as a new version with --quantises=MODEL/VERSION");
+                     "register it as a new version with %s",
+                     linker->advice != NULL ? linker->advice : "--quantises=MODEL/VERSION");
 }
 
 /* ---- deciding ---------------------------------------------------------------------------- */
@@ -551,6 +554,8 @@ static enum tally_err decide(struct linker *linker)
     }
     if (!declares) {
         warn_of_link(linker, options);
+        if (event_subject_kind(link->origin, NULL) == SUBJECT_VERSION)
+            linker->advice = arena_strdup(linker->run->arena, options);
         return TALLY_OK;
     }
     tell_declared(linker);

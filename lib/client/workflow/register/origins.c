@@ -349,6 +349,38 @@ static enum tally_err likely_source(const struct origins *origins, struct histor
     return err;
 }
 
+/* A whole model is exported from the whole form of an adapter, if one is registered. */
+static const struct history_event *whole_form(const struct origins *origins,
+                                              const struct history *versions,
+                                              const struct history_event *source)
+{
+    if (format_of(&source->event, origins->arena) != FORMAT_ADAPTER) return source;
+    for (uint32_t i = versions->count; i-- > 0;) {
+        const struct event *other = &versions->events[i].event;
+        const struct event_ref *merged = event_ref(other, REL_MERGES);
+
+        if ((merged != NULL ? hash_equal(&merged->event_hash, &source->event.hash)
+                            : common_name(other->subject, source->event.subject) > 0) &&
+            format_of(other, origins->arena) == FORMAT_WHOLE)
+            return &versions->events[i];
+    }
+    return source;
+}
+
+/* A whole model can also be the result of training. It is a likely merge of an adapter only if
+ * it is named after that adapter, or else follows it directly and has no known input. */
+static bool may_be_merge(const struct origins *origins, const struct history *versions,
+                         const struct history_event *source, bool lacks_inputs)
+{
+    const struct event *version = origins->version, *other = &source->event;
+
+    return format_of(other, origins->arena) == FORMAT_ADAPTER &&
+           version->version_registered.kind != KIND_DISTILLED &&
+           (common_name(version->subject, other->subject) > 0 ||
+            (lacks_inputs && source == &versions->events[versions->count - 1] &&
+             text_same(version->version_registered.base, other->version_registered.base)));
+}
+
 /* The newest run, if it names training data and no version was registered since it ended. */
 static enum tally_err likely_run(const struct origins *origins, const struct history *versions,
                                  const struct history_event **ret_started)
@@ -380,16 +412,25 @@ enum tally_err origins_likely(const struct origins *origins, struct origins_know
         event_is_hosted(version) || event_is_prompts(version))
         return TALLY_OK;
     const bool may_lack_run = !known.has_data && !known.has_copies;
-    const bool is_export = format_of(version, origins->arena) == FORMAT_EXPORT;
+    const enum format format = format_of(version, origins->arena);
+    const bool is_adapter = version->version_registered.kind == KIND_ADAPTER;
+    const bool may_convert = format == FORMAT_EXPORT || (format == FORMAT_WHOLE && !is_adapter);
 
-    if (!may_lack_run && !is_export) return TALLY_OK;
+    if (!may_lack_run && !may_convert) return TALLY_OK;
     enum tally_err err =
         search_model(origins, EVENT_VERSION_REGISTERED, (struct history_search){0},
-                     is_export ? FOUND_MAX : 1, &versions);
+                     may_convert ? FOUND_MAX : 1, &versions);
 
     if (err == TALLY_OK && may_lack_run) err = likely_run(origins, &versions, ret_origin);
-    if (err == TALLY_OK && *ret_origin == NULL && is_export)
-        err = likely_source(origins, &versions, ret_origin);
+    if (err == TALLY_OK && *ret_origin == NULL && may_convert) {
+        const struct history_event *source = NULL;
+
+        err = likely_source(origins, &versions, &source);
+        if (source != NULL && format == FORMAT_EXPORT)
+            *ret_origin = is_adapter ? source : whole_form(origins, &versions, source);
+        else if (source != NULL && may_be_merge(origins, &versions, source, may_lack_run))
+            *ret_origin = source;
+    }
     if (err != TALLY_OK || *ret_origin == NULL) return err;
     err = begin_comparison(origins, &comparison);
     if (has_only_base(&comparison) || is_copy(&comparison, *ret_origin)) *ret_origin = NULL;
