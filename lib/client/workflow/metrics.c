@@ -32,6 +32,21 @@ bool metrics_equal(const json_t *decimal, const char *text)
     return first.value == second.value && first.exponent == second.exponent;
 }
 
+/* As in a result file, 41% is 0.41. Returns NULL if the text is not a number. */
+static json_t *metric_value(const char *text)
+{
+    char digits[NUMBER_SIZE];
+
+    if (!text_ends(text, "%")) return metrics_decimal(text);
+    (void)snprintf(digits, sizeof digits, "%.*s", (int)strlen(text) - 1, text);
+    json_t *value = metrics_decimal(digits);
+
+    if (value != NULL)
+        (void)json_integer_set(json_object_get(value, "exponent"),
+                               out_number_in(value, "exponent") - 2);
+    return value;
+}
+
 /* Copy `size` characters without the spaces around them. False: they do not fit. */
 static bool copy_trimmed(const char *text, size_t size, char *to, size_t capacity)
 {
@@ -85,7 +100,7 @@ static enum tally_err add_metric(const struct command_context *context, const ch
             json_array_size(list) + 1, LIMIT_METRIC_NAME_SIZE);
     const size_t size = strcspn(equals + 1, ",");
     json_t *value =
-        copy_trimmed(equals + 1, size, number, sizeof number) ? metrics_decimal(number) : NULL;
+        copy_trimmed(equals + 1, size, number, sizeof number) ? metric_value(number) : NULL;
     const char *word = number + strspn(number, "+-");
 
     if (text_word_in("nan inf infinity", word, strlen(word)))

@@ -189,7 +189,10 @@ enum tally_err workflow_subject(const struct command_context *context, const cha
     }
     if (!event_subject_fits(kind, event_subject_kind(subject, &why)))
         return context_failf(
-            context, TALLY_E_INVALID, "--%s=%.200s: the value must be %s%s%s", option, text,
+            context, TALLY_E_INVALID, "--%s=%.200s: the value must be %s%s%s%s", option, text,
+            kind == SUBJECT_VERSION ? "MODEL/VERSION or "
+            : below_model           ? "MODEL/RUN or "
+                                    : "",
             kind == SUBJECT_ANY ? "a subject, such as model/credit-scorer" : form,
             why[0] == '\0' ? "" : ": ", why);
     memcpy(ret_subject, subject, strlen(subject) + 1); /* a subject fits */

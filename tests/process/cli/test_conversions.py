@@ -158,6 +158,7 @@ def bad_input():
     tally(f"request a/9 --key=alice --conversions {PRODUCTION}", status=NOT_FOUND, says="is not registered")
     tally(f"request --key=alice --conversions {PRODUCTION}", status=USAGE, says="--version")
     tally("request a/1 --key=alice --conversions --environment=,", status=INVALID, says="one environment")
+    tally(f"request a/1 --key=alice --conversions {PRODUCTION} --include=1", status=INVALID, says="be MODEL/VERSION")
     tally("approve --key=bob --conversions --list=rows.csv", status=USAGE, says="--list cannot be used")
 
 
@@ -234,7 +235,7 @@ def undeclared_forms():
     check(relations(items) == dict.fromkeys(["d/1-gguf", "base/big-7b.q4_k_m", "base/other-name"], "likely"), items)
     told = tally(items["base/big-7b.q4_k_m"]["command"].removeprefix("tally "), "--key=alice", "--with=bob")
     check("to stop it" not in told.text, "a revoked base is named")
-    tally("revoke d/1 --key=bob --with=carol --cause=safety", says="run: tally revoke d/1-gguf --cause=safety")
+    tally("revoke d/1 --key=bob --with=carol --cause=safety", says="revoke d/1-gguf --cause=safety --with=")
 
 
 def main():

@@ -124,6 +124,16 @@ def test_each_signer(cluster):
         check(said.count(SCALE) == count and "12 minutes" in said, said)
         by("ada", f"promote {request}")
 
+    typed = "evaluate m/2 --category=quality --suite=holdout --tests=base --metrics="
+    for value, warns in ("91", True), ("91%", False):
+        check((SCALE in by("ada", f"{typed}f1={value} --dry-run").err) == warns, f"a typed {value}")
+    [metric] = by("ada", f"{typed}f1=41.5% --draft").json()["evaluation_recorded"]["metrics"]
+    check((int(metric["value"]["value"]), metric["value"]["exponent"]) == (415, -3), metric)
+    for value in "%", "41%%":
+        check("must be a number" in by("ada", f"{typed}f1={value}", run).err, value)
+    said = by("ada", typed.replace("m/2", "base/tiny-llama") + "f1=0.4", run).err
+    check("is a base" in said and "register it" not in said, said)
+
     by("ada", "deploy start --endpoint=one --version=m/2")
     by("ada", "deploy activate --endpoint=one --root=a2")
     for value, warns in (0.4, True), (3.2, False):

@@ -2,8 +2,26 @@
 
 #include <jansson.h>
 
+#include "base/text/text.h"
 #include "client/workflow/forms/running.h"
 #include "output/out.h"
+#include "program/region.h"
+#include "status/next_steps.h"
+
+/* The same stop of another form needs as many signers. A quarantine needs only one. */
+static void warn_of_form(const struct submit *submit, const json_t *item)
+{
+    const char *with = submit->options.with;
+    const bool needs_others = submit->pending.event.signers_count > 1 &&
+                              !text_begins(out_text_in(item, "command"), "tally quarantine ");
+    json_t *values = json_pack("{s:s}", "with", with != NULL ? with : "SIGNERS");
+    struct region *region = region_open();
+
+    output_note(submit->output, "warning: %s%s", out_text_in(item, "text"),
+                needs_others ? next_steps_fill(" --with={with}", values, region) : "");
+    region_close(region);
+    json_decref(values);
+}
 
 static json_t *tell(const struct submit *submit)
 {
@@ -14,8 +32,7 @@ static json_t *tell(const struct submit *submit)
                                   !submit->options.dry_run);
     const char *remark = out_text_or_null(forms, "remark");
 
-    JSON_EACH (json_object_get(forms, "items"), item)
-        output_note(output, "warning: %s", out_text_in(item, "text"));
+    JSON_EACH (json_object_get(forms, "items"), item) warn_of_form(submit, item);
     if (remark != NULL) output_note(output, "%s", remark);
     return forms;
 }

@@ -102,6 +102,20 @@ enum tally_err find_subject(struct cluster cluster, const char *subject,
 
 static enum tally_err fail_unregistered(const struct workflow_run *run, const char *subject)
 {
+    char base[LIMIT_SUBJECT_SIZE + 1];
+    struct found_subject found;
+
+    /* As a version, base/NAME is short for model/base/version/NAME. */
+    (void)snprintf(base, sizeof base, "base/%s", text_last_segment(subject));
+    if (run->row != NULL && run->row->type == EVENT_EVALUATION_RECORDED &&
+        text_begins(subject, "model/base/version/") &&
+        find_subject(run->cluster, base, &found, &(struct tally_diag){""}) == TALLY_OK)
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
+            "%s is a base, and only a version has results; to keep a \"before\" score, put it "
+            "into a document of your own version, such as its model card, and record that with "
+            "'tally attest'",
+            base);
     return context_failf(
         run->context, TALLY_E_NOT_FOUND,
         "%s is not registered in this ledger; check the name, or register it first", subject);
