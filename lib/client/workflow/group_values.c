@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/text/text.h"
 
@@ -267,6 +268,7 @@ static enum tally_err add_comparisons(struct group_values *values,
 static enum tally_err compare_groups(struct group_values *values, const struct request *request,
                                      uint32_t count)
 {
+    ASSERT(count > 0);
     struct member *members = calloc(count, sizeof *members);
     uint32_t filled = 0;
 
