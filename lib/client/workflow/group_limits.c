@@ -1,5 +1,6 @@
 #include "client/workflow/group_limits.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/text/text.h"
