@@ -314,8 +314,16 @@ static void warn_of_hidden_drift(const struct work *work, const struct limit *li
     char statistic[2 * LIMIT_METRIC_NAME_SIZE], number[METRIC_NUMBER_SIZE];
 
     if (threshold->kind > THRESHOLD_AT_MOST || threshold->group[0] != '\0' ||
-        !range.has_overall || range.count == 0 || values->is_failure)
+        !range.has_overall || range.count == 0)
         return;
+    for (uint32_t i = 0; i < values->count; i++) {
+        const struct group_value *value = &values->items[i];
+
+        if (!value->is_left_out && value->metric.group[0] == '\0' &&
+            strcmp(value->metric.name, threshold->name) == 0 &&
+            misses(threshold, value->metric.value))
+            return; /* the report is a breach already */
+    }
     const struct metric *worst = &values->items[is_upper ? range.high : range.low].metric;
 
     (void)snprintf(statistic, sizeof statistic, "%s/%s", worst->name, is_upper ? "max" : "min");
