@@ -15,6 +15,8 @@ from typing import IO, NamedTuple
 
 from session import Driver
 
+from added_remarks import without_added_remarks
+
 Step = list[str]
 Transcript = Iterator[Step]
 
@@ -43,7 +45,8 @@ class TranscribingDriver(Driver):
             lines = [] if verb in UNCOMPARED_VERBS else self.steps[-1]
             lines.append(REQUEST + request)
             replies += super().exchange([request])
-            lines += ["reply " + replies[-1], *self.file.read().splitlines()]
+            reply = without_added_remarks(request, replies[-1]) if verb == "remarks" else replies[-1]
+            lines += ["reply " + reply, *self.file.read().splitlines()]
             if verb == "event":
                 self.steps.append([])
         self.steps.append([])
