@@ -278,8 +278,8 @@ static const struct rule_info rules[] = {
      .remedy = "record it first with 'tally incident open' or 'tally register'"},
     {RULE_RUN_OUTPUT, "run_output", PRECONDITION,
      .text = "the artifact is not the output of the named run", .unless = {RULE_RUN_OPEN},
-     .remedy = "register the exact output of the run, or declare the run's inputs with "
-               "--trained-on and --merges"},
+     .remedy = "register the exact output of the run, or name the run's data and source "
+               "version in place of the run"},
     {RULE_MERGED_OTHER, "merged_other", PRECONDITION,
      .text = "a source version is not registered, or has a different manifest root from the "
              "one stated",

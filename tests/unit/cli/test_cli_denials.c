@@ -117,8 +117,11 @@ START_TEST(one_reason_then_one_remedy_then_the_rules)
     for (size_t i = 0; i < COUNT(modes); i++) {
         (void)snprintf(line, sizeof line, "%s%s", denials[_i].line, modes[i]);
         cli_as(denials[_i].who, TALLY_E_DENIED, line);
-        const char *at = expect_note(cli_run_err, ": denied: ", denials[_i].reason);
+        const char *at = cli_run_err;
 
+        if (text_begins(at, "tally approve: using the only open request"))
+            at += strcspn(at, "\n") + 1;
+        at = expect_note(at, ": denied: ", denials[_i].reason);
         at = expect_note(at, ": next: ", denials[_i].remedy);
         (void)expect_note(at, ": failed rules: ", "");
     }
