@@ -127,12 +127,29 @@ def a_link_takes_nothing_away() -> None:
     do(data("parquet", "t.parquet", "--derived-from=download"))
     do(data("t", "t2"), "could hide that a test is on training data", never="is declared")
 
-    do(data("corpus", "u1 u2"))
+
+def a_later_conversion_keeps_its_splits() -> None:
+    test = "--category=quality --suite=s --tests=why.txt --result=passed --tested-on="
+    do(data("plain", "v1 v2", "--licence=mit"))
+    check(sources(data("unlicensed", "v1")) == ["dataset/plain"], "the licence is lost")
+    do(data("plain-held", "v2", "--licence=mit"), never="is declared")
+    do(data("plain-train", "v.parquet", "--derived-from=plain"), never="plain-held")
+    do(version("plain", "--trained-on=plain-train"))
+    do(f"evaluate m/plain {test}plain-held")
+    do("request m/plain --environment=production")
+    check("tested_on_training_data" in good("tally", "pending", "m/plain").out, "the split is exempt")
+
+    do(data("corpus", "u1 u2", "--derived-from=origin"))
     do(data("held", "u2"), "is declared")
-    do(data("converted", "u.parquet", "--derived-from=corpus --shares-files-with=held"))
+    do(data("other-split", "u1", "--derived-from=corpus"), never="warning")
+    do(data("converted", "u.parquet", "--derived-from=corpus --dry-run"), "--shares-files-with=held")
+    do(data("converted", "", "--derived-from=corpus --shares-files-with=held,other-split --dry-run"), never="warning")
+    line = data("converted", "", "--derived-from=corpus --shares-files-with=other-split --once")
+    shown = at_terminal(*words(line), answer="yes")
+    check(shown.status == 0 and "include the data of dataset/held" in shown.out, shown.out)
+    do(line, "nothing was recorded")
     do(version("converted", "--trained-on=converted"))
-    test = "--category=quality --suite=s --tests=why.txt --result=passed --tested-on=held"
-    do(f"evaluate m/converted {test}", "the test data overlap")
+    do(f"evaluate m/converted {test}held", "the test data overlap")
 
 
 def a_falling_class_is_told() -> None:
@@ -207,6 +224,7 @@ def main() -> None:
         other_names_and_large_sets()
         a_likely_source_is_never_guessed()
         a_link_takes_nothing_away()
+        a_later_conversion_keeps_its_splits()
         a_falling_class_is_told()
         unknown_data_are_told()
         shared_weights_are_told()

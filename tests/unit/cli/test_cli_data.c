@@ -400,10 +400,7 @@ START_TEST(a_split_stays_exempt_beside_copies_of_its_files)
     evaluate_with("--tests=held --tested-on=held", false);
     evaluate_with("--tests=part --tested-on=part,held", false);
     evaluate_with("--tests=loose --tested-on=held", false);
-    /* Until the download has a conversion, the command declares a part of it as a split. */
-    const bool is_split = _i % 3 == 1 && copy[1] < 8;
-
-    evaluate_with("--tests=report --tested-on=copy,held", copy[1] > 3 && !is_split);
+    evaluate_with("--tests=report --tested-on=copy,held", copy[1] > 3);
 }
 END_TEST
 

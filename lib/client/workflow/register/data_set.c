@@ -490,6 +490,17 @@ static enum tally_err describe_new(struct workflow_run *run, struct search *sear
     return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, NULL);
 }
 
+static enum tally_err offer_splits(struct workflow_run *run, struct search *search)
+{
+    const enum tally_err err = data_sources_offer_splits(run, &search->overlaps);
+
+    if (err != TALLY_OK) return err;
+    JSON_EACH (json_object_get(run->payload, shares_field), name)
+        if (add_related(search, json_string_value(name), GIVEN) != TALLY_OK)
+            return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    return TALLY_OK;
+}
+
 /* The sources decide which files of a large data set are listed, so a new source needs a second
  * comparison. */
 static enum tally_err compare(struct workflow_run *run, struct search *search, bool may_ask)
@@ -504,6 +515,7 @@ static enum tally_err compare(struct workflow_run *run, struct search *search, b
     search->overlaps.lists = &search->lists;
     if (err == TALLY_OK)
         err = data_sources_declare(run, &search->overlaps, may_ask, &has_new_source);
+    if (err == TALLY_OK && may_ask) err = offer_splits(run, search);
     if (err != TALLY_OK || !has_new_source || search->files.count <= OVERLAPS_LISTED_MAX)
         return err;
     *search = empty;

@@ -4,7 +4,11 @@
  *
  * Invariant: a link that nobody asked for only adds findings and classes. Naming a source can
  * also take some away (docs/reference/eligibility.md), in the three ways that find_obstacle()
- * excludes. Where one of them is possible, the link counts as only likely. */
+ * excludes. Where one of them is possible, the link counts as only likely.
+ *
+ * A split also counts as separate from a later conversion of its source. The link is therefore
+ * left out if the common files carry all that it would. Otherwise the registration of that
+ * conversion asks about the split. */
 #include "client/workflow/register/data_sources.h"
 
 #include <jansson.h>
@@ -18,6 +22,7 @@
 #include "crypto/hash.h"
 
 static const char sources_field[] = "derived_from";
+static const char shares_field[] = "shares_files_with";
 
 enum { NAMES_DECLARED_MAX = 8, LIKELY_SHOWN = 3 };
 
@@ -28,6 +33,7 @@ struct relative {
     bool is_retracted;
     bool has_exemption;   /* an override exempts some subject from a finding against it */
     bool is_reclassified; /* it has a correction of its class */
+    bool is_corrected;    /* it has a correction of any kind */
     bool is_input;        /* the new data set is derived from it, directly or not */
     bool adds_nothing;    /* naming it would bring no further findings */
     bool is_descendant;   /* it is the proven source, or is derived from that */
@@ -148,6 +154,7 @@ static enum tally_err note_correction(void *context, const struct history_event 
     struct relative *relative = relative_of(context, event->subject);
 
     if (relative == NULL) return TALLY_OK;
+    relative->is_corrected = true;
     relative->is_retracted |= event_retracts_registration(event);
     relative->is_reclassified |= event->correction_recorded.data_class != 0;
     relative->has_exemption |=
@@ -196,6 +203,27 @@ static enum tally_err find_holder(struct linking *linking)
         break;
     }
     return err;
+}
+
+/* Common files carry findings and stated classes, but neither sources nor a licence. */
+static bool has_more_than_files(const struct event *source, const char *split_licence)
+{
+    const char *licence = text_or_null(source->licence);
+
+    return source->derived_from.count > 0 ||
+           (licence != NULL && !text_same(licence, split_licence));
+}
+
+static bool holder_adds_something(const struct linking *linking)
+{
+    const char *licence = out_text_in(linking->run->payload, "licence");
+
+    MAP_EACH (&linking->relatives, relative)
+        if (relative->event != NULL && !relative->is_retracted &&
+            are_same_data(relative->event, &linking->holder->event) &&
+            (relative->is_corrected || has_more_than_files(relative->event, licence)))
+            return true;
+    return false;
 }
 
 /* Does the ledger know that an edition overlaps its source? */
@@ -268,7 +296,7 @@ static enum tally_err add_source(const struct linking *linking, const char *subj
 }
 
 /* The sources that only a later name of the same data states count for that name alone. */
-static enum tally_err declare_holder(const struct linking *linking)
+static enum tally_err take_holder(const struct linking *linking, bool declares)
 {
     const struct data_overlaps *overlaps = linking->overlaps;
     enum tally_err err = TALLY_OK;
@@ -280,7 +308,8 @@ static enum tally_err declare_holder(const struct linking *linking)
 
         if (relative->is_retracted || !are_same_data(event, &linking->holder->event)) continue;
         relative->is_descendant = true;
-        if (count == NAMES_DECLARED_MAX || (count > 0 && event->derived_from.count == 0))
+        if (!declares || count == NAMES_DECLARED_MAX ||
+            (count > 0 && event->derived_from.count == 0))
             continue;
         count++;
         err = add_source(linking, event->subject);
@@ -397,8 +426,10 @@ static enum tally_err declare(struct linking *linking, bool may_ask)
     if (err == TALLY_OK && linking->holder != NULL) {
         /* Another name for the first data with these files inherits their sources. */
         if (has_content(&linking->holder->event, linking->overlaps->primary)) return TALLY_OK;
-        err = find_obstacle(linking);
-        if (err == TALLY_OK && linking->obstacle == NULL) err = declare_holder(linking);
+        const bool is_needed = holder_adds_something(linking);
+
+        if (is_needed) err = find_obstacle(linking);
+        if (err == TALLY_OK && linking->obstacle == NULL) err = take_holder(linking, is_needed);
     }
     return err == TALLY_OK ? offer_likely(linking, may_ask) : err;
 }
@@ -418,6 +449,111 @@ enum tally_err data_sources_declare(struct workflow_run *run,
     if (err == TALLY_OK) err = declare(&linking, may_ask);
     arena_close(linking.arena);
     *ret_added = json_array_size(json_object_get(run->payload, sources_field)) > given;
+    return find_checked(run, err);
+}
+
+/* ---- a conversion of a source with splits ---- */
+
+struct conversion {
+    struct workflow_run *run;
+    const struct data_overlaps *overlaps;
+    const struct event *source;
+    bool is_corrected; /* the source has a correction */
+};
+
+static bool is_overlap(const struct conversion *conversion, const char *subject)
+{
+    JSON_EACH (json_object_get(conversion->run->payload, shares_field), name)
+        if (text_same(json_string_value(name), subject)) return true;
+    for (uint32_t i = 0; i < conversion->overlaps->count; i++)
+        if (text_same(conversion->overlaps->items[i].event.subject, subject)) return true;
+    return false;
+}
+
+/* A record does not say who chose its source, so this accepts every split whose link the
+ * command could have declared. */
+static bool is_linked_split(void *context, const struct history_event *item)
+{
+    const struct conversion *conversion = context;
+    const struct event *split = &item->event, *source = conversion->source;
+    bool names_source = false;
+
+    for (uint32_t i = 0; i < split->derived_from.count; i++)
+        names_source |= text_same(split->derived_from.items[i], source->subject);
+    return names_source && overlaps_source(split, source) &&
+           data_of(split)->file_count <= data_of(source)->file_count &&
+           !text_same(split->subject, conversion->run->subject) &&
+           !is_overlap(conversion, split->subject) &&
+           (conversion->is_corrected || split->derived_from.count > 1 ||
+            has_more_than_files(source, split->licence));
+}
+
+static enum tally_err offer_split(const struct conversion *conversion, const char *split)
+{
+    struct workflow_run *run = conversion->run;
+    const struct command_context *context = run->context;
+    char question[2 * LIMIT_SUBJECT_SIZE + 64];
+
+    context_note(
+        context,
+        "warning: %s is a split of %s, so a test on it will not count as a test on the "
+        "data of %s; if those include the split, they need --shares-files-with=%s",
+        split, conversion->source->subject, run->subject, text_last_segment(split));
+    (void)snprintf(question, sizeof question, "Does %s include the data of %s?", run->subject,
+                   split);
+    if (context->ask == NULL || !context->ask(context->context, question)) return TALLY_OK;
+    return out_insert_sorted(workflow_list(run->payload, shares_field), split)
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
+}
+
+static enum tally_err offer_splits_of(struct conversion *conversion, const char *subject)
+{
+    struct workflow_run *run = conversion->run;
+    struct history registered, corrections, splits = {0};
+    struct event_terms terms = {0};
+    enum tally_err err = history_read(run->cluster, subject, EVENT_DATASET_REGISTERED,
+                                      run->arena, &registered, &run->diag);
+
+    if (err != TALLY_OK || registered.count == 0) return err;
+    conversion->source = &registered.events[0].event;
+    const struct event_artifact *data = data_of(conversion->source);
+    const struct history_search search = {.types = SEARCH_TYPES(EVENT_DATASET_REGISTERED),
+                                          .terms = event_lists_all_files(data) ? &terms : NULL,
+                                          .from = registered.events[0].index + 1,
+                                          .oldest_first = true,
+                                          .accept = is_linked_split,
+                                          .context = conversion};
+
+    if (data->file_count == 1) return TALLY_OK; /* one file has no split */
+    for (uint32_t i = 0; i < data->files_count; i++)
+        event_terms_add(&terms, run->arena, term_of_digest(&data->files[i]));
+    if (terms.out_of_memory) return TALLY_E_NO_MEMORY;
+    err = history_read(run->cluster, subject, EVENT_CORRECTION_RECORDED, run->arena,
+                       &corrections, &run->diag);
+    if (err != TALLY_OK) return err;
+    conversion->is_corrected = corrections.count > 0;
+    err = search_add(run->cluster, &search, NAMES_DECLARED_MAX, run->arena, &splits, NULL,
+                     &run->diag);
+    for (uint32_t i = 0; i < splits.count && err == TALLY_OK; i++)
+        err = offer_split(conversion, splits.events[i].event.subject);
+    return err;
+}
+
+enum tally_err data_sources_offer_splits(struct workflow_run *run,
+                                         const struct data_overlaps *overlaps)
+{
+    struct conversion conversion = {.run = run, .overlaps = overlaps};
+    enum tally_err err = TALLY_OK;
+
+    if (run->context->remote != NULL || overlaps->files->count == 0) return TALLY_OK;
+    JSON_EACH (json_object_get(run->payload, sources_field), name) {
+        const char *source = json_string_value(name);
+
+        if (err == TALLY_OK && event_subject_kind(source, NULL) == SUBJECT_DATASET &&
+            !is_overlap(&conversion, source))
+            err = offer_splits_of(&conversion, source);
+    }
     return find_checked(run, err);
 }
 

@@ -22,6 +22,10 @@ struct data_overlaps {
 TALLY_NODISCARD enum tally_err data_sources_declare(struct workflow_run *run,
                                                     const struct data_overlaps *overlaps,
                                                     bool may_ask, bool *ret_added);
+/* If the new data set has no file of a source, warn of that source's splits. Those that a
+ * person says it includes are added to the payload's `shares_files_with`. */
+TALLY_NODISCARD enum tally_err data_sources_offer_splits(struct workflow_run *run,
+                                                         const struct data_overlaps *overlaps);
 /* For a retry or with --once, take over the sources that the same command has added before, so
  * that the events are equal. Call it before once_find(). */
 TALLY_NODISCARD enum tally_err data_sources_recall(struct workflow_run *run);
