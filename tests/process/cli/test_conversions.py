@@ -12,6 +12,7 @@ import tempfile
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from model_formats import gguf, ollama
 from support import BIN, at_terminal, check, good, run
 
 TALLY = Path(BIN, "tally")
@@ -162,6 +163,47 @@ def bad_input():
     tally("approve --key=bob --conversions --list=rows.csv", status=USAGE, says="--list cannot be used")
 
 
+def release(name, template):
+    """Registers an adapter, a merged model with this template, a GGUF file, and its import without a named source."""
+    add(f"r/{name}", "", "adapter")
+    merged = files(f"r/{name}-merged", "whole")
+    (merged / "chat_template.jinja").write_text(template)
+    tally(f"register r/{name}-merged --key=alice --converts=r/{name}", merged)
+    gguf(f"r{name}.gguf", "quantised")
+    tally(f"register r/{name}-q8 --key=alice --converts=r/{name}-merged r{name}.gguf")
+    ollama(f"r{name}", model=f"r{name}.gguf")
+    tally(f"register r/{name}-ollama --key=alice --base=tiny-llama ollama:r{name}", says="the same sources")
+    return [f"r/{name}{form}" for form in ("", "-merged", "-q8", "-ollama")]
+
+
+def later_sittings():
+    forms = release(1, "Be polite.")
+    rows = listed(f"request r/1-q8 --key=alice {PRODUCTION} --dry-run")["rows"]
+    check([short(row["version"]) for row in rows] == forms[2:] and short(rows[1]["converts"]) == "r/1-q8", rows)
+    approve_all("r/1")
+    gguf("base.gguf", "quantised")
+    gguf("lora.gguf", "adapter")
+    ollama("lora", model="base.gguf", adapter="lora.gguf")
+    tally("base register --key=alice --base=tiny-q8 base.gguf")
+    tally("register r/lora --key=alice --base=tiny-q8 --converts=r/1 lora.gguf")
+    tally("register r/lora-ollama --key=alice --base=tiny-q8 ollama:lora")
+    below = listed(f"request r/lora --key=alice {PRODUCTION} --dry-run")
+    check(list(below["states"]) == ["r/lora", "r/lora-ollama"], below)
+
+    def left_out(name, template):
+        release(name, template)
+        listed(f"request r/{name} --key=alice {PRODUCTION}")
+        rows = listed(f"approve r/{name} --key=bob", status=SIGNERS)["rows"]
+        return {short(row["version"]): row["warnings"] for row in rows if row["state"] != "ready"}
+
+    warned = left_out(2, "Be polite.")
+    check(warned == {}, warned)
+    warned = left_out(3, "Be rude.")
+    check(warned == {"r/3-merged": ["chat_template.jinja is changed, which may change the prompts"]}, warned)
+    tally(f"withdraw r/1-merged --key=bob --approval {PRODUCTION}")
+    check(list(left_out(4, "Be polite.")) == ["r/4-merged"], "a form that may not run hides a change")
+
+
 def left_running(line, *more):
     """Makes a stop, and returns the forms that it names. Its dry run must forecast the same ones."""
     tried = tally(f"{line} --dry-run", *more)
@@ -209,8 +251,9 @@ def other_forms():
     shutil.copytree("folders/b/1", "card")
     Path("card/README.md").write_text("A model card.")
     tally("register b/card --key=alice --base=tiny-llama card")
-    for version in "b/1", "b/card", "c/1":
+    for version in "b/1", "c/1":
         approve_all(version)
+    check(runs("b/card"), "a copy is no form")
     check(relations(left_running(f"withdraw b/1 --key=bob --approval {PRODUCTION}")) == {"c/1": "conversion"}, "b/1")
     tally(f"request b/1 --key=alice {PRODUCTION}")
     check(left_running("withdraw b/1 --key=alice") == {}, "the withdrawal of a request names forms")
@@ -246,12 +289,14 @@ def main():
             os.environ.update(
                 TALLY_CLUSTER=facts["cluster"],
                 TALLY_TRUST=facts["trust"],
+                OLLAMA_MODELS=f"{facts['directory']}/ollama",
                 TALLY_CA=facts["trust"],
                 TALLY_DOCUMENTS=f"{home}/s/documents",
             )
             one_sitting(what_counts())
             stopped_forms()
             bad_input()
+            later_sittings()
             declared_forms()
             other_forms()
             undeclared_forms()

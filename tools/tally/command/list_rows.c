@@ -117,18 +117,20 @@ static enum tally_err find_environment(struct cli *cli, struct cluster cluster,
         CATALOG_SHORT(first));
 }
 
-static struct list_entry entry_of(struct region *region, const struct form *form, bool converts,
-                                  const char *environment)
+static struct list_entry entry_of(struct region *region, const struct form *form,
+                                  const struct form *source, const char *environment)
 {
     struct list_entry entry = {region_printf(region, "%.*s%s", CATALOG_SHORT(form->subject)),
                                .environments = environment};
 
-    if (!converts) return entry;
-    const bool same_base = text_same(form->base, form->source->base);
+    if (source == NULL) return entry;
+    const bool same_base = text_same(form->base, source->base);
 
-    entry.source = form->source->subject;
+    entry.source = source->subject;
     entry.origin =
-        region_printf(region, "registered as a conversion of %.*s%s, with the kind %s%s%s",
+        region_printf(region, "%s %.*s%s, with the kind %s%s%s",
+                      source == form_converted_from(form) ? "registered as a conversion of"
+                                                          : "registered with the weights of",
                       CATALOG_SHORT(entry.source), kind_word(form->kind),
                       same_base ? "" : " and another base, ", same_base ? "" : form->base);
     return entry;
@@ -172,9 +174,10 @@ enum tally_err list_rows_of_conversions(struct cli *cli, struct cluster cluster,
     if (environment == NULL) err = find_environment(cli, cluster, &found, &environment);
     if (err != TALLY_OK) return err;
     tell_others(cli, &found);
+    ret_rows->forms = found.forms;
     for (uint32_t i = 0; i < found.count; i++)
         REGION_APPEND(cli->region, ret_rows->entries, ret_rows->count,
-                      entry_of(cli->region, found.items[i], i > 0, environment));
+                      entry_of(cli->region, found.items[i], found.sources[i], environment));
     ret_rows->arguments = region_printf(cli->region, "%.*s%s --conversions --environment=%s",
                                         CATALOG_SHORT(version), environment);
     return TALLY_OK;

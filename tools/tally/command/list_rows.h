@@ -6,6 +6,7 @@
 #include "artifact/results/csv.h"
 #include "cli/cli.h"
 #include "client/read/cluster.h"
+#include "client/workflow/forms/forms.h"
 
 enum { LIST_ROWS_MAX = 1000 };
 
@@ -22,6 +23,7 @@ struct list_rows {
     uint32_t count;
     struct table table;    /* of the file */
     const char *path;      /* of the file, or "-" if that is a pipe or a descriptor */
+    struct forms forms;    /* with --conversions: the versions of the model */
     const char *arguments; /* that select the same rows in the next command */
 };
 

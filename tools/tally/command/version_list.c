@@ -373,6 +373,8 @@ static enum tally_err read_review(struct list *list, struct row *row, struct tal
     const struct review_query query = {.person = list->me,
                                        .version = row->subject,
                                        .environment = row->environment,
+                                       .forms =
+                                           list->of_conversions ? &list->given.forms : NULL,
                                        .with_documents = true,
                                        .documents = cli_text(list->cli, "documents"),
                                        .documents_client = list->cli->context.documents};

@@ -15,6 +15,24 @@ enum { REJECTION_TIMEOUT_MS = 2000 };
 
 /* ---- what the diff shows, and what it cannot (diff/diff.h) ---- */
 
+/* Return the old path of a version's only tensor file, or NULL if it has no new one. The entry
+ * of the new path then shows how the metadata change. */
+static const char *replaced_tensor_file(const json_t *files)
+{
+    JSON_EACH (json_object_get(files, "changes"), file) {
+        const char *path = out_text_or_null(json_object_get(file, "metadata"), "compared_with");
+
+        if (path != NULL) return path;
+    }
+    return NULL;
+}
+
+static bool is_replaced(const json_t *file, const char *replaced)
+{
+    return replaced != NULL && out_is(file, "path", replaced) &&
+           out_is(file, "change", "removed");
+}
+
 static bool is_content_unseen(const json_t *file)
 {
     const bool holds_tensors = json_object_get(file, "metadata") != NULL;
@@ -29,13 +47,14 @@ static void add_unseen_in(const json_t *part, const char *whose, struct dossier_
                           struct dossier_texts *unshown, struct region *region)
 {
     const json_t *files = json_object_get(part, "files");
+    const char *replaced = replaced_tensor_file(files);
     size_t count = 0;
 
     if (out_is(files, "state", "unknown"))
         dossier_texts_add(unlisted, region, "this review cannot show which files%s change",
                           whose);
     JSON_EACH (json_object_get(files, "changes"), file)
-        if (is_content_unseen(file)) count++;
+        if (is_content_unseen(file) && !is_replaced(file, replaced)) count++;
     if (count > 0)
         dossier_texts_add(unshown, region,
                           "this review cannot show what changes in %zu file%s%s", count,
@@ -80,6 +99,7 @@ static void add_prompt_changes(const struct review_request *request, struct doss
                                struct region *region)
 {
     const json_t *files = json_object_get(request->diff, "files");
+    const char *replaced = replaced_tensor_file(files);
     const bool compares_prompts = json_object_get(request->diff, "runs_on") != NULL;
 
     if (compares_prompts && !out_is(files, "state", "same")) {
@@ -88,7 +108,7 @@ static void add_prompt_changes(const struct review_request *request, struct doss
     }
     if (request->active == NULL) return;
     JSON_EACH (json_object_get(files, "changes"), file)
-        if (may_change_prompts(file))
+        if (may_change_prompts(file) && !is_replaced(file, replaced))
             dossier_texts_add(list, region, "%s is %s, which may change the prompts",
                               out_text_in(file, "path"), out_text_in(file, "change"));
 }

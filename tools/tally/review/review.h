@@ -196,6 +196,8 @@ struct review {
     struct region *region;      /* holds the review */
 };
 
+struct forms;
+
 struct review_query {
     const char *person;      /* principal/<id> of the approver; NULL or "": anyone */
     const char *version;     /* only the requests for this version; or NULL */
@@ -211,6 +213,9 @@ struct review_query {
     /* The review is for a summary. A page then examines more runs, so that it can count them. A
      * list has `only_concerns` instead of being brief, unless it is very long. */
     bool summarised;
+    /* The versions of the model, or NULL. With them, `active` is the most similar form of the
+     * version in use that may run too. The metrics are still those of the version in use. */
+    const struct forms *forms;
     /* Add documents and names. Do not set it for a reader who may not read the document
      * store. */
     bool with_documents;

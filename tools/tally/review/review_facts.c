@@ -43,12 +43,13 @@ static enum tally_err add_active(const struct review_work *work, struct review_r
                                  const struct dossier_usage *usage)
 {
     const char *version = version_to_compare(request, usage);
-    const struct dossier_query query = {version, .only_base = work->query->only_concerns};
     struct dossier *facts = NULL;
 
     if (version == NULL) return TALLY_OK;
-    enum tally_err err = dossier_read_query(work->records, &query, work->region, &facts);
+    enum tally_err err = review_choose_form(work, request, &version);
+    const struct dossier_query query = {version, .only_base = work->query->only_concerns};
 
+    if (err == TALLY_OK) err = dossier_read_query(work->records, &query, work->region, &facts);
     if (err == TALLY_OK) err = set_diff(work, request, facts);
     if (err != TALLY_OK) return err;
     struct review_active *active = region_zalloc(work->region, 1, sizeof *active);

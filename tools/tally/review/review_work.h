@@ -40,6 +40,11 @@ TALLY_NODISCARD enum tally_err review_add_facts(const struct review_work *work,
 /* Add the warning `unnamed_input` to a request that has `facts` (review_origin.c). */
 TALLY_NODISCARD enum tally_err review_add_likely_origin(const struct review_work *work,
                                                         struct review_request *request);
+/* Replace *version, which is in use, by its form that is most similar to the requested version
+ * and may run too, if the query has `forms` (review_same_form.c). */
+TALLY_NODISCARD enum tally_err review_choose_form(const struct review_work *work,
+                                                  const struct review_request *request,
+                                                  const char **version);
 /* Add the warnings `compromised_record` to a request that has `facts` (review_compromise.c). */
 TALLY_NODISCARD enum tally_err review_add_compromises(const struct review_work *work,
                                                       struct review_request *request);

@@ -28,9 +28,10 @@ struct reading {
     struct tally_diag *diag;
     struct forms *forms;
     MAP_OF(uint32_t) by_run; /* the position of the version that each run made */
-    const char *skipped;     /* the model whose records were read before, or NULL */
-    uint32_t left;           /* records that the current search still reads */
-    bool is_cut;             /* a search had more records than that */
+    MAP_OF(const struct event_artifact *) bases; /* by subject */
+    const char *skipped; /* the model whose records were read before, or NULL */
+    uint32_t left;       /* records that the current search still reads */
+    bool is_cut;         /* a search had more records than that */
 };
 
 /* ---- records ---- */
@@ -57,13 +58,64 @@ static enum tally_err add_inputs(struct arena *arena, struct form *form,
     return err;
 }
 
-static struct tally_hash weights_of(const struct event_artifact *artifact)
+/* Reads the artifact of a version's base once. *ret_base is NULL if the version names none. */
+static enum tally_err read_base(struct reading *reading, const struct event *version,
+                                const struct event_artifact **ret_base)
 {
-    struct tally_hash weights = artifact->manifest_root;
+    const struct event_ref *ref = event_ref(version, REL_BASE);
+    struct history_event base;
 
-    if (artifact->primary_count > 0)
-        hash_sha256(artifact->digests, artifact->primary_count * sizeof weights, &weights);
-    return weights;
+    *ret_base = NULL;
+    if (ref == NULL) return TALLY_OK;
+    const struct event_artifact **known =
+        MAP_PUT(reading->arena, &reading->bases, version->version_registered.base);
+
+    if (known == NULL) return TALLY_E_NO_MEMORY;
+    if (*known == NULL) {
+        const enum tally_err err = history_event(reading->cluster, &ref->event_hash,
+                                                 reading->arena, &base, reading->diag);
+
+        if (err != TALLY_OK) return err;
+        *known = event_own_artifact(&base.event);
+    }
+    *ret_base = *known;
+    return TALLY_OK;
+}
+
+/* Two tensor files have three primary digests, of which the joint one comes first. */
+static bool may_bundle_base(const struct event *version)
+{
+    return version->version_registered.kind == KIND_ADAPTER &&
+           event_own_artifact(version)->primary_count == 3;
+}
+
+struct event_artifact form_without_base(const struct event *version,
+                                        const struct event_artifact *base)
+{
+    struct event_artifact own = *event_own_artifact(version);
+
+    if (base == NULL || !may_bundle_base(version)) return own;
+    const bool has_first = hash_among(&own.digests[1], base->digests, base->digests_count);
+
+    if (has_first == hash_among(&own.digests[2], base->digests, base->digests_count))
+        return own;
+    own.digests += has_first ? 2 : 1;
+    own.primary_count = own.digests_count = 1;
+    return own;
+}
+
+static enum tally_err read_weights(struct reading *reading, const struct event *version,
+                                   struct tally_hash *ret_weights)
+{
+    const struct event_artifact *base = NULL;
+    const enum tally_err err =
+        may_bundle_base(version) ? read_base(reading, version, &base) : TALLY_OK;
+    const struct event_artifact own = form_without_base(version, base);
+
+    *ret_weights = own.manifest_root;
+    if (own.primary_count > 0)
+        hash_sha256(own.digests, own.primary_count * sizeof *own.digests, ret_weights);
+    return err;
 }
 
 static enum tally_err add_version(struct reading *reading, const struct history_event *item)
@@ -86,7 +138,6 @@ static enum tally_err add_version(struct reading *reading, const struct history_
         .schema = (const char *)arena_copy(arena, canon_find(config, FIELD_OF_SCHEMA)).data,
         .index = item->index,
         .registration = event->hash,
-        .weights = weights_of(artifact),
         .behaviour = artifact->behaviour,
         .kind = (enum kind)event->version_registered.kind,
         .is_prompts = event_is_prompts(event),
@@ -97,6 +148,9 @@ static enum tally_err add_version(struct reading *reading, const struct history_
         form.schema == NULL || (run != NULL && form.run == NULL) ||
         add_inputs(arena, &form, event, REL_MERGES) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
+    const enum tally_err err = read_weights(reading, event, &form.weights);
+
+    if (err != TALLY_OK) return err;
     if (event->version_registered.merged_count > 1)
         form.difference = "it merges several versions";
     if (form.run != NULL) {
@@ -167,6 +221,16 @@ bool form_is_conversion_of(const struct form *form, const struct form *source)
     do form = form_converted_from(form);
     while (form != NULL && form != source);
     return form != NULL;
+}
+
+const struct form *form_first(const struct form *form)
+{
+    for (;;) {
+        const struct form *source = form_converted_from(form);
+
+        if (source == NULL && form->original == NULL) return form;
+        form = source != NULL ? source : form->original;
+    }
 }
 
 bool form_adds_data(const struct form *form, const struct form *other)
@@ -263,6 +327,40 @@ static bool is_built_from(const struct forms *forms, const struct form *form,
     return false;
 }
 
+/* An import into Ollama names the source of the file that it copies, so only its weights link
+ * it to that file. */
+static enum tally_err list_conversions(const struct form *first, const struct history *mistakes,
+                                       struct arena *arena, struct conversions *found)
+{
+    const struct forms *forms = &found->forms;
+    bool *listed = arena_zalloc(arena, forms->count, sizeof *listed);
+    /* At the position of each original: the first listed version with its weights. */
+    const struct form **holders = arena_zalloc(arena, forms->count, sizeof(void *));
+    enum tally_err err = TALLY_OK;
+
+    found->sources = arena_zalloc(arena, forms->count, sizeof(void *));
+    if (listed == NULL || holders == NULL || found->sources == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; err == TALLY_OK && i < forms->count; i++) {
+        const struct form *form = &forms->items[i];
+        const struct form **holder =
+            &holders[form->original == NULL ? i : form->original - forms->items];
+        const bool is_built = is_built_from(forms, form, listed);
+        const struct form *source = is_built ? form_converted_from(form) : NULL;
+
+        if (form != first && mistakes_have(mistakes, form->subject)) continue;
+        if (source == NULL && !form->is_prompts) source = *holder;
+        listed[i] = form == first || source != NULL;
+        if (listed[i]) {
+            if (*holder == NULL && !form->is_prompts) *holder = form;
+            found->sources[found->count] = source;
+            err = ARENA_APPEND(arena, found->items, found->count, form);
+        } else if (is_built) {
+            err = ARENA_APPEND(arena, found->others, found->others_count, form);
+        }
+    }
+    return err;
+}
+
 enum tally_err conversions_read(struct cluster cluster, const char *version,
                                 struct arena *arena, struct conversions *ret_conversions,
                                 struct tally_diag *diag)
@@ -271,17 +369,15 @@ enum tally_err conversions_read(struct cluster cluster, const char *version,
     const struct forms_query query = {.model = find_model(version, model)};
     struct conversions *found = ret_conversions;
     struct history mistakes;
-    struct forms forms;
 
     *found = (struct conversions){0};
-    enum tally_err err = forms_read(cluster, &query, arena, &forms, diag);
+    enum tally_err err = forms_read(cluster, &query, arena, &found->forms, diag);
 
     if (err == TALLY_OK) err = mistakes_read(cluster, query.model, arena, &mistakes, diag);
     if (err != TALLY_OK) return err;
-    const struct form *first = forms_named(&forms, version);
-    bool *listed = arena_zalloc(arena, forms.count, sizeof *listed);
+    const struct form *first = forms_named(&found->forms, version);
 
-    if (first == NULL && forms.is_cut)
+    if (first == NULL && found->forms.is_cut)
         return fail(diag, TALLY_E_TOO_LARGE,
                     "%s is not among the newest %d versions of its model, so its conversions "
                     "cannot be found; name them in the file of --list",
@@ -290,18 +386,7 @@ enum tally_err conversions_read(struct cluster cluster, const char *version,
         return fail(diag, TALLY_E_NOT_FOUND,
                     "%s is not registered; 'tally list %s' shows the versions", version,
                     text_last_segment(query.model));
-    if (listed == NULL) return TALLY_E_NO_MEMORY;
-    for (uint32_t i = 0; err == TALLY_OK && i < forms.count; i++) {
-        const struct form *form = &forms.items[i];
-
-        if (form != first &&
-            (!is_built_from(&forms, form, listed) || mistakes_have(&mistakes, form->subject)))
-            continue;
-        listed[i] = form == first || form->difference == NULL;
-        err = listed[i] ? ARENA_APPEND(arena, found->items, found->count, form)
-                        : ARENA_APPEND(arena, found->others, found->others_count, form);
-    }
-    return err;
+    return list_conversions(first, &mistakes, arena, found);
 }
 
 enum tally_err tally_conversions_list(struct tally_client *client, const char *version,

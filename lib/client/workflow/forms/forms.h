@@ -24,7 +24,7 @@ struct form {
     const char *schema; /* of an adapter's configuration, such as "peft"; or "" */
     uint64_t index;     /* of its registration */
     struct tally_hash registration;
-    struct tally_hash weights;   /* covers its primary digests */
+    struct tally_hash weights;   /* covers its primary digests, but not a base in an adapter */
     struct tally_hash behaviour; /* zeros: it has none */
     enum kind kind;
     bool is_prompts, is_hosted;
@@ -61,10 +61,17 @@ TALLY_NODISCARD enum tally_err forms_read(struct cluster cluster,
 const struct form *forms_named(const struct forms *forms, const char *subject);
 const struct form *forms_registered(const struct forms *forms, const struct tally_hash *event);
 
+/* Return the artifact of a registration, which must have one. If it is an adapter with one
+ * file of `base`, as in Ollama, only the adapter's digest remains. `base` may be NULL. */
+struct event_artifact form_without_base(const struct event *version,
+                                        const struct event_artifact *base);
+
 /* Return the version of which this one is a direct conversion, in any model; or NULL. */
 const struct form *form_converted_from(const struct form *form);
 /* Is it a conversion of `source`, directly or through other conversions? */
 bool form_is_conversion_of(const struct form *form, const struct form *source);
+/* Return the oldest version to which conversions and equal weights link this one. */
+const struct form *form_first(const struct form *form);
 /* Does `form` name a data set that neither `other` nor the sources of that name? */
 bool form_adds_data(const struct form *form, const struct form *other);
 
@@ -72,11 +79,15 @@ bool form_adds_data(const struct form *form, const struct form *other);
 struct conversions {
     const struct form **items; /* the version itself, and then its conversions */
     uint32_t count;
+    const struct form *
+        *sources;               /* for each of `items`, the earlier item that it is made from */
     const struct form **others; /* those with one of `items` as a source, but a `difference` */
     uint32_t others_count;
+    struct forms forms; /* of the whole model */
 };
 
-/* Retracted versions are left out. Errors: those of history_read(), TALLY_E_NOT_FOUND, and
+/* A later version with the weights of an item is an item too, unless it adds prompts. Retracted
+ * versions are left out. Errors: those of history_read(), TALLY_E_NOT_FOUND, and
  * TALLY_E_TOO_LARGE if the model has FORMS_RECORDS_MAX newer versions. */
 TALLY_NODISCARD enum tally_err conversions_read(struct cluster cluster, const char *version,
                                                 struct arena *arena,
