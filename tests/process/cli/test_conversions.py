@@ -186,7 +186,7 @@ def later_sittings():
     ollama("lora", model="base.gguf", adapter="lora.gguf")
     tally("base register --key=alice --base=tiny-q8 base.gguf")
     tally("register r/lora --key=alice --base=tiny-q8 --converts=r/1 lora.gguf")
-    tally("register r/lora-ollama --key=alice --base=tiny-q8 ollama:lora")
+    tally("register r/lora-ollama --key=alice --base=tiny-q8 ollama:lora", says="the same sources")
     below = listed(f"request r/lora --key=alice {PRODUCTION} --dry-run")
     check(list(below["states"]) == ["r/lora", "r/lora-ollama"], below)
 

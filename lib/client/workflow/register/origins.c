@@ -20,6 +20,7 @@
 #include "client/read/mistakes.h"
 #include "client/read/search.h"
 #include "client/workflow/defaults/defaults.h"
+#include "client/workflow/forms/forms.h"
 #include "client/workflow/register/differences.h"
 #include "client/workflow/register/receipt_list.h"
 #include "crypto/hash.h"
@@ -258,8 +259,11 @@ static bool is_copy(void *context, const struct history_event *item)
     if (hash_equal(&own->manifest_root, &other->manifest_root)) return true;
     if (own->primary_count == 0 || other->primary_count == 0)
         return !hash_is_zero(&own->weights) && hash_equal(&own->weights, &other->weights);
-    return adds_nothing(own, other, comparison->base) &&
-           adds_nothing(other, own, comparison->base);
+    const struct event_artifact ours = form_without_base(comparison->version, comparison->base);
+    const struct event_artifact theirs = form_without_base(&item->event, comparison->base);
+
+    return adds_nothing(&ours, &theirs, comparison->base) &&
+           adds_nothing(&theirs, &ours, comparison->base);
 }
 
 enum tally_err origins_copies(const struct origins *origins, struct history *ret_copies)
