@@ -3,7 +3,7 @@
 
 test      runs its tests, without cgo, against the built programs.
 examples  runs the examples, which register, approve, check and revoke a version.
-lint      runs gofmt, `go mod tidy`, `go vet` and staticcheck.
+lint      runs gofmt, `go mod tidy`, `go vet` and staticcheck, and checks that `go generate` changes nothing.
 get       follows docs/guides/go.md in an empty module: it fetches lib/go from a local Git repository, builds the page's
           first program without cgo, and runs it before and after a revocation.
 
@@ -15,6 +15,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 import peer_cache
@@ -41,12 +42,27 @@ def examples() -> None:
     go_test("./examples/...")
 
 
+def generated(module: Path) -> dict[str, str]:
+    """Return the generated files, without the line that names the version of protoc."""
+    return {path.name: re.sub(r"// \tprotoc .*", "", path.read_text()) for path in module.glob("tallypb/*.pb.go")}
+
+
+def check_generated() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        shutil.copytree(Path(SOURCE, "proto"), Path(folder, "proto"))
+        copy = shutil.copytree(MODULE, Path(folder, "lib", "go"))
+        subprocess.run(["go", "generate", "./tallypb"], cwd=copy, check=True)
+        check(generated(copy) == generated(MODULE), "run 'go generate ./tallypb' in lib/go")
+
+
 def lint() -> None:
     unformatted = good("gofmt", "-l", str(MODULE)).out
     check(not unformatted, f"run gofmt -w on {unformatted}")
     subprocess.run(["go", "mod", "tidy", "-diff"], cwd=MODULE, check=True)
     subprocess.run(["go", "vet", "./..."], cwd=MODULE, check=True)
     subprocess.run([peer_cache.go_program(STATICCHECK), "./..."], cwd=MODULE, check=True)
+    if shutil.which("protoc"):
+        check_generated()
 
 
 def isolate_downloads() -> None:

@@ -1,7 +1,10 @@
 // Package tallypb contains the Protocol Buffers messages of Tally's events and records. It is
 // generated from proto/event.proto and proto/ledger.proto; "go generate" needs protoc.
+//
+// The files are registered as tally.example/event.proto and tally.example/ledger.proto, so a
+// program can have its own files with the same base names. The messages are in the protobuf
+// package "tally". Use them in place of your own generated copy, because the protobuf runtime
+// refuses a program that registers a message name twice.
 package tallypb
 
-//go:generate go build -o protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
-//go:generate protoc --plugin=./protoc-gen-go -I ../../../proto --go_out=. --go_opt=paths=source_relative,Mevent.proto=tally.example/tally.git/lib/go/tallypb,Mledger.proto=tally.example/tally.git/lib/go/tallypb event.proto ledger.proto
-//go:generate rm protoc-gen-go
+//go:generate ./generate.sh

@@ -6,7 +6,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        v3.21.12
-// source: event.proto
+// source: tally.example/event.proto
 
 package tallypb
 
@@ -10858,7 +10858,7 @@ var File_event_proto protoreflect.FileDescriptor
 
 const file_event_proto_rawDesc = "" +
 	"\n" +
-	"\vevent.proto\x12\x05tally\"Q\n" +
+	"\x19tally.example/event.proto\x12\x05tally\"Q\n" +
 	"\x0eRequiredSigner\x12\x15\n" +
 	"\x06key_id\x18\x01 \x01(\fR\x05keyId\x12(\n" +
 	"\ameaning\x18\x02 \x01(\x0e2\x0e.tally.MeaningR\ameaning\"\xbd\x01\n" +

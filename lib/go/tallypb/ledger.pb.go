@@ -5,7 +5,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        v3.21.12
-// source: ledger.proto
+// source: tally.example/ledger.proto
 
 package tallypb
 
@@ -1157,7 +1157,7 @@ var File_ledger_proto protoreflect.FileDescriptor
 
 const file_ledger_proto_rawDesc = "" +
 	"\n" +
-	"\fledger.proto\x12\x05tally\x1a\vevent.proto\"\xf7\x01\n" +
+	"\x1atally.example/ledger.proto\x12\x05tally\x1a\x19tally.example/event.proto\"\xf7\x01\n" +
 	"\x06Signer\x12\x15\n" +
 	"\x06key_id\x18\x01 \x01(\fR\x05keyId\x12(\n" +
 	"\ameaning\x18\x02 \x01(\x0e2\x0e.tally.MeaningR\ameaning\x12\x1c\n" +
