@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"tally.example/tally.git/lib/go/tallypb"
 )
 
@@ -49,12 +51,26 @@ func (w *Writer) attach(ctx context.Context, d *draft, event *tallypb.Event) []a
 		} else { // the event may be a stop, which must be recorded
 			d.notef("warning: a document of %d bytes was not stored: %v", len(doc.content), err)
 		}
-		if doc.kind != "" {
-			hash := taggedHash("tally/commitment/v1", salt[:], doc.content)
-			event.Commitments = append(event.Commitments, &tallypb.Commitment{Kind: doc.kind, Hash: hash[:]})
-		}
+		doc.commit(event, salt)
 	}
 	return attached
+}
+
+// withCommitments returns a copy of the event for a dry run. It uploads nothing, so its salts
+// can differ from those of the signed event.
+func (d *draft) withCommitments(event *tallypb.Event) *tallypb.Event {
+	event = proto.CloneOf(event)
+	for _, doc := range d.documents {
+		doc.commit(event, d.salt(doc, event))
+	}
+	return event
+}
+
+func (doc document) commit(event *tallypb.Event, salt Hash) {
+	if doc.kind != "" {
+		hash := taggedHash("tally/commitment/v1", salt[:], doc.content)
+		event.Commitments = append(event.Commitments, &tallypb.Commitment{Kind: doc.kind, Hash: hash[:]})
+	}
 }
 
 // salt returns no salt for a report, the derived salt of docs/reference/formats.md for a

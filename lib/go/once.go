@@ -116,7 +116,7 @@ func (w *Writer) stampShared(ctx context.Context, wanted *tallypb.Event) (unused
 		event.EventId = sharedID(wanted, n)
 		var probe prediction
 		err = retry(ctx, func() (err error) {
-			probe, err = w.client.dryRun(ctx, event)
+			probe, err = w.client.dryRun(ctx, event, true)
 			return err
 		})
 		switch {

@@ -2,6 +2,7 @@ package tally
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -90,6 +91,7 @@ func (w *Writer) describe(ctx context.Context, r Registration) (*draft, error) {
 	var description struct {
 		Event    []byte
 		Artifact struct {
+			Files      json.RawMessage
 			Inspection struct {
 				Documents []struct {
 					Kind    string
@@ -102,7 +104,7 @@ func (w *Writer) describe(ctx context.Context, r Registration) (*draft, error) {
 	if err := decodeOutput(output, err, &description); err != nil {
 		return nil, err
 	}
-	d := &draft{event: new(tallypb.Event)}
+	d := &draft{event: new(tallypb.Event), files: description.Artifact.Files}
 	for _, doc := range description.Artifact.Inspection.Documents {
 		d.documents = append(d.documents, document{kind: doc.Kind, content: doc.Content, ofFolder: true})
 	}

@@ -100,13 +100,10 @@ func (c *Client) Submit(ctx context.Context, event *SignedEvent) (Result, error)
 // send signs and submits a stamped copy of the draft's event. As the command does, it records
 // nothing if only a precondition fails.
 func (w *Writer) send(ctx context.Context, d *draft, event *tallypb.Event) (Result, error) {
-	documents := w.attach(ctx, d, event)
-	// A dry run that fails must not prevent a stop, such as a revocation.
-	if expected, err := w.client.dryRun(ctx, event); err == nil && expected.Precondition {
-		refusal := denial("the event would be denied, and was not recorded", expected.FailedRules)
-		refusal.HTTPStatus = http.StatusOK
-		return Result{}, refusal
+	if err := w.preview(ctx, d, d.withCommitments(event)); err != nil || d.dryRun {
+		return Result{}, err
 	}
+	documents := w.attach(ctx, d, event)
 	if err := ctx.Err(); err != nil {
 		return Result{}, err
 	}
@@ -148,23 +145,6 @@ func (w *Writer) sign(event *tallypb.Event, signers []signer) (*SignedEvent, err
 		signed.batch.Signatures = append(signed.batch.Signatures, signature{hex.EncodeToString(s.public), hex.EncodeToString(value)})
 	}
 	return signed, nil
-}
-
-// A prediction is the unverified result of a dry run.
-type prediction struct {
-	Verdict      string
-	Precondition bool
-	Why          string
-	FailedRules  []FailedRule `json:"failed_rules"`
-}
-
-func (c *Client) dryRun(ctx context.Context, event *tallypb.Event) (prediction, error) {
-	var expected prediction
-	encoded, err := proto.Marshal(event)
-	if err == nil {
-		err = c.call(ctx, http.MethodPost, "/v1/dry-runs", map[string]any{"event": encoded, "skip_effects": true}, &expected)
-	}
-	return expected, err
 }
 
 func denial(detail string, rules []FailedRule) *Error {

@@ -7,6 +7,7 @@ import (
 	"crypto"
 	"crypto/rand"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"net/url"
 	"slices"
@@ -21,7 +22,7 @@ import (
 //
 // A method succeeds only with a verified receipt of the caller's own, allowed event. A denial
 // matches [ErrDenied], and has a [Result] if the ledger recorded it. After a [*PendingError], the
-// event may or may not be recorded.
+// event may or may not be recorded. With [DryRun], success means only that the event would be allowed.
 //
 // A Writer is safe for concurrent use if its key is.
 type Writer struct {
@@ -51,8 +52,11 @@ type Result struct {
 	Proof []byte
 	// Repeated reports that [Once] found the event in the log.
 	Repeated bool
-	// Notes are remarks and warnings for people. They are not verified.
+	// Notes are the remarks and warnings that the command would print. They are for people, and
+	// are not verified. They also come with an error, once the event has been built.
 	Notes []string
+	// Forecast has the event's effects on other versions.
+	Forecast Forecast
 }
 
 // A WriteOption changes how one event is recorded.
@@ -107,13 +111,32 @@ type draft struct {
 	event     *tallypb.Event
 	documents []document
 	signers   []signer
-	notes     []string
-	once      bool
-	save      func(*SignedEvent) error
+	files     json.RawMessage // of a registered folder, as the module lists them; or nil
+
+	once    bool
+	dryRun  bool
+	confirm func(Forecast, []string) error
+	save    func(*SignedEvent) error
+
+	notes    []string
+	forecast Forecast
+	warned   bool // the server was asked for warnings
 }
 
+// note adds the notes that are new.
+func (d *draft) note(notes ...string) {
+	for _, note := range notes {
+		if note != "" && !slices.Contains(d.notes[:min(len(d.notes), maxComparedNotes)], note) {
+			d.notes = append(d.notes, note)
+		}
+	}
+}
+
+// maxComparedNotes keeps the work linear if a server sends very many notes.
+const maxComparedNotes = 1024
+
 func (d *draft) notef(format string, args ...any) {
-	d.notes = append(d.notes, fmt.Sprintf(format, args...))
+	d.note(fmt.Sprintf(format, args...))
 }
 
 func (w *Writer) record(ctx context.Context, d *draft, opts []WriteOption) (result Result, err error) {
@@ -130,7 +153,14 @@ func (w *Writer) record(ctx context.Context, d *draft, opts []WriteOption) (resu
 	} else {
 		result, err = w.send(ctx, d, w.stamp(d.event))
 	}
-	result.Notes = append(d.notes, result.Notes...)
+	if result.Event != nil && !d.warned {
+		w.warn(ctx, d, result.Event, true)
+	}
+	d.note(result.Notes...)
+	result.Notes = d.notes
+	if !result.Repeated {
+		result.Forecast = d.forecast
+	}
 	return result, err
 }
 

@@ -1,0 +1,170 @@
+package tally
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"tally.example/tally.git/lib/go/tallypb"
+)
+
+// DryRun builds and evaluates the event, but signs, stores and records nothing. The [Result] has
+// only Notes and a Forecast, unless [Once] finds the event in the log. The error matches
+// [ErrDenied] if the rules would deny the event.
+func DryRun() WriteOption {
+	return func(d *draft) error {
+		d.dryRun = true
+		return nil
+	}
+}
+
+// Confirm calls decide with the forecast and the notes, before anything is signed or stored. If
+// decide returns an error, the call ends with that error. With [Once], decide is called for each
+// attempt, and not for an event that is already recorded.
+//
+// A stop, such as a revocation or a failed evaluation, is never questioned. If the server cannot
+// tell whether the event is a stop, decide is called only for a registration, a run or a request
+// for approval, and a note says so otherwise.
+func Confirm(decide func(forecast Forecast, notes []string) error) WriteOption {
+	return func(d *draft) error {
+		d.confirm = decide
+		return nil
+	}
+}
+
+// stopWait limits each dry run and each search for warnings of an event that may be a stop.
+var stopWait = 5 * time.Second
+
+// A prediction is the server's response to a dry run.
+type prediction struct {
+	Forecast
+	Verdict string
+	Remarks []string
+	Stop    *bool // nil for a server of release 0.6.0
+}
+
+func (c *Client) dryRun(ctx context.Context, event *tallypb.Event, skipEffects bool) (prediction, error) {
+	var expected prediction
+	encoded, err := proto.Marshal(event)
+	if err == nil {
+		err = c.call(ctx, http.MethodPost, "/v1/dry-runs", map[string]any{"event": encoded, "skip_effects": skipEffects}, &expected)
+	}
+	if err != nil {
+		return prediction{}, err
+	}
+	expected.Allowed = expected.Verdict == "allow"
+	expected.Known = expected.Allowed || expected.Verdict == "deny"
+	return expected, nil
+}
+
+// mayBeStop is false for the events that only add to the registry, whatever their fields say.
+// The server decides about all others.
+func (d *draft) mayBeStop() bool {
+	registers := onceTypes[payloadName(d.event)] != "" && d.event.GetEvaluationRecorded() == nil
+	return !registers && d.event.GetApprovalRequested() == nil
+}
+
+// withStopWait leaves at least half of the context's time for sending the event.
+func withStopWait(ctx context.Context) (context.Context, context.CancelFunc) {
+	wait := stopWait
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)/2)
+	}
+	return context.WithTimeout(ctx, wait)
+}
+
+// predict sets the draft's forecast, and adds its remarks to the notes.
+func (w *Writer) predict(ctx context.Context, d *draft, event *tallypb.Event) (expected prediction, err error) {
+	ask := func() (err error) {
+		expected, err = w.client.dryRun(ctx, event, false)
+		return err
+	}
+	switch {
+	case d.dryRun:
+		err = retry(ctx, ask)
+	case d.mayBeStop():
+		var cancel context.CancelFunc
+		ctx, cancel = withStopWait(ctx)
+		defer cancel()
+		fallthrough
+	default:
+		err = ask()
+	}
+	d.forecast = expected.Forecast
+	if expected.Allowed {
+		d.note(expected.Why)
+	}
+	d.note(expected.Remarks...)
+	for _, effect := range expected.Effects.Items {
+		if effect.Refused() {
+			d.notef("warning: with this event, %v", effect)
+		}
+	}
+	return expected, err
+}
+
+// preview does all that precedes the signature, and returns an error unless the event goes on.
+// The search for the warnings of a possible stop is left until the event is recorded.
+func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) error {
+	expected, err := w.predict(ctx, d, event)
+	if d.dryRun && err != nil {
+		return err
+	}
+	if err != nil && !errors.Is(err, ErrConflict) { // the ledger reports a conflict itself
+		d.notef("warning: the dry run failed, so the effects and the nodes' remarks are unknown: %v", err)
+	}
+	isUrgent := d.mayBeStop() && (expected.Stop == nil || *expected.Stop)
+	isRefused := expected.Precondition || d.dryRun && expected.Verdict == "deny"
+	if !isUrgent || isRefused || d.dryRun {
+		w.warn(ctx, d, event, false)
+	}
+	switch {
+	case isRefused:
+		refusal := denial("the event would be denied, and was not recorded", expected.FailedRules)
+		refusal.HTTPStatus = http.StatusOK
+		return refusal
+	case d.confirm == nil || d.dryRun:
+	case !isUrgent:
+		return d.confirm(d.forecast, slices.Clone(d.notes))
+	case expected.Stop == nil:
+		d.notef("warning: Confirm was skipped, because the server did not say whether the event is a stop")
+	}
+	return nil
+}
+
+// warn adds the warnings of the shared workflow to the notes. A failure is only a further note.
+func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRecorded bool) {
+	d.warned = true
+	request := struct {
+		Event    []byte          `json:"event"`
+		Files    json.RawMessage `json:"files,omitempty"`
+		Recorded bool            `json:"recorded"`
+	}{Files: d.files, Recorded: isRecorded}
+	if len(d.files) > maxAttachedSize {
+		request.Files = nil
+		d.notef("the list of files is too long to send, so the search for inputs uses only the event's digests")
+	}
+	var response struct{ Warnings []string }
+	var err error
+	if request.Event, err = proto.Marshal(event); err == nil {
+		if d.mayBeStop() && !d.dryRun {
+			var cancel context.CancelFunc
+			ctx, cancel = withStopWait(ctx)
+			defer cancel()
+		}
+		err = w.client.call(ctx, http.MethodPost, "/v1/dry-runs/warnings", request, &response)
+	}
+	switch {
+	case err == nil:
+		d.note(response.Warnings...)
+	case httpStatus(err) == http.StatusNotFound:
+		d.notef("warning: the server is too old to search for warnings, so the command may give more")
+	default:
+		d.notef("warning: the search for warnings failed, so the command may give more: %v", err)
+	}
+}

@@ -1,0 +1,96 @@
+package tally
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
+
+// A Forecast is the server's dry run of an event, made just before the event is signed. It is
+// unverified, and another event may be recorded first.
+type Forecast struct {
+	// Known is false if no dry run has succeeded, or if [Once] found the event. The other fields
+	// then say nothing.
+	Known bool `json:"known"`
+	// Allowed reports that the rules would allow the event. Otherwise FailedRules has the rules
+	// that deny it, and Precondition tells whether they are all preconditions.
+	Allowed      bool         `json:"allowed"`
+	FailedRules  []FailedRule `json:"failed_rules"`
+	Precondition bool         `json:"precondition"`
+	// Why gives the facts behind the decision, such as a missed threshold. It may be empty.
+	Why string `json:"why"`
+	// ChangesApproved reports that the event changes the inputs or the risk tier of another
+	// version that is approved, even one that is not serving. The notes name that version.
+	// A server of release 0.6.0 reports only the Effects of such a change.
+	ChangesApproved bool    `json:"changes_approved"`
+	Effects         Effects `json:"effects"`
+}
+
+// Effects are what an event changes for the artifacts that are serving.
+type Effects struct {
+	// Known is false if the event may have any effects.
+	Known bool `json:"known"`
+	// Complete is false if the effects are unknown, or if there may be more than Total.
+	Complete bool `json:"complete"`
+	// Total counts the effects, and Refused those that are a new no.
+	Total   int `json:"total"`
+	Refused int `json:"refused"`
+	// Items has at most 256 effects. Those with a new no come first.
+	Items []Effect `json:"items"`
+}
+
+// None reports whether the event is known to have no effects. Unknown effects have no Items either.
+func (e Effects) None() bool { return e.Complete && e.Total == 0 }
+
+// An Effect is what an event does to one artifact at an endpoint or behind an alias.
+type Effect struct {
+	Kind        string `json:"effect"`   // "changes" its answer, or "stops" or "starts" serving
+	How         string `json:"how"`      // "live", "rollout", "observed" or "alias"
+	Endpoint    string `json:"endpoint"` // its subject; empty for an alias
+	Deployment  string `json:"deployment"`
+	Replica     string `json:"replica"` // of an observation
+	Alias       string `json:"alias"`
+	Environment string `json:"environment"`
+	Version     string `json:"version"` // empty for an observation
+	Root        Hash   `json:"manifest_root"`
+
+	// Before is nil if the artifact starts serving, and After is nil if it stops serving.
+	Before *EffectAnswer `json:"before"`
+	After  *EffectAnswer `json:"after"`
+	// From is the time at which a delayed policy causes the effect, or else zero.
+	From time.Time `json:"from"`
+}
+
+// An EffectAnswer is the unverified answer of a check, without or with an event.
+type EffectAnswer struct {
+	MayRun  bool   `json:"may_run"`
+	Reason  string `json:"reason"` // such as "not_approved"
+	Why     string `json:"why"`
+	Warning string `json:"warning"` // all warnings as one text
+}
+
+// Refused reports whether a yes becomes a no, or the artifact starts serving with a no.
+func (e Effect) Refused() bool {
+	return e.After != nil && !e.After.MayRun && (e.Before == nil || e.Before.MayRun)
+}
+
+// String describes the effect in one line.
+func (e Effect) String() string {
+	place := e.How + " at " + e.Endpoint
+	if e.How == "alias" {
+		place = "alias " + e.Alias
+	}
+	text := fmt.Sprintf("%s (%s)", cmp.Or(e.Version, e.Root.String()), place)
+	if !e.From.IsZero() {
+		text = "from " + e.From.UTC().Format(time.RFC3339) + ", " + text
+	}
+	switch {
+	case e.After == nil:
+		return text + " stops serving"
+	case !e.After.MayRun:
+		return fmt.Sprintf("%s must not run in %s: %s", text, e.Environment, e.After.Why)
+	case e.After.Warning != "":
+		return fmt.Sprintf("%s may run in %s: %s; but %s", text, e.Environment, e.After.Why, e.After.Warning)
+	}
+	return fmt.Sprintf("%s may run in %s: %s", text, e.Environment, e.After.Why)
+}
