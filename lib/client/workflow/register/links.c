@@ -605,7 +605,10 @@ enum tally_err links_take(struct workflow_run *run)
 {
     struct linker linker = {.run = run,
                             .prior = run->earlier != NULL ? run->before : NULL,
-                            .origins = {run->cluster, run->arena, &run->diag, &linker.version}};
+                            .origins = {.cluster = run->cluster,
+                                        .arena = run->arena,
+                                        .diag = &run->diag,
+                                        .version = &linker.version}};
     enum tally_err err = TALLY_OK;
 
     if (!read_version(&linker)) return TALLY_OK;
