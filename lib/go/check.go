@@ -28,7 +28,7 @@ func (c *Client) Check(ctx context.Context, q Question) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
 	}
-	call.Now, call.Ask = c.now, c.postCheck
+	call.Now, call.Ask, call.Server = c.now, c.postCheck, c.url
 	var out answerOutput
 	err = c.trust.run(ctx, call, &out)
 	c.seen.advance(out.Seen)

@@ -10,6 +10,7 @@ import (
 type dialogue struct {
 	ctx           context.Context
 	ask           func(context.Context, []byte) ([]byte, error)
+	beforeWait    func()
 	output, input bytes.Buffer
 	err           error // the first error of ask
 }
@@ -22,6 +23,7 @@ func (d *dialogue) Read(to []byte) (int, error) {
 		request := bytes.Clone(bytes.TrimSpace(d.output.Bytes()))
 		d.output.Reset()
 		d.input.Reset()
+		d.beforeWait()
 		var response []byte
 		if response, d.err = d.ask(d.ctx, request); d.err != nil {
 			return 0, io.EOF

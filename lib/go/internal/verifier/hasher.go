@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"hash"
 	"os"
 	"runtime"
 	"sync"
@@ -11,6 +12,16 @@ import (
 )
 
 const readSize = 256 << 10 // fits a core's cache
+
+// buffers has the read buffers of all calls, which are nil until their first use. A worker holds one for a single read,
+// so a small file never waits for the end of a large one.
+var buffers = func() chan []byte {
+	free := make(chan []byte, 4*runtime.GOMAXPROCS(0))
+	for range cap(free) {
+		free <- nil
+	}
+	return free
+}()
 
 var errChanged = errors.New("the file changed while it was being read")
 
@@ -37,6 +48,8 @@ type hasher struct {
 	files map[string]os.FileInfo // as each was first seen
 	jobs  map[part]*job          // those that were started and not finished
 
+	beforeWait func() // is called by finish
+
 	mutex   sync.Mutex // guards the fields below
 	queue   []*job
 	workers int
@@ -44,7 +57,7 @@ type hasher struct {
 
 func newHasher(ctx context.Context) *hasher {
 	ctx, cancel := context.WithCancel(ctx)
-	return &hasher{ctx: ctx, close: cancel, files: map[string]os.FileInfo{}, jobs: map[part]*job{}}
+	return &hasher{ctx: ctx, close: cancel, files: map[string]os.FileInfo{}, jobs: map[part]*job{}, beforeWait: func() {}}
 }
 
 // start queues a part, unless it has been started. It returns false if the path is not that of a regular file.
@@ -75,6 +88,7 @@ func (h *hasher) start(p part) bool {
 func (h *hasher) finish(p part) ([]byte, error) {
 	j := h.jobs[p]
 	delete(h.jobs, p)
+	h.beforeWait()
 	select {
 	case <-h.ctx.Done():
 		return nil, h.ctx.Err()
@@ -91,9 +105,8 @@ func unchanged(a, b os.FileInfo) bool {
 }
 
 func (h *hasher) work() {
-	buffer := make([]byte, readSize)
 	for j := h.next(); j != nil; j = h.next() {
-		j.digest, j.err = j.hash(h.ctx, buffer)
+		j.digest, j.err = j.hash(h.ctx)
 		close(j.done)
 	}
 }
@@ -111,7 +124,7 @@ func (h *hasher) next() *job {
 	return j
 }
 
-func (j *job) hash(ctx context.Context, buffer []byte) ([]byte, error) {
+func (j *job) hash(ctx context.Context) ([]byte, error) {
 	file, err := os.OpenFile(j.path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // A pipe may have replaced the file.
 	if err != nil {
 		return nil, err
@@ -125,11 +138,22 @@ func (j *job) hash(ctx context.Context, buffer []byte) ([]byte, error) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		piece := buffer[:min(j.size-done, readSize)]
-		if _, err := file.ReadAt(piece, j.at+done); err != nil {
+		if err := hashPiece(state, file, j.at+done, min(j.size-done, readSize)); err != nil {
 			return nil, err
 		}
-		state.Write(piece)
 	}
 	return state.Sum(nil), nil
+}
+
+func hashPiece(state hash.Hash, file *os.File, at, size int64) error {
+	buffer := <-buffers
+	if buffer == nil {
+		buffer = make([]byte, readSize)
+	}
+	defer func() { buffers <- buffer }()
+	if _, err := file.ReadAt(buffer[:size], at); err != nil {
+		return err
+	}
+	state.Write(buffer[:size])
+	return nil
 }

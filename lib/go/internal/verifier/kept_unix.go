@@ -43,11 +43,22 @@ func ownFolder(path string) os.FileInfo {
 		_ = os.Mkdir(path, 0o700) // Another call may have created it.
 		info, err = os.Stat(path)
 	}
-	if err != nil || !info.IsDir() {
-		return nil
-	}
-	if owner := int(info.Sys().(*syscall.Stat_t).Uid); owner != os.Geteuid() && owner != 0 {
+	if err != nil || !info.IsDir() || hasOtherOwner(info) {
 		return nil
 	}
 	return info
+}
+
+func hasOtherOwner(info os.FileInfo) bool {
+	owner := int(info.Sys().(*syscall.Stat_t).Uid)
+	return owner != os.Geteuid() && owner != 0
+}
+
+// othersCanChange reports whether a user other than this one or root might change a file or folder. With allowSticky,
+// it accepts a folder such as /tmp, in which others can add entries but not replace them.
+func othersCanChange(info os.FileInfo, allowSticky bool) bool {
+	if hasOtherOwner(info) || !(info.IsDir() || info.Mode().IsRegular()) {
+		return true
+	}
+	return info.Mode().Perm()&0o022 != 0 && !(allowSticky && info.Mode()&os.ModeSticky != 0)
 }

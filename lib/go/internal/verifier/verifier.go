@@ -2,7 +2,7 @@
 // docs/reference/wasm.md specifies the module's commands and imports.
 //
 // The module is compiled once for each process. Every call has an instance of its own, so calls share no state and
-// may run concurrently.
+// may run concurrently. admission.go limits the memory of these instances.
 package verifier
 
 //go:generate ../../../../tools/verifier/embed
@@ -41,6 +41,8 @@ type Call struct {
 	Now func() time.Time
 	// Ask returns the JSON response to a request of the command "check". Its error ends the call.
 	Ask func(ctx context.Context, request []byte) (response []byte, err error)
+	// Server names what Ask waits for. Calls with different servers never wait for each other.
+	Server string
 }
 
 // A Result is the outcome of a command.
@@ -53,37 +55,72 @@ type Result struct {
 }
 
 // Run runs a command. It returns an error if the module traps, if Ask fails or if the context ends.
+// It waits while similar calls have used up their memory budget.
 func Run(ctx context.Context, call Call) (Result, error) {
-	return embedded().run(ctx, call)
+	return embedded("").run(ctx, call)
 }
 
-var embedded = sync.OnceValue(func() *program { return compile(code) })
+var first struct {
+	sync.Once
+	program *program
+}
+
+// embedded returns the embedded module. Only the cache of the first call is used.
+func embedded(cache cache) *program {
+	first.Do(func() { first.program = compile(code, cache) })
+	return first.program
+}
 
 // A program is a module that is compiled in the background, so that a caller can stop waiting for it.
 type program struct {
-	ready   chan struct{} // is closed when the other fields are set
+	cache   cache
+	ready   chan struct{} // is closed when the fields below are set
 	runtime wazero.Runtime
 	module  wazero.CompiledModule
 	err     error
 }
 
-// The runtime does not watch contexts, because that would slow down every loop of the module. A call notices the end
-// of its context when it looks up a file, or waits for a digest or a response.
-func compile(code []byte) *program {
-	p := &program{ready: make(chan struct{})}
+func compile(code []byte, cache cache) *program {
+	p := &program{cache: cache, ready: make(chan struct{})}
 	go func() {
 		defer close(p.ready)
-		ctx := experimental.WithCompilationWorkers(context.Background(), runtime.GOMAXPROCS(0))
-		p.runtime = wazero.NewRuntime(ctx)
-		if _, p.err = wasi_snapshot_preview1.Instantiate(ctx, p.runtime); p.err != nil {
-			return
+		if cache == "" || p.loadCached(code) != nil {
+			p.err = p.load(code, wazero.NewRuntimeConfig())
 		}
-		if p.err = provideImports(ctx, p.runtime); p.err != nil {
-			return
-		}
-		p.module, p.err = p.runtime.CompileModule(ctx, code)
 	}()
 	return p
+}
+
+func (p *program) loadCached(code []byte) error {
+	files, err := wazero.NewCompilationCacheWithDir(string(p.cache))
+	if err != nil {
+		return err
+	}
+	if err := p.cache.discardDamaged(); err != nil {
+		return err
+	}
+	defer p.cache.recordDigests()
+	config := wazero.NewRuntimeConfig().WithCompilationCache(files)
+	if p.load(code, config) == nil {
+		return nil
+	}
+	// If wazero could not write the file, a second attempt finds the machine code in memory.
+	return p.load(code, config)
+}
+
+// The runtime does not watch contexts, because that would slow down every loop of the module. A call notices the end
+// of its context when it looks up a file, or waits for its admission, a digest or a response.
+func (p *program) load(code []byte, config wazero.RuntimeConfig) (err error) {
+	ctx := experimental.WithCompilationWorkers(context.Background(), runtime.GOMAXPROCS(0))
+	p.runtime = wazero.NewRuntimeWithConfig(ctx, config)
+	if _, err := wasi_snapshot_preview1.Instantiate(ctx, p.runtime); err != nil {
+		return err
+	}
+	if err := provideImports(ctx, p.runtime); err != nil {
+		return err
+	}
+	p.module, err = p.runtime.CompileModule(ctx, code)
+	return err
 }
 
 func (p *program) run(ctx context.Context, call Call) (Result, error) {
@@ -96,13 +133,23 @@ func (p *program) run(ctx context.Context, call Call) (Result, error) {
 	if p.err != nil {
 		return failed, fmt.Errorf("cannot compile the verifier: %w", p.err)
 	}
+	admission, err := admit(ctx, call)
+	if err != nil {
+		return failed, err
+	}
+	defer admission.release()
+	memory := &memory{}
+	defer memory.Free()
+	ctx = experimental.WithMemoryAllocator(ctx, memory)
+	beforeWait := func() { admission.charge(memory.footprint()) }
 	if call.Host {
 		hasher := newHasher(ctx)
+		hasher.beforeWait = beforeWait
 		defer hasher.close()
 		ctx = context.WithValue(ctx, hasherKey{}, hasher)
 	}
 	var stderr bytes.Buffer
-	streams := &dialogue{ctx: ctx, ask: call.Ask}
+	streams := &dialogue{ctx: ctx, ask: call.Ask, beforeWait: beforeWait}
 	config := wazero.NewModuleConfig().
 		WithName("").
 		WithArgs(append([]string{"tally"}, call.Args...)...).

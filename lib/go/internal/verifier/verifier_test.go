@@ -63,7 +63,7 @@ func TestTrapIsAnError(t *testing.T) {
 		"\x07\x0a\x01\x06_start\x00\x00" + // its export
 		"\x0a\x05\x01\x03\x00\x00\x0b" // its body: unreachable
 	for code, want := range map[string]string{traps: "unreachable", traps[:20]: "cannot compile"} {
-		got, err := compile([]byte(code)).run(t.Context(), Call{})
+		got, err := compile([]byte(code), "").run(t.Context(), Call{})
 		if err == nil || !strings.Contains(err.Error(), want) || got.Status != -1 {
 			t.Errorf("status %d and %v, want %q", got.Status, err, want)
 		}
