@@ -143,8 +143,9 @@ func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRec
 	request := struct {
 		Event    []byte          `json:"event"`
 		Files    json.RawMessage `json:"files,omitempty"`
+		Config   string          `json:"config_file,omitempty"`
 		Recorded bool            `json:"recorded"`
-	}{Files: d.files, Recorded: isRecorded}
+	}{Files: d.files, Config: d.configFile, Recorded: isRecorded}
 	if len(d.files) > maxAttachedSize {
 		request.Files = nil
 		d.notef("the list of files is too long to send, so the search for inputs uses only the event's digests")

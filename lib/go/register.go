@@ -93,7 +93,8 @@ func (w *Writer) describe(ctx context.Context, r Registration) (*draft, error) {
 		Artifact struct {
 			Files      json.RawMessage
 			Inspection struct {
-				Documents []struct {
+				ConfigFile string `json:"config_file"`
+				Documents  []struct {
 					Kind    string
 					Content []byte
 				}
@@ -104,7 +105,7 @@ func (w *Writer) describe(ctx context.Context, r Registration) (*draft, error) {
 	if err := decodeOutput(output, err, &description); err != nil {
 		return nil, err
 	}
-	d := &draft{event: new(tallypb.Event), files: description.Artifact.Files}
+	d := &draft{event: new(tallypb.Event), files: description.Artifact.Files, configFile: description.Artifact.Inspection.ConfigFile}
 	for _, doc := range description.Artifact.Inspection.Documents {
 		d.documents = append(d.documents, document{kind: doc.Kind, content: doc.Content, ofFolder: true})
 	}

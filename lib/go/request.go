@@ -40,7 +40,7 @@ func (w *Writer) RequestApproval(ctx context.Context, r ApprovalRequest, opts ..
 	}
 	subject := version.Event.Subject
 	environment := strings.TrimPrefix(r.Environment, "environment/")
-	suggested, err := w.suggestRequest(ctx, subject, environment)
+	suggested, notes, err := w.suggestRequest(ctx, subject, environment)
 	if err != nil {
 		return Result{}, err
 	}
@@ -63,6 +63,7 @@ func (w *Writer) RequestApproval(ctx context.Context, r ApprovalRequest, opts ..
 		payload.ExpiresMs = uint64(r.Expires.UnixMilli())
 	}
 	d := &draft{event: &tallypb.Event{Subject: subject, Payload: &tallypb.Event_ApprovalRequested{ApprovalRequested: payload}}}
+	d.note(notes...)
 	if r.Reason != "" {
 		d.documents = []document{{kind: "reason", content: []byte(r.Reason)}}
 	}
@@ -79,8 +80,9 @@ func (w *Writer) RequestApproval(ctx context.Context, r ApprovalRequest, opts ..
 	return w.record(ctx, d, opts)
 }
 
-// suggestRequest returns the unverified payload of the server's draft, which is never signed.
-func (w *Writer) suggestRequest(ctx context.Context, subject, environment string) (*tallypb.ApprovalRequested, error) {
+// suggestRequest returns the unverified payload of the server's draft, which is never signed,
+// and the warnings about documents that approvers cannot read.
+func (w *Writer) suggestRequest(ctx context.Context, subject, environment string) (*tallypb.ApprovalRequested, []string, error) {
 	request := map[string]any{
 		"command":      "request",
 		"actor":        strings.TrimPrefix(w.actor, "principal/"),
@@ -88,16 +90,22 @@ func (w *Writer) suggestRequest(ctx context.Context, subject, environment string
 		"signers":      []map[string]string{{"public_key": hex.EncodeToString(w.signer.public)}},
 		"skip_effects": true,
 	}
-	var response struct{ Event []byte }
+	var response struct {
+		Event    []byte
+		Notes    []string
+		Expected struct{ Remarks []string }
+	}
 	err := retry(ctx, func() error { return w.client.call(ctx, http.MethodPost, "/v1/drafts", request, &response) })
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var event tallypb.Event
 	if proto.Unmarshal(response.Event, &event) != nil || event.GetApprovalRequested() == nil {
-		return nil, errorf(ErrMalformed, "the server's draft is not a request for approval")
+		return nil, nil, errorf(ErrMalformed, "the server's draft is not a request for approval")
 	}
-	return event.GetApprovalRequested(), nil
+	// The remarks come last. They are about the draft, and not about the caller's event.
+	notes := response.Notes[:max(0, len(response.Notes)-len(response.Expected.Remarks))]
+	return event.GetApprovalRequested(), notes, nil
 }
 
 // verifyPolicy checks that the log has a policy with the digest.

@@ -108,10 +108,11 @@ func (w *Writer) Append(ctx context.Context, event *tallypb.Event, opts ...Write
 
 // A draft is the caller's request: an event that may lack its id, time and salted commitments.
 type draft struct {
-	event     *tallypb.Event
-	documents []document
-	signers   []signer
-	files     json.RawMessage // of a registered folder, as the module lists them; or nil
+	event      *tallypb.Event
+	documents  []document
+	signers    []signer
+	files      json.RawMessage // of a registered folder, as the module lists them; or nil
+	configFile string          // the path of an adapter's configuration in that folder
 
 	once    bool
 	dryRun  bool
@@ -154,7 +155,7 @@ func (w *Writer) record(ctx context.Context, d *draft, opts []WriteOption) (resu
 		result, err = w.send(ctx, d, w.stamp(d.event))
 	}
 	if result.Event != nil && !d.warned {
-		w.warn(ctx, d, result.Event, true)
+		w.warn(ctx, d, result.Event, result.Allowed)
 	}
 	d.note(result.Notes...)
 	result.Notes = d.notes

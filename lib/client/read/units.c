@@ -184,8 +184,7 @@ static void add_scales(struct measurement *measurement)
     cluster_set_terms(cluster, terms);
 }
 
-/* Only the dry run tells whether metrics miss a limit, which makes their event a stop. */
-static bool stops_nothing(const struct event *event, const struct tally_ask_result *foreseen)
+bool units_stops_nothing(const struct event *event, const struct tally_ask_result *foreseen)
 {
     struct event typed = *event;
 
@@ -199,7 +198,7 @@ struct json_t *units_warnings(struct cluster cluster, const struct event *event,
 {
     const bool has_metrics = (event->type == EVENT_EVALUATION_RECORDED ||
                               event->type == EVENT_MONITORING_REPORTED) &&
-                             stops_nothing(event, foreseen) &&
+                             units_stops_nothing(event, foreseen) &&
                              scales_may_matter(&event->metrics);
     struct measurement measurement = {.cluster = cluster, .event = event};
 

@@ -11,6 +11,10 @@
 
 struct json_t;
 
+/* Does the dry run, which may be NULL, show that the event is allowed and is no stop? Only it
+ * tells whether metrics miss a limit. */
+bool units_stops_nothing(const struct event *event, const struct tally_ask_result *foreseen);
+
 /* Return a JSON array of sentences, which the caller releases; or NULL if there is none.
  * `foreseen` is the event's dry run, or NULL if that has failed. If it shows that metrics stop
  * nothing, they are compared with the policy in force and with a recipe, which takes a few

@@ -10,13 +10,13 @@
 #include "base/text/decimal.h"
 #include "base/text/out_values.h"
 #include "client/read/history.h"
-#include "client/read/units.h"
 #include "client/terms.h"
 #include "client/workflow/erase.h"
 #include "client/workflow/missing.h"
 #include "client/workflow/once.h"
 #include "client/workflow/register/by_root.h"
 #include "client/workflow/register/register.h"
+#include "client/workflow/warnings.h"
 #include "client/workflow/workflow.h"
 #include "client/workflow/workflow_documents.h"
 #include "crypto/secret.h"
@@ -165,19 +165,6 @@ static enum tally_err finish(struct workflow_run *run, char **ret_event)
     return *ret_event == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
 }
 
-static void tell_units(const struct workflow_run *run, struct bytes encoded,
-                       const struct tally_ask_result *foreseen)
-{
-    struct event event;
-
-    if (event_decode(encoded, run->arena, &event, NULL) != TALLY_OK) return;
-    json_t *warnings = units_warnings(run->cluster, &event, foreseen);
-
-    JSON_EACH (warnings, each)
-        context_note(run->context, "warning: %s", json_string_value(each));
-    json_decref(warnings);
-}
-
 /* Pass on the remarks of a dry run. The event does not depend on them, so errors are
  * ignored. */
 static void tell_remarks(const struct workflow_run *run, const struct tally_workflow *workflow)
@@ -186,6 +173,7 @@ static void tell_remarks(const struct workflow_run *run, const struct tally_work
     struct tally_diag diag = {""};
     struct tally_hash ledger_id;
     struct bytes event = {0};
+    struct event decoded;
 
     if (workflow->note == NULL || run->cluster.client == NULL ||
         cluster_ledger_id(run->cluster, &ledger_id, &diag) != TALLY_OK ||
@@ -194,7 +182,8 @@ static void tell_remarks(const struct workflow_run *run, const struct tally_work
         return;
     for (size_t i = 0; i < result->remarks_count; i++)
         context_note(run->context, "%s", result->remarks[i]);
-    tell_units(run, event, result);
+    if (event_decode(event, run->arena, &decoded, NULL) == TALLY_OK)
+        warnings_tell_units(run, &decoded, result);
     run->cluster.calls->free_result(result);
 }
 

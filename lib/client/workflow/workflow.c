@@ -341,8 +341,7 @@ static void warn_of_minutes(const struct workflow_run *run, const struct event_f
     const bool is_interval = text[0] == '-' || strcmp(field->name, "delay_ms") == 0;
     char doubt[MINUTES_TEXT_SIZE];
 
-    if (remote_is_confined(run->context) || run->row->type == EVENT_BREAKGLASS_OPENED ||
-        run->row->type == EVENT_OPLOG_ANCHORED ||
+    if (run->row->type == EVENT_BREAKGLASS_OPENED || run->row->type == EVENT_OPLOG_ANCHORED ||
         workflow_word_in("occurred_ms observed_ms to_ms", field->name))
         return;
     if (minutes_doubt(text, is_interval ? MINUTES_INTERVAL : MINUTES_LIFETIME, doubt))
@@ -909,7 +908,8 @@ enum tally_err workflow_encode(const struct workflow_run *run, size_t signers_co
     static const struct tally_hash any_ledger = {{1}};
     const struct draft_fill fill = {.ledger_id = ledger_id == NULL ? &any_ledger : ledger_id,
                                     .signers = run->signer,
-                                    .signers_count = (uint32_t)signers_count,
+                                    .signers_count =
+                                        run->signer == NULL ? 0 : (uint32_t)signers_count,
                                     .time_ms = run->now_ms};
     json_t *draft = json_deep_copy(run->event);
     const enum tally_err err = draft == NULL

@@ -264,20 +264,15 @@ static struct dossier_texts at_rejection(struct tally_client *client, const stru
     return list;
 }
 
-struct dossier_texts concerns_now(struct tally_client *client, const struct event *event,
-                                  const char *documents, struct documents_client *remote,
-                                  struct region *region)
+/* `query` chooses the document store. */
+static struct dossier_texts read_now(struct tally_client *client, const struct event *event,
+                                     struct review_query query, struct region *region)
 {
     if (event->type == EVENT_APPROVAL_REJECTED) return at_rejection(client, event, region);
-    struct review_query query = {
-        .version = event->subject,
-        .environment = event->environment,
-        .unrequested = true,
-        .only_concerns = true,
-        .with_documents = true,
-        .documents = documents,
-        .documents_client = remote,
-    };
+    query.version = event->subject;
+    query.environment = event->environment;
+    query.unrequested = true;
+    query.only_concerns = true;
     struct tally_diag diag = {"out of memory"};
     struct dossier_texts list = {0};
     struct review *review = NULL;
@@ -294,4 +289,28 @@ struct dossier_texts concerns_now(struct tally_client *client, const struct even
         add_request(&review->requests[i], &list, region);
     review_close(review);
     return list;
+}
+
+bool concerns_apply(const struct event *event)
+{
+    return event->type == EVENT_APPROVAL_GRANTED || event->type == EVENT_APPROVAL_REJECTED ||
+           event->type == EVENT_STAGE_TRANSITIONED;
+}
+
+struct dossier_texts concerns_now(struct tally_client *client, const struct event *event,
+                                  const char *documents, struct documents_client *remote,
+                                  struct region *region)
+{
+    const struct review_query query = {
+        .with_documents = true, .documents = documents, .documents_client = remote};
+
+    return read_now(client, event, query, region);
+}
+
+struct dossier_texts concerns_now_in(struct tally_client *client, const struct event *event,
+                                     const struct documents *store, struct region *region)
+{
+    const struct review_query query = {.with_documents = store != NULL, .store = store};
+
+    return read_now(client, event, query, region);
 }

@@ -26,6 +26,11 @@ struct concerns concerns_summary(const struct review_request *request, struct re
 struct dossier_texts concerns_now(struct tally_client *client, const struct event *event,
                                   const char *documents, struct documents_client *remote,
                                   struct region *region);
+/* The same with an open store, or without documents if it is NULL. */
+struct dossier_texts concerns_now_in(struct tally_client *client, const struct event *event,
+                                     const struct documents *store, struct region *region);
+/* Is the event a vote, a rejection or a promotion? */
+bool concerns_apply(const struct event *event);
 /* Return the list that stands for those texts if they cannot be read. */
 struct dossier_texts concerns_unknown(const char *cause, struct region *region);
 

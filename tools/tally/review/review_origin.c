@@ -37,8 +37,8 @@ static enum tally_err find_origin(const struct review_work *work, const struct d
         search_first(records.cluster, &search, records.arena, &own, records.diag);
 
     if (err != TALLY_OK || own == NULL) return err;
-    const struct origins origins = {records.cluster, records.arena, records.diag, &own->event,
-                                    own->index};
+    const struct origins origins = {records.cluster, records.arena, records.diag,
+                                    &own->event,     own->index,    false};
     struct origins_known known = {.has_source = event_ref(&own->event, REL_MERGES) != NULL,
                                   .has_data = event_ref(&own->event, REL_TRAINED_ON) != NULL,
                                   .has_copies = facts->history.same_weights_count > 0};

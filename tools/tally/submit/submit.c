@@ -63,9 +63,7 @@ static json_t *read_warnings(struct tally_client *client, const struct event *ev
                              const struct tally_ask_result *foreseen, const char *documents,
                              struct documents_client *remote, const char *failure)
 {
-    if (event->type != EVENT_APPROVAL_GRANTED && event->type != EVENT_APPROVAL_REJECTED &&
-        event->type != EVENT_STAGE_TRANSITIONED)
-        return units_warnings(cluster_of(client), event, foreseen);
+    if (!concerns_apply(event)) return units_warnings(cluster_of(client), event, foreseen);
     struct region *region = region_open();
     struct dossier_texts warnings;
 

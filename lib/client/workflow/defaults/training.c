@@ -107,7 +107,7 @@ static const char *training_like(struct workflow_run *run,
 
 /* The ledger decides this itself, and the warning only tells the user at once. A failed look-up
  * is therefore ignored. */
-static void warn_of_training_data(struct workflow_run *run)
+void find_warn_of_training_data(struct workflow_run *run)
 {
     const struct tally_approvals_query query = {.version = run->subject};
     const json_t *refs = json_object_get(run->event, "refs");
@@ -135,7 +135,7 @@ enum tally_err find_tested_on(struct workflow_run *run)
 {
     const enum tally_err err = refer_all(run, "tested-on", "REL_TESTED_ON", SUBJECT_DATASET);
 
-    if (err == TALLY_OK) warn_of_training_data(run);
+    if (err == TALLY_OK) find_warn_of_training_data(run);
     return err;
 }
 

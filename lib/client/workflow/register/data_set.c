@@ -541,6 +541,36 @@ static enum tally_err connect_data_set(struct workflow_run *run, struct tally_ha
     return err;
 }
 
+/* Returns whether the event lacks the name of an overlap that the ledger cannot find itself. */
+static bool warn_of_unnamed(const struct workflow_run *run, const struct search *search)
+{
+    size_t count = 0;
+
+    MAP_EACH (&search->related, naming)
+        if (*naming != GIVEN && *naming < UNNAMED && count++ < NAMES_SHOWN)
+            context_note(run->context,
+                         "warning: %s has files of %s, but findings pass between them only if "
+                         "it has --shares-files-with=%s",
+                         run->subject, map_key(naming), text_last_segment(map_key(naming)));
+    return count > 0;
+}
+
+enum tally_err data_set_warn(struct workflow_run *run)
+{
+    struct search search = {.run = run, .root = run->manifest.root};
+    uint32_t level = 0;
+    enum tally_err err = find_level(run, &level);
+
+    if (err != TALLY_OK || level < LEVEL_EVIDENCE || run->manifest.files_count == 0) return err;
+    err = arena_open(0, &search.arena);
+    if (err != TALLY_OK) return context_fail(run->context, err, NULL);
+    err = compare(run, &search, true);
+    if (err == TALLY_OK && !warn_of_unnamed(run, &search)) tell_related(run, &search);
+    if (err == TALLY_OK) err = tell_uncompared(run, &search);
+    arena_close(search.arena);
+    return err;
+}
+
 /* The ledger denies a second registration, but its remedy is another name. */
 static enum tally_err check_class(struct workflow_run *run)
 {

@@ -295,6 +295,27 @@ static enum tally_err add_source(const struct linking *linking, const char *subj
                : TALLY_E_NO_MEMORY;
 }
 
+static enum tally_err name_holder(const struct linking *linking, const char *holder)
+{
+    const struct workflow_run *run = linking->run;
+
+    if (run->context->remote != NULL) {
+        relative_of(linking, holder)->is_input = true; /* one warning covers its sources */
+        context_note(
+            run->context,
+            "warning: %s holds every data file of %s, but is not named as a source, so "
+            "its own sources and its licence do not pass on; it needs "
+            "--derived-from=%s",
+            holder, run->subject, text_last_segment(holder));
+        return TALLY_OK;
+    }
+    context_note(run->context,
+                 "%s holds every data file of %s, so it is declared as a source, as with "
+                 "--derived-from=%s",
+                 holder, run->subject, text_last_segment(holder));
+    return add_source(linking, holder);
+}
+
 /* The sources that only a later name of the same data states count for that name alone. */
 static enum tally_err take_holder(const struct linking *linking, bool declares)
 {
@@ -312,11 +333,7 @@ static enum tally_err take_holder(const struct linking *linking, bool declares)
             (count > 0 && event->derived_from.count == 0))
             continue;
         count++;
-        err = add_source(linking, event->subject);
-        context_note(linking->run->context,
-                     "%s holds every data file of %s, so it is declared as a source, as with "
-                     "--derived-from=%s",
-                     event->subject, linking->run->subject, text_last_segment(event->subject));
+        err = name_holder(linking, event->subject);
     }
     return err;
 }
@@ -442,8 +459,7 @@ enum tally_err data_sources_declare(struct workflow_run *run,
     struct linking linking = {.run = run, .overlaps = overlaps};
 
     *ret_added = false;
-    if (run->context->remote != NULL || overlaps->count == 0 || overlaps->files->count == 0)
-        return TALLY_OK;
+    if (overlaps->count == 0 || overlaps->files->count == 0) return TALLY_OK;
     enum tally_err err = arena_open(0, &linking.arena);
 
     if (err == TALLY_OK) err = declare(&linking, may_ask);
@@ -546,7 +562,7 @@ enum tally_err data_sources_offer_splits(struct workflow_run *run,
     struct conversion conversion = {.run = run, .overlaps = overlaps};
     enum tally_err err = TALLY_OK;
 
-    if (run->context->remote != NULL || overlaps->files->count == 0) return TALLY_OK;
+    if (overlaps->files->count == 0) return TALLY_OK;
     JSON_EACH (json_object_get(run->payload, sources_field), name) {
         const char *source = json_string_value(name);
 

@@ -2,8 +2,9 @@
  * a source is only likely.
  *
  * Findings pass between data sets with a common file, but those against the sources of the one
- * do not reach the other. Only `derived_from` carries them. The drafts of remote callers are
- * never changed. Errors, reported: TALLY_E_NO_MEMORY, and those of the client. One thread. */
+ * do not reach the other. Only `derived_from` carries them. The event of a remote caller is
+ * never changed, so a proven source also causes a warning. Errors, reported:
+ * TALLY_E_NO_MEMORY, and those of the client. One thread. */
 #ifndef REGISTER_DATA_SOURCES_H
 #define REGISTER_DATA_SOURCES_H
 

@@ -404,6 +404,12 @@ static void put_option(const struct linker *linker, enum event_rel rel, const ch
     }
 }
 
+/* Is it a proven link that is not declared only because the caller is remote? */
+static bool is_left_to_caller(const struct linker *linker)
+{
+    return linker->origins.is_remote && !linker->link.is_likely && !linker->link.is_unsafe;
+}
+
 /* Write the options with which an author would declare the link. */
 static void write_options(const struct linker *linker, char to[WORDS_SIZE])
 {
@@ -411,7 +417,10 @@ static void write_options(const struct linker *linker, char to[WORDS_SIZE])
     struct text text = text_begin(to, WORDS_SIZE);
     char name[LIMIT_SUBJECT_SIZE + 1];
 
-    if (event_subject_kind(link->origin, NULL) == SUBJECT_VERSION) {
+    if (is_left_to_caller(linker) &&
+        event_subject_kind(link->origin, NULL) == SUBJECT_VERSION) {
+        put_option(linker, REL_MERGES, "merges", &text);
+    } else if (event_subject_kind(link->origin, NULL) == SUBJECT_VERSION) {
         text_put(&text, "--converts=%s", find_short_version(link->origin, name));
     } else {
         if (link->lost_base != NULL || link->refs_count == 0)
@@ -465,6 +474,11 @@ static void warn_of_link(const struct linker *linker, const char *options)
         context_note(context,
                      "the folder is not the recorded output of %s; if it has that run's "
                      "weights, replace --run with the run's inputs: %s",
+                     link->origin, options);
+    else if (is_left_to_caller(linker))
+        context_note(context,
+                     "warning: the weights are those of %s, but the version does not declare "
+                     "its inputs; to declare them, register the files as a new version with %s",
                      link->origin, options);
     else if (!link->is_likely)
         context_note(context,
@@ -544,7 +558,9 @@ static enum tally_err decide(struct linker *linker)
     enum tally_err err = TALLY_OK;
 
     write_options(linker, options);
-    if (names_run && link->lost_base != NULL) {
+    if (linker->origins.is_remote) {
+        declares = false; /* the caller has decided what the event says */
+    } else if (names_run && link->lost_base != NULL) {
         declares = false; /* the ledger's denial is better than the loss of an input */
     } else if (!link->is_likely) {
         declares = names_run || (!link->is_unsafe && !may_change_others(linker));
@@ -612,8 +628,10 @@ enum tally_err links_take(struct workflow_run *run)
     enum tally_err err = TALLY_OK;
 
     if (!read_version(&linker)) return TALLY_OK;
-    if (!remote_is_confined(run->context) && search(&linker)) {
-        err = linker.prior == NULL ? decide(&linker) : repeat(&linker);
+    linker.origins.is_remote = remote_is_confined(run->context);
+    if (search(&linker)) {
+        err = linker.prior == NULL || linker.origins.is_remote ? decide(&linker)
+                                                               : repeat(&linker);
         if (err == TALLY_OK) (void)read_version(&linker);
     }
     if (err == TALLY_OK) warn_if_untraced(&linker);

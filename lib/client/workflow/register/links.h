@@ -2,7 +2,8 @@
  *
  * A link that hashes prove is declared, unless it could change another version or lower a data
  * class. A link that is only likely is declared if a person confirms it, and otherwise causes a
- * warning. The event of a remote caller never changes. One thread. */
+ * warning. The event of a remote caller never changes, so each link causes a warning.
+ * One thread. */
 #ifndef REGISTER_LINKS_H
 #define REGISTER_LINKS_H
 

@@ -194,7 +194,7 @@ enum tally_err origins_outputs(const struct origins *origins,
         event_terms_add(&terms, origins->arena, term_of_digest(&roots.items[i]));
     if (err != TALLY_OK || terms.out_of_memory) return TALLY_E_NO_MEMORY;
     err = search_model(origins, EVENT_RUN_COMPLETED, filter, FOUND_MAX, ret_completed);
-    if (err != TALLY_OK || ret_completed->count > 0) return err;
+    if (err != TALLY_OK || ret_completed->count > 0 || origins->is_remote) return err;
     err = search_model(origins, EVENT_RUN_COMPLETED, (struct history_search){0}, FOUND_MAX,
                        ret_completed);
     uint32_t kept = 0;

@@ -703,39 +703,50 @@ static enum tally_err choose_kind(struct workflow_run *run, const struct kind_vi
     return TALLY_OK;
 }
 
-/* Print the warnings and notes that precede the registration. */
-static void note_findings_in_files(const struct command_context *context, const char *base,
-                                   const struct adapter *adapter, const struct kind_view *kind)
+void register_tell_config(const struct command_context *context, const char *base,
+                          const char *file, const char *base_name)
 {
-    const struct adapter_view *config = &adapter->config;
     const bool same_name =
-        text_begins(base, "base/") && text_same(base + strlen("base/"), config->base_name);
+        text_begins(base, "base/") && text_same(base + strlen("base/"), base_name);
 
-    if (context->remote == NULL) adapter_warn(context, adapter);
-    adapter_warn_calls(context, kind->config, kind->calls, kind->calls_count);
-    if (adapter_base_differs(base, config->base_name) &&
-        !text_same(context_text(context, "base"), config->base_name))
+    if (adapter_base_differs(base, base_name) &&
+        !text_same(context_text(context, "base"), base_name))
         context_note(
             context,
-            "warning: %s calls the base '%s', but --base=%s looks like a different model",
-            config->file, config->base_name, base);
-    else if (config->base_name[0] != '\0' && !same_name)
-        context_note(context, "the base is %s; %s calls it '%s'", base, config->file,
-                     config->base_name);
-    if (kind->gguf != NULL && kind->whole == NULL && context_text(context, "base") == NULL)
-        context_note(context,
-                     "the approval will hold only on the weights of %s; to run the adapter on "
-                     "a GGUF file that was converted from them, register that file as a base, "
-                     "and name it with --base",
-                     base);
-    if (strchr(config->file, '/') != NULL)
-        context_note(context, "the configuration is %s", config->file);
+            "warning: %s calls the base '%s', but --base=%s looks like a different model", file,
+            base_name, base);
+    else if (base_name[0] != '\0' && !same_name)
+        context_note(context, "the base is %s; %s calls it '%s'", base, file, base_name);
+    if (strchr(file, '/') != NULL) context_note(context, "the configuration is %s", file);
+}
+
+static void note_of_modules(const struct command_context *context,
+                            const struct adapter_view *config)
+{
     if (config->target_modules.count > LIMIT_REPEATED)
         context_note(
             context,
             "the configuration has %u target modules, but an event holds at most %d, so "
             "the list is not recorded",
             config->target_modules.count, LIMIT_REPEATED);
+}
+
+/* Print the warnings and notes that precede the registration. */
+static void note_findings_in_files(const struct command_context *context, const char *base,
+                                   const struct adapter *adapter, const struct kind_view *kind)
+{
+    const struct adapter_view *config = &adapter->config;
+
+    if (context->remote == NULL) adapter_warn(context, adapter);
+    adapter_warn_calls(context, kind->config, kind->calls, kind->calls_count);
+    register_tell_config(context, base, config->file, config->base_name);
+    if (kind->gguf != NULL && kind->whole == NULL && context_text(context, "base") == NULL)
+        context_note(context,
+                     "the approval will hold only on the weights of %s; to run the adapter on "
+                     "a GGUF file that was converted from them, register that file as a base, "
+                     "and name it with --base",
+                     base);
+    note_of_modules(context, config);
 }
 
 /* Query the subject of --run. Returns false if the option is absent or the query fails. */
@@ -822,6 +833,7 @@ enum tally_err register_inspect(struct workflow_run *run, struct adapter *ret_ad
     if (!config_applies(ret_view, kind)) own.config = adapter_nothing();
     adapter_warn(run->context, &own);
     adapter_warn_calls(run->context, ret_view->config, ret_view->calls, ret_view->calls_count);
+    note_of_modules(run->context, &own.config);
     return set_facts(run, &own, kind);
 }
 

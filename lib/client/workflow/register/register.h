@@ -23,6 +23,10 @@ TALLY_NODISCARD enum tally_err register_inspect(struct workflow_run *run,
  * result lives in run->arena. Errors, reported: those of adapter_read_files(). */
 TALLY_NODISCARD enum tally_err register_find_pickles(struct workflow_run *run,
                                                      struct adapter *ret_files);
+/* Prints the notes about a version's configuration in `file`, which calls the base `base_name`.
+ * `base` is the subject of the registered base. */
+void register_tell_config(const struct command_context *context, const char *base,
+                          const char *file, const char *base_name);
 
 #define REGISTER_HOSTED_ARGUMENT "PROVIDER:ID"
 
@@ -46,6 +50,9 @@ TALLY_NODISCARD enum tally_err data_set_take(struct workflow_run *run);
  * the ledger denies it if another registration has overtaken the comparison. This function then
  * compares again without reading the files, and removes the event's id. Errors: as above. */
 TALLY_NODISCARD enum tally_err data_set_compare_again(struct workflow_run *run);
+/* Print the notes of data_set_take() for an event that a remote caller has finished, and warn
+ * of overlaps that it does not name. It needs the files in run->manifest. Errors: as above. */
+TALLY_NODISCARD enum tally_err data_set_warn(struct workflow_run *run);
 /* Remove that expected head, for a caller that cannot try again. It ignores other events. */
 void data_set_accept_races(struct workflow_run *run);
 

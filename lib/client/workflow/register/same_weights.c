@@ -7,7 +7,6 @@
 #include "client/read/mistakes.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/register/prompts.h"
-#include "client/workflow/remote.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
 
@@ -232,7 +231,7 @@ enum tally_err same_weights_tell(struct workflow_run *run)
     const struct command_context *context = run->context;
     struct owners owners = {.run = run};
 
-    if (run->repeated != NULL || remote_is_confined(context)) return TALLY_OK;
+    if (run->repeated != NULL) return TALLY_OK;
     (void)find_model(run->subject, owners.model);
     enum tally_err err = arena_open(0, &owners.arena);
 

@@ -41,6 +41,7 @@ static const struct route *const routes[] = {
     &route_named_draft,
     &route_named_draft_dry_run,
     &route_batch_dry_run,
+    &route_warnings,
     &route_signature_requests,
     &route_request_signatures,
     &route_health,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/text/base64.h"
+#include "client/read/units.h"
 #include "client/workflow/once.h"
 #include "crypto/hash.h"
 #include "output/out.h"
@@ -84,19 +85,24 @@ static json_t *why_of(const struct write_draft *draft)
 /* `follows`: the event is not the first of its batch. */
 static json_t *describe_expected(const struct write_draft *draft, bool follows)
 {
+    const bool is_stop =
+        event_is_stop(&draft->event) && !units_stops_nothing(&draft->event, draft->dry_run);
+
     if (draft->dry_run == NULL)
-        return json_pack("{s:s, s:[], s:b, s:s, s:o, s:[]}", "verdict", "unknown",
+        return json_pack("{s:s, s:[], s:b, s:s, s:o, s:[], s:b, s:b}", "verdict", "unknown",
                          "failed_rules", "precondition", 0, "why", "", "effects",
-                         write_effects_expected(NULL, false), "remarks");
+                         write_effects_expected(NULL, false), "remarks", "changes_approved", 0,
+                         "stop", is_stop);
     json_t *why = why_of(draft), *remarks = json_array();
 
     for (size_t i = 0; i < draft->dry_run->remarks_count; i++)
         out_push(remarks, member_words_remark(draft->dry_run->remarks[i]));
-    return json_pack("{s:s, s:o, s:b, s:o, s:o, s:o}", "verdict",
+    return json_pack("{s:s, s:o, s:b, s:o, s:o, s:o, s:b, s:b}", "verdict",
                      draft->dry_run->outcome.allowed ? "allow" : "deny", "failed_rules",
                      failed_rules(draft), "precondition", draft->dry_run->slip, "why",
                      why == NULL ? json_string("") : why, "effects",
-                     write_effects_expected(draft->dry_run, follows), "remarks", remarks);
+                     write_effects_expected(draft->dry_run, follows), "remarks", remarks,
+                     "changes_approved", draft->dry_run->changes_approved, "stop", is_stop);
 }
 
 /* The response has no hash and no decoded fields, so that a caller cannot sign or check
@@ -159,6 +165,31 @@ static enum tally_err post_dry_run(struct call *call)
     json_t *expected = expect_decision(call, &event, false);
 
     return expected == NULL ? TALLY_OK : call_json(call, expected);
+}
+
+static enum tally_err post_warnings(struct call *call)
+{
+    const json_t *list = json_object_get(call->body, "files");
+    struct tally_manifest files = {0};
+    struct event event;
+    enum tally_err err = writer_require(call);
+
+    if (err == TALLY_OK) err = write_request_event(call, &event);
+    if (err == TALLY_OK && list != NULL) err = write_request_files(call, list, &files);
+    if (err == TALLY_OK) err = call_client(call);
+    if (err != TALLY_OK) return err;
+    const struct warnings_query query = {.event = &event,
+                                         .files = list == NULL ? NULL : &files,
+                                         .config_file =
+                                             out_text_or_null(call->body, "config_file"),
+                                         .is_recorded = call_flag(call, "recorded")};
+    struct write_draft draft = draft_for(call);
+
+    err = write_draft_warn(&draft, &query);
+    err = err == TALLY_OK ? call_json(call, json_pack("{s:O}", "warnings", draft.notes))
+                          : refuse_unsent(call, err, &draft);
+    write_draft_end(&draft);
+    return err;
 }
 
 /* ---- batches ------------------------------------------------------------------------- */
@@ -410,14 +441,21 @@ SCHEMA(denial_schema, "Denial", "Further members of a denial.",
        TEXT("why", "The facts behind the denial, if they are known.", MAYBE),
        EFFECTS(.optional = true));
 
-SCHEMA(expected_schema, "ExpectedDecision",
-       "The decision that the event would get now. It is not a promise.",
-       TEXT("verdict",
-            "This is allow or deny, or unknown for the draft of a stop whose dry run failed."),
-       RULES, FLAG("precondition", "Only preconditions fail, which the caller can fix."),
-       TEXT("why", "The facts behind the decision, or an empty string."),
-       EFFECTS(.optional = false),
-       TEXT("remarks", "How an allowed event misses its purpose, for people.", .list = true));
+SCHEMA(
+    expected_schema, "ExpectedDecision",
+    "The decision that the event would get now. It is not a promise.",
+    TEXT("verdict",
+         "This is allow or deny, or unknown for the draft of a stop whose dry run failed."),
+    RULES, FLAG("precondition", "Only preconditions fail, which the caller can fix."),
+    TEXT("why", "The facts behind the decision, or an empty string."),
+    EFFECTS(.optional = false),
+    TEXT("remarks", "How an allowed event misses its purpose, for people.", .list = true),
+    FLAG("changes_approved",
+         "The event changes the inputs or the risk tier of another version that is approved."),
+    FLAG("stop", "The event is a stop, or has metrics that may miss a threshold."));
+
+SCHEMA(warnings_schema, "EventWarnings", "The warnings for an event. They are unverified.",
+       TEXT("warnings", "Notes and warnings for people.", .list = true));
 
 SCHEMA(command_dry_run_schema, "CommandDryRun", "The dry run of a command.", EXPECTED, NOTES);
 
@@ -444,6 +482,10 @@ static const struct route_error draft_errors[] = {
 static const struct route_error dry_run_errors[] = {
     {404, .text = "The route is off."},
     {409, .text = "The event id was used for another event."},
+    {0},
+};
+static const struct route_error warnings_errors[] = {
+    {404, .text = "The route is off."},
     {0},
 };
 static const struct route_error record_errors[] = {
@@ -474,6 +516,13 @@ WRITE_ROUTE(route_dry_run, post_dry_run, "/v1/dry-runs", "evaluateEvent",
             "before signing an event that another person has built.",
             .request = &dry_run_request_schema, .response = &expected_schema,
             .errors = dry_run_errors);
+WRITE_ROUTE(
+    route_warnings, post_warnings, "/v1/dry-runs/warnings", "findWarnings",
+    "Find the warnings for an encoded event",
+    "These are the warnings that a command adds to the remarks of a dry run. The search "
+    "can take some seconds, so record a stop first.",
+    .dry_run = true, .request = &warnings_request_schema, .response = &warnings_schema,
+    .errors = warnings_errors);
 WRITE_ROUTE(route_batch, post_batch, "/v1/batches", "recordBatch",
             "Record events that the caller has signed",
             "Sending the same batch again returns the same records.",

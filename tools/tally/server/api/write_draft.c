@@ -18,6 +18,8 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "program/allocated.h"
+#include "program/region.h"
+#include "review/concerns.h"
 #include "server/api/call.h"
 #include "server/api/erased.h"
 #include "server/api/member_words.h"
@@ -78,10 +80,10 @@ static void limit_wait(struct write_draft *draft)
     draft->remote.store = &draft->limited;
 }
 
-enum tally_err write_draft_make(struct write_draft *draft, const struct write_request *request)
+/* Prepares a run for the request, which may have no command. */
+static struct workflow_run *open_run(struct write_draft *draft,
+                                     const struct write_request *request)
 {
-    struct workflow_run *run = &draft->run;
-
     draft->remote =
         (struct command_remote){draft->store, request->artifact, hide_erased, draft, false};
     draft->context = (struct command_context){.options = request->options,
@@ -90,12 +92,19 @@ enum tally_err write_draft_make(struct write_draft *draft, const struct write_re
                                               .context = draft,
                                               .documents = &draft->documents,
                                               .remote = &draft->remote};
-    *run = (struct workflow_run){.context = &draft->context,
-                                 .row = request->row,
-                                 .cluster = cluster_of(draft->call->client),
-                                 .arena = draft->call->arena,
-                                 .signer = request->signers,
-                                 .ledger_id = &draft->call->ledger_id};
+    draft->run = (struct workflow_run){.context = &draft->context,
+                                       .row = request->row,
+                                       .cluster = cluster_of(draft->call->client),
+                                       .arena = draft->call->arena,
+                                       .signer = request->signers,
+                                       .ledger_id = &draft->call->ledger_id};
+    return &draft->run;
+}
+
+enum tally_err write_draft_make(struct write_draft *draft, const struct write_request *request)
+{
+    struct workflow_run *run = open_run(draft, request);
+
     if (draft->store != NULL && remote_asks_for_stop(run)) limit_wait(draft);
     enum tally_err err = workflow_begin(run);
 
@@ -130,7 +139,26 @@ enum tally_err write_draft_ask(struct write_draft *draft)
                      remark == NULL ? draft->dry_run->remarks[i] : json_string_value(remark));
         json_decref(remark);
     }
+    if (err == TALLY_OK && draft->run.context != NULL && !draft->skip_effects &&
+        !draft->dry_run->outcome.repeated)
+        warnings_tell_units(&draft->run, &draft->event, draft->dry_run);
     return err;
+}
+
+enum tally_err write_draft_warn(struct write_draft *draft, const struct warnings_query *query)
+{
+    const enum tally_err err =
+        warnings_tell(open_run(draft, &(struct write_request){0}), query);
+
+    if (err != TALLY_OK || !concerns_apply(query->event)) return err;
+    struct region *region = region_open();
+    const struct dossier_texts texts =
+        concerns_now_in(draft->call->client, query->event, draft->store, region);
+
+    for (size_t i = 0; i < texts.count; i++)
+        context_note(&draft->context, "warning: %s", texts.items[i]);
+    region_close(region);
+    return TALLY_OK;
 }
 
 enum tally_err write_draft_consult(struct write_draft *draft)

@@ -5,6 +5,7 @@
 #define API_WRITE_DRAFT_H
 
 #include "client/documents/documents_client.h"
+#include "client/workflow/warnings.h"
 #include "server/api/write_request.h"
 
 struct write_draft {
@@ -36,6 +37,10 @@ TALLY_NODISCARD enum tally_err write_draft_ask(struct write_draft *draft);
 /* The same before an event is signed. A stop goes on without its effects, or else without a dry
  * run, after a failure that says nothing about the event. */
 TALLY_NODISCARD enum tally_err write_draft_consult(struct write_draft *draft);
+/* Adds the warnings for an event that the caller has built to the notes, in place of the three
+ * functions above. Errors: those of warnings_tell(). */
+TALLY_NODISCARD enum tally_err write_draft_warn(struct write_draft *draft,
+                                                const struct warnings_query *query);
 /* Stores the documents that the event commits to, unless a denial is expected. With `later`, it
  * only checks that this is possible. A stop goes on without them, and sets `unstored`. Errors:
  * TALLY_E_INVALID (there is no writable store), TALLY_E_IO, and those of uploads_admit(). */

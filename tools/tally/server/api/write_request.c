@@ -146,6 +146,13 @@ const struct api_schema named_draft_request_schema = {
 SHARED_SCHEMA(dry_run_request_schema, "DryRunRequest", "An event to evaluate.",
               BASE64("event", "The encoded event."), SKIP_EFFECTS);
 
+SHARED_SCHEMA(warnings_request_schema, "WarningsRequest", "An event to find warnings for.",
+              BASE64("event", "The encoded event."),
+              LIST("files", &file_schema, "The files of a version or a data set, in any order.",
+                   MAYBE, .min = 1),
+              TEXT("config_file", "The path of the adapter's configuration file.", MAYBE),
+              FLAG("recorded", "The ledger has already allowed the event.", MAYBE));
+
 SCHEMA(signature_schema, "BatchSignature", "One signature of a batch.", PUBLIC_KEY,
        TEXT("signature",
             "The signature in hex: 64 bytes, DER for ECDSA, or 256 bytes for RS256."),
@@ -279,8 +286,8 @@ static enum tally_err take_id(struct call *call, const char *text,
 
 /* ---- artifacts ------------------------------------------------------------------------- */
 
-static enum tally_err take_files(struct call *call, const json_t *list,
-                                 struct tally_manifest *ret_manifest)
+enum tally_err write_request_files(struct call *call, const json_t *list,
+                                   struct tally_manifest *ret_manifest)
 {
     const size_t count = json_array_size(list);
     struct tally_manifest_file *files = arena_zalloc(call->arena, count, sizeof *files);
@@ -399,7 +406,7 @@ static enum tally_err take_artifact(struct call *call, const json_t *object,
     if (files == NULL && !has_root)
         return call_fail(call, TALLY_E_INVALID, "'artifact' needs 'files' or 'manifest_root'");
     enum tally_err err =
-        files == NULL ? TALLY_OK : take_files(call, files, &artifact->manifest);
+        files == NULL ? TALLY_OK : write_request_files(call, files, &artifact->manifest);
     if (err != TALLY_OK) return err;
     if (files == NULL) artifact->manifest.root = root;
     if (has_root && !hash_equal(&root, &artifact->manifest.root))

@@ -16,7 +16,8 @@ struct call;
 enum { WRITE_NAME_SIZE = 48 };
 
 extern const struct api_schema command_request_schema, draft_request_schema,
-    named_draft_request_schema, dry_run_request_schema, batch_request_schema, attached_schema;
+    named_draft_request_schema, dry_run_request_schema, batch_request_schema, attached_schema,
+    warnings_request_schema;
 extern const struct api_schema options_schema; /* generated in openapi.c */
 
 /* Returns the n-th command that the gateway offers, or NULL after the last one. */
@@ -47,6 +48,9 @@ void write_request_fingerprint(const struct write_request *request,
 
 /* Decodes the event in the body of a dry run. Further errors: those of event_decode(). */
 TALLY_NODISCARD enum tally_err write_request_event(struct call *call, struct event *ret_event);
+/* Decodes an array of files. Further errors: those of manifest_of_list(). */
+TALLY_NODISCARD enum tally_err write_request_files(struct call *call, const struct json_t *list,
+                                                   struct tally_manifest *ret_manifest);
 /* Converts the body of a batch to an encoded Batch, without verifying its signatures. Further
  * errors: those of event_decode(), and TALLY_E_SIGNERS. */
 TALLY_NODISCARD enum tally_err write_request_batch(struct call *call, struct bytes *ret_batch);

@@ -1,0 +1,104 @@
+#include "client/workflow/warnings.h"
+
+#include <jansson.h>
+#include <stdio.h>
+
+#include "base/text/out_values.h"
+#include "client/read/units.h"
+#include "client/workflow/defaults/defaults.h"
+#include "client/workflow/forms/running.h"
+#include "client/workflow/register/links.h"
+#include "client/workflow/register/register.h"
+#include "client/workflow/register/same_weights.h"
+#include "crypto/hash.h"
+#include "formats/event/json/event_describe.h"
+#include "formats/event/json/event_json.h"
+#include "formats/event/prompts.h"
+
+void warnings_tell_units(const struct workflow_run *run, const struct event *event,
+                         const struct tally_ask_result *foreseen)
+{
+    json_t *warnings = units_warnings(run->cluster, event, foreseen);
+
+    JSON_EACH (warnings, each)
+        context_note(run->context, "warning: %s", json_string_value(each));
+    json_decref(warnings);
+}
+
+static void tell_forms(const struct workflow_run *run, const struct warnings_query *query)
+{
+    json_t *forms = running_forms(run->cluster, query->event, query->is_recorded);
+    const char *remark = out_text_or_null(forms, "remark");
+
+    JSON_EACH (json_object_get(forms, "items"), item)
+        context_note(run->context, "warning: %s", out_text_in(item, "text"));
+    if (remark != NULL) context_note(run->context, "%s", remark);
+    json_decref(forms);
+}
+
+/* These warnings depend on the decision. A recorded event has no dry run of its own. */
+static void tell_of_outcome(const struct workflow_run *run, const struct warnings_query *query)
+{
+    const struct tally_ask_result *foreseen = NULL;
+
+    if (!query->is_recorded && event_is_stop(query->event) &&
+        cluster_foresee(run->cluster, query->event->bytes, false, &foreseen, NULL) != TALLY_OK)
+        foreseen = NULL;
+    warnings_tell_units(run, query->event, foreseen);
+    if (query->is_recorded || (foreseen != NULL && foreseen->outcome.allowed))
+        tell_forms(run, query);
+    if (foreseen != NULL) run->cluster.calls->free_result(foreseen);
+}
+
+static enum tally_err tell_of_version(struct workflow_run *run,
+                                      const struct warnings_query *query)
+{
+    const struct event *event = query->event;
+
+    if (event_is_hosted(event) || event_is_prompts(event)) return TALLY_OK;
+    register_tell_config(run->context, event->version_registered.base,
+                         query->config_file != NULL ? query->config_file : "the configuration",
+                         out_text_in(json_object_get(run->payload, "config"), "base_name"));
+    const enum tally_err err = links_take(run);
+
+    return err == TALLY_OK ? same_weights_tell(run) : err;
+}
+
+/* Put the run into the state in which a workflow has built the event. */
+static enum tally_err take_event(struct workflow_run *run, const struct warnings_query *query)
+{
+    const struct event *event = query->event;
+    const json_t *artifact;
+
+    (void)snprintf(run->subject, sizeof run->subject, "%s", event->subject);
+    run->now_ms = event->claimed_time_ms;
+    run->event = event_json_tree(event->bytes, run->arena);
+    if (run->event == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    run->payload = json_incref(json_object_get(run->event, event_payload_name(event->type)));
+    artifact = json_array_get(json_object_get(run->event, "artifacts"), 0);
+    (void)out_hash_in(artifact, "manifest_root", &run->manifest.root);
+    if (query->files == NULL) return TALLY_OK;
+    if (!hash_equal(&query->files->root, &run->manifest.root))
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "'files' does not have the root of the event's artifact; list "
+                             "exactly the files of that artifact");
+    run->manifest = *query->files;
+    return TALLY_OK;
+}
+
+enum tally_err warnings_tell(struct workflow_run *run, const struct warnings_query *query)
+{
+    const enum event_type type = query->event->type;
+    const struct workflow row = {.name = "", .type = type};
+    enum tally_err err = take_event(run, query);
+
+    run->row = &row;
+    if (err == TALLY_OK && type == EVENT_VERSION_REGISTERED) err = tell_of_version(run, query);
+    if (err == TALLY_OK && type == EVENT_DATASET_REGISTERED && !query->is_recorded)
+        err = data_set_warn(run);
+    if (err == TALLY_OK && type == EVENT_EVALUATION_RECORDED) find_warn_of_training_data(run);
+    if (err == TALLY_OK) tell_of_outcome(run, query);
+    run->row = NULL;
+    run->manifest = (struct tally_manifest){0}; /* it was borrowed */
+    return err;
+}

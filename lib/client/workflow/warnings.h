@@ -1,0 +1,27 @@
+/* warnings - Gives the warnings of a command for an event that its caller has built.
+ *
+ * The warnings are those of the workflows, which are called with the finished event in place of
+ * options. Nothing changes that event. They rest on unverified responses. One thread. */
+#ifndef WORKFLOW_WARNINGS_H
+#define WORKFLOW_WARNINGS_H
+
+#include "client/workflow/workflow.h"
+
+struct warnings_query {
+    const struct event *event;
+    const struct tally_manifest *files; /* of the event's artifact; or NULL */
+    const char *config_file;            /* the path of a version's configuration; or NULL */
+    bool is_recorded;                   /* the ledger has allowed the event */
+};
+
+/* Report the warnings as notes. `run` has only a remote context, a cluster, an arena and a
+ * ledger id, and needs workflow_end() afterwards. The search for a stop can take some seconds.
+ * Errors, reported: TALLY_E_INVALID (the files are not the artifact's), TALLY_E_NO_MEMORY, and
+ * those of the client. */
+TALLY_NODISCARD enum tally_err warnings_tell(struct workflow_run *run,
+                                             const struct warnings_query *query);
+/* Report units_warnings() for an event and its dry run, which may be NULL. */
+void warnings_tell_units(const struct workflow_run *run, const struct event *event,
+                         const struct tally_ask_result *foreseen);
+
+#endif
