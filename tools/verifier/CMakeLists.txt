@@ -50,7 +50,10 @@ take_files(${sources}/zlib adler32 crc32 inffast inflate inftrees zutil)
 take_files(${sources}/protobuf-c/protobuf-c protobuf-c)
 include(${top}/lib/schemas.cmake)
 add_library(libraries OBJECT ${library_files} ${generated_c})
-target_compile_options(libraries PRIVATE -w)
+# Calls and memory accesses are expensive in WebAssembly. Inlining keeps the state of SHA-256 in local variables.
+target_compile_options(libraries PRIVATE -w -flto)
+set_source_files_properties(${sodium}/crypto_hash/sha256/cp/hash_sha256_cp.c PROPERTIES
+  COMPILE_OPTIONS "-O3;-mllvm;-inline-threshold=10000")
 target_compile_definitions(libraries PRIVATE CONFIGURED NATIVE_LITTLE_ENDIAN HAVE_EXPLICIT_BZERO HAVE_STDINT_H
   _WASI_EMULATED_SIGNAL YAML_VERSION_STRING="0.2.5" YAML_VERSION_MAJOR=0 YAML_VERSION_MINOR=2 YAML_VERSION_PATCH=5)
 target_include_directories(libraries PRIVATE ${sodium}/include/sodium)
