@@ -2,8 +2,11 @@ package verifier
 
 import "github.com/tetratelabs/wazero/experimental"
 
-// staticFootprint is the number of bytes that a call touches in the module's stack and static data, rounded up.
-const staticFootprint = 512 << 10
+// These are the measured bytes of every instance, rounded up.
+const (
+	staticFootprint = 512 << 10 // what a call touches in the module's stack and static data
+	hostFootprint   = 256 << 10 // the objects of wazero and of a request
+)
 
 // A memory is the linear memory of one instance. It is never reused, so it keeps nothing of an earlier call.
 //
@@ -49,5 +52,5 @@ func (m *memory) Free() {
 	m.data, m.unmap = nil, nil
 }
 
-// footprint estimates the physical memory in bytes.
-func (m *memory) footprint() int { return len(m.data) - m.untouched }
+// footprint estimates the physical memory of the instance in bytes.
+func (m *memory) footprint() int { return len(m.data) - m.untouched + hostFootprint }
