@@ -21,6 +21,11 @@ import (
 // verified answer that c had returned before the call. Within these bounds, a dishonest
 // server can hide a revocation by repeating an earlier proof.
 func (c *Client) Check(ctx context.Context, q Question) (Answer, error) {
+	return c.check(ctx, q, c.postCheck)
+}
+
+// check sends the module's requests through ask.
+func (c *Client) check(ctx context.Context, q Question, ask func(context.Context, []byte) ([]byte, error)) (Answer, error) {
 	seen := c.seen.load()
 	call, err := q.call("check", "--quiet",
 		fmt.Sprintf("--seen-size=%d", seen.Size),
@@ -28,7 +33,7 @@ func (c *Client) Check(ctx context.Context, q Question) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
 	}
-	call.Now, call.Ask, call.Server = c.now, c.postCheck, c.url
+	call.Now, call.Ask, call.Server = c.now, ask, c.url
 	var out answerOutput
 	err = c.trust.run(ctx, call, &out)
 	c.seen.advance(out.Seen)

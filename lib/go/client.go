@@ -27,6 +27,7 @@ type Client struct {
 	token func() ([]byte, error) // or nil
 	http  http.Client
 	now   func() time.Time
+	hub   watchHub
 	seen  newestPosition // of the checks so far
 }
 

@@ -1,6 +1,7 @@
 package tally
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -14,7 +15,7 @@ import (
 )
 
 // A Registration describes a new version of a model. Its fields are the options of
-// "tally register". Version, Dir and Base are required.
+// "tally register". Version and Dir are required, and so is Base for a version without a source.
 type Registration struct {
 	Version string // MODEL/VERSION
 	Dir     string // the folder of the adapter or model
@@ -23,7 +24,12 @@ type Registration struct {
 	TrainedOn []string // the names of registered data sets
 	Merges    []string // the versions that were merged into this one
 	Quantises string   // the version of which this is a quantised copy
+	Converts  string   // the version of which this is a copy in another format
 	Run       string   // the bare name of the completed run that produced the version
+
+	// PromptsFor is a base's name or MODEL/VERSION. Dir then holds only prompts and settings for
+	// those weights, which no other field may describe.
+	PromptsFor string
 
 	Kind     tallypb.VersionKind // detected from the files by default
 	AnyFiles bool                // register the folder even if files appear to be missing
@@ -38,72 +44,62 @@ func (w *Writer) Register(ctx context.Context, r Registration, opts ...WriteOpti
 	if err != nil {
 		return Result{}, err
 	}
-	if r.Dir == "" || r.Base == "" {
-		return Result{}, errorf(ErrInvalid, "the registration of %s needs Dir and Base", r.Version)
+	if r.Dir == "" {
+		return Result{}, errorf(ErrInvalid, "the registration of %s needs Dir", r.Version)
 	}
-	base := withPrefix("base/", r.Base)
-	if strings.Count(base, "/") > 1 {
-		return Result{}, errorf(ErrInvalid, "the base %q is not a name; give the base model's registered name, and not its folder or hub id", r.Base)
-	}
-	inputs := []input{{tallypb.Rel_REL_BASE, base}}
-	for _, name := range r.TrainedOn {
-		inputs = append(inputs, input{tallypb.Rel_REL_TRAINED_ON, withPrefix("dataset/", name)})
-	}
-	sources := slices.Clone(r.Merges)
-	if r.Quantises != "" {
-		sources = append(sources, r.Quantises)
-	}
-	for _, name := range sources {
-		source, err := versionSubject(name)
-		if err != nil {
-			return Result{}, err
-		}
-		inputs = append(inputs, input{tallypb.Rel_REL_MERGES, source})
-	}
-	refs, err := w.client.resolve(ctx, inputs)
+	from, err := w.client.lineageOf(ctx, r)
 	if err != nil {
 		return Result{}, err
 	}
-	d, err := w.describe(ctx, r)
+	d, _, err := w.describe(ctx, r.Dir, append(r.options(), from.options...))
 	if err != nil {
 		return Result{}, err
 	}
-	d.event.Subject, d.event.Refs = subject, refs
+	d.event.Subject, d.event.Refs = subject, from.refs
 	payload := d.event.GetVersionRegistered()
-	payload.BaseModel, payload.Run = base, r.Run
+	payload.BaseModel, payload.Run, payload.Kind = from.base, r.Run, cmp.Or(payload.Kind, from.kind)
 	return w.record(ctx, d, opts)
 }
 
+// A description is the output of the module's command "registration".
+type description struct {
+	Event    []byte
+	Artifact struct {
+		Files      json.RawMessage
+		Inspection struct {
+			ConfigFile string `json:"config_file"`
+			Documents  []struct {
+				Kind    string
+				Content []byte
+			}
+		}
+	}
+	// Only a data set has the following members.
+	DataFiles []Hash `json:"data_files"`
+	ListedMax int    `json:"listed_max"`
+	FileList  []byte `json:"file_list"`
+
+	level uint32
+}
+
 // describe has the WebAssembly module inspect the folder.
-func (w *Writer) describe(ctx context.Context, r Registration) (*draft, error) {
-	dir, err := verifier.Path(r.Dir)
+func (w *Writer) describe(ctx context.Context, path string, options []string) (*draft, *description, error) {
+	dir, err := verifier.Path(path)
 	if err != nil {
-		return nil, pathError("the folder", err)
+		return nil, nil, pathError("the folder", err)
 	}
 	// The level only selects among digests that the module computes from the files.
 	var ledger struct {
 		Level uint32 `json:"feature_level"`
 	}
 	if err := w.client.get(ctx, "/v1/ledger", &ledger); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	args := append(r.options(), fmt.Sprint("--level=", ledger.Level), dir)
-	var description struct {
-		Event    []byte
-		Artifact struct {
-			Files      json.RawMessage
-			Inspection struct {
-				ConfigFile string `json:"config_file"`
-				Documents  []struct {
-					Kind    string
-					Content []byte
-				}
-			}
-		}
-	}
+	args := slices.Concat([]string{"registration"}, options, []string{fmt.Sprint("--level=", ledger.Level), dir})
+	description := description{level: ledger.Level}
 	output, err := verifier.Run(ctx, verifier.Call{Args: args, Host: true})
 	if err := decodeOutput(output, err, &description); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	d := &draft{event: new(tallypb.Event), files: description.Artifact.Files, configFile: description.Artifact.Inspection.ConfigFile}
 	for _, doc := range description.Artifact.Inspection.Documents {
@@ -112,14 +108,14 @@ func (w *Writer) describe(ctx context.Context, r Registration) (*draft, error) {
 	for line := range strings.Lines(messagePrefix.ReplaceAllString(output.Stderr, "")) {
 		d.notes = append(d.notes, strings.TrimSpace(line))
 	}
-	return d, proto.Unmarshal(description.Event, d.event)
+	return d, &description, proto.Unmarshal(description.Event, d.event)
 }
 
-// options returns the start of the module's command line.
+// options returns the module's options that do not depend on the ledger.
 func (r Registration) options() []string {
-	args := []string{"registration", "--describe=version"}
+	var args []string
 	if r.Kind != tallypb.VersionKind_VERSION_KIND_UNSPECIFIED {
-		args = append(args, "--kind="+strings.ToLower(strings.TrimPrefix(r.Kind.String(), "VERSION_KIND_")))
+		args = append(args, "--kind="+kindWord(r.Kind))
 	}
 	if len(r.Merges) > 0 {
 		args = append(args, "--merges="+strings.Join(r.Merges, ","))
@@ -134,6 +130,10 @@ func (r Registration) options() []string {
 		args = append(args, "--any-files")
 	}
 	return args
+}
+
+func kindWord(kind tallypb.VersionKind) string {
+	return strings.ToLower(strings.TrimPrefix(kind.String(), "VERSION_KIND_"))
 }
 
 // An input is a subject that an event refers to.

@@ -64,6 +64,9 @@ func (c *Client) Submit(ctx context.Context, event *SignedEvent) (Result, error)
 	if event == nil || len(event.batch.Events[0]) == 0 {
 		return Result{}, errorf(ErrInvalid, "the signed event is empty")
 	}
+	if event.lacksSignature() {
+		return Result{}, &CosignError{event}
+	}
 	var response struct {
 		Outcomes [1]struct{ Receipt string }
 		Notes    []string

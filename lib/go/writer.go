@@ -118,6 +118,7 @@ type draft struct {
 	dryRun  bool
 	confirm func(Forecast, []string) error
 	save    func(*SignedEvent) error
+	cosigns *SignedEvent
 
 	notes    []string
 	forecast Forecast
@@ -145,6 +146,9 @@ func (w *Writer) record(ctx context.Context, d *draft, opts []WriteOption) (resu
 		if err := opt(d); err != nil {
 			return Result{}, err
 		}
+	}
+	if d.cosigns != nil {
+		return w.cosign(ctx, d)
 	}
 	if err := w.setEnvelope(ctx, d); err != nil {
 		return Result{}, err

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"tally.example/tally.git/lib/go/tallypb"
 )
 
 // background runs a program until the test ends.
@@ -71,6 +73,8 @@ func TestWriterInOperation(t *testing.T) {
 		}
 		_, err := writer.RequestApproval(ctx, ApprovalRequest{Version: "scorer/2", Environment: "production", Reason: "It would be lost."})
 		wantError(t, err, ErrInvalid)
+		need(writer.RegisterDataset(ctx, DatasetRegistration{Dataset: "large", Dir: f.writeFolder("large", shards(0, 70)...)}))
+		need(writer.Retire(ctx, Retirement{Version: "scorer/2", Cause: tallypb.EndCause_END_CAUSE_AGE, Comment: "A stop is recorded."}))
 	})
 
 	t.Run("outside witnesses", func(t *testing.T) {

@@ -74,7 +74,7 @@ set(patterns
   lib/artifact/formats/{gguf,inflate,onnx,pickle,safetensors,zip}.c
   lib/governance/{authority,eligibility,eligibility/legacy,policy,proof,rule_table,state,state/legacy}/*.c
   lib/client/{command_context,workflow/workflow,workflow/workflow_documents,read/names}.c
-  lib/client/workflow/register/{adapter_text,contents,description,differences,folder,prompts,register}.c
+  lib/client/workflow/register/{adapter_text,contents,data_files,description,differences,folder,prompts,register}.c
   lib/client/documents/{document,documents}.c
   lib/client/gate/{cache,gate,gate_files,identities,kept,layers,result}.c
   lib/{config/config,ledger/replay/replay}.c

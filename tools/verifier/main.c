@@ -107,6 +107,7 @@ int main(int argc, char **argv)
     if (argc >= 4 && strcmp(argv[1], "receipts") == 0)
         return (int)receipts_verify(&cli, argv[2], argv + 3);
     if (argc == 3 && strcmp(argv[1], "trust") == 0) return (int)describe_trust(&cli, argv[2]);
+    if (argc == 3 && strcmp(argv[1], "root") == 0) return (int)registration_root(&cli, argv[2]);
     if (argc >= 3 && strcmp(argv[1], "registration") == 0)
         return (int)registration_describe(&cli, argv + 2);
     if (argc == 4 && strcmp(argv[1], "files") == 0 &&
@@ -119,6 +120,6 @@ int main(int argc, char **argv)
     output.command = NULL;
     cli_note(&cli, "the command or its arguments are unknown; use 'interface', 'verify ...', "
                    "'check ...', 'receipts TRUST_FILE RECEIPT...', 'registration ... DIR', "
-                   "'trust FILE' or 'files model|whole DIR'");
+                   "'root PATH', 'trust FILE' or 'files model|whole DIR'");
     return CLI_USAGE;
 }

@@ -1,11 +1,13 @@
 #include "registration.h"
 
+#include <jansson.h>
 #include <string.h>
 
 #include "base/count.h"
 #include "base/text/decimal.h"
 #include "base/text/text.h"
 #include "client/workflow/register/description.h"
+#include "client/workflow/register/folder.h"
 #include "output/out.h"
 
 /* Returns false unless the word is --NAME or --NAME=VALUE for one of the options. */
@@ -27,7 +29,8 @@ enum tally_err registration_describe(struct cli *cli, char **words)
     struct tally_option options[] = {{.name = "describe"},     {.name = "kind"},
                                      {.name = "merges"},       {.name = "quantises"},
                                      {.name = "any-files"},    {.name = "withhold"},
-                                     {.name = "store-anyway"}, {.name = "level"}};
+                                     {.name = "store-anyway"}, {.name = "level"},
+                                     {.name = "source-kind"},  {.name = "weights-root"}};
     struct json_t *description = NULL;
     uint64_t number = 0;
 
@@ -46,7 +49,23 @@ enum tally_err registration_describe(struct cli *cli, char **words)
     if (level != NULL &&
         (!decimal_parse(level, strlen(level), UINT32_MAX, &number) || number == 0))
         return cli_usage(cli, "--level must be a feature level, such as 6");
-    const enum tally_err err = description_make(&context, cli->arena, &description);
+    const enum tally_err err = text_same(context_text(&context, "describe"), "dataset")
+                                   ? description_of_data(&context, cli->arena, &description)
+                                   : description_make(&context, cli->arena, &description);
 
     return err == TALLY_OK ? out_json(cli->output, description) : err;
+}
+
+enum tally_err registration_root(struct cli *cli, const char *path)
+{
+    struct tally_manifest manifest = {0};
+
+    cli->output->command = "root";
+    output_begin(cli->output);
+    enum tally_err err = folder_or_file_read(&cli->output->reporter, path, &manifest);
+
+    if (err == TALLY_OK)
+        err = cli_json(cli, "{s:o}", "manifest_root", out_json_hash(manifest.root.bytes));
+    tally_manifest_free(&manifest);
+    return err;
 }

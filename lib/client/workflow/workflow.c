@@ -927,6 +927,7 @@ void workflow_end(struct workflow_run *run)
     json_decref(run->payload);
     json_decref(run->event);
     json_decref(run->earlier);
+    json_decref(run->sources);
     tally_manifest_free(&run->manifest);
     if (run->approvals != NULL) run->cluster.calls->free_result(run->approvals);
     if (run->serving != NULL) run->cluster.calls->free_result(run->serving);

@@ -24,6 +24,7 @@
 #include "client/workflow/register/data_files.h"
 #include "client/workflow/register/data_sources.h"
 #include "client/workflow/register/folder.h"
+#include "client/workflow/remote.h"
 #include "client/workflow/workflow.h"
 #include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
@@ -501,6 +502,28 @@ static enum tally_err offer_splits(struct workflow_run *run, struct search *sear
     return TALLY_OK;
 }
 
+/* A draft is never changed, so its caller is told the sources, and can ask for another one. */
+static enum tally_err suggest_sources(struct workflow_run *run, const struct search *search)
+{
+    const struct command_remote *remote = run->context->remote;
+    bool added = false;
+
+    if (remote == NULL || remote->artifact == NULL || !remote->artifact->is_draft)
+        return TALLY_OK;
+    struct workflow_run local = {.context = &(struct command_context){0},
+                                 .cluster = run->cluster,
+                                 .payload = json_deep_copy(run->payload)};
+
+    if (local.payload == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    memcpy(local.subject, run->subject, sizeof local.subject);
+    const enum tally_err err = data_sources_declare(&local, &search->overlaps, false, &added);
+
+    if (err == TALLY_OK && added)
+        run->sources = json_incref(json_object_get(local.payload, "derived_from"));
+    json_decref(local.payload);
+    return err == TALLY_OK ? err : context_fail(run->context, err, &local.diag);
+}
+
 /* The sources decide which files of a large data set are listed, so a new source needs a second
  * comparison. */
 static enum tally_err compare(struct workflow_run *run, struct search *search, bool may_ask)
@@ -515,6 +538,7 @@ static enum tally_err compare(struct workflow_run *run, struct search *search, b
     search->overlaps.lists = &search->lists;
     if (err == TALLY_OK)
         err = data_sources_declare(run, &search->overlaps, may_ask, &has_new_source);
+    if (err == TALLY_OK && may_ask) err = suggest_sources(run, search);
     if (err == TALLY_OK && may_ask) err = offer_splits(run, search);
     if (err != TALLY_OK || !has_new_source || search->files.count <= OVERLAPS_LISTED_MAX)
         return err;

@@ -5,16 +5,21 @@
 
 #include <jansson.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "artifact/file_list.h"
 #include "artifact/kind.h"
 #include "base/text/base64.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/workflow/register/adapter_text.h"
 #include "client/workflow/register/contents.h"
+#include "client/workflow/register/data_files.h"
 #include "client/workflow/register/folder.h"
+#include "client/workflow/register/prompts.h"
 #include "client/workflow/register/register.h"
 #include "crypto/hash.h"
+#include "formats/event/event_terms.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
 
@@ -147,6 +152,21 @@ static enum tally_err inspect(struct description *description)
                : register_find_pickles(run, &description->adapter);
 }
 
+/* Turns the artifact of run->event into that of prompts for the weights with this root. */
+static enum tally_err bind_prompts(struct description *description, const char *root)
+{
+    struct workflow_run *run = &description->run;
+    struct prompts_weights weights = {.base = ""};
+
+    if (!bytes_unhex(root, strlen(root), weights.root.bytes, sizeof weights.root.bytes))
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--weights-root: the value must be 64 lower-case hex digits");
+    const enum tally_err err = prompts_set_artifact(run, &weights);
+
+    if (err != TALLY_OK || description->adapter.pickles_count == 0) return err;
+    return workflow_set(run, "pickle", json_true());
+}
+
 static enum tally_err put_event(struct description *description, json_t *result)
 {
     struct workflow_run *run = &description->run;
@@ -155,18 +175,68 @@ static enum tally_err put_event(struct description *description, json_t *result)
 
     folder_weights_at((uint32_t)context_number(run->context, "level", LEVEL_NEWEST), &weights);
     folder_warn_of_omitted(run->context, &weights);
-    json_t *event = json_pack(
+    run->event = json_pack(
         "{s:o, s:O*}", "artifacts",
         workflow_artifacts(run, description->is_base ? "weights" : "adapter", &weights),
         "version_registered", description->is_base ? NULL : run->payload);
-    const enum tally_err err = event == NULL
-                                   ? TALLY_E_NO_MEMORY
-                                   : event_json_decode(event, run->arena, &encoded, &run->diag);
+    if (run->event == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    enum tally_err err = TALLY_OK;
 
-    json_decref(event);
+    if (!description->is_version && !description->is_base)
+        err = bind_prompts(description, context_text(run->context, "weights-root"));
+    if (err != TALLY_OK) return err;
+    err = event_json_decode(run->event, run->arena, &encoded, &run->diag);
     if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     return workflow_put(run, result, "event", base64_json(encoded));
 }
+
+/* ---- data sets --------------------------------------------------------------------------- */
+
+static enum tally_err describe_data(struct workflow_run *run, json_t **ret_description)
+{
+    const struct tally_manifest *manifest = &run->manifest;
+    struct weight_digests weights = {.count = 0};
+    struct data_files files = {.count = 0};
+    struct bytes encoded = {0};
+    enum tally_err err = folder_hash(run, NULL);
+
+    if (err != TALLY_OK) return err;
+    folder_tell(run->context, manifest);
+    err = folder_check(run->context, run->context->directory, manifest, false);
+    if (err != TALLY_OK) return err;
+    err = weights_of_data(manifest, &weights);
+    if (err == TALLY_OK) err = data_files_of(manifest, run->arena, &files);
+    if (err != TALLY_OK) return context_fail(run->context, err, NULL);
+    folder_weights_at((uint32_t)context_number(run->context, "level", LEVEL_NEWEST), &weights);
+    run->event = json_pack("{s:o}", "artifacts", workflow_artifacts(run, "data", &weights));
+    if (run->event == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    err = event_json_decode(run->event, run->arena, &encoded, &run->diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
+    const struct bytes list = file_list_of(manifest, run->arena);
+
+    *ret_description =
+        json_pack("{s:{s:o}, s:o, s:o, s:i, s:o*}", "artifact", "files",
+                  description_files(manifest), "event", base64_json(encoded), "data_files",
+                  hashes_json(files.digests, (uint32_t)files.count), "listed_max",
+                  manifest->files_count == 1 ? 0 : EVENT_DATA_FILES_LISTED_MAX, "file_list",
+                  list.data == NULL ? NULL : base64_json(list));
+    return *ret_description == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL)
+                                    : TALLY_OK;
+}
+
+enum tally_err description_of_data(const struct command_context *context, struct arena *arena,
+                                   json_t **ret_description)
+{
+    const struct workflow row = {.type = EVENT_DATASET_REGISTERED};
+    struct workflow_run run = {.context = context, .row = &row, .arena = arena};
+    const enum tally_err err = describe_data(&run, ret_description);
+
+    json_decref(run.event);
+    tally_manifest_free(&run.manifest);
+    return err;
+}
+
+/* ---- models and prompts ------------------------------------------------------------------ */
 
 enum tally_err description_make(const struct command_context *context, struct arena *arena,
                                 json_t **ret_description)
@@ -190,10 +260,13 @@ enum tally_err description_make(const struct command_context *context, struct ar
     if (err == TALLY_OK)
         err = workflow_put(&description.run, result, "artifact", artifact_json(&description));
     /* The artifact of prompts depends on the model that they are for. */
-    if (err == TALLY_OK && (is_version || is_base)) err = put_event(&description, result);
+    if (err == TALLY_OK &&
+        (is_version || is_base || context_text(context, "weights-root") != NULL))
+        err = put_event(&description, result);
     if (err == TALLY_OK) *ret_description = json_incref(result);
     json_decref(result);
     json_decref(description.documents);
+    json_decref(description.run.event);
     json_decref(description.run.payload);
     tally_manifest_free(&description.run.manifest);
     return err;

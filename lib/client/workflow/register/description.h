@@ -25,6 +25,12 @@ TALLY_NODISCARD enum tally_err description_make(const struct command_context *co
                                                 struct arena *arena,
                                                 struct json_t **ret_description);
 
+/* The same for a data set, whose only option is "level". docs/reference/wasm.md defines the
+ * result, and the options "source-kind" and "weights-root" of description_make(). */
+TALLY_NODISCARD enum tally_err description_of_data(const struct command_context *context,
+                                                   struct arena *arena,
+                                                   struct json_t **ret_description);
+
 /* These return the members `files` and `weights` of an artifact; NULL without memory. */
 struct json_t *description_files(const struct tally_manifest *manifest);
 struct json_t *description_weights(const struct weight_digests *weights);

@@ -823,10 +823,12 @@ static enum tally_err set_facts(struct workflow_run *run, const struct adapter *
 enum tally_err register_inspect(struct workflow_run *run, struct adapter *ret_adapter,
                                 struct kind_view *ret_view)
 {
+    const char *word = context_text(run->context, "source-kind");
+    const enum kind source = word == NULL ? KIND_UNKNOWN : kind_of_word(word);
     enum kind kind = KIND_UNKNOWN;
     enum tally_err err = inspect_files(run, ret_adapter, ret_view);
 
-    if (err == TALLY_OK) err = choose_kind(run, ret_view, KIND_UNKNOWN, &kind);
+    if (err == TALLY_OK) err = choose_kind(run, ret_view, source, &kind);
     if (err != TALLY_OK) return err;
     struct adapter own = *ret_adapter;
 

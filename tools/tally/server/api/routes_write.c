@@ -114,10 +114,11 @@ static json_t *describe_draft(const struct write_draft *draft)
 
     if (text == NULL) return NULL;
     base64_encode(event.data, event.size, text);
-    return json_pack("{s:s%, s:o, s:o, s:O, s:o*}", "event", text, BASE64_TEXT_SIZE(event.size),
-                     "expected", describe_expected(draft, false), "salts",
-                     write_draft_salts(draft), "notes", draft->notes, "recorded",
-                     draft->found == 0 ? NULL : out_json_number(draft->found));
+    return json_pack("{s:s%, s:o, s:o, s:O, s:o*, s:O*}", "event", text,
+                     BASE64_TEXT_SIZE(event.size), "expected", describe_expected(draft, false),
+                     "salts", write_draft_salts(draft), "notes", draft->notes, "recorded",
+                     draft->found == 0 ? NULL : out_json_number(draft->found), "sources",
+                     draft->run.sources);
 }
 
 static enum tally_err post_draft(struct call *call)
@@ -469,6 +470,10 @@ SCHEMA(draft_result_schema, "Draft", "An unsigned event.",
               "The option `once` found the same event in this record, and `event` is that "
               "event. Fetch and verify its receipt instead of signing.",
               MAYBE),
+       TEXT("sources",
+            "The sources that `tally dataset register` would record, if it would add one. To "
+            "record them, request another draft with the option `derived-from`.",
+            .list = true, MAYBE),
        NOTES);
 
 /* ---- routes -------------------------------------------------------------------------- */

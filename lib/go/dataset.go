@@ -1,0 +1,265 @@
+package tally
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+
+	"tally.example/tally.git/lib/go/tallypb"
+)
+
+// A DatasetRegistration describes a new data set. Dataset and Dir are required.
+type DatasetRegistration struct {
+	Dataset string // the name in the ledger, such as "loans-2025"
+	Dir     string // the folder, or the only file
+
+	Name     string // its name at its source; Dataset by default
+	Source   string // where the data were obtained
+	Revision string
+	Licence  string // an SPDX identifier or expression
+	Class    tallypb.DataClass
+
+	// DerivedFrom is what the data were made from: data sets, base/NAME or MODEL/VERSION.
+	DerivedFrom []string
+	// SharesFilesWith names data sets with a common file that the comparison cannot find.
+	SharesFilesWith []string
+}
+
+const (
+	dataFileAlias = "data-file"
+	levelOverlaps = 5 // the feature level from which a registration lists data files
+)
+
+// RegisterDataset records a data set, as "tally dataset register" does. The data set inherits the
+// withdrawals and quarantines of every data set that has one of its data files.
+//
+// The server compares the files with those of other data sets, and so receives their paths, sizes
+// and hashes. Before signing, RegisterDataset verifies that each file that the server selects is
+// in the folder, and that each data set that the server names has one of the files.
+func (w *Writer) RegisterDataset(ctx context.Context, r DatasetRegistration, opts ...WriteOption) (Result, error) {
+	subject, err := datasetSubject(r.Dataset)
+	if err != nil {
+		return Result{}, err
+	}
+	payload, err := r.payload(subject)
+	if err != nil {
+		return Result{}, err
+	}
+	d, facts, err := w.describe(ctx, r.Dir, []string{"--describe=dataset"})
+	if err != nil {
+		return Result{}, err
+	}
+	d.event.Subject, d.event.Payload = subject, &tallypb.Event_DatasetRegistered{DatasetRegistered: payload}
+	if facts.level >= levelOverlaps {
+		if err := w.connect(ctx, d, facts); err != nil {
+			return Result{}, err
+		}
+	}
+	return w.record(ctx, d, opts)
+}
+
+func (r DatasetRegistration) payload(subject string) (*tallypb.DatasetRegistered, error) {
+	if r.Dir == "" {
+		return nil, errorf(ErrInvalid, "the registration of %s needs Dir", subject)
+	}
+	sources, err := sortedSubjects(r.DerivedFrom, sourceSubject)
+	if err != nil {
+		return nil, err
+	}
+	overlaps, err := sortedSubjects(r.SharesFilesWith, datasetSubject)
+	return &tallypb.DatasetRegistered{
+		Name:            cmp.Or(r.Name, path.Base(subject)),
+		Source:          r.Source,
+		Revision:        r.Revision,
+		Licence:         r.Licence,
+		DataClass:       r.Class,
+		DerivedFrom:     sources,
+		SharesFilesWith: overlaps,
+	}, err
+}
+
+func sourceSubject(name string) (string, error) {
+	if subject, err := datasetSubject(name); err == nil {
+		return subject, nil
+	}
+	if subject, err := baseSubject(name); err == nil {
+		return subject, nil
+	}
+	return versionSubject(name)
+}
+
+func sortedSubjects(names []string, expand func(string) (string, error)) ([]string, error) {
+	var subjects []string
+	for _, name := range names {
+		subject, err := expand(name)
+		if err != nil {
+			return nil, err
+		}
+		subjects = append(subjects, subject)
+	}
+	slices.Sort(subjects)
+	return slices.Compact(subjects), nil
+}
+
+// connect adds the files and the names by which findings pass between data sets.
+func (w *Writer) connect(ctx context.Context, d *draft, facts *description) (err error) {
+	payload, artifact := d.event.GetDatasetRegistered(), d.event.Artifacts[0]
+	own := map[Hash]bool{}
+	for _, digest := range facts.DataFiles {
+		own[digest] = true
+	}
+	// A repeated call takes over the recorded links, whatever has been registered since.
+	recorded, root, err := w.client.lookupRoot(ctx, d.event.Subject)
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	if err == nil && bytes.Equal(root, artifact.ManifestRoot) {
+		return w.client.recallLinks(ctx, d.event, recorded.GetDatasetRegistered(), own)
+	}
+	suggested, err := w.suggestDataset(ctx, d)
+	if err == nil && len(suggested.Sources) > 0 { // the sources decide which files are listed
+		given := payload.DerivedFrom
+		if payload.DerivedFrom, err = w.client.withOverlaps(ctx, given, suggested.Sources, d.event, own); err != nil {
+			return err
+		}
+		for _, source := range payload.DerivedFrom {
+			if !slices.Contains(given, source) {
+				d.notef("%s holds every data file of %s, so it is declared as a source", source, d.event.Subject)
+			}
+		}
+		suggested, err = w.suggestDataset(ctx, d)
+	}
+	if err != nil {
+		return err
+	}
+	d.note(suggested.Notes...)
+	named := suggested.event.GetDatasetRegistered().GetSharesFilesWith()
+	if payload.SharesFilesWith, err = w.client.withOverlaps(ctx, payload.SharesFilesWith, named, d.event, own); err != nil {
+		return err
+	}
+	if len(suggested.event.Commitments) > 0 && len(facts.FileList) > 0 {
+		d.documents = []document{{kind: "file_list", content: facts.FileList, ofFolder: true}}
+	}
+	return listDataFiles(artifact, suggested.event, own, min(len(own), facts.ListedMax))
+}
+
+func (w *Writer) suggestDataset(ctx context.Context, d *draft) (suggestion, error) {
+	payload := d.event.GetDatasetRegistered()
+	suggested, err := w.suggest(ctx, "dataset-register", map[string]string{
+		"dataset":           d.event.Subject,
+		"licence":           payload.Licence,
+		"derived-from":      strings.Join(payload.DerivedFrom, ","),
+		"shares-files-with": strings.Join(payload.SharesFilesWith, ","),
+	}, d.files)
+	if httpStatus(err) == http.StatusRequestEntityTooLarge {
+		return suggestion{}, errorf(ErrTooLarge, "%s has %d files, which are too many for the server to compare; "+
+			"register it with 'tally dataset register': %w", d.event.Subject, d.event.Artifacts[0].FileCount, err)
+	}
+	return suggested, err
+}
+
+// listDataFiles adds the files that the server has selected, which must be count of its own.
+func listDataFiles(artifact *tallypb.Artifact, suggested *tallypb.Event, own map[Hash]bool, count int) error {
+	listed := map[Hash]bool{}
+	for _, other := range suggested.Artifacts {
+		for _, alias := range other.Aliases {
+			if digest := asHash(alias.Digest); alias.Kind == dataFileAlias && own[digest] && !listed[digest] {
+				listed[digest] = true
+				artifact.Aliases = append(artifact.Aliases, &tallypb.Alias{Kind: dataFileAlias, Digest: digest[:]})
+			}
+		}
+	}
+	if len(listed) != count {
+		return errorf(ErrMismatch, "the server's draft lists %d of the folder's data files instead of %d; nothing was signed", len(listed), count)
+	}
+	return nil
+}
+
+// recallLinks adds the recorded links that the first call can have added.
+func (c *Client) recallLinks(ctx context.Context, event *tallypb.Event, recorded *tallypb.DatasetRegistered, own map[Hash]bool) error {
+	payload := event.GetDatasetRegistered()
+	sources, err := c.withOverlaps(ctx, payload.DerivedFrom, recorded.DerivedFrom, event, own)
+	if err == nil {
+		payload.DerivedFrom = sources
+	} else if !errors.Is(err, ErrMismatch) { // otherwise the caller named other sources then
+		return err
+	}
+	payload.SharesFilesWith, err = sortedSubjects(slices.Concat(payload.SharesFilesWith, recorded.SharesFilesWith), datasetSubject)
+	return err
+}
+
+// withOverlaps returns the sorted union of two lists of subjects. Each one that only the server
+// suggests must be a data set with a common file.
+func (c *Client) withOverlaps(ctx context.Context, given, suggested []string, event *tallypb.Event, own map[Hash]bool) ([]string, error) {
+	all := slices.Clone(given)
+	for _, subject := range suggested {
+		if slices.Contains(all, subject) {
+			continue
+		}
+		common, err := c.hasCommonFile(ctx, subject, event.Artifacts[0], own)
+		if err != nil {
+			return nil, err
+		}
+		if !common {
+			return nil, errorf(ErrMismatch, "the server links %s with %.200s, but no common file can be verified; nothing was signed; "+
+				"if the link is right, name that data set in SharesFilesWith or DerivedFrom", event.Subject, subject)
+		}
+		all = append(all, subject)
+	}
+	slices.Sort(all)
+	return all, nil
+}
+
+// hasCommonFile reads a data set's verified registration, and the file list that it commits to.
+func (c *Client) hasCommonFile(ctx context.Context, subject string, artifact *tallypb.Artifact, own map[Hash]bool) (bool, error) {
+	if !strings.HasPrefix(subject, "dataset/") {
+		return false, nil
+	}
+	other, root, err := c.lookupRoot(ctx, subject)
+	if err != nil || bytes.Equal(root, artifact.ManifestRoot) {
+		return err == nil, err
+	}
+	for _, alias := range other.Artifacts[0].Aliases {
+		isShared := func(a *tallypb.Alias) bool { return bytes.Equal(a.Digest, alias.Digest) }
+		if own[asHash(alias.Digest)] || slices.ContainsFunc(artifact.Aliases, isShared) {
+			return true, nil
+		}
+	}
+	at := slices.IndexFunc(other.Commitments, func(c *tallypb.Commitment) bool { return c.Kind == "file_list" })
+	if at < 0 {
+		return false, nil
+	}
+	list := document{kind: "file_list", ofFolder: true}
+	err = c.get(ctx, fmt.Sprintf("/v1/documents/%x", other.Commitments[at].Hash), &list.content)
+	if httpStatus(err)/100 == 4 { // the list is missing, erased or outside the token's scope
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	committed := new(tallypb.Event)
+	list.commit(committed, (&draft{documents: []document{list}}).salt(list, other))
+	if !bytes.Equal(committed.Commitments[0].Hash, other.Commitments[at].Hash) {
+		return false, nil
+	}
+	for line := range strings.Lines(string(list.content)) {
+		text, _, _ := strings.Cut(line, " ")
+		if digest, err := ParseHash(text); err == nil && own[digest] {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// asHash returns the zero value unless digest has the size of a hash.
+func asHash(digest []byte) Hash {
+	if len(digest) != len(Hash{}) {
+		return Hash{}
+	}
+	return Hash(digest)
+}

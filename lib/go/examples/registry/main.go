@@ -1,0 +1,149 @@
+// Registry does the whole job of a model registry: it registers a base, a data set, a model and
+// a version, gets the version approved, watches it, and revokes it.
+//
+//	registry KEY_DIR BASE_DIR DATA_DIR ADAPTER_DIR
+//
+// It reads TALLY_GATEWAY (a URL), TALLY_TOKEN and TALLY_TRUST from the environment. KEY_DIR has
+// the keys alice, bob and carol of "tally sandbox start". In production, each key is held by
+// another process.
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"path/filepath"
+	"time"
+
+	tally "tally.example/tally.git/lib/go"
+	"tally.example/tally.git/lib/go/tallypb"
+)
+
+const version, environment = "ranker/1", "production"
+
+func main() {
+	log.SetFlags(0)
+	if len(os.Args) != 5 {
+		log.Fatal("usage: registry KEY_DIR BASE_DIR DATA_DIR ADAPTER_DIR")
+	}
+	r := registry{keys: os.Args[1], base: os.Args[2], data: os.Args[3], adapter: os.Args[4]}
+	if err := r.run(context.Background()); err != nil {
+		log.Fatal(err)
+	}
+}
+
+type registry struct {
+	keys, base, data, adapter string
+
+	client            *tally.Client
+	alice, bob, carol *tally.Writer
+}
+
+func (r *registry) run(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{r.connect, r.register, r.approve} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // releases the watch
+	watch, err := r.client.Watch(ctx, tally.Question{Environment: environment, Dir: r.adapter, BaseDir: r.base}, time.Minute)
+	if err != nil {
+		return err
+	}
+	fmt.Println(version, "may run")
+	if err := r.revoke(ctx); err != nil {
+		return err
+	}
+	if err := watch.Wait(); !errors.Is(err, tally.ErrRevoked) {
+		return err
+	}
+	fmt.Println(version, "is revoked")
+	return nil
+}
+
+func (r *registry) connect(ctx context.Context) error {
+	trust, err := tally.LoadTrust(ctx, os.Getenv("TALLY_TRUST"))
+	if err != nil {
+		return err
+	}
+	if r.client, err = tally.NewClient(os.Getenv("TALLY_GATEWAY"), trust, tally.WithToken(os.Getenv("TALLY_TOKEN"))); err != nil {
+		return err
+	}
+	for name, writer := range map[string]**tally.Writer{"alice": &r.alice, "bob": &r.bob, "carol": &r.carol} {
+		key, err := tally.LoadKey(filepath.Join(r.keys, name))
+		if err != nil {
+			return err
+		}
+		if *writer, err = r.client.NewWriter(name, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// logged prints the warnings of a call, and returns its error.
+func logged(result tally.Result, err error) error {
+	for _, note := range result.Notes {
+		log.Println(note)
+	}
+	return err
+}
+
+func (r *registry) register(ctx context.Context) error {
+	base := tally.BaseRegistration{Base: "tiny", Dir: r.base, HubID: "acme/tiny", Licence: "apache-2.0"}
+	if err := logged(r.alice.RegisterBase(ctx, base, tally.Once())); err != nil {
+		return err
+	}
+	data := tally.DatasetRegistration{Dataset: "clicks", Dir: r.data, Licence: "cc-by-4.0", Class: tallypb.DataClass_DATA_CLASS_INTERNAL}
+	if err := logged(r.alice.RegisterDataset(ctx, data, tally.Once())); err != nil {
+		return err
+	}
+	model := tally.Model{Model: "ranker", Owner: "alice", RiskTier: tallypb.RiskTier_RISK_TIER_LOW}
+	if err := logged(r.alice.CreateModel(ctx, model, tally.Once())); err != nil {
+		return err
+	}
+	adapter := tally.Registration{Version: version, Dir: r.adapter, Base: "tiny", TrainedOn: []string{"clicks"}}
+	return logged(r.alice.Register(ctx, adapter, tally.Once()))
+}
+
+func (r *registry) approve(ctx context.Context) error {
+	evaluation := tally.Evaluation{
+		Version: version, Category: tallypb.Category_CATEGORY_QUALITY,
+		Suite: "holdout", Tests: sha256.Sum256([]byte("the contents of the test file")),
+		Metrics: []tally.Metric{{Name: "accuracy", Value: 0.93}},
+	}
+	if err := logged(r.alice.Evaluate(ctx, evaluation, tally.Once())); err != nil {
+		return err
+	}
+	request, err := r.alice.RequestApproval(ctx, tally.ApprovalRequest{Version: version, Environment: environment})
+	if err := logged(request, err); err != nil {
+		return err
+	}
+	if err := logged(r.bob.Approve(ctx, tally.Vote{Version: version, Environment: environment, Request: request.EventHash})); err != nil {
+		return err
+	}
+	return logged(r.carol.Promote(ctx, tally.Promotion{Version: version, Environment: environment}, tally.Once()))
+}
+
+// revoke needs two people. Bob has only Carol's public key, and would send her the event as JSON.
+func (r *registry) revoke(ctx context.Context) error {
+	text, err := os.ReadFile(filepath.Join(r.keys, "carol.pub"))
+	if err != nil {
+		return err
+	}
+	carolsKey, err := tally.ParsePublicKey(text)
+	if err != nil {
+		return err
+	}
+	revocation := tally.Revocation{Version: version, Cause: tallypb.EndCause_END_CAUSE_SAFETY}
+	_, err = r.bob.Revoke(ctx, revocation, tally.AwaitCosigner(carolsKey, tallypb.Meaning_MEANING_APPROVE))
+	var waiting *tally.CosignError
+	if !errors.As(err, &waiting) {
+		return err
+	}
+	return logged(r.carol.Revoke(ctx, revocation, tally.Cosign(waiting.Event)))
+}

@@ -1,0 +1,27 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	tally "tally.example/tally.git/lib/go"
+	"tally.example/tally.git/lib/go/internal/tallytest"
+)
+
+func TestWholeJob(t *testing.T) {
+	l := tallytest.Start(t)
+	t.Setenv("TALLY_GATEWAY", l.URL)
+	t.Setenv("TALLY_TOKEN", l.Token)
+	t.Setenv("TALLY_TRUST", l.TrustFile)
+	r := registry{keys: l.Path(), base: l.Path("base"), data: t.TempDir(), adapter: l.Path("adapter")}
+	if err := os.WriteFile(filepath.Join(r.data, "clicks.csv"), []byte("query,click\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.run(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if output, status := l.Try("check", "--environment=production", "adapter"); status != int(tally.ErrRevoked) {
+		t.Errorf("the command's check has the status %d: %s", status, output)
+	}
+}
