@@ -16,6 +16,7 @@
 #include "client/members.h"
 #include "client/objection.h"
 #include "client/perform.h"
+#include "client/proof_age.h"
 #include "client/reach.h"
 #include "client/rpc/rpc.h"
 #include "formats/receipt/trust_chain.h"
@@ -51,6 +52,7 @@ struct tally_client {
     struct members_tls tls;
     struct trust_memo trust_memo;
     uint32_t timeout_ms;
+    uint32_t proof_age_ms;
     uint32_t answer_ms;             /* a decaying maximum of the response times */
     uint32_t unshared_checks;       /* how many more checks omit `earlier_size_min` */
     uint32_t checks_with_all_links; /* and how many omit `known_config` */
@@ -538,6 +540,16 @@ bool client_next_check_omits_links(struct tally_client *client)
 const char *client_ca_file(const struct tally_client *client)
 {
     return client == NULL ? NULL : client->tls.path;
+}
+
+uint32_t client_proof_age_ms(const struct tally_client *client)
+{
+    return client->proof_age_ms;
+}
+
+void client_set_proof_age_ms(struct tally_client *client, uint32_t age_ms)
+{
+    client->proof_age_ms = age_ms;
 }
 
 struct trust_memo *client_trust_memo(struct tally_client *client)

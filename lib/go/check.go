@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"time"
 )
 
 // Check asks whether an artifact may run now, as "tally check" does.
@@ -17,27 +18,42 @@ import (
 // the answer is the zero value, and the artifact must not run either.
 //
 // A yes comes from a status proof of q that satisfies the trust file. The proof is at most
-// 10 minutes old, and is no older than the trust file's checkpoint or the proof of any
-// verified answer that c had returned before the call. Within these bounds, a dishonest
-// server can hide a revocation by repeating an earlier proof.
+// 10 minutes old (see [WithMaxProofAge]), and no older than the trust file's checkpoint. It
+// also follows every stop of the artifact or its inputs that c has verified, by a check, a
+// receipt or [Client.Follow]; otherwise the error is [ErrStale]. Within these bounds, a
+// dishonest server can hide another revocation by repeating an earlier proof.
 func (c *Client) Check(ctx context.Context, q Question) (Answer, error) {
 	return c.check(ctx, q, c.postCheck)
 }
 
 // check sends the module's requests through ask.
 func (c *Client) check(ctx context.Context, q Question, ask func(context.Context, []byte) ([]byte, error)) (Answer, error) {
+	// A stop can be verified while a check is in flight, so an honest server gets another attempt.
+	for range 3 {
+		answer, depends, err := c.checkOnce(ctx, q, ask)
+		if err != nil || !c.trust.knowsLaterStop(depends) {
+			return answer, err
+		}
+	}
+	return Answer{}, errorf(ErrStale, "the status proof is older than a verified stop that may "+
+		"concern the artifact; try again once the server can prove newer records")
+}
+
+func (c *Client) checkOnce(ctx context.Context, q Question, ask func(context.Context, []byte) ([]byte, error)) (Answer, []mark, error) {
 	seen := c.seen.load()
 	call, err := q.call("check", "--quiet",
+		fmt.Sprintf("--max-age=%ds", c.maxProofAge/time.Second),
 		fmt.Sprintf("--seen-size=%d", seen.Size),
 		fmt.Sprintf("--seen-recovered-ms=%d", seen.RecoveredMS))
 	if err != nil {
-		return Answer{}, err
+		return Answer{}, nil, err
 	}
 	call.Now, call.Ask, call.Server = c.now, ask, c.url
 	var out answerOutput
-	err = c.trust.run(ctx, call, &out)
+	depends, err := c.trust.runDepending(ctx, call, &out)
 	c.seen.advance(out.Seen)
-	return out.answer([]byte(out.ProofText), err)
+	answer, err := out.answer([]byte(out.ProofText), err)
+	return answer, depends, err
 }
 
 // postCheck carries one request of the module to the server.

@@ -17,6 +17,8 @@ import (
 const (
 	maxResponseSize = 32 << 20    // in bytes, after decompression
 	requestTimeout  = time.Minute // longer than the server's longest wait
+
+	defaultProofAge = 10 * time.Minute
 )
 
 // A Client uses the HTTP API of "tally serve" or "tally gateway", and verifies the
@@ -29,6 +31,8 @@ type Client struct {
 	now   func() time.Time
 	hub   watchHub
 	seen  newestPosition // of the checks so far
+
+	maxProofAge time.Duration
 }
 
 // An Option configures a [Client].
@@ -56,6 +60,13 @@ func WithHTTPClient(client *http.Client) Option {
 	}
 }
 
+// WithMaxProofAge shortens the 10 minutes for which [Client.Check] accepts a server's proof.
+// The age must be at least a second. An honest proof can be a minute old, or older with outside
+// witnesses, so a limit below two minutes can give [ErrStale] for an approved artifact.
+func WithMaxProofAge(age time.Duration) Option {
+	return func(c *Client) { c.maxProofAge = age }
+}
+
 // NewClient returns a client of the server at serverURL, such as
 // "https://tally.acme.example". It sends no request.
 func NewClient(serverURL string, trust *Trust, options ...Option) (*Client, error) {
@@ -71,12 +82,17 @@ func NewClient(serverURL string, trust *Trust, options ...Option) (*Client, erro
 	}
 	c := &Client{
 		url:   strings.TrimSuffix(strings.TrimRight(serverURL, "/"), "/v1"),
-		trust: trust,
+		trust: trust.forClient(),
 		http:  http.Client{Timeout: requestTimeout},
 		now:   time.Now,
+
+		maxProofAge: defaultProofAge,
 	}
 	for _, option := range options {
 		option(c)
+	}
+	if c.maxProofAge < time.Second || c.maxProofAge > defaultProofAge {
+		return nil, errorf(ErrInvalid, "the maximum age of a proof is %v; give 1 second to 10 minutes", c.maxProofAge)
 	}
 	c.http.CheckRedirect = func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse

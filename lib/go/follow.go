@@ -88,10 +88,11 @@ func (c *Client) nextRecords(ctx context.Context, tree frontier) ([]Record, fron
 		return nil, tree, c.explainMismatch(ctx, tree)
 	}
 	records, extended := make([]Record, len(page.Records)), tree
+	var unproven [][]byte // the leaves since the last receipt
 	for i, text := range page.Records {
 		leaf, exact := leafFromJSON(text)
 		if exact && i < len(records)-1 {
-			extended = extended.with(leaf)
+			extended, unproven = extended.with(leaf), append(unproven, leaf)
 			if records[i], err = newRecord(leaf, extended); err != nil {
 				return nil, tree, err
 			}
@@ -104,7 +105,10 @@ func (c *Client) nextRecords(ctx context.Context, tree frontier) ([]Record, fron
 		if extended = extended.with(p.leaf); extended.cursor() != p.Cursor {
 			return nil, tree, c.explainMismatch(ctx, tree)
 		}
-		records[i] = p.Record
+		if err := c.trust.rememberStops(ctx, unproven, p); err != nil {
+			return nil, tree, err
+		}
+		records[i], unproven = p.Record, nil
 	}
 	return records, extended, nil
 }

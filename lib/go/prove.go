@@ -18,6 +18,7 @@ type proven struct {
 	leaf        []byte
 	tree        frontier // ends with this record
 	failedRules []FailedRule
+	recoveredMS uint64
 	unwitnessed bool // the receipt lacks only the trust file's outside witnesses
 }
 
@@ -70,6 +71,7 @@ func (t *Trust) openReceipt(ctx context.Context, proof []byte) (proven, error) {
 			Index, Size uint64
 			Record      string
 			Unwitnessed bool
+			RecoveredMS uint64       `json:"recovered_ms"`
 			RootAfter   Hash         `json:"root_after"`
 			FailedRules []FailedRule `json:"failed_rules"`
 		}
@@ -89,7 +91,7 @@ func (t *Trust) openReceipt(ctx context.Context, proof []byte) (proven, error) {
 	if err != nil || len(before.roots) != bits.OnesCount64(before.size) || before.with(leaf).cursor().Root != receipt.RootAfter {
 		return proven{}, errorf(ErrProof, "cannot read the inclusion path of record %d", receipt.Index)
 	}
-	p := proven{proof: proof, leaf: leaf, tree: before.with(leaf), failedRules: receipt.FailedRules, unwitnessed: receipt.Unwitnessed}
+	p := proven{proof: proof, leaf: leaf, tree: before.with(leaf), failedRules: receipt.FailedRules, unwitnessed: receipt.Unwitnessed, recoveredMS: receipt.RecoveredMS}
 	p.Record, err = newRecord(leaf, p.tree)
 	return p, err
 }

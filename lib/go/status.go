@@ -91,7 +91,8 @@ type Warning struct {
 // If that question had NoFiles without Hosted, replace NoFiles with [Answer.Root].
 //
 // A proof cannot show a later revocation, so one that is older than maxAge gives
-// [ErrStale]. The results are otherwise those of [Client.Check].
+// [ErrStale]. The answer is as of the proof, even if t has verified a later stop, so that a
+// past approval can be audited. The results are otherwise those of [Client.Check].
 func (t *Trust) VerifyStatus(ctx context.Context, proof []byte, q Question, maxAge time.Duration) (Answer, error) {
 	if maxAge < time.Second {
 		return Answer{}, errorf(ErrInvalid, "the maximum age %v is less than a second; give a duration such as time.Hour", maxAge)

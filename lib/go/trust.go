@@ -20,11 +20,14 @@ const (
 )
 
 // A Trust is a ledger's trust file, which names the keys that a proof needs.
-// It is immutable, and safe for concurrent use. Its methods use no network.
+// It is safe for concurrent use, and its methods use no network. A stop that they verify
+// counts for every [Client] of this Trust.
 type Trust struct {
 	text        []byte
 	ledgerID    Hash
 	fingerprint string
+	stops       *stopMemory
+	parent      *Trust // set in a client's copy
 }
 
 // LoadTrust reads a trust file. Get that file from the ledger's operator, and never from
@@ -42,7 +45,7 @@ func LoadTrust(ctx context.Context, path string) (*Trust, error) {
 
 // ParseTrust parses the contents of a trust file.
 func ParseTrust(ctx context.Context, text []byte) (*Trust, error) {
-	t := &Trust{text: bytes.Clone(text)}
+	t := &Trust{text: bytes.Clone(text), stops: new(stopMemory)}
 	var out struct {
 		LedgerID    Hash   `json:"ledger_id"`
 		Fingerprint string `json:"fingerprint"`
@@ -60,12 +63,30 @@ func (t *Trust) LedgerID() Hash { return t.ledgerID }
 // Fingerprint returns the short hash with which people compare copies of a trust file.
 func (t *Trust) Fingerprint() string { return t.fingerprint }
 
-// run is runVerifier with the trust file at trustPath.
+// run is runVerifier with the trust file at trustPath. It remembers the stops that the run verifies.
 func (t *Trust) run(ctx context.Context, call verifier.Call, out any) error {
+	_, err := t.runDepending(ctx, call, out)
+	return err
+}
+
+// runDepending also returns the keys on which a yes depends.
+func (t *Trust) runDepending(ctx context.Context, call verifier.Call, out any) ([]mark, error) {
 	files := map[string][]byte{"trust": t.text}
 	maps.Copy(files, call.Files)
-	call.Files = files
-	return runVerifier(ctx, call, out)
+	call.Files, call.Args = files, append([]string{"--stops"}, call.Args...)
+	result, err := verifier.Run(ctx, call)
+	if err != nil {
+		return nil, decodeOutput(result, err, out)
+	}
+	rest, report, err := cutStopReport(result.Stdout)
+	if err != nil && result.Status == 0 {
+		return nil, err
+	}
+	if t.stops != nil { // the zero Trust has none, and verifies nothing
+		t.stops.add(report.Stops)
+	}
+	result.Stdout = rest
+	return report.Depends, decodeOutput(result, nil, out)
 }
 
 var messagePrefix = regexp.MustCompile(`(?m)^tally[a-z ]*: `)

@@ -19,7 +19,7 @@ def tally(names: str) -> set[str]:
 CRYPTO = {"lib/crypto"}
 MERKLE = CRYPTO | {"lib/formats/merkle"}
 EVENT = CRYPTO | {"lib/formats/event"}
-FORMATS = MERKLE | below("lib/formats", "event note record receipt")
+FORMATS = MERKLE | below("lib/formats", "event note record stops receipt")
 STATE = EVENT | below("lib/governance", "policy state")
 GOVERNANCE = STATE | below("lib/governance", "authority eligibility")
 CLIENT = FORMATS | below("lib", "wire client governance/eligibility governance/proof")
@@ -45,6 +45,7 @@ MAY = {
     "lib/formats/note": MERKLE,
     "lib/governance/policy": EVENT,
     "lib/formats/record": MERKLE | EVENT | {"lib/governance/policy"},  # a genesis holds the first policy
+    "lib/formats/stops": EVENT | {"lib/formats/record"},
     "lib/formats/receipt": FORMATS,
     "lib/governance/state": EVENT | {"lib/formats/state_tree"},
     "lib/governance/authority": STATE,
@@ -62,7 +63,7 @@ MAY = {
     "lib/client/older": FORMATS | below("lib", "governance/policy client client/read"),
     "lib/client/recorder": FORMATS | below("lib", "client client/read"),
     "lib/client/workflow": FORMATS | below("lib", "artifact governance/policy client client/documents client/read client/recorder"),
-    "lib/client/gate": CLIENT | below("lib", "artifact client/read client/workflow"),
+    "lib/client/gate": CLIENT | below("lib", "artifact governance/state client/read client/workflow"),
     "lib/client/watch": FORMATS | below("lib", "wire client client/gate"),
     "lib/config": EVENT | {"lib/governance/policy"},  # a policy as YAML
     "lib/include": set(),

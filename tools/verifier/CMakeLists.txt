@@ -69,6 +69,7 @@ set(patterns
   lib/program/{allocated,region}.c
   lib/crypto/{hash,p256_range,pubkey,secret,sign,verified,vkey,webauthn}.c
   lib/formats/{event,event/json,event/rows,merkle,note,receipt,record,state_tree}/*.c
+  lib/formats/{stops/stop_keys}.c
   lib/artifact/{faults,file_list,hub,kind,leftovers,location,manifest,manifest_hash,object,ollama,weights/*}.c
   lib/artifact/{adapter,prompt_layers,texts}.c
   lib/artifact/formats/{gguf,inflate,onnx,pickle,safetensors,zip}.c
@@ -76,7 +77,7 @@ set(patterns
   lib/client/{command_context,workflow/workflow,workflow/workflow_documents,read/names}.c
   lib/client/workflow/register/{adapter_text,contents,data_files,description,differences,folder,prompts,register}.c
   lib/client/documents/{document,documents}.c
-  lib/client/gate/{cache,gate,gate_files,identities,kept,layers,result}.c
+  lib/client/gate/{cache,gate,gate_files,identities,kept,known_stops,layers,result}.c
   lib/{config/config,ledger/replay/replay}.c
   lib/ledger/views/{service_periods,serving,undeployed_periods}.c
   tools/tally/{cli/cli_values,log/export/fork,log/recoveries,output/out,output/output}.c

@@ -12,8 +12,10 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/decimal.h"
+#include "base/text/duration.h"
 #include "base/text/text.h"
 #include "client/gate/gate_internal.h"
+#include "client/gate/known_stops.h"
 #include "client/workflow/register/folder.h"
 #include "command/everyday/question.h"
 #include "crypto/hash.h"
@@ -27,6 +29,7 @@ struct check {
     struct cli *cli;
     struct bytes trust;
     struct trust_chain *chain; /* its parsed form */
+    uint64_t max_age_ms;       /* of a proof */
     struct question question;
     struct gate_result *result; /* the best answer so far, or NULL */
 };
@@ -185,7 +188,7 @@ static enum tally_err check_current(const struct check *check, const struct gate
         return fail(diag, TALLY_E_STALE,
                     "the status proof is older than one that was already verified; the server "
                     "lags, or is withholding newer records");
-    return tally_status_check_age(proven->status, clock_wall_ms(), STATUS_NEW_MS, diag);
+    return tally_status_check_age(proven->status, clock_wall_ms(), check->max_age_ms, diag);
 }
 
 /* Returns a proven yes that the server also claims, or a proven no of any age. */
@@ -284,8 +287,8 @@ static enum tally_err print_result(const struct check *check)
     if (result->verified)
         out_put(object, "proof",
                 json_stringn((const char *)result->proof.data, result->proof.size));
-    /* Witnessed proofs lag, so an unwitnessed checkpoint would refuse honest later ones. */
-    if (result->status != NULL && !result->status->receipt->unwitnessed)
+    /* Witnessed proofs lag, each by its own amount, so no checkpoint bounds the others. */
+    if (result->status != NULL && !trust_needs_outsiders(trust_chain_now(check->chain)))
         out_put(object, "seen",
                 json_pack("{s:o, s:o}", "size", out_json_number(result->status->receipt->size),
                           "recovered_ms",
@@ -315,6 +318,9 @@ static enum tally_err answer_question(struct check *check)
         question->artifact.directory != NULL)
         (void)folder_check(&check->cli->context, question->artifact.directory,
                            &question->artifact.manifest, true);
+    /* This tells the host on which keys the yes depends (host_memory.h). */
+    if (gate_is_yes(check->result)) err = known_stops_check(check->result, &diag);
+    if (err != TALLY_OK) return cli_fail(check->cli, err, &diag);
     err = print_result(check);
     return err != TALLY_OK ? err : check->result->answer.check.answer;
 }
@@ -328,7 +334,8 @@ static bool is_number(const char *text)
 
 static enum tally_err run(struct cli *cli)
 {
-    struct check check = {.cli = cli};
+    struct check check = {.cli = cli, .max_age_ms = STATUS_NEW_MS};
+    const char *max_age = cli_text(cli, "max-age");
     struct tally_diag diag = {""};
 
     if (cli->arguments_count > 1) return cli_invalid(cli, "give at most one directory");
@@ -337,6 +344,9 @@ static enum tally_err run(struct cli *cli)
     if (!is_number(cli_text(cli, "seen-size")) ||
         !is_number(cli_text(cli, "seen-recovered-ms")))
         return cli_invalid(cli, "--seen-size and --seen-recovered-ms must be numbers");
+    if (max_age != NULL && (!duration_parse(max_age, &check.max_age_ms) ||
+                            check.max_age_ms == 0 || check.max_age_ms > STATUS_NEW_MS))
+        return cli_invalid(cli, "--max-age=%s is not a duration of at most 10m", max_age);
     enum tally_err err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE,
                                          cli->arena, &check.trust, &diag);
 
@@ -359,6 +369,7 @@ static const struct cli_option options[] = {
     {.name = "any-prompt"}, {.name = "strict"},
     {.name = "quiet"},      {.name = "json"},
     {.name = "seen-size"},  {.name = "seen-recovered-ms"},
+    {.name = "max-age"},
 };
 
 const struct cli_command command_host_check = {

@@ -11,6 +11,7 @@
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "formats/note/trust.h"
+#include "host_memory.h"
 #include "output/out.h"
 #include "program/allocated.h"
 #include "receipts.h"
@@ -94,7 +95,7 @@ static enum tally_err run(struct cli *cli, const struct cli_command *command, ch
     return command->run(cli);
 }
 
-int main(int argc, char **argv)
+static int run_command(int argc, char **argv)
 {
     struct output output = {.out = stdout, .err = stderr, .command = command_verify.name};
     struct cli cli = {.output = &output, .command = &command_verify, .region = region_open()};
@@ -106,6 +107,8 @@ int main(int argc, char **argv)
         return (int)cli_json(&cli, "{s:i}", "interface", INTERFACE_VERSION);
     if (argc >= 4 && strcmp(argv[1], "receipts") == 0)
         return (int)receipts_verify(&cli, argv[2], argv + 3);
+    if (argc == 4 && strcmp(argv[1], "records") == 0)
+        return (int)receipts_find_stops(&cli, argv[2], argv[3]);
     if (argc == 3 && strcmp(argv[1], "trust") == 0) return (int)describe_trust(&cli, argv[2]);
     if (argc == 3 && strcmp(argv[1], "root") == 0) return (int)registration_root(&cli, argv[2]);
     if (argc >= 3 && strcmp(argv[1], "registration") == 0)
@@ -120,6 +123,16 @@ int main(int argc, char **argv)
     output.command = NULL;
     cli_note(&cli, "the command or its arguments are unknown; use 'interface', 'verify ...', "
                    "'check ...', 'receipts TRUST_FILE RECEIPT...', 'registration ... DIR', "
-                   "'root PATH', 'trust FILE' or 'files model|whole DIR'");
+                   "'records RECOVERED_MS FILE', 'root PATH', 'trust FILE' or "
+                   "'files model|whole DIR'");
     return CLI_USAGE;
+}
+
+int main(int argc, char **argv)
+{
+    if (argc < 2 || strcmp(argv[1], "--stops") != 0) return run_command(argc, argv);
+    host_memory_begin();
+    const int status = run_command(argc - 1, argv + 1);
+
+    return host_memory_print() ? status : TALLY_E_IO;
 }

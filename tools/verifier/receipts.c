@@ -6,13 +6,16 @@
 #include "receipts.h"
 
 #include <jansson.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/decimal.h"
 #include "base/text/lines.h"
 #include "crypto/hash.h"
 #include "formats/receipt/receipt.h"
+#include "formats/stops/stop_keys.h"
 #include "governance/rule_table/rules.h"
 #include "program/allocated.h"
 
@@ -77,6 +80,7 @@ static json_t *receipt_json(const struct tally_receipt *receipt, const struct tl
     out_put(object, "record", out_json_hex(receipt->record, receipt->record_size));
     out_put(object, "leaf_hash", out_json_hash(leaf.bytes));
     out_put(object, "size", out_json_number(receipt->size));
+    out_put(object, "recovered_ms", out_json_number(receipt_recovered_ms(receipt)));
     out_put(object, "root", out_json_hash(receipt->root));
     out_put(object, "root_before", out_json_hash(roots.before.bytes));
     out_put(object, "root_after", out_json_hash(roots.after.bytes));
@@ -125,4 +129,38 @@ enum tally_err receipts_verify(struct cli *cli, const char *trust_path, char *co
     if (err == TALLY_OK) return cli_json(cli, "{s:o}", "receipts", list);
     json_decref(list);
     return cli_fail(cli, err, &diag);
+}
+
+/* The file has each record after its size, which is four bytes in big-endian order. */
+static enum tally_err remember_each(struct stop_position history, struct bytes file,
+                                    struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (size_t at = 0; err == TALLY_OK && at < file.size;) {
+        const size_t end = at + 4;
+        size_t size = 0;
+
+        for (; at < end && at < file.size; at++) size = size << 8 | file.data[at];
+        if (at != end || size > file.size - at)
+            return fail(diag, TALLY_E_MALFORMED, "the file of records ends inside a record");
+        err = stop_remember_record(history, bytes_of(file.data + at, size), diag);
+        at += size;
+    }
+    return err;
+}
+
+enum tally_err receipts_find_stops(struct cli *cli, const char *recovered_ms, const char *path)
+{
+    enum { FILE_SIZE_MAX = 256 * 1024 * 1024 };
+    struct stop_position history = {.size = 0};
+    struct tally_diag diag = {""};
+    struct bytes file;
+
+    if (!decimal_parse(recovered_ms, strlen(recovered_ms), UINT64_MAX, &history.recovered_ms))
+        return cli_invalid(cli, "'%s' is not the time of a recovery", recovered_ms);
+    enum tally_err err = disk_read(path, FILE_SIZE_MAX, cli->arena, &file, &diag);
+
+    if (err == TALLY_OK) err = remember_each(history, file, &diag);
+    return err == TALLY_OK ? cli_json(cli, "{}") : cli_fail(cli, err, &diag);
 }

@@ -10,5 +10,8 @@
  * the trust file has expired. */
 TALLY_NODISCARD enum tally_err receipts_verify(struct cli *cli, const char *trust_path,
                                                char *const *paths);
+/* Reports the stops among records that the host has verified (host_memory.h). `recovered_ms` is
+ * that of the receipt which proved them. */
+enum tally_err receipts_find_stops(struct cli *cli, const char *recovered_ms, const char *path);
 
 #endif

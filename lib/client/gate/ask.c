@@ -1,8 +1,9 @@
 /* Asks the nodes whether an artifact may run, and verifies the answer.
  *
  * Invariant: a yes is verified only if a recent status proof of it satisfies the whole trust
- * file. Whether an unverified yes is acceptable depends on the gate and the trust file alone,
- * and never on what a node says. A no needs no proof.
+ * file, and follows the stops that this process knows. Whether an unverified yes is acceptable
+ * depends on the gate and the trust file alone, and never on what a node says. A no needs no
+ * proof.
  *
  * A call consists of rounds. Each asks a node again, so a revocation ends any wait. An answer
  * that is acceptable but unverified becomes the fallback, which the call returns only if no
@@ -19,6 +20,7 @@
 #include "base/os/clock.h"
 #include "client/gate/cache.h"
 #include "client/gate/gate_internal.h"
+#include "client/gate/known_stops.h"
 #include "client/gate/result.h"
 #include "client/gate/witnessed.h"
 #include "client/perform.h"
@@ -60,6 +62,7 @@ struct asking {
     bool lenient;             /* an unverified yes is acceptable */
     bool lacks_quorum;        /* the last proof from a node lacked cosignatures of members */
     struct proof_terms terms; /* of the next round */
+    uint32_t max_age_ms;      /* of a proof */
     uint64_t deadline_ms;
     uint64_t cosign_until_ms; /* the end of the wait for cosignatures; 0: it has not begun */
     struct gate_result *fallback; /* the last unverified answer that is acceptable, or NULL */
@@ -131,6 +134,11 @@ static enum tally_err find_contradiction(const struct asking *asking, struct rou
         return fail(diag, TALLY_E_STALE,
                     "the status proof is older than the checkpoint in the "
                     "trust file; the node is withholding newer records");
+    if (round->result != NULL && !trust_needs_outsiders(trust)) {
+        const enum tally_err err = known_stops_check(round->result, diag);
+
+        if (err != TALLY_OK) return err;
+    }
     switch (round->defect) {
     case TALLY_OK:
     case TALLY_E_QUORUM:
@@ -232,9 +240,16 @@ static void verify_reply(const struct asking *asking, struct round *round)
                                          cluster_trust_memo(asking->cluster),
                                          proof_of(&round->reply), &round->result, &round->why);
     if (round->defect != TALLY_OK) return;
-    round->defect =
-        tally_status_check_age(round->result->status, clock_wall_ms(), STATUS_NEW_MS, &why);
-    if (round->defect == TALLY_OK) return;
+    round->defect = tally_status_check_age(round->result->status, clock_wall_ms(),
+                                           asking->max_age_ms, &why);
+    if (round->defect == TALLY_OK) {
+        /* A yes that precedes a stop is not merely unverified; see find_contradiction(). */
+        if (gate_is_yes(round->result)) return;
+        round->defect = known_stops_check(round->result, &round->why);
+        if (round->defect != TALLY_OK)
+            gate_result_doubt(round->result, round->defect, round->why.text);
+        return;
+    }
     tally_diag_set(&round->why,
                    "%.150s; either the node is withholding newer records, or this machine's "
                    "clock is wrong",
@@ -260,6 +275,7 @@ static enum tally_err fetch_witnessed(const struct asking *asking, const struct 
         .proves_endpoint = round->result != NULL
                                ? round->result->status->feature_level >= LEVEL_ENDPOINTS
                                : asking->trust->needs_proofs,
+        .max_age_ms = asking->max_age_ms,
         .timeout_ms = left_ms(asking, limit_ms),
         .patience_ms = left_ms(asking, 2 * round->number * PATIENCE_MS) / 2,
     };
@@ -369,6 +385,10 @@ static enum tally_err take_witnessed_yes(const struct asking *asking, struct rou
         return witnessed_not_yet(
             asking->trust, "the newest cosigned checkpoint is older than the trust file's",
             &round->why);
+    if (known_stops_check(witnessed, NULL) != TALLY_OK)
+        return witnessed_not_yet(asking->trust,
+                                 "the newest cosigned checkpoint is older than a verified stop",
+                                 &round->why);
     if (asking->gate->cache != NULL && cache_is_reversed(&cache, witnessed))
         return witnessed_not_yet(asking->trust,
                                  "the newest cosigned checkpoint is older than a cached no",
@@ -563,7 +583,8 @@ static enum tally_err ask_with_trust(struct asking *asking, struct gate_result *
     if (err != TALLY_OK) return err;
     asking->trust = trust_chain_now(asking->chain);
     asking->lenient = !asking->gate->needs_proof && asking->gate->cache == NULL &&
-                      !asking->trust->needs_proofs && !trust_needs_outsiders(asking->trust);
+                      !asking->trust->needs_proofs && !trust_needs_outsiders(asking->trust) &&
+                      gate_proof_age_ms(asking->cluster) == 0;
     /* A client that checks repeatedly accepts an earlier checkpoint, because it may have
      * verified its signatures already. A stored proof needs the newest checkpoint, because it
      * expires and is compared with other proofs. */
@@ -591,6 +612,7 @@ enum tally_err gate_ask(struct cluster cluster, const struct tally_gate *gate,
 {
     const struct client_terms usual = cluster_terms(cluster);
     const bool brief = gate->cache != NULL && gate_in_outage(gate);
+    const uint32_t own_age_ms = gate_proof_age_ms(cluster);
     struct asking asking = {
         .cluster = cluster,
         .file = bytes_of(gate->trust, gate->trust_size),
@@ -599,6 +621,7 @@ enum tally_err gate_ask(struct cluster cluster, const struct tally_gate *gate,
         .seen = seen,
         .brief = brief,
         .keeps_proof = question->check.proof || gate->cache != NULL,
+        .max_age_ms = own_age_ms != 0 ? own_age_ms : STATUS_NEW_MS,
         .deadline_ms =
             clock_monotonic_ms() + min_u64(usual.timeout_ms, brief ? PROOF_MS : UINT32_MAX),
     };

@@ -17,6 +17,7 @@
 #include "client/gate/cache.h"
 #include "client/gate/gate_internal.h"
 #include "client/gate/kept.h"
+#include "client/gate/known_stops.h"
 #include "client/gate/last_answer.h"
 #include "client/gate/result.h"
 #include "client/perform.h"
@@ -140,13 +141,24 @@ enum tally_err tally_gate_verify(const struct tally_gate *gate, const void *proo
 
 /* ---- a gate that asks the nodes -------------------------------------------------------- */
 
-static enum tally_err check_arguments(const struct tally_gate *gate,
+enum tally_err tally_gate_limit_proof_age(struct tally_client *client, uint64_t max_age_ms,
+                                          struct tally_diag *diag)
+{
+    if (max_age_ms < 1000 || max_age_ms > STATUS_NEW_MS)
+        return fail(diag, TALLY_E_INVALID,
+                    "the maximum age of a proof is %llu ms; give 1 second to 10 minutes",
+                    (unsigned long long)max_age_ms);
+    client_set_proof_age_ms(client, (uint32_t)max_age_ms);
+    return TALLY_OK;
+}
+
+static enum tally_err check_arguments(struct cluster cluster, const struct tally_gate *gate,
                                       const struct tally_question *question,
                                       struct tally_diag *diag)
 {
     const struct tally_check_query *query = &question->check;
 
-    if (gate->needs_proof && gate->trust == NULL)
+    if ((gate->needs_proof || gate_proof_age_ms(cluster) != 0) && gate->trust == NULL)
         tally_diag_set(diag, "a verified answer requires a trust file");
     else if (gate->cache == NULL)
         return TALLY_OK;
@@ -256,6 +268,32 @@ void gate_remember_error(const struct cache *cache, enum tally_err err,
 const struct gate_memory gate_memory = {gate_remember, last_answer_expect, last_answer_exists,
                                         last_answer_find_stop};
 
+/* Compares a yes with the known stops as late as possible. It may come from the cache, or
+ * another thread may have verified a stop while the gate read files or waited. */
+static enum tally_err decide_after_stops(struct gate_source source,
+                                         const struct tally_gate *gate,
+                                         const struct tally_question *question,
+                                         struct gate_result **ret_result,
+                                         struct tally_diag *diag)
+{
+    enum { ATTEMPTS = 3 };
+
+    for (int attempt = 1;; attempt++) {
+        struct gate_result *result = NULL;
+        enum tally_err err = gate_decide(source, gate, question, &result, diag);
+
+        if (err != TALLY_OK) return err;
+        const bool cached = result->public.cached;
+        /* A caller may let an unregistered base run. */
+        const bool permits =
+            gate_is_yes(result) || (cached && result->answer.check.answer == TALLY_E_ABSENT);
+
+        if (result->status != NULL && permits) err = known_stops_check(result, diag);
+        err = gate_result_return(result, err, ret_result);
+        if (err != TALLY_E_STALE || cached || attempt == ATTEMPTS) return err;
+    }
+}
+
 enum tally_err gate_check_again(struct cluster cluster, const struct tally_gate *gate,
                                 const struct tally_question *question,
                                 struct gate_repeat repeat, struct gate_trace *ret_trace,
@@ -270,10 +308,10 @@ enum tally_err gate_check_again(struct cluster cluster, const struct tally_gate 
     struct gate_trace trace = {.outage = false};
     struct gate_result *result = NULL;
     struct tally_diag why = {""};
-    enum tally_err err = check_arguments(gate, &asked, &why);
+    enum tally_err err = check_arguments(cluster, gate, &asked, &why);
 
     (void)gate_take_objection(cluster, NULL); /* that of an earlier call */
-    if (err == TALLY_OK) err = gate_decide(source, gate, &asked, &result, &why);
+    if (err == TALLY_OK) err = decide_after_stops(source, gate, &asked, &result, &why);
     nodes.objection |= gate_take_objection(cluster, &trace.objection) || nodes.seen.objection;
     trace.saw_no = nodes.seen.no || (nodes.seen.mismatch && !watching);
     trace.outage = err == TALLY_E_TIMEOUT && !nodes.objection && !trace.saw_no;
@@ -285,6 +323,7 @@ enum tally_err gate_check_again(struct cluster cluster, const struct tally_gate 
     }
     if (!watching) gate_result_refuse_mismatch(result);
     if (gate->cache != NULL) gate_remember(gate, result);
+    result->proof_age_ms = gate_proof_age_ms(cluster);
     result->public.next_source = next_source(&nodes, gate, result->public.cached);
     *ret_result = &result->public;
     return TALLY_OK;

@@ -12,6 +12,7 @@
 #define GATE_GATE_INTERNAL_H
 
 #include "client/gate/result.h"
+#include "client/proof_age.h"
 #include "client/read/cluster.h"
 
 /* What a call has seen, even if it fails. */
@@ -55,6 +56,14 @@ static inline bool gate_take_objection(struct cluster cluster, struct tally_diag
 {
     return cluster.client != NULL && cluster.calls->take_objection != NULL &&
            cluster.calls->take_objection(cluster.client, ret_why);
+}
+
+/* Returns the client's own limit on the age of a server's proof, or 0. */
+static inline uint32_t gate_proof_age_ms(struct cluster cluster)
+{
+    const bool is_real = cluster.calls == &cluster_client_calls && cluster.client != NULL;
+
+    return is_real ? client_proof_age_ms(cluster.client) : 0;
 }
 
 /* Returns true if the gate does not wait for the servers before it reads its cache. */

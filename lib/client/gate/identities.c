@@ -7,6 +7,7 @@
 #include "base/fail.h"
 #include "client/gate/cache.h"
 #include "client/gate/gate_internal.h"
+#include "client/gate/known_stops.h"
 #include "client/gate/layers.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/mismatch.h"
@@ -160,7 +161,8 @@ static enum tally_err ask_other(struct gate_source source, const struct tally_ga
         return answers_alone && other.err == TALLY_E_TIMEOUT
                    ? TALLY_OK
                    : fail(diag, other.err, "%s", other.why.text);
-    if (yes->public.verified && !other.result->public.verified)
+    if (other.result->status != NULL) err = known_stops_check(other.result, diag);
+    if (err == TALLY_OK && yes->public.verified && !other.result->public.verified)
         err = doubt(gate, yes, other.result->unverified.text, diag);
     if (err == TALLY_OK && cached &&
         source.memory->find_stop(&cache, other.result->answer.check.size, &stop))

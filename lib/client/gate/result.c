@@ -6,6 +6,7 @@
 #include "base/os/clock.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
+#include "client/gate/known_stops.h"
 #include "formats/event/level.h"
 #include "formats/receipt/receipt.h"
 #include "governance/eligibility/mismatch.h"
@@ -203,6 +204,7 @@ enum tally_err gate_result_of_proof(const struct tally_question *question,
     if (err == TALLY_OK) to->answer = *to->status->details;
     if (err == TALLY_OK && has_unproven_mismatch(to, reply))
         err = mismatch_warn(to->question.check.endpoint, NULL, to->arena, &to->answer);
+    if (err == TALLY_OK) err = known_stops_add(to);
     if (err != TALLY_OK) return gate_result_return(to, err, ret_result);
     to->public.status = to->status;
     to->public.age_ms = now_ms > to->status->time_ms ? now_ms - to->status->time_ms : 0;

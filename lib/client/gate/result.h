@@ -34,6 +34,7 @@ struct gate_result {
     struct gate_reply reply;
     enum tally_err defect; /* why the answer is not verified, as an error */
     struct tally_diag unverified, warning;
+    uint32_t proof_age_ms; /* the client's own limit, which a watch inherits; 0: it has none */
 };
 void gate_result_free(struct gate_result *result); /* NULL is accepted */
 /* Stores the result in *ret_result if `err` is TALLY_OK, and frees it otherwise. */
@@ -64,7 +65,7 @@ TALLY_NODISCARD enum tally_err gate_result_of_reply(const struct tally_question 
                                                     struct gate_result **ret_result);
 
 /* Makes a result from a status proof. The caller must still check its age and, before it acts
- * on a yes, `status->receipt->unwitnessed`.
+ * on a yes, `status->receipt->unwitnessed` and known_stops_check(). A no is remembered.
  *
  * `reply` supplies the root if the question has only a version, and the lookups for an endpoint
  * below feature level 5. The result is unverified unless the proof confirms them. `reply` may

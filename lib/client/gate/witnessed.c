@@ -57,7 +57,7 @@ static enum tally_err verify_reply(const struct witnessed_query *query,
     *ret_result = result;
     if (err == TALLY_OK && result->status->receipt->unwitnessed) err = TALLY_E_QUORUM;
     if (err == TALLY_OK)
-        err = tally_status_check_age(result->status, clock_wall_ms(), STATUS_NEW_MS, &why);
+        err = tally_status_check_age(result->status, clock_wall_ms(), query->max_age_ms, &why);
     if (err == TALLY_OK || err == TALLY_E_NO_MEMORY) return err;
     if (err == TALLY_E_QUORUM)
         return witnessed_not_yet(query->trust,

@@ -15,6 +15,7 @@ struct witnessed_query {
     const struct tally_answer *reply; /* the node's */
     bool proves_endpoint;             /* ask for the endpoint, and not for the node's lookups */
     struct tally_certificate certificate; /* the client's */
+    uint32_t max_age_ms;                  /* of a proof */
     uint32_t timeout_ms;
     uint32_t patience_ms; /* the wait for the others after one working server has replied */
 };

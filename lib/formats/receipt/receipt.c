@@ -23,6 +23,7 @@
 #include "formats/receipt/trust_chain.h"
 #include "formats/record/batch.h"
 #include "formats/record/record.h"
+#include "formats/stops/stop_keys.h"
 
 /* ---- the file -------------------------------------------------------------------------- */
 
@@ -452,6 +453,21 @@ uint64_t receipt_recovered_ms(const struct tally_receipt *receipt)
     return trust_chain_recovered_ms(((const struct checked *)receipt)->judge->chain);
 }
 
+struct stop_position receipt_judge_history(const struct receipt_judge *judge)
+{
+    return (struct stop_position){receipt_judge_trust(judge)->ledger_id,
+                                  .recovered_ms = receipt_judge_recovered_ms(judge)};
+}
+
+static enum tally_err remember_stop(const struct checked *checked)
+{
+    struct stop_position after = receipt_judge_history(checked->judge);
+
+    if (!checked->record.event.decision.allowed) return TALLY_OK;
+    after.size = checked->record.index + 1;
+    return stop_remember_event(&after, &checked->event);
+}
+
 enum tally_err receipt_judge(struct receipt_judge *judge, struct bytes proof,
                              const uint8_t *manifest_root, enum tally_verdict *ret_verdict,
                              struct tally_receipt **ret_receipt, struct tally_diag *diag)
@@ -467,6 +483,7 @@ enum tally_err receipt_judge(struct receipt_judge *judge, struct bytes proof,
     if (err == TALLY_OK) err = check_inclusion(checked, diag);
     const bool event = err == TALLY_OK && checked->record.kind == RECORD_EVENT;
     if (event) err = check_event(checked, diag);
+    if (err == TALLY_OK && event) err = remember_stop(checked);
     if (err == TALLY_OK) err = fill_receipt(checked);
     if (err != TALLY_OK) {
         tally_receipt_free(&checked->receipt);

@@ -3,6 +3,7 @@
  * tally_receipt_verify() in tally/receipt.h verifies a single receipt. To verify many, keep a
  * struct receipt_judge: it checks a shared trust file, checkpoint or batch signature only once.
  * It also remembers the membership changes that its receipts have proven (trust_chain.h).
+ * Every stop whose receipt is verified enters the process's memory of stops (stop_memory.h).
  * Thread-safe, but a judge belongs to one thread at a time. */
 #ifndef RECEIPT_RECEIPT_H
 #define RECEIPT_RECEIPT_H
@@ -18,6 +19,7 @@
 #include "formats/note/trust.h"
 #include "formats/receipt/trust_chain.h"
 #include "formats/record/proof_extra.h"
+#include "formats/stops/stop_memory.h"
 
 /* Everything that a receipt consists of. */
 struct receipt_parts {
@@ -86,6 +88,8 @@ uint32_t receipt_judge_cosigners(const struct receipt_judge *judge);
 /* Return the time of the newest recovery that the receipt's judge knows, or 0. */
 uint64_t receipt_recovered_ms(const struct tally_receipt *receipt);
 uint64_t receipt_judge_recovered_ms(const struct receipt_judge *judge); /* the same */
+/* Return the judge's ledger and that recovery, for stop_remember_record(). */
+struct stop_position receipt_judge_history(const struct receipt_judge *judge);
 /* Return the judge's trust file, with the membership changes that it has followed. */
 const struct trust *receipt_judge_trust(const struct receipt_judge *judge);
 

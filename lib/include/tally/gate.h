@@ -129,6 +129,9 @@ struct tally_gate_result {
  * If a proof cannot be had or dated, the result is an unverified yes, unless the trust file or
  * `gate` forbids that. If `question` sets `check.proof`, a yes without any proof is an error.
  *
+ * The process remembers each stop that any of its threads has verified, by a check, a receipt
+ * or the log. An earlier proof, even a cached one, then gives no yes for what it concerns.
+ *
  * After a yes, the function reads the gate's files again if their registration lists no weight
  * digests and none are kept, or if `question` is strict, and asks again, with any digests that
  * are missing. A yes whose proof cannot cover them is unverified, unless the trust file forbids
@@ -141,8 +144,9 @@ struct tally_gate_result {
  *
  * The errors are those of tally_client_answer() and tally_status_verify_at(), and these:
  *   TALLY_E_QUORUM    Too few members or outside witnesses cosigned the yes in time.
- *   TALLY_E_STALE     The proof is too old, dated in the future, or older than a cached no or
- *                     than the trust file's checkpoint; or the trust file has expired.
+ *   TALLY_E_STALE     The proof is too old, dated in the future, or older than a verified
+ *                     stop, a cached no or the trust file's checkpoint; or the trust file has
+ *                     expired.
  *   TALLY_E_LEVEL     The ledger's feature level is too low to prove this answer.
  *   TALLY_E_TIMEOUT   No node answered, or the tile server did not, and the cache cannot.
  *   TALLY_E_PROOF     A node or the tile server sent an invalid proof.
@@ -157,9 +161,21 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_gate_check(struct tally_client *c
                                                           struct tally_gate_result **ret_result,
                                                           struct tally_diag *diag);
 
+/* Shortens the 10 minutes for the later checks of a client, and for the watches that start from
+ * them. These checks then need a trust file, and fail instead of accepting a yes without a
+ * recent proof. A cache keeps its own maximum age. An honest proof can be a minute old, or
+ * older with outside witnesses, so a limit below two minutes can refuse an approved artifact.
+ *
+ * Errors:
+ *   TALLY_E_INVALID  `max_age_ms` is not between 1000 and 600000. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_gate_limit_proof_age(struct tally_client *client,
+                                                                    uint64_t max_age_ms,
+                                                                    struct tally_diag *diag);
+
 /* Works like tally_gate_check(), but answers offline from one status proof. It uses only the
  * trust file and the files of `gate`. The result always has a `status`, and the caller must
- * still pass that to tally_status_check_age(). The function is thread-safe.
+ * still pass that to tally_status_check_age(). The answer is as of the proof, even if the
+ * process has verified a later stop. The function is thread-safe.
  *
  * The errors are those of tally_status_verify_at(), and those above that concern files. */
 TALLY_API TALLY_NODISCARD enum tally_err

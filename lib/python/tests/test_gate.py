@@ -40,6 +40,32 @@ def test_a_yes_is_verified(adapter, ledger):
     assert (answer.proof, answer.age, answer.ignored) == (b"", None, ())
 
 
+def test_a_recorded_stop_refuses_an_earlier_cached_yes(cluster, adapter, people, tmp_path):  # noqa: F811
+    folder = approved_version(people, "remembered", tmp_path)
+    cached = {"cache": tmp_path / "cache", "max_age": timedelta(hours=1), **PRODUCTION}
+    for one in (folder, adapter.folder):
+        assert people.author.check(one, **cached)
+    revoke_version(cluster, "remembered/1")
+    with socket.socket() as silent:
+        silent.bind(("127.0.0.1", 0))
+        url = f"tls+tcp://127.0.0.1:{silent.getsockname()[1]}"
+        with tally_ledger.connect(url, timeout=0.2) as offline:
+            assert offline.check(adapter.folder, **cached).cached
+            with pytest.raises(errors.StaleError, match="older than a verified stop"):
+                offline.check(folder, **cached)
+
+
+def test_a_shorter_proof_age_needs_a_proof(adapter, monkeypatch):
+    for seconds in (0, 601):
+        with pytest.raises(errors.InvalidError, match="max_proof_age"):
+            tally_ledger.connect(max_proof_age=timedelta(seconds=seconds))
+    with tally_ledger.connect(max_proof_age=timedelta(minutes=2)) as ledger:
+        assert ledger.check(adapter.folder, **PRODUCTION).verified
+        monkeypatch.setenv("TALLY_TRUST", "")
+        with pytest.raises(errors.InvalidError, match="requires a trust file"):
+            ledger.check(adapter.folder, **PRODUCTION)
+
+
 def test_the_approval_of_another_ledger_does_not_count(adapter, other_trust):
     async def ask(method):
         async with aio.connect(trust=other_trust) as ledger:

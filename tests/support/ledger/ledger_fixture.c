@@ -8,6 +8,7 @@
 #include "event.pb-c.h"
 #include "formats/event/level.h"
 #include "formats/record/genesis.h"
+#include "formats/stops/stop_memory.h"
 #include "support/ledger/fixture_services.h"
 #include "support/pair_signer.h"
 
@@ -137,6 +138,7 @@ void fixture_open_level(struct fixture *ret_fixture, uint32_t members_count,
     struct tally_diag diag = {{0}};
     struct bytes record;
 
+    stop_memory_clear(); /* an earlier ledger of this process may have had the same id */
     ASSERT(members_count >= 1 && members_count <= LIMIT_VOTERS);
     *fixture = (struct fixture){.members_count = members_count};
     must(sign_init(), &diag);

@@ -19,6 +19,7 @@
 #include "formats/note/cosignature.h"
 #include "formats/note/tlogproof.h"
 #include "formats/note/trust.h"
+#include "formats/stops/stop_memory.h"
 #include "support/check_main.h"
 #include "support/folder.h"
 #include "support/ledger/legacy_run.h"
@@ -451,6 +452,7 @@ static int ask_two_servers(const struct tally_answer *reply, struct gate_seen *s
                                           .trust = &trust,
                                           .asked = &question,
                                           .reply = reply,
+                                          .max_age_ms = STATUS_NEW_MS,
                                           .timeout_ms = MINUTE_MS,
                                           .patience_ms = MINUTE_MS};
     const enum tally_err err = witnessed_fetch(&query, seen, &result, NULL);
@@ -572,6 +574,114 @@ START_TEST(a_cached_yes_needs_the_outside_witness)
 }
 END_TEST
 
+/* ---- verified stops ---- */
+
+static const uint32_t stop_levels[] = {LEVEL_STATUS_PROOFS, LEVEL_AGEING};
+
+/* Approves a second version on the same base, and returns the node's yes for it. */
+static struct tally_answer approve_second(const struct tally_hash *second)
+{
+    const struct stage_step step = {.version = "model/m/version/2", .root = second};
+
+    ck_assert_int_eq(legacy_run_version(&run, step.version, 2, NULL), 0);
+    (void)stage_run_reach(&run, step);
+    question.check.manifest_root = second->bytes;
+    prove(0);
+    question.check.manifest_root = root.bytes;
+    return node_answer;
+}
+
+START_TEST(a_replayed_yes_fails_only_for_what_was_stopped)
+{
+    const struct tally_hash second = fixture_hash(2);
+    const bool lags = _i % 2 == 1;
+    struct tally_hash quarantine;
+
+    teardown();
+    open_level(stop_levels[_i / 2]);
+    if (lags) require_outsider();
+    const struct tally_answer second_yes = approve_second(&second);
+    const struct tally_bytes second_witnessed = witnessed(0);
+
+    prove(0);
+    const struct tally_answer yes = node_answer;
+
+    served = witnessed(0);
+    node_answer.check.answer = TALLY_E_REVOKED; /* an unverified claim is not remembered */
+    ck_assert_int_eq(check(), TALLY_E_REVOKED);
+    node_answer = yes;
+    ck_assert_int_eq(check(), TALLY_OK);
+
+    ck_assert_int_eq(legacy_run_quarantine(&run, "model/m/version/1", 1, &quarantine), 0);
+    prove(0);
+    ck_assert_int_eq(check(), TALLY_E_BLOCKED);
+    node_answer = yes;
+    ck_assert_int_eq(check(), lags ? TALLY_E_QUORUM : TALLY_E_STALE);
+    ck_assert_int_eq(verify_offline(served), TALLY_OK);
+
+    const struct tally_bytes first_witnessed = served;
+
+    question.check.manifest_root = second.bytes;
+    node_answer = second_yes;
+    served = second_witnessed;
+    ck_assert_int_eq(check(), TALLY_OK);
+    question.check.manifest_root = root.bytes;
+    served = first_witnessed;
+    ck_assert_int_eq(
+        legacy_run_override(&run, "model/m/version/1", &quarantine, FIXTURE_APPROVER), 0);
+    prove(0);
+    ck_assert_int_eq(check(), lags ? TALLY_E_QUORUM : TALLY_OK);
+    served = witnessed(0);
+    ck_assert_int_eq(check(), TALLY_OK);
+}
+END_TEST
+
+START_TEST(a_no_for_a_revoked_base_reaches_its_other_versions_and_the_cache)
+{
+    const struct tally_hash second = fixture_hash(2);
+    char folder[PATH_MAX];
+
+    teardown();
+    open_level(LEVEL_AGEING);
+    folder_make(folder, sizeof folder);
+    const struct tally_answer second_yes = approve_second(&second);
+
+    gate = (struct tally_gate){.cache = folder, .max_age_ms = (uint64_t)60 * MINUTE_MS};
+    question.check.manifest_root = second.bytes;
+    ck_assert_int_eq(check(), TALLY_OK);
+    revoke_base();
+    question.check.manifest_root = root.bytes;
+    prove(0);
+    ck_assert_int_eq(check(), TALLY_E_BLOCKED);
+    question.check.manifest_root = second.bytes;
+    node_answer = second_yes;
+    ck_assert_int_eq(check(), TALLY_E_STALE);
+    node_down = true;
+    ck_assert_int_eq(check(), TALLY_E_STALE);
+    folder_remove(folder);
+}
+END_TEST
+
+START_TEST(a_full_memory_forgets_no_stop_before_a_recovery)
+{
+    enum { STOPS = 200000 };
+    const uint64_t spread = UINT64_C(0x9e3779b97f4a7c15);
+    struct stop_position at = {.ledger_id = fixture_hash(7)};
+
+    for (at.size = 1; at.size <= STOPS; at.size++)
+        if (stop_memory_add(&at, at.size * spread) != TALLY_OK) ck_abort();
+    ck_assert(!stop_memory_is_ahead(&at) && !stop_memory_refuses(&at, spread));
+    for (at.size = 0; at.size < STOPS; at.size++)
+        if (!stop_memory_refuses(&at, (at.size + 1) * spread)) ck_abort();
+    const struct stop_position other = {.ledger_id = fixture_hash(8)};
+    const struct stop_position recovered = {at.ledger_id, .recovered_ms = 1, .size = 1};
+
+    ck_assert(!stop_memory_refuses(&other, spread) && !stop_memory_refuses(&recovered, spread));
+    ck_assert_int_eq(stop_memory_add(&recovered, 1), TALLY_OK);
+    ck_assert(!stop_memory_refuses(&recovered, spread) && stop_memory_refuses(&at, spread));
+}
+END_TEST
+
 START_TEST(a_further_question_goes_to_a_reachable_node)
 {
     char folder[PATH_MAX];
@@ -672,6 +782,7 @@ START_TEST(only_a_finding_removes_the_yes_of_another_environment)
     revoke_base();
     ck_assert_int_eq(check_staging(_i != UNPROVEN_NO), TALLY_E_BLOCKED);
     node_answer = late_yes;
+    stop_memory_clear(); /* the yes reaches another process that shares the cache */
     if (_i == YES_ARRIVES_LATE) ck_assert_int_eq(check(), TALLY_OK);
     ck_assert_int_eq(check_in_outage(), TALLY_E_TIMEOUT);
     folder_remove(folder);
@@ -842,6 +953,9 @@ int main(void)
     tcase_add_test(tc, the_list_of_tile_servers_is_checked);
     tcase_add_test(tc, a_timeout_hides_no_other_failure);
     tcase_add_test(tc, a_cached_yes_needs_the_outside_witness);
+    tcase_add_loop_test(tc, a_replayed_yes_fails_only_for_what_was_stopped, 0, 4);
+    tcase_add_test(tc, a_no_for_a_revoked_base_reaches_its_other_versions_and_the_cache);
+    tcase_add_test(tc, a_full_memory_forgets_no_stop_before_a_recovery);
     tcase_add_test(tc, a_further_question_goes_to_a_reachable_node);
     tcase_add_loop_test(tc, a_later_no_in_a_nodes_own_state_overrules_the_cache, 0, 4);
     tcase_add_loop_test(tc, only_a_finding_removes_the_yes_of_another_environment, 0, ARRIVALS);

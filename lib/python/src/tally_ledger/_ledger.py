@@ -85,7 +85,9 @@ class Ledger:
         cert: str | os.PathLike[str] | None = None,
         cert_key: str | os.PathLike[str] | None = None,
         witness_wait: float | None = None,
+        max_proof_age: timedelta | None = None,
     ) -> None:
+        self._max_proof_age = max_proof_age
         self._documents = documents
         self._cert, self._cert_key = cert, cert_key
         self._cluster, self._ca, self._trust = cluster, ca, trust
@@ -886,7 +888,10 @@ class Ledger:
             options.timeout_ms = min(_recording.BRIEF_MS, 1 + self._timeout_ms // 3)
         client = ffi.new("struct tally_client **")
         call(lib.tally_client_open_as, options, self._certificate(keep), client)
-        return ffi.gc(client[0], closing(lib.tally_client_close))
+        opened = ffi.gc(client[0], closing(lib.tally_client_close))
+        if self._max_proof_age is not None:
+            call(lib.tally_gate_limit_proof_age, opened, milliseconds(self._max_proof_age))
+        return opened
 
     def _next_node(self) -> None:
         """Let the next call begin at the next named node, or reconnect to the only one."""
@@ -975,6 +980,7 @@ def connect(
     cert: str | os.PathLike[str] | None = None,
     cert_key: str | os.PathLike[str] | None = None,
     witness_wait: float | None = None,
+    max_proof_age: timedelta | None = None,
 ) -> Ledger:
     """Return a `Ledger` for a cluster.
 
@@ -1006,7 +1012,12 @@ def connect(
             `cert` is not given either, the default is TALLY_CERT_KEY.
         witness_wait: How long a receipt waits for the trust file's outside witnesses, in seconds.
             The default and the maximum is two thirds of `timeout`. See `Receipt.witnessed`.
+        max_proof_age: Shortens the ten minutes for which checks and watches accept a server's
+            proof, and forbids a yes without one. An honest proof can be a minute old, or older
+            with outside witnesses, so a limit below two minutes can refuse an approved artifact.
     """
+    if max_proof_age is not None and not 1 <= max_proof_age.total_seconds() <= 600:
+        raise InvalidError(f"max_proof_age is {max_proof_age}", "pass 1 second to 10 minutes")
     cluster = cluster or setting("TALLY_CLUSTER")
     if not cluster:
         raise InvalidError("no node URL was given", "pass cluster=URL, or set TALLY_CLUSTER")
@@ -1019,6 +1030,5 @@ def connect(
         cert, cert_key = setting("TALLY_CERT"), cert_key or setting("TALLY_CERT_KEY")
     reader = cert, cert_key
     timeout, witness_wait = seconds(timeout), plain(witness_wait)
-    return Ledger(
-        cluster, ca, trust, keys, outbox, timeout, left_over, documents, *reader, witness_wait
-    )
+    limits = witness_wait, max_proof_age
+    return Ledger(cluster, ca, trust, keys, outbox, timeout, left_over, documents, *reader, *limits)

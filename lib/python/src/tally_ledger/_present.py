@@ -440,7 +440,8 @@ def check_proof(
     A no is returned and not raised, so check `approved` in the result. Give either `environment`
     or `endpoint`. That name, `model` and `version` must be those for which the proof was made, but
     a proof for an endpoint also answers for its environment. `base` and `strict` work as in
-    `Ledger.approved()`, and the proof need not have been made with them.
+    `Ledger.approved()`, and the proof need not have been made with them. The answer is as of the
+    proof, even if this process has verified a later stop.
 
     Args:
         proof: The status proof, or the path of a file that contains it.
