@@ -323,7 +323,7 @@ enum tally_err gate_check_again(struct cluster cluster, const struct tally_gate 
     }
     if (!watching) gate_result_refuse_mismatch(result);
     if (gate->cache != NULL) gate_remember(gate, result);
-    result->proof_age_ms = gate_proof_age_ms(cluster);
+    result->public.max_proof_age_ms = gate_proof_age_ms(cluster);
     result->public.next_source = next_source(&nodes, gate, result->public.cached);
     *ret_result = &result->public;
     return TALLY_OK;

@@ -34,7 +34,6 @@ struct gate_result {
     struct gate_reply reply;
     enum tally_err defect; /* why the answer is not verified, as an error */
     struct tally_diag unverified, warning;
-    uint32_t proof_age_ms; /* the client's own limit, which a watch inherits; 0: it has none */
 };
 void gate_result_free(struct gate_result *result); /* NULL is accepted */
 /* Stores the result in *ret_result if `err` is TALLY_OK, and frees it otherwise. */

@@ -669,7 +669,7 @@ static bool needs_witnesses(const struct buffer *trust)
 
 static enum tally_err start_workers(struct tally_watch *watch,
                                     const struct tally_watch_options *options,
-                                    const struct gate_result *yes, struct tally_diag *diag)
+                                    uint32_t proof_age_ms, struct tally_diag *diag)
 {
     const size_t count = needs_witnesses(watch->trust) ? 2 : 1;
     enum tally_err err = TALLY_OK;
@@ -682,7 +682,7 @@ static enum tally_err start_workers(struct tally_watch *watch,
             tally_client_open_as(&options->nodes, options->certificate, &worker->client, diag);
         /* The lease takes a smaller checkpoint than the last for a replay. */
         if (err == TALLY_OK) client_demand_newest(worker->client);
-        if (err == TALLY_OK) client_set_proof_age_ms(worker->client, yes->proof_age_ms);
+        if (err == TALLY_OK) client_set_proof_age_ms(worker->client, proof_age_ms);
     }
     pthread_mutex_lock(&watch->lock);
     while (watch->started < count && err == TALLY_OK) {
@@ -724,8 +724,7 @@ enum tally_err tally_watch_open(const struct tally_watch_options *options,
     if (!keep_inputs(watch, options, yes)) err = TALLY_E_NO_MEMORY;
     if (err == TALLY_OK && watch->trust == NULL && watch->trust_file != NULL)
         err = load_trust(watch, diag);
-    if (err == TALLY_OK)
-        err = start_workers(watch, options, (const struct gate_result *)yes, diag);
+    if (err == TALLY_OK) err = start_workers(watch, options, yes->max_proof_age_ms, diag);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (err != TALLY_OK) {
         tally_watch_close(watch);

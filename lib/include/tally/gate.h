@@ -116,6 +116,8 @@ struct tally_gate_result {
      * otherwise zero. A stop of either is a no, also in a watch. A later check asks about both
      * only if it gets the files again, and tally_gate_verify() sees only one. */
     struct tally_hash other_root;
+    /* The limit from tally_gate_limit_proof_age(), which a watch inherits, or 0. */
+    uint32_t max_proof_age_ms;
 };
 
 /* Decides whether an artifact may run now. TALLY_OK means that there is an answer, which may be
