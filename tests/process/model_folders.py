@@ -81,7 +81,10 @@ FOLDERS = {
     "shards": Folder(INDEX | {"model-2.safetensors": tensors("b")}, "full"),
     "quantised": Folder(WHOLE | {"config.json": text(model_type="llama", quantization={"bits": 4})}, "quantised"),
     "mergekit": Folder(WHOLE | {"mergekit_config.yml": b"merge_method: linear\n"}, "merge"),
-    "merged": Folder(WHOLE | PROMPT, "merge", options={"merges": "scorer/lora.command"}),
+    # It has weights of its own, because a later copy of them would be given its source.
+    "merged": Folder(
+        WHOLE | PROMPT | {"model.safetensors": tensors("merged")}, "merge", options={"merges": "scorer/lora.command"}
+    ),
     "gguf": Folder({"tiny.gguf": gguf("{{ messages }}")}, "full"),
     "onnx": Folder({"model.onnx": b"\x6a\x12\x0a\x08location\x12\x06w.data", "w.data": b"\0\1" * 64}, "full"),
     "chosen-kind": Folder(WHOLE | LORA, "distilled", options={"kind": "distilled"}),

@@ -54,11 +54,14 @@ static enum tally_err tell_of_version(struct workflow_run *run,
                                       const struct warnings_query *query)
 {
     const struct event *event = query->event;
+    const json_t *config = json_object_get(run->payload, "config");
 
     if (event_is_hosted(event) || event_is_prompts(event)) return TALLY_OK;
-    register_tell_config(run->context, event->version_registered.base,
-                         query->config_file != NULL ? query->config_file : "the configuration",
-                         out_text_in(json_object_get(run->payload, "config"), "base_name"));
+    if (config != NULL)
+        register_tell_config(run->context, event->version_registered.base,
+                             query->config_file != NULL ? query->config_file
+                                                        : "the configuration",
+                             out_text_in(config, "base_name"));
     const enum tally_err err = links_take(run);
 
     return err == TALLY_OK ? same_weights_tell(run) : err;

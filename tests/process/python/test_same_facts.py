@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """test_same_facts.py [WAY...]
 
-Goal: every way of registering records the same facts about the same files, and refuses the same folders. If a request
-lacks the facts, the caller and the approver are told so.
-Method: each way registers the folders of model_folders.py on one node. Its events and stored documents are compared
-with those of the command."""
+Goal: every way of registering records the same facts about the same files, gives the same warnings, and refuses the
+same folders. If a request lacks the facts, the caller and the approver are told so.
+Method: each way registers the folders of model_folders.py on one node, and makes some mistakes with models of its own.
+Its events, stored documents and notes are compared with those of the command."""
 
 import json
 import os
+import re
 import secrets
 import subprocess
 import sys
@@ -15,31 +16,43 @@ import time
 import urllib.error
 import urllib.request
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 sys.path.append(str(Path(__file__).resolve().parents[2] / "peers"))
 from gateway_examples import facts, gateway, prepare
-from model_folders import FOLDERS, TOKEN
+from model_folders import FOLDERS, LORA, TOKEN, WHOLE, Folder, tensors, text
 from peer_cache import use_go
 from python_environments import BUILD, PACKAGE, TESTS, install, tools
 from support import SOURCE, Cluster, Result, check, good, run
 
 Json = dict[str, Any]
-Statuses = dict[str, int]  # by the name of the folder
+Requests = dict[str, Json]  # the options, by the name of the folder
 KEY = "keys/author"
 UPLOADS = "--upload-quota=100"  # lib/go uploads the documents that are too large for a batch
 WITHOUT_WEIGHTS = {"hosted", "prompts-for"}
 PYTHON = """
-import json, sys, tally_ledger
+import json, logging, sys, tally_ledger
+notes, handler = [], logging.Handler()
+handler.emit = lambda record: notes.append(record.getMessage())
+logging.basicConfig(level=logging.INFO, handlers=[handler])
 with tally_ledger.connect(key=sys.argv[1]) as ledger:
     for folder, options in json.load(sys.stdin):
+        notes.clear()
         try:
             ledger.register(folder, **{name.replace("-", "_"): value for name, value in options.items()})
-            print(0)
+            print(json.dumps([0, notes]))
         except tally_ledger.TallyError as error:
-            print(error.code)
+            print(json.dumps([error.code, notes]))
 """
+
+
+class Outcome(NamedTuple):
+    status: int
+    notes: list[str]
+
+
+Outcomes = dict[str, Outcome]  # by the name of the folder
 
 
 def options_of(name: str, way: str) -> Json:
@@ -52,7 +65,7 @@ def flags(options: Json) -> list[str]:
 
 
 def describe(name: str) -> Result:
-    own = FOLDERS[name].options
+    own = FOLDERS[name].options if name in FOLDERS else {}
     options = {"describe": "prompts"} if WITHOUT_WEIGHTS & set(own) else {"describe": "version", **own}
     return run("tally", "adapter", "root", *flags(options), name)
 
@@ -77,73 +90,123 @@ def post(options: Json, artifact: Json, status: int = 200, command: str = "regis
     return body
 
 
-def drive(program: list[str | Path], requests: Json) -> Statuses:
-    """Run a program that reads a list of requests, and prints the status of each."""
-    text = json.dumps(list(requests.values()))
-    done = subprocess.run([*program, KEY], input=text, text=True, capture_output=True, check=False)
+def drive(program: list[str | Path], requests: Json) -> Outcomes:
+    """Run a program that reads a list of requests, and prints a line with the status and the notes of each."""
+    given = json.dumps(list(requests.values()))
+    done = subprocess.run([*program, KEY], input=given, text=True, capture_output=True, check=False)
     check(done.returncode == 0, done.stderr)
-    return dict(zip(requests, map(int, done.stdout.split()), strict=True))
+    return dict(zip(requests, (Outcome(*json.loads(line)) for line in done.stdout.splitlines()), strict=True))
 
 
-def by_command() -> Statuses:
+def outcome_of(result: Result) -> Outcome:
+    return Outcome(result.status, [re.sub(r"^tally[a-z ]*: ", "", line) for line in result.err.splitlines()])
+
+
+def by_command(requests: Requests) -> Outcomes:
     command = "tally", "register", "--key=" + KEY
-    return {name: run(*command, *flags(options_of(name, "command")), name).status for name in FOLDERS}
+    return {name: outcome_of(run(*command, *flags(options), name)) for name, options in requests.items()}
 
 
-def by_c() -> Statuses:
+def by_c(requests: Requests) -> Outcomes:
     program = "record_command", os.environ["TALLY_CLUSTER"], os.environ["TALLY_CA"], KEY, os.environ["TALLY_TRUST"]
-    statuses = {}
-    for name in FOLDERS:
-        words = [f"{key}={'' if value is True else value}" for key, value in options_of(name, "c").items()]
-        statuses[name] = run(*program, "register", name, *words).status
-    return statuses
+    outcomes = {}
+    for name, options in requests.items():
+        words = [f"{key}={'' if value is True else value}" for key, value in options.items()]
+        outcomes[name] = outcome_of(run(*program, "register", name, *words))
+    return outcomes
 
 
-def by_http() -> Statuses:
-    statuses = {}
-    for name in FOLDERS:
+def by_http(requests: Requests) -> Outcomes:
+    outcomes = {}
+    for name, options in requests.items():
         described = describe(name)
-        statuses[name] = described.status
+        outcomes[name] = outcome_of(described)
         if described.status == 0:
-            post(options_of(name, "http"), described.json()["artifact"])
-    return statuses
+            outcomes[name].notes.extend(post(options, described.json()["artifact"])["notes"])
+    return outcomes
 
 
-def by_python() -> Statuses:
+def by_python(requests: Requests) -> Outcomes:
     programs = tools(TESTS / "requirements.txt")
     archive = "cmake.define.TALLY_ARCHIVE=" + os.environ.get("TALLY_ARCHIVE", "")
     install(programs, PACKAGE, BUILD / "python/same_facts", archive)
-    return drive([programs / "python", "-c", PYTHON], {name: [name, options_of(name, "python")] for name in FOLDERS})
+    return drive([programs / "python", "-c", PYTHON], {name: [name, options] for name, options in requests.items()})
 
 
-def by_go() -> Statuses:
+def by_go(requests: Requests) -> Outcomes:
     use_go()
     program, source = Path("register_folders").resolve(), Path(SOURCE, "tests/support/program/register_folders.go")
     good("go", "build", "-o", program, source, cwd=Path(SOURCE, "lib/go"), timeout=900)
     kinds = ["", "adapter", "full", "merge", "quantised", "distilled"]
-    requests = {
+    registrations = {
         name: {
-            "Version": f"scorer/{name}.go",
+            "Version": f"{options['model']}/{options['version']}",
             "Dir": name,
             "Base": "tiny",
-            "Kind": kinds.index(str(folder.options.get("kind", ""))),
-            "AnyFiles": "any-files" in folder.options,
-            "Merges": str(folder.options.get("merges", "")).split(),
-            "Withhold": str(folder.options.get("withhold", "")).split(),
+            "Kind": kinds.index(options.get("kind", "")),
+            "AnyFiles": "any-files" in options,
+            "Merges": options.get("merges", "").split(),
+            "Withhold": options.get("withhold", "").split(),
         }
-        for name, folder in FOLDERS.items()
-        if not WITHOUT_WEIGHTS & set(folder.options)  # lib/go has no such options
+        for name, options in requests.items()
+        if not WITHOUT_WEIGHTS & set(options)  # lib/go has no such options
     }
-    return drive([program], requests)
+    return drive([program], registrations)
 
 
 WAYS = {"c": by_c, "http": by_http, "python": by_python, "go": by_go}
+MISTAKES = {  # words of the command's warning
+    "wrong-base": "looks like a different model",
+    "taken": "has the weights of model/other",
+    "1-merged": "a conversion of model/own",
+}
 
 
-def compare(way: str, statuses: Statuses) -> None:
+def prepare_mistakes(way: str) -> Requests:
+    """Give the way its own models and weights, so that its warnings do not depend on the other ways."""
+
+    def write(name: str, files: dict[str, bytes], weights: str = "adapter_model.safetensors") -> str:
+        Folder(files | {weights: tensors(f"{name}.{way:_<8}")}).write(Path(f"{name}@{way}"))
+        return f"{name}@{way}"
+
+    for model, folder in (f"own.{way}", write("source", LORA)), (f"other.{way}", write("taken", LORA)):
+        good("tally", "model", "create", "--key=" + KEY, model, "--owner=author", "--risk-tier=low")
+        good("tally", "register", "--key=" + KEY, "--model=" + model, "--version=1", "--base=tiny", folder)
+    config = text(peft_type="LORA", r=2, base_model_name_or_path="meta-llama/Llama-3.1-8B")
+    write("wrong-base", {"adapter_config.json": config})
+    write("1-merged", WHOLE, "model.safetensors")
+    return {f"{name}@{way}": {"model": f"own.{way}", "version": name, "base": "tiny"} for name in MISTAKES}
+
+
+def register_all(way: str) -> Outcomes:
+    requests = {name: options_of(name, way) for name in FOLDERS} | prepare_mistakes(way)
+    return {name.partition("@")[0]: outcome for name, outcome in WAYS.get(way, by_command)(requests).items()}
+
+
+def comparable(way: str, notes: list[str]) -> set[str]:
+    """The notes without the way's name, and with options as the HTTP API writes them. Those that name other versions of
+    `scorer` depend on how many ways have run."""
+    notes = [re.sub(r"with \S+( = )?(scorer/|MODEL/VERSION).*", "with a source", note) for note in notes]
+    texts = (re.sub(rf"[.@]{way}\b", "", note) for note in notes if "scorer/" not in note)
+    return {re.sub(r"--([a-z-]+)(=?)", lambda m: f"'{m[1]}'{m[2] and ' = '}", note) for note in texts}
+
+
+def compare_warnings(way: str, outcomes: Outcomes, of_command: Outcomes) -> None:
+    differences = [
+        f"{name}: only {way} says {own - wanted}, and only the command {wanted - own}"
+        for name, outcome in outcomes.items()
+        for own, wanted in [(comparable(way, outcome.notes), comparable("command", of_command[name].notes))]
+        if outcome.status == 0 and own != wanted
+    ]
+    check(not differences, "\n".join(differences))
+    for name, words in MISTAKES.items():
+        check(words in str(outcomes[name].notes), f"{name}: {way} gives {outcomes[name]}")
+
+
+def compare(way: str, outcomes: Outcomes) -> None:
     recorded = facts()
-    for name, status in statuses.items():
-        folder, subject = FOLDERS[name], f"model/scorer/version/{name}."
+    for name in outcomes.keys() & FOLDERS:
+        folder, subject, status = FOLDERS[name], f"model/scorer/version/{name}.", outcomes[name].status
         check(status == folder.status, f"{way} gives the status {status} for {name}")
         own, wanted = recorded.get(subject + way), recorded.get(subject + "command")
         check(own == wanted, f"{name}: {way} records\n{own}\nand the command\n{wanted}")
@@ -151,7 +214,7 @@ def compare(way: str, statuses: Statuses) -> None:
             payload = recorded[subject + way]["version_registered"]
             check(payload["kind"] == "VERSION_KIND_" + folder.kind.upper(), f"{name}: {payload}")
             check(payload.get("pickle", False) == folder.pickle, f"{name}: {payload}")
-    print(f"{way}: {len(statuses)} folders")
+    print(f"{way}: {len(outcomes)} folders")
 
 
 def test_bases() -> None:
@@ -210,13 +273,16 @@ def main() -> None:
         prepare(cluster)
         for name, folder in FOLDERS.items():
             folder.write(Path(name))
-        compare("command", by_command())
+        of_command = register_all("command")
+        compare("command", of_command)
         check(describe("shards").json()["artifact"]["inspection"]["indexed_weights"], "no digest depends on the level")
         test_missing_inspection()
         test_wrong_inspection()
-        test_bases()
         for way in sys.argv[1:] or WAYS:
-            compare(way, WAYS[way]())
+            outcomes = register_all(way)
+            compare(way, outcomes)
+            compare_warnings(way, outcomes, of_command)
+        test_bases()  # last, because a base with the same weights adds warnings
         check(run("grep", "-r", TOKEN, os.environ["TALLY_DOCUMENTS"]).status == 1, "a credential was stored")
 
 

@@ -1,5 +1,6 @@
 // This program registers folders through lib/go, for process/test_same_facts. Its argument is the
-// key file of "author". It reads a JSON array of registrations, and prints the code of each result.
+// key file of "author". It reads a JSON array of registrations, and prints the code and the notes of
+// each result.
 package main
 
 import (
@@ -32,12 +33,13 @@ func main() {
 	}
 	for _, registration := range registrations {
 		refusal := &tally.Error{}
-		if _, err := writer.Register(ctx, registration); err != nil {
+		result, err := writer.Register(ctx, registration)
+		if err != nil {
 			log.Print(registration.Version, ": ", err)
 			if !errors.As(err, &refusal) {
 				os.Exit(1)
 			}
 		}
-		fmt.Println(int(refusal.Code))
+		fmt.Printf("%s\n", must(json.Marshal([]any{int(refusal.Code), append([]string{}, result.Notes...)})))
 	}
 }

@@ -388,7 +388,8 @@ enum tally_err workflow_described(struct workflow_run *run, const char *role)
         context_note(run->context,
                      "warning: the artifact has no weight digests, so findings do not follow "
                      "its weights into a folder that packages them differently");
-    else if (run->row->type == EVENT_VERSION_REGISTERED && hash_is_zero(&weights.behaviour))
+    else if (artifact->inspection == NULL && run->row->type == EVENT_VERSION_REGISTERED &&
+             hash_is_zero(&weights.behaviour))
         context_note(run->context,
                      "the artifact has no behaviour digest, so at feature level 5 a failure "
                      "of any artifact with the same weights counts against it");
