@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "client/read/cursor.h"
 #include "client/read/search.h"
 #include "crypto/hash.h"
 #include "formats/record/record.h"
@@ -352,6 +353,7 @@ struct survey {
     bool has_known;            /* the log has that recovery */
     uint64_t first, following; /* the indexes of the first one, and of the one after it; or 0 */
     uint64_t newest_ms;
+    struct recovery_check check;
 };
 
 static enum tally_err note_recovery(void *context, const struct history_event *recovery)
@@ -362,7 +364,8 @@ static enum tally_err note_recovery(void *context, const struct history_event *r
     if (survey->has_known && survey->following == 0) survey->following = recovery->index;
     survey->newest_ms = recovery->event.recovered.time_ms;
     survey->has_known |= survey->newest_ms == survey->known_ms;
-    return TALLY_OK;
+    return survey->check.visit == NULL ? TALLY_OK
+                                       : survey->check.visit(survey->check.context, recovery);
 }
 
 /* Makes the client's reads linearizable, and returns the terms to restore. */
@@ -397,11 +400,12 @@ static enum tally_err is_beyond_end(struct cluster cluster, uint64_t index, bool
 }
 
 /* Moves the cursor into the node's history. TALLY_E_LOST: it had to move back. */
-static enum tally_err join_history(struct cluster cluster, struct tally_log_cursor *cursor,
-                                   struct tally_diag *diag)
+static enum tally_err join_history(struct cluster cluster, struct recovery_check check,
+                                   struct tally_log_cursor *cursor, struct tally_diag *diag)
 {
     struct survey survey = {.known_ms = cursor->recovered_ms,
-                            .has_known = cursor->recovered_ms == 0};
+                            .has_known = cursor->recovered_ms == 0,
+                            .check = check};
     enum tally_err err =
         history_scan_type(cluster, EVENT_LEDGER_RECOVERED, note_recovery, &survey, diag);
     uint64_t shared = cursor->next; /* the records that both histories certainly have */
@@ -438,12 +442,13 @@ static enum tally_err join_history(struct cluster cluster, struct tally_log_curs
 
 /* The client may change nodes with any request, so the history is compared before and after
  * each page. A former member has no quorum, and must not pass for an idle ledger. */
-enum tally_err cursor_read(struct cluster cluster, const struct tally_log_query *query,
-                           struct tally_log_cursor *cursor,
-                           const struct tally_log_result **ret_result, struct tally_diag *diag)
+enum tally_err cursor_read_checked(struct cluster cluster, const struct tally_log_query *query,
+                                   struct recovery_check check, struct tally_log_cursor *cursor,
+                                   const struct tally_log_result **ret_result,
+                                   struct tally_diag *diag)
 {
     struct tally_log_query asked = *query;
-    enum tally_err err = join_history(cluster, cursor, diag);
+    enum tally_err err = join_history(cluster, check, cursor, diag);
 
     asked.from = cursor->next;
     while (err == TALLY_OK) {
@@ -456,7 +461,7 @@ enum tally_err cursor_read(struct cluster cluster, const struct tally_log_query 
         const struct client_terms terms =
             idle ? require_quorum(cluster) : cluster_terms(cluster);
 
-        err = join_history(cluster, cursor, diag);
+        err = join_history(cluster, check, cursor, diag);
         cluster_set_terms(cluster, terms);
         if (err == TALLY_OK && cursor->recovered_ms == recovered_ms) {
             if (result->next > cursor->next) cursor->next = result->next;
@@ -466,6 +471,14 @@ enum tally_err cursor_read(struct cluster cluster, const struct tally_log_query 
         cluster.calls->free_result(result);
     }
     return err;
+}
+
+enum tally_err cursor_read(struct cluster cluster, const struct tally_log_query *query,
+                           struct tally_log_cursor *cursor,
+                           const struct tally_log_result **ret_result, struct tally_diag *diag)
+{
+    return cursor_read_checked(cluster, query, (struct recovery_check){0}, cursor, ret_result,
+                               diag);
 }
 
 enum tally_err tally_client_follow(struct tally_client *client,

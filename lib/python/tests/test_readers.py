@@ -33,7 +33,9 @@ def test_a_certificate_decides_what_a_ledger_object_may_do(tmp_path, monkeypatch
             monkeypatch.setenv(name, node.env[name])
 
         with tally_ledger.connect(key=node.key("author"), cert=full) as ledger:
-            assert ledger.record(model("first")).allowed
+            first = ledger.record(model("first"))
+            assert first.allowed
+            assert first.record in list(ledger.follow(wait=False))
         with (
             tally_ledger.connect() as ledger,
             pytest.raises(errors.AccessError, match="TALLY_CERT"),

@@ -785,7 +785,16 @@ class Ledger:
     def follow(
         self, start: int | Cursor = 0, *, subject: str = "", wait: bool = True
     ) -> Iterator[dict[str, Any]]:
-        """Yield records in order, as `tally log --json` prints them. They are unverified.
+        """Yield records in order, as `tally log --json` prints them.
+
+        Each record is proven to be in the log, under a checkpoint that the trust file's members
+        have signed. The iterator does not wait for outside witnesses. Each record also continues
+        the history that this iterator or `Cursor` object has read; a cursor's three fields do not
+        store that history. A node can therefore delay records, and so end an iteration without
+        `wait` early, but it cannot change, repeat, omit or invent one.
+
+        With a `subject`, each record is also proven to match it, but a node can omit records.
+        Without a trust file, nothing is verified, and the method logs a warning.
 
         If a disaster recovery replaces records that were read, the iterator logs a warning and
         returns to the first of them, so indexes repeat. With a `Cursor`, it instead moves the
@@ -798,6 +807,11 @@ class Ledger:
             wait: If True, keep waiting for new records until `close()` ends the iteration; one that
                 begins after `close()` raises `InvalidError`. If False, stop only at the end of the
                 log.
+
+        Raises:
+            ProofError: The node's records are not those of the log.
+            SplitViewError: The log does not continue the history that was read.
+            StaleError: The trust file has expired, or the node is a former member.
         """
         pages = Pages(self, start, subject, wait=wait)
         while (page := waits(pages.read)()) is not None:
