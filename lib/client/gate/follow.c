@@ -25,6 +25,7 @@ struct follower {
     struct receipt_judge *judge;
     struct arena *scratch;
     uint32_t cosigners; /* how many the node must wait for */
+    uint64_t covered;   /* the size of the last verified checkpoint, or 0 */
     struct tally_verified_cursor cursor;
     struct tally_diag *diag;
 };
@@ -73,7 +74,7 @@ static enum tally_err fetch_receipt(const struct follower *follower, uint64_t in
                     "if the membership has changed, run 'tally trust update'");
     return fail(follower->diag, TALLY_E_TIMEOUT,
                 "too few members have cosigned record %" PRIu64
-                " so far; check that the nodes are running, and try again",
+                " so far; check that the nodes are running",
                 index);
 }
 
@@ -103,6 +104,7 @@ static enum tally_err prove(struct follower *follower, uint64_t index, uint64_t 
     if (proven->receipt->expires_s != 0 && proven->receipt->expires_s <= clock_wall_ms() / 1000)
         return fail(follower->diag, TALLY_E_STALE,
                     "the trust file has expired; get a new one from the ledger's operator");
+    follower->covered = proven->receipt->size;
     return proven->receipt->index == index ? TALLY_OK : false_record(follower, index);
 }
 
@@ -132,7 +134,7 @@ static void append_record(struct merkle_frontier *tree, const void *data, size_t
 }
 
 /* Returns the tree of the records before `index`, from a verified inclusion path in a tree of
- * `size` records. That tree consists of the path's left siblings, one for each bit of `index`. */
+ * `size` records. That tree consists of the path's left siblings, one per bit of `index`. */
 static void tree_before(uint64_t index, uint64_t size, const struct tally_hash *path,
                         struct merkle_frontier *ret_tree)
 {
@@ -319,6 +321,16 @@ enum tally_err tally_client_follow_verified(struct tally_client *client, const v
         client_set_terms(client, (struct client_terms){terms.timeout_ms, true});
         err = read_page(&follower, *cursor, ret_result);
         client_set_terms(client, terms);
+    }
+    /* Records that await their cosignatures must not delay those before them. */
+    struct tally_log_query cosigned = *query;
+
+    if (err == TALLY_E_TIMEOUT && follower.covered > cursor->position.next &&
+        (query->to == 0 || query->to > follower.covered)) {
+        cosigned.to = follower.covered;
+        cosigned.wait_ms = 0;
+        follower.query = &cosigned;
+        err = read_page(&follower, *cursor, ret_result);
     }
     if (err == TALLY_OK || err == TALLY_E_LOST) *cursor = follower.cursor;
     arena_close(follower.scratch);

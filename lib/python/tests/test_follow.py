@@ -7,13 +7,21 @@ import dataclasses
 
 import pytest
 from runner.histories import Histories
-from runner.mock_node import decode, encode, forward, responder
+from runner.mock_node import CODE, decode, encode, forward, responder
 from runner.status_world import Cosigner
 from support import Cluster, model
 
 import tally_ledger
 from tally_ledger import _pages, aio
-from tally_ledger.errors import DeniedError, LostError, ProofError, SplitViewError, TallyError
+from tally_ledger._tally import lib
+from tally_ledger.errors import (
+    DeadlineError,
+    DeniedError,
+    LostError,
+    ProofError,
+    SplitViewError,
+    TallyError,
+)
 
 
 def test_a_follower_returns_to_the_recovery(caplog):
@@ -36,9 +44,9 @@ def test_a_follower_returns_to_the_recovery(caplog):
             assert next(ledger.follow(cursor))["index"] == snapshot.size
 
 
-LOG, PAGE = 3, 6  # fields of Request and Response
-RECORDS, NEXT = 1, 2  # of LogResponse
-TYPE = 4  # of LogRequest
+LOG, PROVE, PAGE = 3, 4, 6  # fields of Request and Response
+RECORDS, NEXT, SIZE = 1, 2, 3  # of LogResponse
+TO, TYPE = 2, 4  # of LogRequest
 SUBJECT = "model/followed"
 
 
@@ -144,6 +152,31 @@ def test_no_false_record_passes_a_filter(world, lie):
 
         with relayed(world.url, world.trust, change) as ledger, pytest.raises(ProofError):
             next(ledger.follow(matching[1], subject=SUBJECT))
+
+
+def test_records_without_a_checkpoint_do_not_delay_earlier_ones(world):
+    with world.connect() as ledger:
+        size = ledger.status().records
+
+    def respond(request):
+        if PROVE in request and decode(request[PROVE]).get(1, 0) >= size:
+            return {CODE: lib.TALLY_E_QUORUM}
+        response = forward(world.url, request)
+        if LOG in request and TYPE not in decode(request[LOG]):
+            page = decode(response[PAGE]) | {SIZE: size + 1}
+            if TO not in decode(request[LOG]):
+                page |= {RECORDS: [*page.get(RECORDS, []), b"not cosigned"], NEXT: size + 1}
+            response[PAGE] = encode(page)
+        return response
+
+    cursor = tally_ledger.Cursor()
+    with (
+        responder(respond) as relay,
+        world.connect(cluster=relay, ca=None) as ledger,
+        pytest.raises(DeadlineError, match="cosigned"),
+    ):
+        list(ledger.follow(cursor, wait=False))
+    assert cursor.next == size
 
 
 def test_asyncio_verifies_too(world):

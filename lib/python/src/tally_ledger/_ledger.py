@@ -812,6 +812,7 @@ class Ledger:
             ProofError: The node's records are not those of the log.
             SplitViewError: The log does not continue the history that was read.
             StaleError: The trust file has expired, or the node is a former member.
+            DeadlineError: Without `wait`, too few members have cosigned the next record in time.
         """
         pages = Pages(self, start, subject, wait=wait)
         while (page := waits(pages.read)()) is not None:
