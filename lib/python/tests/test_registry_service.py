@@ -191,7 +191,7 @@ def test_the_type_lists_exactly_the_commands(ledger):
 
 def test_only_notes_that_need_attention_are_warnings(ledger, tmp_path, caplog):
     caplog.set_level(logging.INFO, "tally_ledger")
-    good(Path(SOURCE, "cluster/sample-adapter"), folder := tmp_path / "adapter")
+    good(Path(SOURCE, "cluster/sample-adapter"), folder := tmp_path / "adapter", "731")
     (folder / "prompt.txt").write_text("Be brief.")
     (folder / ".DS_Store").write_text("x")
     (folder / "tokenizer.json").write_text("{}")
