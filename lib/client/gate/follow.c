@@ -15,6 +15,7 @@
 #include "formats/merkle/merkle.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
+#include "formats/stops/stop_keys.h"
 
 enum { CHECKPOINT_WAIT_MS = 5000 };
 
@@ -208,7 +209,10 @@ static enum tally_err prove_run(struct follower *follower, uint64_t first,
         follower->cursor.size = tree.size;
         follower->cursor.root = root;
     }
-    return TALLY_OK;
+    for (size_t i = 0; i < count && err == TALLY_OK; i++)
+        err = stop_remember_record(receipt_judge_history(follower->judge),
+                                   bytes_of(records[i].data, records[i].size), follower->diag);
+    return err;
 }
 
 /* ---- pages ---- */

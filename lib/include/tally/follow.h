@@ -32,6 +32,8 @@ struct tally_verified_cursor {
  * A node can delay records, but cannot change, repeat or invent one. It cannot omit one either,
  * unless the query has a subject or a type: nothing proves that no other record matches.
  *
+ * After a stop among the records, this process accepts no earlier yes for what it concerns.
+ *
  * `trust` is the contents of the trust file. The cursor changes only with TALLY_OK and
  * TALLY_E_LOST. The errors are those of tally_client_follow() and tally_receipt_verify(), and:
  *

@@ -7,6 +7,7 @@ import socket
 from datetime import timedelta
 
 import pytest
+from support import good, model
 from test_eligibility import PRODUCTION, approved_version, people, promote  # noqa: F401
 
 import tally_ledger
@@ -40,12 +41,23 @@ def test_a_yes_is_verified(adapter, ledger):
     assert (answer.proof, answer.age, answer.ignored) == (b"", None, ())
 
 
-def test_a_recorded_stop_refuses_an_earlier_cached_yes(cluster, adapter, people, tmp_path):  # noqa: F811
-    folder = approved_version(people, "remembered", tmp_path)
+def follow_revocation(cluster, version):
+    """Let another process revoke, and read its record in the middle of a page."""
+    keys = f"--key={cluster.key('admin')}", f"--with={cluster.key('approver')}"
+    good("tally", "revoke", version, "--cause=safety", *keys)
+    with tally_ledger.connect(key=cluster.key("author")) as ledger:
+        ledger.record(model("after-revocation"))
+        list(ledger.follow(wait=False))
+
+
+@pytest.mark.parametrize("revoke", [revoke_version, follow_revocation])
+def test_a_verified_stop_refuses_an_earlier_cached_yes(cluster, adapter, people, tmp_path, revoke):  # noqa: F811
+    name = revoke.__name__.replace("_", "-")
+    folder = approved_version(people, name, tmp_path)
     cached = {"cache": tmp_path / "cache", "max_age": timedelta(hours=1), **PRODUCTION}
     for one in (folder, adapter.folder):
         assert people.author.check(one, **cached)
-    revoke_version(cluster, "remembered/1")
+    revoke(cluster, f"{name}/1")
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))
         url = f"tls+tcp://127.0.0.1:{silent.getsockname()[1]}"
