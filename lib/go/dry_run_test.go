@@ -93,7 +93,7 @@ func TestWarnings(t *testing.T) {
 		unnamed.Dir = f.variant(t, "adapter", "NOTES.md", "Added after the run.")
 		for _, repeated := range []bool{false, true} {
 			result := need(f.alice.Register(ctx, unnamed, Once()))
-			wantNote(t, result.Notes, "model/scorer/run/night", "--trained-on=scraped")
+			wantNote(t, result.Notes, "model/scorer/run/night", "'trained-on' = scraped")
 			if len(result.Event.Refs) != 1 || result.Repeated != repeated || result.Forecast.Known == repeated {
 				t.Errorf("got the result %+v", result)
 			}

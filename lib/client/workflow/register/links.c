@@ -383,6 +383,16 @@ static bool may_change_others(const struct linker *linker)
 
 /* ---- telling the author ------------------------------------------------------------------ */
 
+/* Begin an option with a value, as its reader would write it. */
+static void put_name(const struct linker *linker, const char *option, struct text *text)
+{
+    if (text->at > 0) text_put(text, " ");
+    if (linker->origins.is_remote)
+        text_put(text, "'%s' = ", option);
+    else
+        text_put(text, "--%s=", option);
+}
+
 static void put_option(const struct linker *linker, enum event_rel rel, const char *option,
                        struct text *text)
 {
@@ -398,7 +408,7 @@ static void put_option(const struct linker *linker, enum event_rel rel, const ch
                                   ? input.event.subject
                                   : "NAME";
 
-        if (count++ == 0) text_put(text, "%s--%s=", text->at > 0 ? " " : "", option);
+        if (count++ == 0) put_name(linker, option, text);
         text_put(text, "%s%s", count > 1 ? "," : "",
                  find_short_version(workflow_bare_name(SUBJECT_DATASET, subject), name));
     }
@@ -421,12 +431,15 @@ static void write_options(const struct linker *linker, char to[WORDS_SIZE])
         event_subject_kind(link->origin, NULL) == SUBJECT_VERSION) {
         put_option(linker, REL_MERGES, "merges", &text);
     } else if (event_subject_kind(link->origin, NULL) == SUBJECT_VERSION) {
-        text_put(&text, "--converts=%s", find_short_version(link->origin, name));
+        put_name(linker, "converts", &text);
+        text_put(&text, "%s", find_short_version(link->origin, name));
     } else {
-        if (link->lost_base != NULL || link->refs_count == 0)
-            text_put(&text, "--base=%s",
+        if (link->lost_base != NULL || link->refs_count == 0) {
+            put_name(linker, "base", &text);
+            text_put(&text, "%s",
                      link->lost_base != NULL ? link->lost_base
                                              : linker->version.version_registered.base);
+        }
         put_option(linker, REL_TRAINED_ON, "trained-on", &text);
         put_option(linker, REL_MERGES, "merges", &text);
     }
@@ -515,13 +528,16 @@ static void warn_if_untraced(const struct linker *linker)
             "warning: this merge names no source version, so findings about its sources "
             "cannot reach it, and the default policy keeps it out of production; "
             "register it as a new version with %s",
-            linker->advice != NULL ? linker->advice : "--merges=MODEL/VERSION[,...]");
+            linker->advice != NULL ? linker->advice
+                                   : OPTION_WORDS(context, "--merges=MODEL/VERSION[,...]"));
     else if (kind == KIND_QUANTISED)
         context_note(context,
                      "warning: this quantised copy names no source version, so findings "
                      "about its source cannot reach it; if it was made from a version, "
                      "register it as a new version with %s",
-                     linker->advice != NULL ? linker->advice : "--quantises=MODEL/VERSION");
+                     linker->advice != NULL
+                         ? linker->advice
+                         : OPTION_WORDS(context, "--quantises=MODEL/VERSION"));
 }
 
 /* ---- deciding ---------------------------------------------------------------------------- */
