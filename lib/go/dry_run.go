@@ -169,3 +169,12 @@ func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRec
 		d.notef("warning: the search for warnings failed, so the command may give more: %v", err)
 	}
 }
+
+// explainDenial adds the dry run's reasons to the error of a recorded denial, because a receipt
+// has only the numbers of a policy's rules.
+func explainDenial(err error, forecast Forecast) {
+	var denied *Error
+	if errors.As(err, &denied) && denied.Code == ErrDenied && len(forecast.FailedRules) > 0 {
+		denied.Detail += "; " + denial("the unverified dry run said", forecast.FailedRules).Detail
+	}
+}

@@ -130,5 +130,5 @@ func subjectOf(kind, name string) (string, error) {
 	if bare := strings.TrimPrefix(name, kind+"/"); bare != "" && !strings.Contains(bare, "/") {
 		return kind + "/" + bare, nil
 	}
-	return "", errorf(ErrInvalid, "the %s %q is not a name; give its registered name, and not a folder or hub id", kind, name)
+	return "", errorf(ErrInvalid, "the %s %q is not a name; give its name in the ledger, and not a folder or hub id", kind, name)
 }

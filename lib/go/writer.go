@@ -166,6 +166,9 @@ func (w *Writer) record(ctx context.Context, d *draft, opts []WriteOption) (resu
 	if !result.Repeated {
 		result.Forecast = d.forecast
 	}
+	if result.Event != nil {
+		explainDenial(err, d.forecast)
+	}
 	return result, err
 }
 
@@ -177,7 +180,10 @@ func (w *Writer) setEnvelope(ctx context.Context, d *draft) (err error) {
 	d.signers = append(d.signers, own)
 	slices.SortFunc(d.signers, func(a, b signer) int { return bytes.Compare(a.id[:], b.id[:]) })
 	var required []*tallypb.RequiredSigner
-	for _, s := range d.signers {
+	for i, s := range d.signers {
+		if i > 0 && s.id == d.signers[i-1].id {
+			return errorf(ErrSigners, "the key %v would sign twice; a cosigner needs the key of another person", s.id)
+		}
 		required = append(required, &tallypb.RequiredSigner{KeyId: s.id[:], Meaning: s.meaning})
 	}
 	ledger := w.client.trust.LedgerID()
