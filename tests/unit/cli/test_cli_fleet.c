@@ -127,7 +127,12 @@ START_TEST(renewed_and_withdrawn)
     AS("approver", TALLY_E_NOT_FOUND,
        "withdraw --version=a/1 --approval --environment=production");
     AS("approver", TALLY_E_NOT_FOUND, "approve --version=a/1");
-    cli_must_say("no request is open");
+    cli_must_say("no request is open;");
+    AS("author", 0, REQUEST "a/1");
+    AS("approver", TALLY_E_NOT_FOUND,
+       "approve --version=a/1 "
+       "--request=1111111111111111111111111111111111111111111111111111111111111111");
+    cli_must_say("no request is open that has this hash");
     cli_fleet_approve("a/1");
     expect_check("a/1", 0);
 }

@@ -423,9 +423,16 @@ static enum tally_err find_open(struct workflow_run *run, bool ends,
 
     if (err == TALLY_OK) err = list_open(run, ends, &choice, ret_row);
     if (err != TALLY_OK) return err;
-    (void)snprintf(nothing, sizeof nothing,
-                   "no request is open; 'tally request %s --environment=NAME' opens one",
-                   find_short_version(run->subject, version));
+    const char *name = find_short_version(run->subject, version);
+
+    if (workflow_has(run, "request"))
+        (void)snprintf(
+            nothing, sizeof nothing,
+            "no request is open that has this hash; 'tally pending %s' shows any other", name);
+    else
+        (void)snprintf(nothing, sizeof nothing,
+                       "no request is open; 'tally request %s --environment=NAME' opens one",
+                       name);
     err = find_choose(run, &choice, "request", nothing);
     ASSERT(err != TALLY_OK || *ret_row != NULL);
     if (err == TALLY_OK && !workflow_has(run, "request"))
