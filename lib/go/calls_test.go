@@ -209,6 +209,20 @@ func TestDatasetsAreLinkedAsByTheCommand(t *testing.T) {
 	if f.key.uses.Load() != signatures {
 		t.Error("a false draft was signed")
 	}
+
+	// One common file makes an overlap, but no source.
+	f.alter(t, "/v1/dry-runs/drafts", func(response *httptest.ResponseRecorder) {
+		var body map[string]any
+		need(0, json.Unmarshal(response.Body.Bytes(), &body))
+		body["sources"] = []string{"dataset/large"}
+		response.Body.Reset()
+		response.Body.Write(need(json.Marshal(body)))
+	})
+	result := need(f.alice.RegisterDataset(t.Context(), data("partial", unlisted[80], "z.csv")))
+	if got := result.Event.GetDatasetRegistered(); len(got.DerivedFrom) > 0 || len(got.SharesFilesWith) == 0 {
+		t.Errorf("recorded %v", got)
+	}
+	wantNote(t, result.Notes, "dataset/large", "not declared")
 }
 
 func TestVotesAndCosignaturesAreCompared(t *testing.T) {
@@ -240,6 +254,12 @@ func TestVotesAndCosignaturesAreCompared(t *testing.T) {
 		wantError(t, err, ErrMismatch)
 	}
 	f.change.Store(nil)
+	promotion := Promotion{Version: "scorer/1", Environment: "production", Request: vote.Request}
+	for _, repeated := range []bool{false, true} {
+		if need(carol.Promote(ctx, promotion, Once())).Repeated != repeated {
+			t.Errorf("Repeated is not %v", repeated)
+		}
+	}
 
 	public := need(ParsePublicKey(need(os.ReadFile(f.Path("carol.pub")))))
 	revocation := Revocation{Version: "scorer/1", Cause: tallypb.EndCause_END_CAUSE_SAFETY, Comment: "unsafe"}
@@ -261,13 +281,13 @@ func TestVotesAndCosignaturesAreCompared(t *testing.T) {
 	_, err = carol.Retire(ctx, Retirement{Version: "scorer/1", Cause: revocation.Cause}, Cosign(received))
 	wantError(t, err, ErrMismatch)
 	need(carol.Revoke(ctx, revocation, Cosign(received), DryRun()))
-	f.wantRecords(t, "model/scorer/version/1", 3)
+	f.wantRecords(t, "model/scorer/version/1", 4)
 	for range 2 {
 		if result := need(carol.Revoke(ctx, revocation, Cosign(received))); result.EventHash != received.Hash() {
 			t.Error("another event was recorded")
 		}
 	}
-	f.wantRecords(t, "model/scorer/version/1", 4)
+	f.wantRecords(t, "model/scorer/version/1", 5)
 }
 
 func TestPublicKeysAreThoseOfTheirSecretKeys(t *testing.T) {

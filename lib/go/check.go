@@ -23,19 +23,20 @@ import (
 // receipt or [Client.Follow]; otherwise the error is [ErrStale]. Within these bounds, a
 // dishonest server can hide another revocation by repeating an earlier proof.
 func (c *Client) Check(ctx context.Context, q Question) (Answer, error) {
-	return c.check(ctx, q, c.postCheck)
+	answer, _, err := c.check(ctx, q, c.postCheck)
+	return answer, err
 }
 
-// check sends the module's requests through ask.
-func (c *Client) check(ctx context.Context, q Question, ask func(context.Context, []byte) ([]byte, error)) (Answer, error) {
+// check sends the module's requests through ask. It also returns the keys on which a yes depends.
+func (c *Client) check(ctx context.Context, q Question, ask func(context.Context, []byte) ([]byte, error)) (Answer, []mark, error) {
 	// A stop can be verified while a check is in flight, so an honest server gets another attempt.
 	for range 3 {
 		answer, depends, err := c.checkOnce(ctx, q, ask)
 		if err != nil || !c.trust.knowsLaterStop(depends) {
-			return answer, err
+			return answer, depends, err
 		}
 	}
-	return Answer{}, errorf(ErrStale, "the status proof is older than a verified stop that may "+
+	return Answer{}, nil, errorf(ErrStale, "the status proof is older than a verified stop that may "+
 		"concern the artifact; try again once the server can prove newer records")
 }
 

@@ -64,7 +64,8 @@ func (w *Writer) cosign(ctx context.Context, d *draft) (Result, error) {
 	if err := proto.Unmarshal(d.cosigns.batch.Events[0], event); err != nil {
 		return Result{}, errorf(ErrMalformed, "cannot decode the event to cosign: %v", err)
 	}
-	if other := difference(event, w.asCosigned(d.event, event)); other != "" {
+	wanted := w.asCosigned(d, event)
+	if other := cmp.Or(difference(event, wanted), otherDetail(event, wanted)); other != "" {
 		return Result{}, errorf(ErrMismatch, "the event to cosign (%s of %.200s) is not the one that this call describes, because it has %s; nothing was signed",
 			payloadName(event), event.Subject, other)
 	}
@@ -76,23 +77,41 @@ func (w *Writer) cosign(ctx context.Context, d *draft) (Result, error) {
 	}
 	own.meaning = event.RequiredSigners[required].Meaning
 
-	var result Result
-	err := w.preview(ctx, d, event)
-	if err == nil && !d.dryRun {
-		result, err = w.signAndSubmit(ctx, d, own, at)
+	if err := w.preview(ctx, d, event); err != nil || d.dryRun {
+		return Result{}, err
 	}
-	d.note(result.Notes...)
-	result.Notes, result.Forecast = d.notes, d.forecast
-	return result, err
+	return w.signAndSubmit(ctx, d, own, at)
+}
+
+// otherDetail compares what [difference] ignores. An actor can misdescribe the files of a root.
+func otherDetail(event, wanted *tallypb.Event) string {
+	sameArtifact := func(a, b *tallypb.Artifact) bool { return proto.Equal(a, b) }
+	switch {
+	case !slices.EqualFunc(event.Artifacts, wanted.Artifacts, sameArtifact):
+		return "other facts about the files"
+	case len(wanted.ExpectedHead) > 0 && !bytes.Equal(event.ExpectedHead, wanted.ExpectedHead):
+		return "another expected head"
+	}
+	return ""
 }
 
 // asCosigned returns the wanted event, with the fields that only the actor can choose.
-func (w *Writer) asCosigned(wanted, event *tallypb.Event) *tallypb.Event {
-	wanted = proto.CloneOf(wanted)
+func (w *Writer) asCosigned(d *draft, event *tallypb.Event) *tallypb.Event {
+	wanted := proto.CloneOf(d.event)
 	ledger := w.client.trust.LedgerID()
 	wanted.Schema, wanted.LedgerId, wanted.Actor = 1, ledger[:], cmp.Or(wanted.Actor, event.Actor)
 	if withdrawal := wanted.GetDatasetConsentWithdrawn(); withdrawal != nil && withdrawal.EffectiveMs == wanted.ClaimedTimeMs {
 		withdrawal.EffectiveMs = event.ClaimedTimeMs // both mean "now"
+	}
+	// Either signer's search for the incident can fail, which must not prevent the stop.
+	named := cmp.Or(event.GetVersionRevoked().GetIncident(), event.GetVersionQuarantined().GetIncident())
+	if d.incident != "" && (named == "" || named == d.incident) {
+		switch payload := wanted.Payload.(type) {
+		case *tallypb.Event_VersionRevoked:
+			payload.VersionRevoked.Incident = named
+		case *tallypb.Event_VersionQuarantined:
+			payload.VersionQuarantined.Incident = named
+		}
 	}
 	return wanted
 }

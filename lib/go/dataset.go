@@ -41,7 +41,8 @@ const (
 //
 // The server compares the files with those of other data sets, and so receives their paths, sizes
 // and hashes. Before signing, RegisterDataset verifies that each file that the server selects is
-// in the folder, and that each data set that the server names has one of the files.
+// in the folder, and that each data set that the server names has one of the files. It declares a
+// source only if that data set verifiably has all of them.
 func (w *Writer) RegisterDataset(ctx context.Context, r DatasetRegistration, opts ...WriteOption) (Result, error) {
 	subject, err := datasetSubject(r.Dataset)
 	if err != nil {
@@ -125,8 +126,13 @@ func (w *Writer) connect(ctx context.Context, d *draft, facts *description) (err
 	suggested, err := w.suggestDataset(ctx, d)
 	if err == nil && len(suggested.Sources) > 0 { // the sources decide which files are listed
 		given := payload.DerivedFrom
-		if payload.DerivedFrom, err = w.client.withOverlaps(ctx, given, suggested.Sources, d.event, own); err != nil {
+		var unproven []string
+		if payload.DerivedFrom, unproven, err = w.client.withSources(ctx, given, suggested.Sources, d.event, own); err != nil {
 			return err
+		}
+		for _, source := range unproven {
+			d.notef("warning: the server's claim that %.200s holds every data file of %s cannot be verified, so it is not declared as a source; "+
+				"if it is one, name it in DerivedFrom", source, d.event.Subject)
 		}
 		for _, source := range payload.DerivedFrom {
 			if !slices.Contains(given, source) {
@@ -184,12 +190,11 @@ func listDataFiles(artifact *tallypb.Artifact, suggested *tallypb.Event, own map
 // recallLinks adds the recorded links that the first call can have added.
 func (c *Client) recallLinks(ctx context.Context, event *tallypb.Event, recorded *tallypb.DatasetRegistered, own map[Hash]bool) error {
 	payload := event.GetDatasetRegistered()
-	sources, err := c.withOverlaps(ctx, payload.DerivedFrom, recorded.DerivedFrom, event, own)
-	if err == nil {
-		payload.DerivedFrom = sources
-	} else if !errors.Is(err, ErrMismatch) { // otherwise the caller named other sources then
+	sources, _, err := c.withSources(ctx, payload.DerivedFrom, recorded.DerivedFrom, event, own)
+	if err != nil {
 		return err
 	}
+	payload.DerivedFrom = sources
 	payload.SharesFilesWith, err = sortedSubjects(slices.Concat(payload.SharesFilesWith, recorded.SharesFilesWith), datasetSubject)
 	return err
 }
@@ -202,8 +207,8 @@ func (c *Client) withOverlaps(ctx context.Context, given, suggested []string, ev
 		if slices.Contains(all, subject) {
 			continue
 		}
-		common, err := c.hasCommonFile(ctx, subject, event.Artifacts[0], own)
-		if err != nil {
+		common, _, err := c.compareFiles(ctx, subject, event.Artifacts[0], own)
+		if !common && err != nil {
 			return nil, err
 		}
 		if !common {
@@ -216,44 +221,82 @@ func (c *Client) withOverlaps(ctx context.Context, given, suggested []string, ev
 	return all, nil
 }
 
-// hasCommonFile reads a data set's verified registration, and the file list that it commits to.
-func (c *Client) hasCommonFile(ctx context.Context, subject string, artifact *tallypb.Artifact, own map[Hash]bool) (bool, error) {
+// withSources returns the sorted union of the given sources and the suggested ones that
+// verifiably hold every data file, and the other suggested ones.
+func (c *Client) withSources(ctx context.Context, given, suggested []string, event *tallypb.Event, own map[Hash]bool) (sources, unproven []string, err error) {
+	sources = slices.Clone(given)
+	for _, subject := range suggested {
+		if slices.Contains(sources, subject) {
+			continue
+		}
+		_, holdsAll, err := c.compareFiles(ctx, subject, event.Artifacts[0], own)
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case holdsAll:
+			sources = append(sources, subject)
+		default:
+			unproven = append(unproven, subject)
+		}
+	}
+	slices.Sort(sources)
+	return sources, unproven, nil
+}
+
+// compareFiles reports whether a data set verifiably holds any and all of the artifact's data
+// files. It reads the data set's registration, and the file list that it commits to.
+func (c *Client) compareFiles(ctx context.Context, subject string, artifact *tallypb.Artifact, own map[Hash]bool) (holdsAny, holdsAll bool, err error) {
 	if !strings.HasPrefix(subject, "dataset/") {
-		return false, nil
+		return false, false, nil
 	}
 	other, root, err := c.lookupRoot(ctx, subject)
 	if err != nil || bytes.Equal(root, artifact.ManifestRoot) {
-		return err == nil, err
+		return err == nil, err == nil, err
 	}
+	var held []Hash
 	for _, alias := range other.Artifacts[0].Aliases {
 		isShared := func(a *tallypb.Alias) bool { return bytes.Equal(a.Digest, alias.Digest) }
-		if own[asHash(alias.Digest)] || slices.ContainsFunc(artifact.Aliases, isShared) {
-			return true, nil
+		if slices.ContainsFunc(artifact.Aliases, isShared) { // the digest of all data files
+			return true, true, nil
+		}
+		held = append(held, asHash(alias.Digest))
+	}
+	listed, err := c.committedFiles(ctx, other)
+	common := map[Hash]bool{}
+	for _, digest := range append(held, listed...) {
+		if own[digest] {
+			common[digest] = true
 		}
 	}
-	at := slices.IndexFunc(other.Commitments, func(c *tallypb.Commitment) bool { return c.Kind == "file_list" })
+	return len(common) > 0, len(common) > 0 && len(common) == len(own), err
+}
+
+// committedFiles returns the hashes in a registration's file list, or none if that list is
+// unavailable or not the committed one.
+func (c *Client) committedFiles(ctx context.Context, registration *tallypb.Event) (digests []Hash, err error) {
+	at := slices.IndexFunc(registration.Commitments, func(c *tallypb.Commitment) bool { return c.Kind == "file_list" })
 	if at < 0 {
-		return false, nil
+		return nil, nil
 	}
 	list := document{kind: "file_list", ofFolder: true}
-	err = c.get(ctx, fmt.Sprintf("/v1/documents/%x", other.Commitments[at].Hash), &list.content)
+	err = c.get(ctx, fmt.Sprintf("/v1/documents/%x", registration.Commitments[at].Hash), &list.content)
 	if httpStatus(err)/100 == 4 { // the list is missing, erased or outside the token's scope
-		return false, nil
+		return nil, nil
 	} else if err != nil {
-		return false, err
+		return nil, err
 	}
 	committed := new(tallypb.Event)
-	list.commit(committed, (&draft{documents: []document{list}}).salt(list, other))
-	if !bytes.Equal(committed.Commitments[0].Hash, other.Commitments[at].Hash) {
-		return false, nil
+	list.commit(committed, (&draft{documents: []document{list}}).salt(list, registration))
+	if !bytes.Equal(committed.Commitments[0].Hash, registration.Commitments[at].Hash) {
+		return nil, nil
 	}
 	for line := range strings.Lines(string(list.content)) {
 		text, _, _ := strings.Cut(line, " ")
-		if digest, err := ParseHash(text); err == nil && own[digest] {
-			return true, nil
+		if digest, err := ParseHash(text); err == nil {
+			digests = append(digests, digest)
 		}
 	}
-	return false, nil
+	return digests, nil
 }
 
 // asHash returns the zero value unless digest has the size of a hash.

@@ -41,6 +41,11 @@ type attachment struct {
 func (w *Writer) attach(ctx context.Context, d *draft, event *tallypb.Event) []attachment {
 	var attached []attachment
 	space := maxAttachedSize
+	if d.isStop {
+		var cancel context.CancelFunc
+		ctx, cancel = withStopWait(ctx)
+		defer cancel()
+	}
 	for _, doc := range d.documents {
 		salt := d.salt(doc, event)
 		if len(doc.content) <= space {

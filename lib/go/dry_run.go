@@ -118,9 +118,10 @@ func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) er
 	if err != nil && !errors.Is(err, ErrConflict) { // the ledger reports a conflict itself
 		d.notef("warning: the dry run failed, so the effects and the nodes' remarks are unknown: %v", err)
 	}
-	isUrgent := d.mayBeStop() && (expected.Stop == nil || *expected.Stop)
+	isUrgent := d.isStop || d.mayBeStop() && (expected.Stop == nil || *expected.Stop)
 	isRefused := expected.Precondition || d.dryRun && expected.Verdict == "deny"
-	if !isUrgent || isRefused || d.dryRun {
+	isOutdated := isOvertaken(&Error{FailedRules: expected.FailedRules}) // and may be sent again
+	if !isUrgent || isRefused && !isOutdated || d.dryRun {
 		w.warn(ctx, d, event, false)
 	}
 	switch {
@@ -131,7 +132,7 @@ func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) er
 	case d.confirm == nil || d.dryRun:
 	case !isUrgent:
 		return d.confirm(d.forecast, slices.Clone(d.notes))
-	case expected.Stop == nil:
+	case expected.Stop == nil && !d.isStop:
 		d.notef("warning: Confirm was skipped, because the server did not say whether the event is a stop")
 	}
 	return nil

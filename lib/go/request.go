@@ -4,13 +4,9 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
-
-	"google.golang.org/protobuf/proto"
 
 	"tally.example/tally.git/lib/go/tallypb"
 )
@@ -40,9 +36,13 @@ func (w *Writer) RequestApproval(ctx context.Context, r ApprovalRequest, opts ..
 	}
 	subject := version.Event.Subject
 	environment := strings.TrimPrefix(r.Environment, "environment/")
-	suggested, notes, err := w.suggestRequest(ctx, subject, environment)
+	offer, err := w.suggestAt(ctx, "/v1/drafts", "request", stepOptions(subject, environment, Hash{}), nil)
 	if err != nil {
 		return Result{}, err
+	}
+	suggested := offer.event.GetApprovalRequested()
+	if suggested == nil {
+		return Result{}, errorf(ErrMalformed, "the server's draft is not a request for approval")
 	}
 	payload := &tallypb.ApprovalRequested{
 		Environment:  environment,
@@ -63,7 +63,7 @@ func (w *Writer) RequestApproval(ctx context.Context, r ApprovalRequest, opts ..
 		payload.ExpiresMs = uint64(r.Expires.UnixMilli())
 	}
 	d := &draft{event: &tallypb.Event{Subject: subject, Payload: &tallypb.Event_ApprovalRequested{ApprovalRequested: payload}}}
-	d.note(notes...)
+	d.note(offer.Notes...)
 	if r.Reason != "" {
 		d.documents = []document{{kind: "reason", content: []byte(r.Reason)}}
 	}
@@ -78,34 +78,6 @@ func (w *Writer) RequestApproval(ctx context.Context, r ApprovalRequest, opts ..
 		d.event.Refs = []*tallypb.Ref{{Rel: tallypb.Rel_REL_CAUSED_BY, EventHash: change.EventHash[:]}}
 	}
 	return w.record(ctx, d, opts)
-}
-
-// suggestRequest returns the unverified payload of the server's draft, which is never signed,
-// and the warnings about documents that approvers cannot read.
-func (w *Writer) suggestRequest(ctx context.Context, subject, environment string) (*tallypb.ApprovalRequested, []string, error) {
-	request := map[string]any{
-		"command":      "request",
-		"actor":        strings.TrimPrefix(w.actor, "principal/"),
-		"options":      map[string]string{"version": subject, "environment": environment},
-		"signers":      []map[string]string{{"public_key": hex.EncodeToString(w.signer.public)}},
-		"skip_effects": true,
-	}
-	var response struct {
-		Event    []byte
-		Notes    []string
-		Expected struct{ Remarks []string }
-	}
-	err := retry(ctx, func() error { return w.client.call(ctx, http.MethodPost, "/v1/drafts", request, &response) })
-	if err != nil {
-		return nil, nil, err
-	}
-	var event tallypb.Event
-	if proto.Unmarshal(response.Event, &event) != nil || event.GetApprovalRequested() == nil {
-		return nil, nil, errorf(ErrMalformed, "the server's draft is not a request for approval")
-	}
-	// The remarks come last. They are about the draft, and not about the caller's event.
-	notes := response.Notes[:max(0, len(response.Notes)-len(response.Expected.Remarks))]
-	return event.GetApprovalRequested(), notes, nil
 }
 
 // verifyPolicy checks that the log has a policy with the digest.

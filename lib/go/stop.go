@@ -92,6 +92,7 @@ func (w *Writer) WithdrawApproval(ctx context.Context, a ApprovalWithdrawal, opt
 		return Result{}, errorf(ErrNotFound, "%s is not approved for %s, so there is no approval to withdraw", subject, environment)
 	}
 	d := commented(subject, a.Comment)
+	d.isStop = true
 	d.event.Payload = &tallypb.Event_ApprovalWithdrawn{ApprovalWithdrawn: &tallypb.ApprovalWithdrawn{Withdrawn: promotion.EventHash[:]}}
 	return w.record(ctx, d, opts)
 }
@@ -179,7 +180,9 @@ func (w *Writer) beginStop(ctx context.Context, expand func(string) (string, err
 		return nil, nil, errorf(ErrInvalid, "the stop of %s needs Cause", subject)
 	}
 	_, root, err := w.client.lookupRoot(ctx, subject)
-	return commented(subject, comment), root, err
+	d := commented(subject, comment)
+	d.isStop = true
+	return d, root, err
 }
 
 // commented returns a draft without a payload.
@@ -197,15 +200,16 @@ func (w *Writer) findIncident(ctx context.Context, d *draft, id string) Record {
 	if id == "" {
 		return Record{}
 	}
+	d.incident = withPrefix("incident/", strings.ToLower(id))
 	ctx, cancel := withStopWait(ctx)
 	defer cancel()
 	why := "no incident has this id"
-	for p, err := range w.client.search(ctx, withPrefix("incident/", strings.ToLower(id)), "incident.opened", func(Record) bool { return true }) {
+	for p, err := range w.client.search(ctx, d.incident, "incident.opened", func(Record) bool { return true }) {
 		if err == nil {
 			return p.Record
 		}
 		why = "the incident could not be read"
 	}
-	d.notef("warning: incident %.200q: %s, so the event names no incident", id, why)
+	d.notef("warning: incident %.200q: %s, so this call names no incident", id, why)
 	return Record{}
 }

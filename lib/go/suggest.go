@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -24,6 +25,10 @@ type suggestion struct {
 // is the module's list of an artifact's files, or nil.
 func (w *Writer) suggest(ctx context.Context, command string, options map[string]string, files json.RawMessage) (suggestion, error) {
 	maps.DeleteFunc(options, func(_, value string) bool { return value == "" })
+	return w.suggestAt(ctx, "/v1/dry-runs/drafts", command, options, files)
+}
+
+func (w *Writer) suggestAt(ctx context.Context, route, command string, options map[string]string, files json.RawMessage) (suggestion, error) {
 	request := map[string]any{
 		"command":      command,
 		"actor":        strings.TrimPrefix(w.actor, "principal/"),
@@ -36,12 +41,19 @@ func (w *Writer) suggest(ctx context.Context, command string, options map[string
 	}
 	var response struct {
 		suggestion
-		Event []byte
+		Event    []byte
+		Expected struct{ Remarks []string }
 	}
-	err := retry(ctx, func() error { return w.client.call(ctx, http.MethodPost, "/v1/dry-runs/drafts", request, &response) })
+	err := retry(ctx, func() error { return w.client.call(ctx, http.MethodPost, route, request, &response) })
 	if err != nil {
 		return suggestion{}, err
 	}
+	// The remarks are about the draft. The caller's event gets a dry run of its own.
+	remarks := map[string]bool{}
+	for _, remark := range response.Expected.Remarks {
+		remarks[remark] = true
+	}
+	response.Notes = slices.DeleteFunc(response.Notes, func(note string) bool { return remarks[note] })
 	response.event = new(tallypb.Event)
 	if err := proto.Unmarshal(response.Event, response.event); err != nil {
 		return suggestion{}, errorf(ErrMalformed, "cannot decode the server's draft: %v", err)

@@ -26,6 +26,7 @@ type Trust struct {
 	text        []byte
 	ledgerID    Hash
 	fingerprint string
+	witnessed   bool // a proof needs outside witnesses, and so can lag
 	stops       *stopMemory
 	parent      *Trust // set in a client's copy
 }
@@ -49,11 +50,12 @@ func ParseTrust(ctx context.Context, text []byte) (*Trust, error) {
 	var out struct {
 		LedgerID    Hash   `json:"ledger_id"`
 		Fingerprint string `json:"fingerprint"`
+		Witnessed   bool   `json:"needs_witnesses"`
 	}
 	if err := t.run(ctx, verifier.Call{Args: []string{"trust", trustPath}}, &out); err != nil {
 		return nil, err
 	}
-	t.ledgerID, t.fingerprint = out.LedgerID, out.Fingerprint
+	t.ledgerID, t.fingerprint, t.witnessed = out.LedgerID, out.Fingerprint, out.Witnessed
 	return t, nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 const (
 	expiryGrace  = 2 * time.Second  // for the confirmation of a renewal
+	stopGrace    = 10 * time.Second // for a proof that follows a verified stop
 	retryPause   = time.Second      // after a failure
 	probePause   = 15 * time.Second // while the log does not grow
 	roundTimeout = 10 * time.Second // of one unverified request
@@ -27,9 +28,12 @@ type Watch struct {
 	maxAge time.Duration
 	ctx    context.Context
 	end    context.CancelCauseFunc
+	wake   chan struct{} // has an element if the yes must be verified now
 
 	mu        sync.Mutex
 	answer    Answer
+	depends   []mark // of the yes; nil once a verified stop has followed its proof
+	stopGrace time.Duration
 	deadline  time.Time // of the yes
 	lapse     error     // the reason that applies at the deadline
 	failure   error     // of the last attempt, or nil
@@ -43,6 +47,9 @@ type Watch struct {
 //   - The server answers no. A recorded stop usually arrives within a second.
 //   - No check has confirmed the yes for maxAge ([ErrTimeout]). Zero means 10 minutes.
 //   - The yes reaches its ValidUntil, and no renewal is confirmed within 2 seconds ([ErrStale]).
+//   - The client has verified a later stop that may concern the artifact, and no proof that
+//     follows it confirms the yes within 10 seconds ([ErrStale]). With outside witnesses, whose
+//     proofs lag, that time is at least a quarter of maxAge.
 //   - The server has refused access for 5 seconds ([ErrAccess]).
 //   - ctx ends. Cancel it to release the watch.
 //
@@ -70,7 +77,10 @@ func (c *Client) Watch(ctx context.Context, q Question, maxAge time.Duration) (*
 		leave()
 		return nil, err
 	}
-	w := &Watch{client: c, maxAge: maxAge}
+	w := &Watch{client: c, maxAge: maxAge, stopGrace: stopGrace, wake: make(chan struct{}, 1)}
+	if c.trust.witnessed {
+		w.stopGrace = max(stopGrace, maxAge/4)
+	}
 	w.ctx, w.end = context.WithCancelCause(ctx)
 	w.confirm(last)
 	go func() {
@@ -107,6 +117,7 @@ func (w *Watch) Wait() error {
 type round struct {
 	question Question
 	answer   Answer
+	depends  []mark
 	sent     time.Time
 	requests requestLog
 }
@@ -116,7 +127,7 @@ type requestLog map[string]bool
 
 func (c *Client) checkRound(ctx context.Context, q Question) (r round, err error) {
 	r = round{question: q, sent: time.Now(), requests: requestLog{}}
-	r.answer, err = c.check(ctx, q, func(ctx context.Context, request []byte) ([]byte, error) {
+	r.answer, r.depends, err = c.check(ctx, q, func(ctx context.Context, request []byte) ([]byte, error) {
 		response, err := c.postCheck(ctx, request)
 		var reply struct{ Allowed bool }
 		r.requests[string(request)] = json.Unmarshal(response, &reply) == nil && reply.Allowed
@@ -178,6 +189,7 @@ func (w *Watch) follow(last round, grown <-chan struct{}) {
 		case <-w.Done():
 			return
 		case <-grown:
+		case <-w.wake:
 		case <-time.After(pause):
 		}
 		grown = w.client.hub.grown()
@@ -193,11 +205,14 @@ func (w *Watch) follow(last round, grown <-chan struct{}) {
 func (w *Watch) repeat(last round) (round, error) {
 	release := w.client.hub.takeTurn(w.ctx)
 	defer release()
-	changed, err := w.client.probe(w.ctx, last.requests)
-	if err != nil || !changed && time.Now().Before(w.due(last)) {
-		return last, err
+	changed, refusal := w.client.probe(w.ctx, last.requests)
+	if !changed && (refusal != nil || time.Now().Before(w.due(last)) && !w.client.trust.knowsLaterStop(last.depends)) {
+		return last, refusal
 	}
 	next, err := w.client.checkRound(w.ctx, last.question)
+	if err != nil && refusal != nil && !errors.Is(err, ErrMayNotRun) {
+		return last, refusal // a no needs no proof
+	}
 	if err != nil {
 		return last, err
 	}
@@ -205,7 +220,8 @@ func (w *Watch) repeat(last round) (round, error) {
 	return next, nil
 }
 
-// probe repeats the requests without proofs, and reports whether an answer has changed.
+// probe repeats the requests without proofs, and reports whether an answer has changed. If a yes
+// has changed, the error is the server's no.
 func (c *Client) probe(ctx context.Context, requests requestLog) (changed bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
@@ -219,11 +235,12 @@ func (c *Client) probe(ctx context.Context, requests requestLog) (changed bool, 
 		if err != nil && !errors.Is(err, ErrMayNotRun) {
 			return false, err
 		}
-		if (err == nil) != wasYes {
-			return true, nil
+		if err != nil && wasYes {
+			return true, err
 		}
+		changed = changed || err == nil && !wasYes
 	}
-	return false, nil
+	return changed, nil
 }
 
 // confirm starts the age of the yes anew, unless the watch has lapsed in the meantime.
@@ -233,7 +250,7 @@ func (w *Watch) confirm(r round) {
 	if w.timer != nil {
 		w.endIfLapsed()
 	}
-	w.answer, w.failure, w.refusedAt = r.answer, nil, time.Time{}
+	w.answer, w.depends, w.failure, w.refusedAt = r.answer, r.depends, nil, time.Time{}
 	w.deadline = r.sent.Add(w.maxAge)
 	w.lapse = errorf(ErrTimeout, "no check has confirmed the yes for %v", w.maxAge)
 	if until := r.answer.ValidUntil; !until.IsZero() && until.Add(expiryGrace).Before(w.deadline) {
@@ -241,19 +258,17 @@ func (w *Watch) confirm(r round) {
 		w.lapse = errorf(ErrStale, "the yes expired at %v, and no renewal was confirmed", until.UTC().Format(time.RFC3339))
 	}
 	if w.timer == nil {
-		w.timer = time.AfterFunc(time.Until(w.deadline), w.onTimer)
-	} else {
-		w.timer.Reset(time.Until(w.deadline))
+		w.timer = time.AfterFunc(pollPause, w.onTimer)
 	}
 	w.endIfLapsed()
 }
 
-// onTimer ends the watch, or waits again if the wall clock was set back.
+// onTimer ends the watch, or waits again. It does not depend on any request.
 func (w *Watch) onTimer() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.endIfLapsed(); w.ctx.Err() == nil {
-		w.timer.Reset(time.Until(w.deadline))
+		w.timer.Reset(min(pollPause, time.Until(w.deadline)))
 	}
 }
 
@@ -274,9 +289,27 @@ func (w *Watch) noteOutcome(err error) {
 	w.endIfLapsed()
 }
 
+// noteLaterStop shortens the yes if the client has verified a stop that its proof lacks. Not every
+// such event ends the yes, so a later proof decides. The caller holds the lock.
+func (w *Watch) noteLaterStop() {
+	if !w.client.trust.knowsLaterStop(w.depends) {
+		return
+	}
+	w.depends = nil
+	if limit := time.Now().Add(w.stopGrace); limit.Before(w.deadline) {
+		w.deadline = limit
+		w.lapse = errorf(ErrStale, "a verified stop may concern the artifact, and no later proof has confirmed the yes")
+	}
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
 // endIfLapsed reads both clocks, because the monotonic one stops while the machine is suspended.
 // The caller holds the lock.
 func (w *Watch) endIfLapsed() {
+	w.noteLaterStop()
 	now := time.Now()
 	switch {
 	case now.Before(w.deadline) && now.Round(0).Before(w.deadline):

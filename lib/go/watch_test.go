@@ -1,10 +1,13 @@
 package tally
 
 import (
+	"bytes"
 	"context"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -61,6 +64,57 @@ func TestWatch(t *testing.T) {
 		w.confirm(round{sent: time.Now(), answer: Answer{approved: true, ValidUntil: time.Now().Add(-expiryGrace)}})
 		w.confirm(round{sent: time.Now(), answer: Answer{approved: true}}) // too late
 		wantEnd(t, w, ErrStale)
+	})
+
+	live := func(t *testing.T, version string) Question {
+		writeWeights(t, f.Ledger, "watched", "the weights of "+version)
+		f.Run(t, "register", version, "--base=tiny-llama", "watched")
+		approveVersion(t, f.Ledger, version)
+		return Question{Environment: "production", Version: version, NoFiles: true}
+	}
+	quarantine := func(t *testing.T, q Question) {
+		need(f.writer("bob").Quarantine(t.Context(), Quarantine{Version: q.Version, Cause: tallypb.QuarantineCause_QUARANTINE_CAUSE_SAFETY}))
+	}
+	t.Run("a verified stop that the server hides", func(t *testing.T) {
+		q := live(t, "scorer/hidden")
+		var yes []byte
+		f.alter(t, "/v1/check", func(response *httptest.ResponseRecorder) { yes = bytes.Clone(response.Body.Bytes()) })
+		need(f.client.Check(t.Context(), q))
+		f.replace(t, "/v1/check", yes)
+		w := need(f.client.Watch(t.Context(), q, 0))
+		w.mu.Lock()
+		w.stopGrace = 0
+		w.mu.Unlock()
+		quarantine(t, q)
+		if _, err := w.Answer(); err == nil {
+			t.Fatal("the watch still has a yes")
+		}
+		wantEnd(t, w, ErrStale)
+	})
+	t.Run("a no whose proof fails", func(t *testing.T) {
+		q := live(t, "scorer/unproven")
+		var failing atomic.Bool
+		client := f.writerBehind(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			body := need(io.ReadAll(r.Body))
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			if failing.Load() && bytes.Contains(body, []byte(`"proof"`)) {
+				w.WriteHeader(http.StatusServiceUnavailable)
+				return
+			}
+			next.ServeHTTP(w, r)
+		}).client
+		w := need(client.Watch(t.Context(), q, time.Minute))
+		failing.Store(true)
+		f.Run(t, "quarantine", q.Version, "--key=bob", "--cause=safety")
+		wantEnd(t, w, ErrBlocked)
+	})
+	t.Run("passing metrics", func(t *testing.T) {
+		w := need(f.client.Watch(t.Context(), byVersion, 0))
+		before := need(w.Answer())
+		need(f.alice.Evaluate(t.Context(), newEvaluation("assistant/1")))
+		for bytes.Equal(need(w.Answer()).Proof, before.Proof) { // it is renewed, and does not end
+			need(f.client.Check(t.Context(), byVersion))
+		}
 	})
 
 	t.Run("stop", func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -113,6 +114,8 @@ type draft struct {
 	signers    []signer
 	files      json.RawMessage // of a registered folder, as the module lists them; or nil
 	configFile string          // the path of an adapter's configuration in that folder
+	isStop     bool            // a typed call has built a stop
+	incident   string          // the subject that the caller named for a stop, found or not
 
 	once    bool
 	dryRun  bool
@@ -148,15 +151,9 @@ func (w *Writer) record(ctx context.Context, d *draft, opts []WriteOption) (resu
 		}
 	}
 	if d.cosigns != nil {
-		return w.cosign(ctx, d)
-	}
-	if err := w.setEnvelope(ctx, d); err != nil {
-		return Result{}, err
-	}
-	if d.once {
-		result, err = w.sendOnce(ctx, d)
+		result, err = w.cosign(ctx, d)
 	} else {
-		result, err = w.send(ctx, d, w.stamp(d.event))
+		result, err = w.originate(ctx, d)
 	}
 	if result.Event != nil && !d.warned {
 		w.warn(ctx, d, result.Event, result.Allowed)
@@ -170,6 +167,36 @@ func (w *Writer) record(ctx context.Context, d *draft, opts []WriteOption) (resu
 		explainDenial(err, d.forecast)
 	}
 	return result, err
+}
+
+// originate records the draft with the writer as its actor.
+func (w *Writer) originate(ctx context.Context, d *draft) (Result, error) {
+	// The end of a version does not depend on what has overtaken it, unless the caller says so.
+	endsVersion := d.event.GetVersionRevoked() != nil || d.event.GetVersionRetired() != nil
+	mayRepeat := endsVersion && len(d.event.ExpectedHead) == 0 && len(d.event.EventId) == 0
+	if err := w.setEnvelope(ctx, d); err != nil {
+		return Result{}, err
+	}
+	if d.once {
+		return w.sendOnce(ctx, d)
+	}
+	for race := 1; ; race++ {
+		result, err := w.send(ctx, d, w.stamp(d.event))
+		if !mayRepeat || !isOvertaken(err) || race == maxRaces {
+			return result, err
+		}
+		d.notef("another event changed %s first; trying again", d.event.Subject)
+		if d.event.ExpectedHead, err = w.client.head(ctx, d.event.Subject); err != nil {
+			return Result{}, err
+		}
+	}
+}
+
+// isOvertaken reports whether an event was denied only because its subject's head has moved.
+func isOvertaken(err error) bool {
+	const headMismatch = 7
+	var denied *Error
+	return errors.As(err, &denied) && len(denied.FailedRules) == 1 && denied.FailedRules[0].ID == headMismatch
 }
 
 // setEnvelope sets the fields that are the same in every attempt.

@@ -1,0 +1,105 @@
+package tally
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"tally.example/tally.git/lib/go/tallypb"
+)
+
+func awaited(t *testing.T, err error) *SignedEvent {
+	t.Helper()
+	var waiting *CosignError
+	if !errors.As(err, &waiting) {
+		t.Fatalf("got the error %v, want a CosignError", err)
+	}
+	return waiting.Event
+}
+
+func TestStopsAreRecorded(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	bob, carol := f.writer("bob"), f.writer("carol")
+	carolsKey := need(LoadKey(f.Path("carol")))
+	awaitCarol := AwaitCosigner(carolsKey.Public(), tallypb.Meaning_MEANING_APPROVE)
+	register := func(version string, merges ...string) {
+		need(f.alice.Register(ctx, Registration{
+			Version: version, Base: "tiny-llama", Merges: merges, AnyFiles: true,
+			Dir: f.variant(t, "", "model.onnx", "the weights of "+version),
+		}))
+	}
+
+	for version, path := range map[string]string{"scorer/1": "/v1/dry-runs", "scorer/2": "/v1/batches"} {
+		t.Run("another event comes before "+path, func(t *testing.T) {
+			register(version)
+			overtake := sync.OnceFunc(func() {
+				need(bob.Quarantine(ctx, Quarantine{Version: version, Cause: tallypb.QuarantineCause_QUARANTINE_CAUSE_SAFETY}))
+			})
+			writer := f.writerBehind(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+				if r.URL.Path == path {
+					overtake()
+				}
+				next.ServeHTTP(w, r)
+			})
+			result, err := writer.Retire(ctx, Retirement{Version: version, Cause: tallypb.EndCause_END_CAUSE_AGE, Comment: "old"})
+			if err != nil || len(result.Event.Commitments) != 1 {
+				t.Fatalf("got %v and %v", result.Event, err)
+			}
+			wantNote(t, result.Notes, "first; trying again")
+		})
+	}
+
+	t.Run("the upload of a comment hangs", func(t *testing.T) {
+		register("scorer/3")
+		defer func(wait time.Duration) { stopWait = wait }(stopWait)
+		stopWait = time.Millisecond
+		writer := f.writerBehind(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if r.URL.Path != "/v1/documents" {
+				next.ServeHTTP(w, r)
+				return
+			}
+			io.Copy(io.Discard, r.Body)
+			<-r.Context().Done()
+		})
+		large := strings.Repeat("text ", maxAttachedSize/4)
+		result := need(writer.Retire(ctx, Retirement{Version: "scorer/3", Cause: tallypb.EndCause_END_CAUSE_AGE, Comment: large}))
+		wantNote(t, result.Notes, "was not stored")
+	})
+
+	t.Run("only the cosigner finds the incident", func(t *testing.T) {
+		register("assistant/merged", "assistant/1")
+		revocation := Revocation{Version: "assistant/merged", Cause: tallypb.EndCause_END_CAUSE_SAFETY, Incident: "i-1"}
+		_, err := bob.Revoke(ctx, revocation, awaitCarol)
+		f.Run(t, "incident", "open", "i-1", "--key=bob", "--severity=high", "--kind=discrimination", "--about=model/scorer")
+		result, err := carol.Revoke(ctx, revocation, Cosign(awaited(t, err)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantNote(t, result.Notes, "assistant/1", "tally revoke") // a form that still runs
+	})
+
+	t.Run("a cosigner signs no other artifact or head", func(t *testing.T) {
+		_, err := f.alice.Register(ctx, f.adapter("scorer/4"), awaitCarol)
+		honest, event := awaited(t, err), new(tallypb.Event)
+		need(0, proto.Unmarshal(honest.batch.Events[0], event))
+		need(carol.Register(ctx, f.adapter("scorer/4"), Cosign(honest), DryRun()))
+		for name, artifact := range variants(event.Artifacts[0]) {
+			other, forged := proto.CloneOf(event), *honest
+			other.Artifacts[0] = artifact
+			forged.batch.Events[0] = need(proto.Marshal(other))
+			wanted := &tallypb.Event{Subject: event.Subject, Payload: event.Payload, Refs: event.Refs, Artifacts: event.Artifacts}
+			if _, err := carol.Append(ctx, wanted, Cosign(&forged), DryRun()); !errors.Is(err, ErrMismatch) {
+				t.Errorf("%s: got the error %v", name, err)
+			}
+		}
+		event.ExpectedHead, event.RequiredSigners, event.Commitments = make([]byte, len(Hash{})), nil, nil
+		_, err = carol.Append(ctx, event, Cosign(honest), DryRun())
+		wantError(t, err, ErrMismatch)
+	})
+}
