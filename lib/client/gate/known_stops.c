@@ -13,6 +13,7 @@
 #include "governance/eligibility/mismatch.h"
 #include "governance/proof/status_members.h"
 #include "governance/state/content.h"
+#include "governance/state/subject.h"
 
 enum { HASH_KEY_SIZE = 1 + TALLY_HASH_BYTES }; /* of an entry about a root or a content */
 
@@ -62,6 +63,13 @@ static uint64_t question_key(const struct gate_result *proven, const char *limit
     return stop_key_within(stop_key_within(root, answer->environment), limit);
 }
 
+/* A no that is no stop concerns only an earlier yes. Concurrent checks repeat such a no, for
+ * example for the other identity of a model, and their proofs arrive in any order. */
+static uint64_t unapproved_key(uint64_t question)
+{
+    return stop_key_within(question, "/unapproved");
+}
+
 static const char *limit_of(const struct gate_result *proven)
 {
     const char *version = proven->question.check.version;
@@ -109,13 +117,16 @@ static enum tally_err add_answer(const struct gate_result *proven)
     const struct tally_answer *answer = &proven->answer;
     const uint64_t question = question_key(proven, limit_of(proven));
 
-    if (text_same(answer->reason, "other_base")) return TALLY_OK;
+    /* No yes can precede "unknown", and its many roots would fill the memory. */
+    if (text_same(answer->reason, "unknown") || text_same(answer->reason, "other_base"))
+        return TALLY_OK;
     if (answer->check.answer == TALLY_E_WARNING)
         return stop_memory_add(&position, stop_key_strict(question));
+    if (!layers_answer_stops(answer))
+        return stop_memory_add(&position, unapproved_key(question));
     const enum tally_err err = stop_memory_add(&position, question);
 
-    if (err != TALLY_OK || answer->check.version[0] == '\0' || !layers_answer_stops(answer))
-        return err;
+    if (err != TALLY_OK || answer->check.version[0] == '\0') return err;
     const bool everywhere =
         answer->check.answer == TALLY_E_REVOKED || text_same(answer->reason, "retired");
 
@@ -170,6 +181,15 @@ static void depend_on_endpoint(struct comparison *comparison, const char *endpoi
     depend_on_subject(comparison, subject);
 }
 
+static void depend_on_question(struct comparison *comparison, const struct gate_result *proven,
+                               const char *limit)
+{
+    const uint64_t question = question_key(proven, limit);
+
+    depend(comparison, question);
+    if (gate_is_yes(proven)) depend(comparison, unapproved_key(question));
+}
+
 static void depend_on_answer(struct comparison *comparison, const struct gate_result *proven)
 {
     const struct tally_answer *answer = &proven->answer;
@@ -177,11 +197,12 @@ static void depend_on_answer(struct comparison *comparison, const struct gate_re
 
     depend(comparison, STOP_KEY_ALL);
     depend(comparison, key_of_hash(proven->question.check.manifest_root));
-    depend(comparison, question_key(proven, ""));
-    depend(comparison, question_key(proven, limit_of(proven)));
+    depend_on_question(comparison, proven, "");
+    depend_on_question(comparison, proven, limit_of(proven));
     depend(comparison, version_key(proven, ""));
     depend(comparison, version_key(proven, answer->check.environment));
     depend_on_subject(comparison, answer->check.version);
+    depend_on_subject(comparison, SUBJECT_TOP(answer->check.version));
     depend_on_subject(comparison, answer->recipe);
     for (size_t i = 0; i < answer->inputs_count; i++) {
         depend_on_subject(comparison, answer->inputs[i].subject);

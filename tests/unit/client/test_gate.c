@@ -19,7 +19,7 @@
 #include "formats/note/cosignature.h"
 #include "formats/note/tlogproof.h"
 #include "formats/note/trust.h"
-#include "formats/stops/stop_memory.h"
+#include "formats/stops/stop_keys.h"
 #include "support/check_main.h"
 #include "support/folder.h"
 #include "support/ledger/legacy_run.h"
@@ -47,6 +47,7 @@ static bool node_down;
 static struct tally_answer own_states[2]; /* of the nodes that respond without a quorum */
 static size_t own_states_count;
 static enum tally_cache_source next_source; /* of the last result */
+static bool was_verified;                   /* the same */
 
 /* ---- the node and the tile server ---- */
 
@@ -226,11 +227,11 @@ static int outcome(enum tally_err err, struct tally_gate_result *result)
 {
     if (err != TALLY_OK) return (int)err;
     const int found = (int)result->answer->check.answer;
-    const bool verified = result->verified;
 
+    was_verified = result->verified;
     next_source = result->next_source;
     tally_gate_result_free(result);
-    return found == TALLY_OK && !verified ? UNVERIFIED_YES : found;
+    return found == TALLY_OK && !was_verified ? UNVERIFIED_YES : found;
 }
 
 static int ask_gate(bool watching)
@@ -662,23 +663,54 @@ START_TEST(a_no_for_a_revoked_base_reaches_its_other_versions_and_the_cache)
 }
 END_TEST
 
-START_TEST(a_full_memory_forgets_no_stop_before_a_recovery)
+/* Concurrent checks repeat the no for a model's other identity, with proofs in any order. */
+START_TEST(only_a_stop_refuses_an_earlier_no)
 {
-    enum { STOPS = 200000 };
-    const uint64_t spread = UINT64_C(0x9e3779b97f4a7c15);
-    struct stop_position at = {.ledger_id = fixture_hash(7)};
+    const struct tally_hash second = fixture_hash(2);
+    const bool registered = _i == 1;
 
-    for (at.size = 1; at.size <= STOPS; at.size++)
-        if (stop_memory_add(&at, at.size * spread) != TALLY_OK) ck_abort();
-    ck_assert(!stop_memory_is_ahead(&at) && !stop_memory_refuses(&at, spread));
-    for (at.size = 0; at.size < STOPS; at.size++)
-        if (!stop_memory_refuses(&at, (at.size + 1) * spread)) ck_abort();
-    const struct stop_position other = {.ledger_id = fixture_hash(8)};
-    const struct stop_position recovered = {at.ledger_id, .recovered_ms = 1, .size = 1};
+    teardown();
+    open_level(LEVEL_AGEING);
+    if (registered) ck_assert_int_eq(legacy_run_version(&run, "model/m/version/2", 2, NULL), 0);
+    question.check.manifest_root = second.bytes;
+    prove(0);
+    const struct tally_answer earlier = node_answer;
+    const struct stop_position start = {.ledger_id = run.run.fixture.ledger_id};
 
-    ck_assert(!stop_memory_refuses(&other, spread) && !stop_memory_refuses(&recovered, spread));
-    ck_assert_int_eq(stop_memory_add(&recovered, 1), TALLY_OK);
-    ck_assert(!stop_memory_refuses(&recovered, spread) && stop_memory_refuses(&at, spread));
+    ck_assert_int_eq(legacy_run_version(&run, "model/m/version/3", 3, NULL), 0);
+    prove(0);
+    ck_assert_int_eq(check(), registered ? TALLY_E_NOT_APPROVED : TALLY_E_ABSENT);
+    node_answer = earlier;
+    ck_assert(check() == (int)earlier.check.answer && was_verified);
+    ck_assert(stop_memory_is_ahead(&start) == registered); /* unknown roots take no memory */
+    if (!registered)
+        ck_assert_int_eq(legacy_run_version(&run, "model/m/version/2", 2, NULL), 0);
+    ck_assert_int_eq(legacy_run_quarantine(&run, "model/m/version/2", 2, NULL), 0);
+    prove(0);
+    ck_assert_int_eq(check(), TALLY_E_BLOCKED);
+    node_answer = earlier;
+    ck_assert(check() == (int)earlier.check.answer && !was_verified);
+}
+END_TEST
+
+START_TEST(the_record_of_a_stop_refuses_an_earlier_yes)
+{
+    const struct event stops[] = {
+        {.type = EVENT_MODEL_ARCHIVED, .subject = "model/m"},
+        {.type = EVENT_EVALUATION_RETRACTED, .subject = "model/m/version/1"},
+        {.type = EVENT_BASE_MODEL_STATUS,
+         .subject = "base/b",
+         .bytes_changed.manifest_root = fixture_hash(STAGE_BASE_BYTES)},
+    };
+
+    teardown();
+    open_level(stop_levels[_i / 3]);
+    prove(0);
+    ck_assert_int_eq(check(), TALLY_OK);
+    const struct stop_position after = {run.run.fixture.ledger_id, .size = UINT32_MAX};
+
+    ck_assert_int_eq(stop_remember_event(&after, &stops[_i % 3]), TALLY_OK);
+    ck_assert_int_eq(check(), TALLY_E_STALE);
 }
 END_TEST
 
@@ -955,7 +987,8 @@ int main(void)
     tcase_add_test(tc, a_cached_yes_needs_the_outside_witness);
     tcase_add_loop_test(tc, a_replayed_yes_fails_only_for_what_was_stopped, 0, 4);
     tcase_add_test(tc, a_no_for_a_revoked_base_reaches_its_other_versions_and_the_cache);
-    tcase_add_test(tc, a_full_memory_forgets_no_stop_before_a_recovery);
+    tcase_add_loop_test(tc, only_a_stop_refuses_an_earlier_no, 0, 2);
+    tcase_add_loop_test(tc, the_record_of_a_stop_refuses_an_earlier_yes, 0, 6);
     tcase_add_test(tc, a_further_question_goes_to_a_reachable_node);
     tcase_add_loop_test(tc, a_later_no_in_a_nodes_own_state_overrules_the_cache, 0, 4);
     tcase_add_loop_test(tc, only_a_finding_removes_the_yes_of_another_environment, 0, ARRIVALS);
