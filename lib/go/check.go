@@ -52,8 +52,11 @@ func (c *Client) checkOnce(ctx context.Context, q Question, ask func(context.Con
 	call.Now, call.Ask, call.Server = c.now, ask, c.url
 	var out answerOutput
 	depends, err := c.trust.runDepending(ctx, call, &out)
-	c.seen.advance(out.Seen)
 	answer, err := out.answer([]byte(out.ProofText), err)
+	// After a no, witnessed proofs that lag must still serve other artifacts.
+	if err == nil || !c.trust.witnessed {
+		c.seen.advance(out.Seen)
+	}
 	return answer, depends, err
 }
 

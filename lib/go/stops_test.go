@@ -116,6 +116,14 @@ func TestNoClientGoesBackInTime(t *testing.T) {
 			replayTo(t, c, q, yes, map[bool]Code{false: ErrStale}[q == other])
 		}
 	})
+	t.Run("a later witnessed yes", func(t *testing.T) {
+		vkey, earlier := cosignOutside(old[one].Proof, time.Now())
+		c := fresh("quorum members", "witness outside "+vkey+"\ngroup both 2 members outside\nquorum both")
+		later := expectCheck(t, fresh(), other, 0)
+		_, later.Proof = cosignOutside(later.Proof, time.Now())
+		replayTo(t, c, other, later, 0)
+		replayTo(t, c, one, Answer{Root: root, Proof: earlier}, ErrStale)
+	})
 	t.Run("an unverified claim", func(t *testing.T) {
 		c := checker(t, l, claim(t, ErrRevoked, old[one].Root, nil))
 		expectCheck(t, c, one, ErrRevoked)

@@ -287,8 +287,8 @@ static enum tally_err print_result(const struct check *check)
     if (result->verified)
         out_put(object, "proof",
                 json_stringn((const char *)result->proof.data, result->proof.size));
-    /* Witnessed proofs lag, each by its own amount, so no checkpoint bounds the others. */
-    if (result->status != NULL && !trust_needs_outsiders(trust_chain_now(check->chain)))
+    /* Witnessed proofs lag, so an unwitnessed checkpoint would refuse honest later ones. */
+    if (result->status != NULL && !result->status->receipt->unwitnessed)
         out_put(object, "seen",
                 json_pack("{s:o, s:o}", "size", out_json_number(result->status->receipt->size),
                           "recovered_ms",
