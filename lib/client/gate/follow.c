@@ -7,7 +7,6 @@
 
 #include "base/count.h"
 #include "base/fail.h"
-#include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/read/cursor.h"
 #include "client/terms.h"
@@ -102,9 +101,6 @@ static enum tally_err prove(struct follower *follower, uint64_t index, uint64_t 
                     "the node has records that a recovery dropped, so it is a former member; "
                     "use the nodes of the recovered ledger");
     if (err != TALLY_OK) return err;
-    if (proven->receipt->expires_s != 0 && proven->receipt->expires_s <= clock_wall_ms() / 1000)
-        return fail(follower->diag, TALLY_E_STALE,
-                    "the trust file has expired; get a new one from the ledger's operator");
     follower->covered = proven->receipt->size;
     return proven->receipt->index == index ? TALLY_OK : false_record(follower, index);
 }

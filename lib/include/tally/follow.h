@@ -31,18 +31,23 @@ struct tally_verified_cursor {
  *
  * A node can delay records, but cannot change, repeat or invent one. It cannot omit one either,
  * unless the query has a subject or a type: nothing proves that no other record matches.
+ * For the same reason, a node that hides the first of two recoveries can make TALLY_E_LOST move
+ * the cursor back too little.
  *
  * After a stop among the records, this process accepts no earlier yes for what it concerns.
  *
- * `trust` is the contents of the trust file. The cursor changes only with TALLY_OK and
- * TALLY_E_LOST. The errors are those of tally_client_follow() and tally_receipt_verify(), and:
+ * `trust` is the contents of the trust file. As with tally_receipt_verify(), the caller decides
+ * whether to use one that has expired; see tally_expiry_warning().
+ *
+ * The cursor changes only with TALLY_OK and TALLY_E_LOST. The errors are those of
+ * tally_client_follow() and tally_receipt_verify(), and:
  *
  * Errors:
  *   TALLY_E_LOST        As for tally_client_follow(). The recovery's record is verified.
  *   TALLY_E_PROOF       The node's records are not those of the log.
  *   TALLY_E_SPLIT_VIEW  The log does not continue the cursor's tree.
  *   TALLY_E_TIMEOUT     Too few members have cosigned the records so far. Try again.
- *   TALLY_E_STALE       The trust file has expired. */
+ *   TALLY_E_STALE       The node has records that a recovery dropped. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_client_follow_verified(
     struct tally_client *client, const void *trust, size_t trust_size,
     const struct tally_log_query *query, struct tally_verified_cursor *cursor,

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import copy
 import dataclasses
+from pathlib import Path
 
 import pytest
 from runner.histories import Histories
@@ -219,6 +220,21 @@ def test_the_trust_file_decides(world, other_trust, tmp_path):
     with world.connect(trust=witnessed) as ledger:  # the witness has cosigned nothing
         assert next(ledger.follow(wait=False)) == world.log[0]
     with world.connect(trust=other_trust) as ledger, pytest.raises(TallyError):
+        next(ledger.follow())
+
+
+def test_an_expired_trust_file_still_verifies_with_a_warning(world, tmp_path, caplog):
+    expired = tmp_path / "expired.trust"
+    text = Path(world.trust).read_text()
+    expired.write_text(text.replace("# tally config", "# tally expires 1000\n# tally config", 1))
+    with world.connect(trust=expired) as ledger:
+        assert next(ledger.follow()) == world.log[0]
+    assert "expired" in caplog.text
+
+    def change(page):
+        page[RECORDS] = LIES["alter"](page[RECORDS], 3)
+
+    with relayed(world.url, expired, change) as ledger, pytest.raises(ProofError):
         next(ledger.follow())
 
 

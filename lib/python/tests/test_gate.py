@@ -44,7 +44,7 @@ def test_a_yes_is_verified(adapter, ledger):
 def follow_revocation(cluster, version):
     """Let another process revoke, and read its record in the middle of a page."""
     keys = f"--key={cluster.key('admin')}", f"--with={cluster.key('approver')}"
-    good("tally", "revoke", version, "--cause=safety", *keys)
+    good("tally", "revoke", version, "--cause=safety", *keys, cwd=cluster.path("."))
     with tally_ledger.connect(key=cluster.key("author")) as ledger:
         ledger.record(model("after-revocation"))
         list(ledger.follow(wait=False))

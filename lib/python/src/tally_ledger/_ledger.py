@@ -794,7 +794,9 @@ class Ledger:
         `wait` early, but it cannot change, repeat, omit or invent one.
 
         With a `subject`, each record is also proven to match it, but a node can omit records.
-        Without a trust file, nothing is verified, and the method logs a warning.
+        Without a trust file, nothing is verified, and the method logs a warning. An expired trust
+        file still verifies records, with a warning. A node that hides the first of two recoveries
+        can make the iterator return to too late an index.
 
         If a disaster recovery replaces records that were read, the iterator logs a warning and
         returns to the first of them, so indexes repeat. With a `Cursor`, it instead moves the
@@ -811,7 +813,7 @@ class Ledger:
         Raises:
             ProofError: The node's records are not those of the log.
             SplitViewError: The log does not continue the history that was read.
-            StaleError: The trust file has expired, or the node is a former member.
+            StaleError: The node is a former member.
             DeadlineError: Without `wait`, too few members have cosigned the next record in time.
         """
         pages = Pages(self, start, subject, wait=wait)

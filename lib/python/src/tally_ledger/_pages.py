@@ -81,6 +81,7 @@ class Pages:
         if self._closure.closed:
             raise InvalidError("the Ledger object is closed", "call connect() again")
         self._client = ledger.open_client(fresh=fresh)
+        ledger._expiry.look(ledger._cert, ledger._trust)
         self._subject = subject  # for hides_seeds
         self._keep: list[Any] = []
         self._query = ffi.new("struct tally_log_query *")
