@@ -98,7 +98,7 @@ enum tally_err stop_remember_record(struct stop_position history, struct bytes r
                                     struct tally_diag *diag)
 {
     struct arena *arena = NULL;
-    struct record decoded;
+    struct record decoded = {0};
     struct event event;
     enum tally_err err = arena_open(0, &arena);
 

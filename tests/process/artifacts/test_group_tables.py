@@ -103,7 +103,7 @@ def layouts():
         check(values(f"{EVALUATE} --select={select}", json.dumps(document)) == want, f"{document}")
     got = values(f"{EVALUATE} --select=*/*", json.dumps(nested | {"overall": {"recall": 1}, "title": "Audit"}))
     check(got == want | {("recall", ""): 1}, f"{got}")
-    for group, text in (({}, "without numbers"), ({"recall": "n/a", "n": 0}, "missing"), ({"n": 0}, "lacks the metric")):
+    for group, text in ({}, "without numbers"), ({"recall": "n/a", "n": 0}, "missing"), ({"n": 0}, "lacks the metric"):
         table = json.dumps({"sex": nested["sex"] | {"X": group}})
         refused(f"{EVALUATE} --select=*/* --derive=recall/min", table, text)
     got = values(EVALUATE, "feature,category,psi\nincome,numeric,0.1\nregion,text,0.2")

@@ -76,12 +76,13 @@ def test_durations():
         return [finding["text"] for finding in findings if "month" in finding["text"]]
 
     clauses = "valid_for: %s", "delay: %s", "evidence: {kind: quality, max_age: %s}"
-    clauses += "approvals: {role: [approver], count: 1, max_age: %s}", "recipe: {role: [approver], count: 1, max_age: %s}"
+    clauses += tuple(name + ": {role: [approver], count: 1, max_age: %s}" for name in ("approvals", "recipe"))
     for duration, count in ("12m", 6), ("6m", 6), ("1m", 5), ("5m", 0), ("30m", 0), ("90m", 0), ("1h12m", 0), ("9d", 0):
         write_policy(*(clause % duration for clause in clauses), top=f"keep_withdrawn: {duration}\n")
         check(len(warnings()) == count, f"{duration}: {warnings()}")
     write_policy("valid_for: 18m")
-    check(warnings() == ["warning: in rule 'r0', valid_for: 18m means 18 minutes; for 18 months, write 545d"], warnings())
+    expected = "warning: in rule 'r0', valid_for: 18m means 18 minutes; for 18 months, write 545d"
+    check(warnings() == [expected], warnings())
 
 
 def test_each_signer(cluster):
@@ -116,7 +117,8 @@ def test_each_signer(cluster):
         check(by("ada", evaluate).err.count(SCALE) == count, "the author")
         request = f"--version=m/{version} --environment=live"
         said = by("ada", f"request {request} --expires={'6m' if count else '30m'}").err
-        check(("--expires=6m means 6 minutes; for 6 months, write 180d" in said) == ("month" in said) == bool(count), said)
+        advises = "--expires=6m means 6 minutes; for 6 months, write 180d" in said
+        check(advises == ("month" in said) == bool(count), said)
         [review] = by("bo", f"pending {request} --json").json()["requests"]
         types = [warning["type"] for warning in review["warnings"]]
         check((types.count("other_scale"), types.count("short_approval")) == (count, 1), review["warnings"])
@@ -149,7 +151,8 @@ def main():
         os.environ["TALLY_DOCUMENTS"] = folder
         test_scales()
         test_durations()
-        with Cluster(nodes=1, options=[f"--people={people}", f"--policy={SOURCE}/tools/policies/small.yaml"]) as cluster:
+        options = [f"--people={people}", f"--policy={SOURCE}/tools/policies/small.yaml"]
+        with Cluster(nodes=1, options=options) as cluster:
             test_each_signer(cluster)
 
 
