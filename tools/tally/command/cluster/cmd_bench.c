@@ -348,8 +348,9 @@ struct survey {
     size_t leader_at; /* offset of the leader's URL in --cluster; 0 if it is not known */
 };
 
-/* elapsed_ms is the time since the previous survey, or 0. A restart resets a node's count. */
-static struct survey survey_nodes(struct cli *cli, uint64_t elapsed_ms)
+/* since_ms is the monotonic time of the previous survey, or 0. A restart resets a node's count.
+ * The elapsed time is read for each node, because the one before it may have been slow. */
+static struct survey survey_nodes(struct cli *cli, uint64_t since_ms)
 {
     const struct cluster_options cluster = options_cluster(cli);
     struct survey survey = {0};
@@ -359,10 +360,11 @@ static struct survey survey_nodes(struct cli *cli, uint64_t elapsed_ms)
         const size_t size = strcspn(url, ",");
         const struct tally_status_result *status = NULL;
         struct tally_client *client = NULL;
+        const enum tally_err err =
+            cluster_open_one(&cluster, url, size, STATUS_TIMEOUT_MS, &client, NULL);
+        const uint64_t elapsed_ms = since_ms == 0 ? 0 : clock_monotonic_ms() - since_ms;
 
-        if (cluster_open_one(&cluster, url, size, STATUS_TIMEOUT_MS, &client, NULL) !=
-                TALLY_OK ||
-            tally_client_status(client, &status, NULL) != TALLY_OK) {
+        if (err != TALLY_OK || tally_client_status(client, &status, NULL) != TALLY_OK) {
             cli_note(cli, "%.*s does not respond, so disk writes are not measured", (int)size,
                      url);
             complete = false;
@@ -469,8 +471,7 @@ static enum tally_err measure(struct cli *cli, const struct bench_load *load,
     enum tally_err err = bench_run(load, &cluster, result);
 
     if (err != TALLY_OK) return err;
-    const uint64_t after =
-        before.written > 0 ? survey_nodes(cli, clock_monotonic_ms() - begin_ms).written : 0;
+    const uint64_t after = before.written > 0 ? survey_nodes(cli, begin_ms).written : 0;
 
     result->written = after > before.written ? after - before.written : 0;
     result->nodes = before.nodes;
