@@ -57,6 +57,7 @@ def posts(services, facts, note):
         yield server, "/v1/check", {"environment": "production", "root": facts["root"]}
         yield server, "/v1/drafts", facts["draft"]
         yield server, "/v1/dry-runs", {"event": event}
+        yield server, "/v1/dry-runs/warnings", {"event": event}
         yield server, "/v1/batches", facts["batch"]
         yield server, "/v1/dry-runs/drafts", facts["draft"]
         yield server, "/v1/drafts/model-create", named

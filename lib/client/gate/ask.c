@@ -385,13 +385,13 @@ static enum tally_err take_witnessed_yes(const struct asking *asking, struct rou
         return witnessed_not_yet(
             asking->trust, "the newest cosigned checkpoint is older than the trust file's",
             &round->why);
-    if (known_stops_check(witnessed, NULL) != TALLY_OK)
-        return witnessed_not_yet(asking->trust,
-                                 "the newest cosigned checkpoint is older than a verified stop",
-                                 &round->why);
     if (asking->gate->cache != NULL && cache_is_reversed(&cache, witnessed))
         return witnessed_not_yet(asking->trust,
                                  "the newest cosigned checkpoint is older than a cached no",
+                                 &round->why);
+    if (known_stops_check(witnessed, NULL) != TALLY_OK)
+        return witnessed_not_yet(asking->trust,
+                                 "the newest cosigned checkpoint is older than a verified stop",
                                  &round->why);
     if (asking->asked->strict &&
         mismatch_is_warned(&witnessed->answer) != mismatch_is_warned(round->reply.answer))
