@@ -2,6 +2,7 @@
 """contents.py RELEASE_DIR
 
 Goal: the checksums and the SBOM cover every file, and the SBOM is valid and names the libraries of each program.
+Each embedded library has a licence and a supplier, and none is Mbed TLS.
 Method: CycloneDX's own library validates the SBOM. The expected libraries are listed here, independently of the build.
 """
 
@@ -14,7 +15,7 @@ from pathlib import Path
 from cyclonedx.schema import SchemaVersion
 from cyclonedx.validation.json import JsonStrictValidator
 
-CLIENT = "libevent* libjansson-dev libnng-dev libmbedtls-dev libprotobuf-c-dev libsodium-dev libssl-dev"
+CLIENT = "libevent* libjansson-dev nng libprotobuf-c-dev libsodium-dev libssl-dev"
 PROGRAM = f"{CLIENT} libpopt-dev libsqlite3-dev libyaml-dev libzstd-dev zlib1g-dev *llhttp*"
 TALLY = f"{PROGRAM} libcjose-dev *expat* markdown-it linkify-it tweetnacl libjs-cryptojs"
 EXPECTED = {
@@ -31,6 +32,18 @@ EXPECTED = {
 }
 
 
+def check_embedded(components: list[dict], build_packages: list[str]) -> None:
+    for item in components:
+        if {"name": "tally:linkage", "value": "embedded"} not in item.get("properties", []):
+            continue
+        name, purl = item["name"], item["purl"]
+        assert "mbed" not in purl, f"a file embeds Mbed TLS: {purl}"
+        assert item.get("licenses"), f"{name} has no licence; see tools/dev/licences.py"
+        assert item["supplier"]["name"], f"{name} has no supplier"
+        if purl.startswith("pkg:deb/") and "arch=source" not in purl:
+            assert f"{name}={item['version']}" in build_packages, f"build-packages.txt lacks {name}={item['version']}"
+
+
 def main(release: Path) -> None:
     digests = {path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in release.iterdir()}
     listed = {name: digest for digest, name in map(str.split, (release / "SHA256SUMS").read_text().splitlines())}
@@ -42,6 +55,11 @@ def main(release: Path) -> None:
     sbom = json.loads(path.read_text())
     described = {item["name"]: item["hashes"][0]["content"] for item in sbom["components"] if item["type"] == "file"}
     assert described == {name: listed[name] for name in listed.keys() - {path.name, "build-packages.txt"}}
+    [sources] = [item for item in sbom["components"] if fnmatch(item["name"], "tally-*-library-sources.tar")]
+    assert not sources["components"], f"{sources['name']} has been unpacked"
+    systems = [(item["name"], item["version"]) for item in sbom["components"] if item["type"] == "operating-system"]
+    assert systems == [("debian", "12")], f"the SBOM names the systems {systems}"
+    check_embedded(sbom["components"], (release / "build-packages.txt").read_text().splitlines())
 
     names = {item["bom-ref"]: item["name"] for item in sbom["components"]}
     uses = {item["ref"]: [names[used] for used in item["dependsOn"]] for item in sbom["dependencies"]}
@@ -51,7 +69,8 @@ def main(release: Path) -> None:
             assert len(files) == 1, f"{pattern} matches {files}"
             for library in libraries.split():
                 assert any(fnmatch(name, library) for name in uses[files[0]]), f"{files[0]} lacks {library}"
-    print(f"ok  the SBOM is valid, and has {len(described)} files and {len(names) - len(described)} libraries")
+    count = sum(item["type"] == "library" for item in sbom["components"])
+    print(f"ok  the SBOM is valid, and has {len(described)} files and {count} libraries")
 
 
 main(Path(sys.argv[1]))

@@ -31,6 +31,8 @@ class Library:
     purl: str
     source: str = ""  # Debian's source package, as "NAME (= VERSION)"
     notice: str = ""  # the path of the licence, unless another library's notice or the built file includes it
+    licence: str = ""  # the licence that an npm or Python manifest declares
+    supplier: str = ""  # the distribution or the registry from which the build took the library
 
 
 def output(*command: str | Path, cwd: Path | None = None) -> str:
@@ -40,24 +42,32 @@ def output(*command: str | Path, cwd: Path | None = None) -> str:
     return done.stdout
 
 
-def debian_purl(name: str, version: str, machine: str) -> str:
+def distribution() -> tuple[str, str]:
+    """The name and the version of this system, such as ("debian", "12")."""
     system = freedesktop_os_release()
-    distro = f"{system['ID']}-{system.get('VERSION_ID', 'sid')}"
-    return f"pkg:deb/{system['ID']}/{quote(name)}@{quote(version, safe=':')}?arch={machine}&distro={distro}"
+    return system["ID"], system.get("VERSION_ID", "sid")
+
+
+def debian_library(name: str, version: str, machine: str, source: str, source_version: str, notice: Path) -> Library:
+    """The qualifier `upstream` has the form that Syft writes and Grype reads."""
+    system, release = distribution()
+    upstream = source if source_version == version else f"{source}@{source_version}"
+    qualifiers = f"arch={machine}&distro={system}-{release}&upstream={quote(upstream, safe=':')}"
+    purl = f"pkg:deb/{system}/{quote(name)}@{quote(version, safe=':')}?{qualifiers}"
+    return Library(name, version, purl, f"{source} (= {source_version})", str(notice), supplier=system.capitalize())
 
 
 @cache
 def installed(package: str) -> Library:
     fields = "${Package} ${Version} ${Architecture} ${source:Package} ${source:Version}"
     name, version, machine, source, source_version = output("dpkg-query", "-W", "-f", fields, package).split()
-    purl = f"{debian_purl(name, version, machine)}&upstream={quote(source)}"
-    return Library(name, version, purl, f"{source} (= {source_version})", f"{SHARE}/doc/{name}/copyright")
+    return debian_library(name, version, machine, source, source_version, SHARE / "doc" / name / "copyright")
 
 
-def rebuilt(folder: Path) -> Library:
-    """A library that cluster/wheel has compiled from Debian's source package."""
+def rebuilt(folder: Path, notice: str = "copyright") -> Library:
+    """A library that is compiled from the Debian source package that the folder's file `origin` names."""
     name, version = (folder / "origin").read_text().split()
-    return Library(name, version, debian_purl(name, version, "source"), f"{name} (= {version})", f"{folder}/copyright")
+    return debian_library(name, version, "source", name, version, folder / notice)
 
 
 def owners(files: set[Path]) -> set[Library]:
@@ -85,13 +95,11 @@ def compiled_libraries(build: Path, file: str) -> set[Library]:
     if any(source.is_relative_to(LLHTTP_FROM_PYPI) for source in sources):
         package, version = (LLHTTP_FROM_PYPI / "origin").read_text().split()[0].split("==")
         purl = f"pkg:pypi/{package}@{version}#vendor/llhttp"
-        found.add(Library(f"{package}-llhttp", version, purl, notice=f"{LLHTTP_FROM_PYPI}/LICENSE"))
+        found.add(Library(f"{package}-llhttp", version, purl, notice=f"{LLHTTP_FROM_PYPI}/LICENSE", supplier="PyPI"))
 
     fetched = build / "sources"  # see tools/verifier/fetch
-    for name in {source.relative_to(fetched).parts[0] for source in sources if source.is_relative_to(fetched)}:
-        [(digest, version)] = re.findall(rf"(\w+)  {name}_(.+)\.orig\.", (fetched / "unpacked").read_text())
-        found.add(Library(name, version, f"pkg:generic/{name}@{version}?checksum=sha256:{digest}"))
-    return found
+    names = {source.relative_to(fetched).parts[0] for source in sources if source.is_relative_to(fetched)}
+    return found | {rebuilt(fetched / name, "debian/copyright") for name in names}
 
 
 def console_libraries(build: Path) -> set[Library]:
@@ -104,10 +112,13 @@ def console_libraries(build: Path) -> set[Library]:
     found = owners({path.resolve() for path in modules | declared})
 
     # One Debian package can contain several npm packages.
+    supplier = distribution()[0].capitalize()
     for manifest in {folder / "package.json" for module in modules for folder in module.parents}:
         match json.loads(manifest.read_bytes()) if manifest.exists() else None:
-            case {"name": name, "version": version}:
-                found.add(Library(name, version, f"pkg:npm/{quote(name)}@{quote(version)}"))
+            case {"name": name, "version": version, **rest}:
+                purl = f"pkg:npm/{quote(name)}@{quote(version)}"
+                licence = declared_licence if isinstance(declared_licence := rest.get("license"), str) else ""
+                found.add(Library(name, version, purl, licence=licence, supplier=supplier))
     return found
 
 

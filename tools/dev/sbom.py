@@ -18,13 +18,14 @@ from pathlib import Path
 from typing import Any
 
 sys.dont_write_bytecode = True
-from libraries import Library, embedded, output
+from libraries import Library, distribution, embedded, output
+from licences import licence_fields
 
 Component = dict[str, Any]
 ELF, WASM = b"\x7fELF", b"\0asm"
 WASM_IN_BASE64 = b"AGFzbQEA"
 VERIFIER = "tally-verify.html"
-SITE_LIBRARIES = "libraries.json"  # see cluster/site
+SITE_LIBRARIES = "libraries.json"  # tools/site/hooks.py writes the fields of each Library
 
 
 def magic(path: Path) -> bytes:
@@ -53,7 +54,7 @@ def links_of(builds: list[Path]) -> dict[str, tuple[Path, str]]:
 
 
 def unpack(path: Path, folder: Path) -> None:
-    """Leave the folder empty if the file is no archive."""
+    """Leave the folder empty if the file is no archive, or is the uncompressed archive of the libraries' sources."""
     if path.suffix == ".deb":
         output("dpkg-deb", "--extract", path, folder)
     elif path.suffix == ".whl":
@@ -76,8 +77,31 @@ def library_component(reference: str, name: str, linkage: str) -> Component:
 def embedded_component(library: Library) -> Component:
     component = library_component(library.purl, library.name, "embedded")
     if library.source:
-        component["properties"].append({"name": "tally:source-package", "value": library.source})
-    return {**component, "version": library.version, "purl": library.purl}
+        # Debian's advisories name source packages. Trivy ignores the package URL's `upstream`, and reads these instead.
+        name, version = library.source.removesuffix(")").split(" (= ")
+        component["properties"] += [
+            {"name": "tally:source-package", "value": library.source},
+            {"name": "aquasecurity:trivy:SrcName", "value": name},
+            {"name": "aquasecurity:trivy:SrcVersion", "value": version},
+        ]
+    component |= {"version": library.version, "purl": library.purl, "supplier": {"name": library.supplier}}
+    return component | licence_fields(library)
+
+
+def system_component() -> Component:
+    """Scanners select the advisories of Debian packages by this component.
+
+    It has no entry in `dependencies`, where it would appear as a file that contains libraries. Trivy assigns all Debian
+    packages to it nevertheless.
+    """
+    name, version = distribution()
+    return {
+        "type": "operating-system",
+        "bom-ref": f"{name}@{version}",
+        "name": name,
+        "version": version,
+        "description": "The system whose packages supplied the embedded libraries. The release does not contain it.",
+    }
 
 
 def system_libraries(path: Path) -> list[Component]:
@@ -117,7 +141,7 @@ class Inventory:
                     return [*map(embedded_component, embedded(build, "tally-verify.wasm"))]
         elif path.name == "index.html" and path.with_name(SITE_LIBRARIES).exists():
             listed = json.loads(path.with_name(SITE_LIBRARIES).read_bytes())
-            return [embedded_component(Library(item["name"], item["version"], item["purl"])) for item in listed]
+            return [embedded_component(Library(**item)) for item in listed]
         elif path.suffix in (".js", ".mjs") or magic(path) == WASM:
             if any((folder / SITE_LIBRARIES).exists() for folder in path.parents):
                 return []
@@ -168,7 +192,7 @@ def main() -> None:
             "component": {"type": "application", "bom-ref": release, "name": "tally", "version": given.version},
             "properties": [{"name": "tally:commit", "value": given.commit}],
         },
-        "components": files + [library for _, library in sorted(inventory.libraries.items())],
+        "components": [*files, system_component(), *(library for _, library in sorted(inventory.libraries.items()))],
         "dependencies": [{"ref": reference, "dependsOn": sorted(used)} for reference, used in uses.items()],
     }
     print(json.dumps(sbom, indent=2))

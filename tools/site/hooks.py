@@ -67,16 +67,22 @@ def search_sections(pages: list[RenderedPage]) -> str:
     return f"window.manualSections = {json.dumps(sections, indent=0)};\n"
 
 
+def library_entry(supplier: str, name: str, version: str, licence: str) -> dict[str, str]:
+    """Return what tools/dev/sbom.py needs to know about a library from npm or PyPI."""
+    purl = f"pkg:{supplier.lower()}/{name.replace('@', '%40')}@{version}"
+    return {"name": name, "version": version, "purl": purl, "licence": licence, "supplier": supplier}
+
+
 def library_files() -> dict[str, str]:
     """Return MiniSearch, and the list and licences of it and of the libraries whose styles the site contains."""
     pygments = metadata.distribution("pygments")
-    libraries = [{"name": "pygments", "version": pygments.version, "purl": f"pkg:pypi/pygments@{pygments.version}"}]
+    libraries = [library_entry("PyPI", "pygments", pygments.version, pygments.metadata["License-Expression"])]
     notices = [f"pygments {pygments.version}\n\n{pygments.read_text('licenses/LICENSE')}"]
     for folder, package in json.loads((TOOLS / "package-lock.json").read_text())["packages"].items():
         if not folder:
             continue
         name, version = folder.rpartition("node_modules/")[2], package["version"]
-        libraries.append({"name": name, "version": version, "purl": f"pkg:npm/{name.replace('@', '%40')}@{version}"})
+        libraries.append(library_entry("npm", name, version, package["license"]))
         (licence,) = (TOOLS / folder).glob("LICENSE*")
         notices.append(f"{name} {version}\n\n{licence.read_text(encoding='utf-8')}")
     return {
