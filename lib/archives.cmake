@@ -13,7 +13,7 @@ list(TRANSFORM TALLY_ARCHIVES REPLACE "^:lib(.*)\\.a$" "\\1") # from -l:libNAME.
 list(REMOVE_DUPLICATES TALLY_ARCHIVES)
 
 # tally_link_for_wheel(target folder library...) links the libraries, but takes those that need a glibc after 2.34 from
-# the folder that tools/dev/wheel-libraries writes. GNU ld drops the imports of unused sections, which lld 14 keeps.
+# the folder that tools/dev/rebuild-libraries writes. GNU ld drops the imports of unused sections, which lld 14 keeps.
 function(tally_link_for_wheel target folder)
   list(TRANSFORM ARGN REPLACE "^.*/(libevent_[a-z]+\\.a)$" "${folder}/libevent/\\1")
   list(TRANSFORM ARGN REPLACE "^.*/(libexpat\\.a)$" "${folder}/expat/\\1")

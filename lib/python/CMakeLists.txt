@@ -46,7 +46,7 @@ add_custom_command(OUTPUT _tally.c
 add_library(_tally MODULE _tally.c archives.c ${objects})
 target_compile_definitions(_tally PRIVATE _GNU_SOURCE Py_LIMITED_API=0x030a0000)
 target_include_directories(_tally PRIVATE ${library} ${library}/include)
-set(TALLY_WHEEL_LIBRARIES "" CACHE PATH "the folder that tools/dev/wheel-libraries wrote, for a module that runs on glibc 2.34")
+set(TALLY_WHEEL_LIBRARIES "" CACHE PATH "the folder that tools/dev/rebuild-libraries wrote, for a module that runs on glibc 2.34")
 if(TALLY_WHEEL_LIBRARIES)
   tally_link_for_wheel(_tally ${TALLY_WHEEL_LIBRARIES} Python::Module ${archives})
 else()
