@@ -12,9 +12,10 @@ list(REMOVE_ITEM TALLY_ARCHIVES dl pthread m rt) # parts of libc, which stays sh
 list(TRANSFORM TALLY_ARCHIVES REPLACE "^:lib(.*)\\.a$" "\\1") # from -l:libNAME.a
 list(REMOVE_DUPLICATES TALLY_ARCHIVES)
 
-# tally_link_for_wheel(target folder library...) links the libraries, but takes those that need a glibc after 2.34 from
-# the folder that tools/dev/rebuild-libraries writes. GNU ld drops the imports of unused sections, which lld 14 keeps.
+# tally_link_for_wheel(target folder library...) links the libraries, but takes NNG, and those that need a glibc after 2.34,
+# from the folder that tools/dev/rebuild-libraries writes. GNU ld drops the imports of unused sections, which lld 14 keeps.
 function(tally_link_for_wheel target folder)
+  list(TRANSFORM ARGN REPLACE "^.*/(libnng\\.a)$" "${folder}/nng/\\1")
   list(TRANSFORM ARGN REPLACE "^.*/(libevent_[a-z]+\\.a)$" "${folder}/libevent/\\1")
   list(TRANSFORM ARGN REPLACE "^.*/(libexpat\\.a)$" "${folder}/expat/\\1")
   list(TRANSFORM ARGN REPLACE "^.*/(libstdc\\+\\+\\.a|libgcc_eh\\.a)$" "${folder}/gcc/\\1")

@@ -249,7 +249,7 @@ set(main
   # the server, the console and the notifier
   curl_example gateway gateway_keys notify officer_week serve sign_in_tokens
   # audits, witnesses and releases
-  export offline pack release_tools report tile_server witness)
+  export offline pack pending_updates release_signature release_tools report tile_server witness)
 # `--campaigns` has long runs of faults, and the ways to install that compile third-party code.
 set(campaigns install_llhttp site_loss wheel)
 # Process tests run what ships. Those that try commands, or input from strangers, also run with sanitizers.

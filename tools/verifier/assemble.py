@@ -13,15 +13,14 @@ import sys
 from pathlib import Path
 from string import Template
 
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "dev"))
+from libraries import embedded
+
 PAGE = Path(__file__).resolve().parent / "page"
 IMPORT = re.compile(r"^import \{[^}]*\} from '\./(\w+\.js)';\n", re.MULTILINE)
-LIBRARIES = ["jansson/LICENSE", "libsodium/LICENSE", "libyaml/License", "protobuf-c/LICENSE", "zlib/LICENSE"]
-# wasi-libc and the compiler's runtime come as binaries, and a system may be installed without their documentation.
-RUNTIME = (
-    "wasi-libc, with parts of musl, cloudlibc and dlmalloc, and LLVM's compiler-rt are under the Apache License 2.0\n"
-    "with LLVM exceptions, the MIT and BSD licences, and CC0. Debian's packages wasi-libc and libclang-rt-dev-wasm32\n"
-    "have their notices.\n"
-)
+# Debian's copyright files only refer to the texts of these licences.
+COMMON_LICENCES = [Path("/usr/share/common-licenses", name) for name in ("Apache-2.0", "CC0-1.0")]
 
 
 def program(name: str, joined: set[str]) -> str:
@@ -51,11 +50,19 @@ def version() -> str:
     return project.partition("project(tally VERSION ")[2].split()[0]
 
 
+def notices(build: Path) -> str:
+    """The name, version and copyright file of each library in the module, and the licences to which those refer."""
+    files = {f"{item.name} {item.version}": Path(item.notice) for item in sorted(embedded(build, "tally-verify.wasm"))}
+    files |= {str(path): path for path in COMMON_LICENCES}
+    for path in files.values():
+        if not path.is_file():
+            sys.exit(f"tools/verifier/assemble.py: {path} is missing; reinstall its package with its documentation")
+    return "\n".join(f"==== {title} ====\n\n{path.read_text(encoding='utf-8')}" for title, path in files.items())
+
+
 def main(build: Path) -> None:
     page, relay = script("page.js"), script("relay.js")
-    licences = (build / "sources" / name for name in LIBRARIES)
-    notices = [f"{path.parent.name}\n\n{path.read_text(encoding='utf-8')}" for path in licences]
-    all_notices = "\n\n".join([*notices, RUNTIME])
+    all_notices = notices(build)
     (build / "NOTICES").write_bytes(all_notices.encode())
     text = Template((PAGE / "index.html").read_text(encoding="utf-8")).substitute(
         hashes=f"{permission(page)} {permission(relay)}",

@@ -19,7 +19,7 @@ from support import BIN, SOURCE, check, good, run
 
 SKIPPED = 77
 GLIBC = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"}
-LIBRARIES = "cjose event expat jansson llhttp markdown-it mbedtls nng popt protobuf-c sodium sqlite3 ssl yaml zlib zstd"
+LIBRARIES = "cjose event expat jansson llhttp markdown-it nng popt protobuf-c sodium sqlite3 ssl yaml zlib zstd"
 NODE_LIBRARIES = "bz2 lz4 rocksdb snappy stdc++"
 ASK = "import tally_ledger; print(tally_ledger.connect().check('kept', environment='live').approved)"
 
@@ -40,6 +40,7 @@ def check_licences(folder: Path) -> None:
     names = [path.name for path in folder.glob("*.copyright")]
     for library in LIBRARIES.split() + NODE_LIBRARIES.split():
         check(any(library in name for name in names), f"{library} has no notice among {names}")
+    check(not any("mbedtls" in name for name in names), "the wheel contains Mbed TLS")
     check((folder / "common-licenses/Apache-2.0").is_file(), "OpenSSL's licence is missing")
 
 
