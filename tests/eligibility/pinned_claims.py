@@ -128,13 +128,17 @@ def an_old_approval_under_a_forged_policy(script: Script) -> None:
     check_reports(script)
 
 
-def a_failure_returns_without_a_record(script: Script) -> None:
-    """The test data of the pass that cleared it are withdrawn from a later date."""
+def a_clearing_pass_loses_its_data(script: Script) -> None:
+    """The test data of the pass that cleared a failure are withdrawn from a later date."""
     script.set_up()
     script.do("dataset register", "dataset/tests", artifact=Artifact("tests"))
     for outcome in ("failed", "passed"):
         script.do("evaluate", A1, ("gus",), word=outcome, test=TESTS[0], tested_on=("dataset/tests",))
     script.do("dataset withdraw", "dataset/tests", time=START + 5 * DAY)
+
+
+def a_failure_returns_without_a_record(script: Script) -> None:
+    a_clearing_pass_loses_its_data(script)
     trial = check_reports(script)
     for days, tests in ((4, ""), (5, "failed")):
         [row] = mirrored(trial, f"derived --base=b1 --at={time_text(START + days * DAY)}")
@@ -157,6 +161,7 @@ PINNED_CLAIMS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), a_breach_at_another_endpoint),
     (7, Policy(), a_compromised_result_affects_its_approval),
     *((6, each, an_old_approval_under_a_forged_policy) for each in (STRICT, Policy(valid_for=(5 * DAY,) * 3))),
+    (7, Policy(), a_clearing_pass_loses_its_data),
     (7, Policy(), a_failure_returns_without_a_record),
     (7, Policy(), a_forged_reinstatement),
 ]
