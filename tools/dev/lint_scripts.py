@@ -73,6 +73,7 @@ def lint_python(files: list[Path]) -> str:
     folder = installed(["requirements.txt"], install)
     ruff: Command = [folder / "bin/ruff", "check", "--no-cache", "--config", SETTINGS / "ruff.toml"]
     mypy: Command = [folder / "bin/mypy", "--strict", "--scripts-are-modules", "--cache-dir", folder / "mypy"]
+    os.environ["MYPYPATH"] = str(ROOT / "tools/dev")  # the verifier's build imports libraries.py
     findings = ""
     for parent in sorted({path.parent for path in files}):  # a script imports its neighbours
         neighbours = [path for path in files if path.parent == parent]

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Goal: a release is refused while a library has a pending update, even if old lists, a hold or a pin hide the update.
 
-Method: the real apt gets a configuration of its own, with a made-up list of installed packages and a mirror in a folder.
+Method: the real apt gets a configuration of its own, with made-up installed packages and a mirror in a folder.
 """
 
 import hashlib
@@ -69,7 +69,8 @@ def check_verdicts():
 
 def check_release():
     """cluster/release refuses before it builds. Its clone has only the files that it needs until then."""
-    for name in ("CMakeLists.txt", "tools/packaging/release", "tools/packaging/debian/control", "tools/dev/pending-updates"):
+    names = ["CMakeLists.txt", "tools/packaging/release", "tools/packaging/debian/control", "tools/dev/pending-updates"]
+    for name in names:
         Path("clone", name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(Path(SOURCE, name), Path("clone", name))
     Path("clone/tools/dev/install").symlink_to(shutil.which("true"))
