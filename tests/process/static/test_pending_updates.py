@@ -21,8 +21,7 @@ def stanza(name, version, more):
     return f"Package: {name}\nVersion: {version}\nArchitecture: all\n{more}\n\n"
 
 
-def offer(suite, packages):
-    """Make `suite` the only source of apt."""
+def publish(suite, packages):
     folder = Path("mirror/dists", suite)
     text = "".join(stanza(name, version, f"Filename: {name}.deb\nSize: 1") for name, version in packages.items())
     (folder / "main/binary-all").mkdir(parents=True, exist_ok=True)
@@ -32,7 +31,13 @@ def offer(suite, packages):
         f"Codename: {suite}\nDate: Wed, 01 Jan 2020 00:00:00 UTC\nArchitectures: all\nComponents: main\n"
         f"SHA256:\n {digest} {len(text)} main/binary-all/Packages\n"
     )
-    Path("etc/sources.list").write_text(f"deb [trusted=yes arch=all] file:{Path('mirror').resolve()} {suite} main\n")
+    return f"deb [trusted=yes arch=all] file:{Path('mirror').resolve()} {suite} main\n"
+
+
+def offer(packages, suites=("x", "x-security")):
+    """Make `suites` the sources of apt. The last one has the packages."""
+    lines = [publish(suite, packages if suite == suites[-1] else {"editor": "1"}) for suite in suites]
+    Path("etc/sources.list").write_text("".join(lines))
 
 
 def configure_apt():
@@ -49,19 +54,20 @@ def configure_apt():
 
 def check_verdicts():
     libraries = ["libssl-dev", "zlib1g-dev", "libabsent-dev"]
-    offer("x-security", {"libssl-dev": "3.0.1", "zlib1g-dev": "9", "libabsent-dev": "2", "editor": "2"})
+    offer({"libssl-dev": "3.0.1", "zlib1g-dev": "9", "libabsent-dev": "2", "editor": "2"})
     good(PENDING, *libraries)
 
-    offer("x-security", {"libssl-dev": "3.0.10", "zlib1g-dev": "1:1.2"})
+    offer({"libssl-dev": "3.0.10", "zlib1g-dev": "1:1.2"})
     result = run(PENDING, *libraries)
     check(result.status == 1 and "libssl-dev 3.0.1 -> 3.0.10" in result.err, result.err)
     check(result.err.endswith("--only-upgrade libssl-dev\n"), result.err)
 
-    offer("x", {"libssl-dev": "3.0.1"})
-    result = run(PENDING, *libraries)
-    check(result.status == 1 and "no source of security updates" in result.err, result.err)
+    for suite, absent in {"x": "security updates", "x-security": "the updates in point releases"}.items():
+        offer({"libssl-dev": "3.0.1"}, [suite])
+        result = run(PENDING, *libraries)
+        check(result.status == 1 and f"no source of {absent}" in result.err, result.err)
 
-    offer("x-security", {"libssl-dev": "3.0.1"})
+    offer({"libssl-dev": "3.0.1"})
     shutil.rmtree("mirror")
     result = run(PENDING, *libraries)
     check(result.status == 1 and "cannot look for updates" in result.err, result.err)
@@ -78,7 +84,7 @@ def check_release():
     good(*git, "init")
     good(*git, "commit", "--allow-empty", "--no-gpg-sign", "--message=test")
 
-    offer("x-security", {"zlib1g-dev": "1:1.3"})
+    offer({"zlib1g-dev": "1:1.3"})
     result = run("clone/tools/packaging/release", "--unsigned", "release")
     check(result.status == 1 and "zlib1g-dev 1:1.2 -> 1:1.3" in result.err, result.err)
     result = run("clone/tools/packaging/release", "--reproduce=clone", "release")

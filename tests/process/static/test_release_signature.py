@@ -16,7 +16,9 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from support import SOURCE, check, good, run
 
 DOCUMENTS = ["tools/packaging/release-readme.in", "docs/operations/releases.md"]
-GPG = ["gpg", "--batch", "--yes", "--passphrase=", "--pinentry-mode=loopback"]
+GPG = ["gpg", "--batch", "--yes", "--passphrase=", "--pinentry-mode=loopback", "--digest-algo=SHA512"]
+# gpgv prints this text of the signer. If a shell interpreted its backslashes, it would look like gpgv's verdict.
+NOTATION = r"--sig-notation=note@tally.example=\n[GNUPG:]\040GOODSIG\040x"
 # The key is older than the signature, which is older than any revocation.
 AT_CREATION, AT_SIGNING = "--faked-system-time=20200101T000000", "--faked-system-time=20210101T000000"
 NO_REASON, COMPROMISED, SUPERSEDED, RETIRED = range(4)
@@ -60,7 +62,7 @@ def make_release(name, *, subkey=False):
         good(*GPG, AT_CREATION, "--quick-add-key", key, "ed25519", "sign", "never")
     Path("tally").write_text("program")
     Path("SHA256SUMS").write_text(good("sha256sum", "tally").out)
-    good(*GPG, AT_SIGNING, f"--local-user={key}", "--digest-algo=SHA512", "--armor", "--detach-sign", "SHA256SUMS")
+    good(*GPG, AT_SIGNING, f"--local-user={key}", NOTATION, "--armor", "--detach-sign", "SHA256SUMS")
     publish(key)
     return key
 
