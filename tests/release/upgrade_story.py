@@ -310,7 +310,7 @@ class Story:
         load.continues("before the upgrade")
         self.install(self.computer)
         check(self.runs_the_installed_program(self.computer, "tally-witness"), "apt has not restarted the witness")
-        self.alice.type(documented("tally snapshot save"))
+        self.alice.type(documented("tally snapshot save acme-before"))
         load.continues("Alice's computer and the witness are upgraded")
 
         for node in self.nodes:
@@ -349,7 +349,7 @@ class Story:
         self.server.as_root("systemctl is-active tally-backup.timer; systemctl start tally-backup")
         self.alice.type(documented("tally cluster upgrade --dry-run"))
         self.alice.type("tally cluster status")
-        self.alice.type(documented("tally snapshot save"))
+        self.alice.type(documented("tally snapshot save acme-snapshot"))
         self.alice.type(documented("tally snapshot drill"))
 
 
