@@ -54,7 +54,8 @@ def token_of(machine: str) -> str:
 def certificate(name: str, names: str, authority: str = "") -> None:
     """Write NAME.crt and NAME.key for these subject alternative names. Without an authority, it is one."""
     issued = f"-CA {authority}.crt -CAkey {authority}.key -addext basicConstraints=CA:FALSE"
-    options = issued.split() if authority else []
+    # Since version 3.13, Python refuses an authority whose certificate does not state its key usage.
+    options = issued.split() if authority else ["-addext", "keyUsage=critical,keyCertSign,digitalSignature"]
     good(*"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90".split(),
          "-subj", f"/CN={name}", "-addext", f"subjectAltName={names}", *options,
          "-keyout", f"{name}.key", "-out", f"{name}.crt")  # fmt: skip
