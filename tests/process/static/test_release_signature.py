@@ -26,7 +26,7 @@ NO_REASON, COMPROMISED, SUPERSEDED, RETIRED = range(4)
 
 def commands_in(document):
     blocks = re.findall(r"(?:^    .*\n)+", Path(SOURCE, document).read_text(), re.MULTILINE)
-    return [block for block in blocks if "SHA256SUMS.asc" in block]
+    return [block for block in blocks if "SHA256SUMS.asc SHA256SUMS" in block]
 
 
 def for_this_sqv(command):
