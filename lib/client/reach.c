@@ -359,11 +359,19 @@ bool reach_want(struct reach *reach, const char *url)
 /* ---- connections ---- */
 
 /* Starts dialling the node, unless it already has a dialer. */
+static struct dialer *any_dialer(const struct reach *reach)
+{
+    for (size_t i = 0; i < reach->count; i++)
+        if (reach->nodes[i].dialer != NULL) return reach->nodes[i].dialer;
+    return NULL;
+}
+
 static enum tally_err dial(struct node *node, uint64_t now_ms, struct tally_diag *diag)
 {
     const struct reach *reach = node->reach;
     const struct dialer_config config = {.url = node->url,
                                          .tls = {reach->cert, reach->key, reach->ca},
+                                         .sibling = any_dialer(reach),
                                          .message_max = LIMIT_RESPONSE_SIZE,
                                          .patience_ms = PATIENCE_MS_MIN,
                                          .patience_ms_max = PATIENCE_MS_MAX,

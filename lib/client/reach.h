@@ -80,8 +80,8 @@ bool reach_interrupted(const struct reach *reach);
 
 /* Waits until the selected node connects, or another node does and becomes the selected one.
  * The wait ends at `until_ms` (monotonic); *ret_connected is false if no node connected. The
- * errors are those of reach_open(), for a node that is dialled for the first time, and
- * TALLY_E_TIMEOUT after reach_interrupt(). */
+ * errors are those of reach_open(), after reach_trust() or reach_renew() has closed the
+ * connections, TALLY_E_NO_MEMORY, and TALLY_E_TIMEOUT after reach_interrupt(). */
 TALLY_NODISCARD enum tally_err reach_connect(struct reach *reach, uint64_t until_ms,
                                              bool *ret_connected, struct tally_diag *diag);
 

@@ -19,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "wire/identity.h"
@@ -458,6 +459,21 @@ static enum tally_err connectors_open(struct dialer *dialer, const char *url,
     return rv == NNG_ENOMEM ? TALLY_E_NO_MEMORY : TALLY_E_INVALID;
 }
 
+static enum tally_err load_identity(const struct dialer_config *config,
+                                    struct identity **ret_identity, struct tally_diag *diag)
+{
+    struct dialer *sibling = config->sibling;
+    struct tally_diag why = {""};
+    enum tally_err err = identity_open(false, config->url, &config->tls, ret_identity, &why);
+
+    if (err == TALLY_OK) return err;
+    if (err != TALLY_E_IO || sibling == NULL) return fail(diag, err, "%s", why.text);
+    pthread_mutex_lock(&sibling->lock);
+    err = identity_copy(sibling->identity, ret_identity);
+    pthread_mutex_unlock(&sibling->lock);
+    return err;
+}
+
 enum tally_err dialer_open(const struct dialer_config *config, struct dialer **ret_dialer,
                            struct tally_diag *diag)
 {
@@ -469,8 +485,7 @@ enum tally_err dialer_open(const struct dialer_config *config, struct dialer **r
     dialer->patience_ms = config->patience_ms;
     (void)pthread_mutex_init(&dialer->lock, NULL);
     (void)pthread_cond_init(&dialer->quiet, NULL);
-    enum tally_err err =
-        identity_open(false, config->url, &config->tls, &dialer->identity, diag);
+    enum tally_err err = load_identity(config, &dialer->identity, diag);
     if (err == TALLY_OK) err = connectors_open(dialer, config->url, diag);
     if (err != TALLY_OK) {
         dialer_close(dialer);

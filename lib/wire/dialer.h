@@ -24,6 +24,9 @@ struct dialer;
 struct dialer_config {
     const char *url;
     struct wire_tls tls; /* changed files apply to the next attempt */
+    /* NULL, or a dialer with the same `tls`, which is borrowed during dialer_open(). While the
+     * files are unusable, the new dialer uses what that one has loaded from them. */
+    struct dialer *sibling;
     size_t message_max;
     uint32_t patience_ms, patience_ms_max; /* first and largest attempt timeout */
     const struct link_events *events;      /* only for established links */

@@ -210,21 +210,31 @@ static enum tally_err configure(const struct identity *identity, struct tls_conf
 
 /* ---- the identity ------------------------------------------------------------------------ */
 
+/* Return an identity without a configuration, or NULL if out of memory. */
+static struct identity *identity_new(bool server, const struct wire_tls *tls)
+{
+    struct identity *identity = calloc(1, sizeof *identity);
+
+    if (identity == NULL) return NULL;
+    identity->server = server;
+    if (copy(tls->cert, &identity->tls.cert) && copy(tls->key, &identity->tls.key) &&
+        copy(tls->ca, &identity->tls.ca))
+        return identity;
+    identity_close(identity);
+    return NULL;
+}
+
 enum tally_err identity_open(bool server, const char *url, const struct wire_tls *tls,
                              struct identity **ret_identity, struct tally_diag *diag)
 {
     enum tally_err err = wire_url_check(url, diag);
-    struct identity *identity = NULL;
 
     if (err == TALLY_OK) err = files_check(url, tls, server, diag);
     if (err != TALLY_OK) return err;
-    identity = calloc(1, sizeof *identity);
+    struct identity *identity = identity_new(server, tls);
+
     if (identity == NULL) return TALLY_E_NO_MEMORY;
-    identity->server = server;
-    if (!copy(tls->cert, &identity->tls.cert) || !copy(tls->key, &identity->tls.key) ||
-        !copy(tls->ca, &identity->tls.ca))
-        err = TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK && wire_url_tls(url)) {
+    if (wire_url_tls(url)) {
         (void)files_differ(identity);
         err = configure(identity, &identity->config, diag);
     }
@@ -233,6 +243,17 @@ enum tally_err identity_open(bool server, const char *url, const struct wire_tls
     else
         identity_close(identity);
     return err;
+}
+
+enum tally_err identity_copy(const struct identity *original, struct identity **ret_identity)
+{
+    struct identity *identity = identity_new(original->server, &original->tls);
+
+    if (identity == NULL) return TALLY_E_NO_MEMORY;
+    identity->config = tls_config_hold(original->config);
+    identity->stale = true;
+    *ret_identity = identity;
+    return TALLY_OK;
 }
 
 void identity_close(struct identity *identity)

@@ -21,6 +21,10 @@ TALLY_NODISCARD enum tally_err identity_open(bool server, const char *url,
                                              const struct wire_tls *tls,
                                              struct identity **ret_identity,
                                              struct tally_diag *diag);
+/* Copy an identity for tls+tcp:// without reading its files. The copy has the same
+ * configuration until identity_renew() finds the files usable. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err identity_copy(const struct identity *original,
+                                             struct identity **ret_identity);
 void identity_close(struct identity *identity); /* NULL is accepted */
 
 /* Return the configuration for the next connection, or NULL for tcp://. It is borrowed until

@@ -502,6 +502,12 @@ struct tls_config *tls_config_new(bool server, const struct tls_texts *texts,
     return NULL;
 }
 
+struct tls_config *tls_config_hold(struct tls_config *config)
+{
+    atomic_fetch_add_explicit(&config->holders, 1, memory_order_relaxed);
+    return config;
+}
+
 void tls_config_release(struct tls_config *config)
 {
     if (config == NULL ||
@@ -529,8 +535,7 @@ struct tls_session *tls_session_open(struct tls_config *config, const char *peer
         tls_session_close(session);
         return NULL;
     }
-    atomic_fetch_add_explicit(&config->holders, 1, memory_order_relaxed);
-    session->config = config;
+    session->config = tls_config_hold(config);
     session->out = out;
     (void)snprintf(session->peer, sizeof session->peer, "%s", peer);
     BIO_set_data(bio, session);

@@ -37,6 +37,8 @@ struct tls_fault {
 /* Create a configuration with one reference. On failure, return NULL and fill `ret_fault`. */
 struct tls_config *tls_config_new(bool server, const struct tls_texts *texts,
                                   struct tls_fault *ret_fault);
+/* Add a reference, and return `config`. */
+struct tls_config *tls_config_hold(struct tls_config *config);
 void tls_config_release(struct tls_config *config); /* NULL is accepted */
 
 /* Extract a raw Ed25519 public key. Returns false if `key` is NULL or of another type. */

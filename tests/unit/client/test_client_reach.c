@@ -64,6 +64,36 @@ START_TEST(a_dead_node_is_passed_over)
 }
 END_TEST
 
+/* Goal: a client that has lost its file of certificates still reaches the other nodes, and
+ * trusts only what that file trusted. */
+START_TEST(another_node_is_dialled_without_the_file)
+{
+    const struct endpoints_files cert = endpoints_certificate("node");
+    const struct endpoints_files other = endpoints_certificate("other");
+    struct fake_node nodes[3] = {0};
+    struct reach *reach = NULL;
+    bool connected = false;
+
+    for (unsigned i = 0; i < 3; i++)
+        fake_node_open(&nodes[i], 1 + i, 7310, i == 1 ? &other : &cert);
+    ck_assert_int_eq(reach_open(nodes[0].url, cert.cert, NULL, &reach, NULL), TALLY_OK);
+    fake_node_close(&nodes[0]);
+    ck_assert_int_eq(unlink(cert.cert), 0);
+    reach_learn(reach, nodes[1].url);
+    reach_learn(reach, nodes[2].url);
+    reach_select(reach, 1);
+    const uint64_t until_ms = clock_monotonic_ms() + LONG_MS;
+
+    do {
+        ck_assert_int_eq(reach_connect(reach, until_ms, &connected, NULL), TALLY_OK);
+        ck_assert(connected && reach_probe(reach, 1) != REACH_UP);
+    } while (reach_probe(reach, 1) != REACH_REJECTED || reach_probe(reach, 2) != REACH_UP);
+    reach_close(reach);
+    fake_node_close(&nodes[1]);
+    fake_node_close(&nodes[2]);
+}
+END_TEST
+
 /* Goal: while the others elect, a dead leader costs its clients no waiting. Method: the node
  * that lives names it again and again. Once the leader has had its head start, it is not
  * selected, and a connection is there without any time to wait for one. */
@@ -255,6 +285,7 @@ int main(void)
     TCase *tc = tcase_create("reach");
 
     tcase_add_test(tc, a_dead_node_is_passed_over);
+    tcase_add_test(tc, another_node_is_dialled_without_the_file);
     tcase_add_test(tc, a_dead_leader_is_not_waited_for);
     tcase_add_test(tc, the_next_leader_is_found);
     tcase_add_test(tc, told_addresses_lead_nowhere);
