@@ -16,6 +16,7 @@ import re
 import resource
 import secrets
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -156,6 +157,24 @@ def its_own_files_make_it_unready(public):
         stop(public)
 
 
+def it_connects_without_the_trust_file(node):
+    """While the node is paused, each request occupies a connection, so the later ones need new connections."""
+    for text in None, "damaged\n":
+        with serving(""), replaced("server.trust", text):
+            clients = [Client(SERVER) for _ in range(6)]
+            os.kill(node, signal.SIGSTOP)
+            try:
+                for client in clients:
+                    client.send("GET", "/v1/ledger")
+                Client(SERVER).ask("/v1/health")
+            finally:
+                os.kill(node, signal.SIGCONT)
+            for client in clients:
+                response = client.receive("GET", "/v1/ledger")
+                check(response.status == http.HTTPStatus.OK, response)
+            expect_server_error("POST", "/v1/check", QUESTION)
+
+
 def a_full_disk_makes_it_unready(pid, public):
     resource.prlimit(pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
     expect("the server cannot write to its state folder", "documents notification_queue")
@@ -254,7 +273,7 @@ def a_recovery_shows_until_it_is_acknowledged(cluster):
 
 
 def main():
-    with Cluster(1) as other, sandbox():
+    with Cluster(1) as other, sandbox() as node:
         shutil.copy(os.environ["TALLY_TRUST"], "server.trust")
         shutil.copy(other.env["TALLY_TRUST"], "other.trust")
         public, bearer = enrol(), token("ci", "full")
@@ -265,6 +284,7 @@ def main():
             its_own_files_make_it_unready(public)
             a_full_disk_makes_it_unready(pid, public)
             a_copy_that_cannot_grow_makes_it_unready(public)
+        it_connects_without_the_trust_file(node)
         idle_connections_end()
         a_bucket_leaves_it_ready(public)
         a_sidecar_reports_its_key_and_its_folder(bearer)

@@ -24,7 +24,9 @@
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "crypto/sign.h"
+#include "formats/note/trust.h"
 #include "program/allocated.h"
+#include "wire/identity.h"
 
 /* ---- log watch ------------------------------------------------------------------------- */
 
@@ -82,7 +84,7 @@ enum tally_err log_watch_extend(struct api *api, uint32_t wait_ms, struct tally_
 
 enum { TLS_FILE_SIZE_MAX = 16 * 1024 * 1024 };
 
-/* The caller of the next three functions holds the lock. */
+/* The caller of the next four functions holds the lock. */
 static void note_content(struct api *api, struct api_file *file, struct bytes content)
 {
     struct tally_hash digest;
@@ -90,6 +92,18 @@ static void note_content(struct api *api, struct api_file *file, struct bytes co
     hash_leaf(content.data, content.size, &digest);
     if (!hash_equal(&digest, &file->digest)) api->generation++;
     file->digest = digest;
+}
+
+static void note_node_keys(struct api *api)
+{
+    struct trust *trust = alloc_or_stop(sizeof *trust);
+
+    if (trust_parse(api->trust.data, api->trust.size, trust, NULL) == TALLY_OK &&
+        trust->tls_count > 0) {
+        free(api->node_keys);
+        api->node_keys = identity_keys_of(trust);
+    }
+    free(trust);
 }
 
 static enum tally_err refresh_trust(struct api *api, struct tally_diag *diag)
@@ -100,11 +114,13 @@ static enum tally_err refresh_trust(struct api *api, struct tally_diag *diag)
     arena_reset(api->trust_arena);
     const enum tally_err err =
         disk_read_trust(file->path, LIMIT_TRUST_FILE_SIZE, api->trust_arena, &api->trust, diag);
-    if (err == TALLY_OK)
-        note_content(api, &api->trust_file, api->trust);
-    else
+    if (err != TALLY_OK) {
         file->settled = false;
-    return err;
+        return err;
+    }
+    note_content(api, &api->trust_file, api->trust);
+    note_node_keys(api);
+    return TALLY_OK;
 }
 
 /* A setting may also be a pipe or a PEM text, which cannot be read here and never changes. */
@@ -191,6 +207,25 @@ static struct tally_client *take_idle(struct api *api, uint64_t generation)
     return client;
 }
 
+/* Returns a client that trusts the nodes of the last valid trust file, or NULL. It cannot
+ * follow a change of the members, so it does not join the pool. */
+static struct tally_client *connect_with_last_keys(struct api *api)
+{
+    struct cluster_options cluster = api->settings.cluster;
+    struct tally_client *client = NULL;
+
+    if (cluster.ca_file != NULL) return NULL;
+    (void)pthread_mutex_lock(&api->lock);
+    char *keys = api->node_keys == NULL ? NULL : strdup(api->node_keys);
+    (void)pthread_mutex_unlock(&api->lock);
+    cluster.ca_file = keys;
+    const bool opened =
+        keys != NULL && cluster_connect(&cluster, true, &client, NULL) == TALLY_OK;
+
+    free(keys);
+    return opened ? client : NULL;
+}
+
 enum tally_err api_take_client(struct api *api, struct tally_client **ret_client,
                                struct tally_diag *diag)
 {
@@ -205,6 +240,7 @@ enum tally_err api_take_client(struct api *api, struct tally_client **ret_client
         add_client(api, *ret_client, generation);
     else
         *ret_client = take_idle(api, 0);
+    if (*ret_client == NULL) *ret_client = connect_with_last_keys(api);
     if (*ret_client != NULL) return TALLY_OK;
     return fail(diag, err, "%s", why.text);
 }
@@ -309,5 +345,6 @@ void api_close(struct api *api)
     json_decref(api->uploads.entries);
     json_decref(api->erased.entries);
     arena_close(api->trust_arena);
+    free(api->node_keys);
     free(api);
 }

@@ -84,6 +84,7 @@ struct api {
     struct api_file trust_file, tls_files[3];
     struct arena *trust_arena;
     struct bytes trust;
+    char *node_keys;          /* the TLS keys of the last valid trust file as PEM, or NULL */
     uint64_t generation;      /* see api_generation() */
     uint64_t pool_generation; /* that of the clients in the pool */
     /* The pool. The first `idle_count` clients are idle, and the others are lent. */
@@ -107,8 +108,8 @@ TALLY_NODISCARD enum tally_err api_open_documents(struct api *api);
  * closed. NULL is accepted. */
 void api_close(struct api *api);
 
-/* Lends a `fresh` client, whose connections stay open between requests. Errors: those of
- * cluster_connect(). */
+/* Lends a `fresh` client, whose connections stay open between requests. It does so even while
+ * the trust file is unusable, because stops need one. Errors: those of cluster_connect(). */
 TALLY_NODISCARD enum tally_err api_take_client(struct api *api,
                                                struct tally_client **ret_client,
                                                struct tally_diag *diag);
