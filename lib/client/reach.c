@@ -358,7 +358,6 @@ bool reach_want(struct reach *reach, const char *url)
 
 /* ---- connections ---- */
 
-/* Starts dialling the node, unless it already has a dialer. */
 static struct dialer *any_dialer(const struct reach *reach)
 {
     for (size_t i = 0; i < reach->count; i++)
@@ -366,6 +365,7 @@ static struct dialer *any_dialer(const struct reach *reach)
     return NULL;
 }
 
+/* Starts dialling the node, unless it already has a dialer. */
 static enum tally_err dial(struct node *node, uint64_t now_ms, struct tally_diag *diag)
 {
     const struct reach *reach = node->reach;

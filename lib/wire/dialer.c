@@ -467,7 +467,7 @@ static enum tally_err load_identity(const struct dialer_config *config,
     enum tally_err err = identity_open(false, config->url, &config->tls, ret_identity, &why);
 
     if (err == TALLY_OK) return err;
-    if (err != TALLY_E_IO || sibling == NULL) return fail(diag, err, "%s", why.text);
+    if (sibling == NULL || !wire_url_tls(config->url)) return fail(diag, err, "%s", why.text);
     pthread_mutex_lock(&sibling->lock);
     err = identity_copy(sibling->identity, ret_identity);
     pthread_mutex_unlock(&sibling->lock);

@@ -25,7 +25,7 @@ struct dialer_config {
     const char *url;
     struct wire_tls tls; /* changed files apply to the next attempt */
     /* NULL, or a dialer with the same `tls`, which is borrowed during dialer_open(). While the
-     * files are unusable, the new dialer uses what that one has loaded from them. */
+     * files are unusable, the new dialer uses the sibling's TLS configuration. */
     struct dialer *sibling;
     size_t message_max;
     uint32_t patience_ms, patience_ms_max; /* first and largest attempt timeout */
@@ -34,7 +34,8 @@ struct dialer_config {
 };
 
 /* Start connecting immediately. Errors: TALLY_E_INVALID (a bad URL, or TLS files that do not
- * suit its scheme), TALLY_E_IO (a TLS file is unreadable or unusable), TALLY_E_NO_MEMORY. */
+ * suit its scheme), TALLY_E_IO (a TLS file is unusable, and there is no sibling),
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err dialer_open(const struct dialer_config *config,
                                            struct dialer **ret_dialer, struct tally_diag *diag);
 /* Close the link, wait until it is down, and free the dialer, which may be NULL. Must not be

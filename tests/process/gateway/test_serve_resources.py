@@ -159,8 +159,8 @@ def its_own_files_make_it_unready(public):
 
 def it_connects_without_the_trust_file(node):
     """While the node is paused, each request occupies a connection, so the later ones need new connections."""
-    for text in None, "damaged\n":
-        with serving(""), replaced("server.trust", text):
+    for setting, text in ("", None), ("", "damaged\n"), ("ca: server.trust", None):
+        with serving(setting), replaced("server.trust", text):
             clients = [Client(SERVER) for _ in range(6)]
             os.kill(node, signal.SIGSTOP)
             try:

@@ -86,6 +86,7 @@ START_TEST(another_node_is_dialled_without_the_file)
 
     do {
         ck_assert_int_eq(reach_connect(reach, until_ms, &connected, NULL), TALLY_OK);
+        ck_assert_uint_lt(clock_monotonic_ms(), until_ms);
         ck_assert(connected && reach_probe(reach, 1) != REACH_UP);
     } while (reach_probe(reach, 1) != REACH_REJECTED || reach_probe(reach, 2) != REACH_UP);
     reach_close(reach);

@@ -98,10 +98,9 @@ static void note_node_keys(struct api *api)
 {
     struct trust *trust = alloc_or_stop(sizeof *trust);
 
-    if (trust_parse(api->trust.data, api->trust.size, trust, NULL) == TALLY_OK &&
-        trust->tls_count > 0) {
+    if (trust_parse(api->trust.data, api->trust.size, trust, NULL) == TALLY_OK) {
         free(api->node_keys);
-        api->node_keys = identity_keys_of(trust);
+        api->node_keys = trust->tls_count == 0 ? NULL : identity_keys_of(trust);
     }
     free(trust);
 }
@@ -212,9 +211,11 @@ static struct tally_client *take_idle(struct api *api, uint64_t generation)
 static struct tally_client *connect_with_last_keys(struct api *api)
 {
     struct cluster_options cluster = api->settings.cluster;
+    const char *ca = cluster_ca(&cluster);
     struct tally_client *client = NULL;
 
-    if (cluster.ca_file != NULL) return NULL;
+    if (ca == NULL || cluster.trust_file == NULL || strcmp(ca, cluster.trust_file) != 0)
+        return NULL;
     (void)pthread_mutex_lock(&api->lock);
     char *keys = api->node_keys == NULL ? NULL : strdup(api->node_keys);
     (void)pthread_mutex_unlock(&api->lock);
