@@ -76,8 +76,9 @@ class Machine:
             export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
             exec nsenter --net=/run/netns/{self.name} systemd-nspawn --boot --directory=root --machine={self.name} \
                 --bind="$PWD/share:/srv/share" --register=no --keep-unit --console=pipe --link-journal=no \
-                --resolv-conf=off --timezone=off --settings=no </dev/null >console.log 2>&1"""
-        self.process = subprocess.Popen(["sh", "-ec", script], cwd=self.folder)
+                --resolv-conf=off --timezone=off --settings=no </dev/null 2>&1"""
+        with (self.folder / "console.log").open("wb") as console:
+            self.process = subprocess.Popen(["sh", "-ec", script], cwd=self.folder, stdout=console)
 
     def await_login(self) -> None:
         def answers() -> bool:
