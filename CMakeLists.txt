@@ -1,6 +1,6 @@
 # Tally: `cmake -S . -B build -G Ninja`; people and CI use tools/dev/build and tests/run.
 cmake_minimum_required(VERSION 3.25)
-project(tally VERSION 0.7.0 LANGUAGES C)
+project(tally VERSION 0.8.0 LANGUAGES C)
 
 set(TALLY_SANITIZE "" CACHE STRING "address (with undefined), thread, or nothing")
 option(TALLY_FUZZ "build the fuzz targets with libFuzzer (clang)" OFF)
