@@ -38,6 +38,7 @@ enum tally_err client_result_new(struct bytes bytes, struct result **ret_result,
         return err;
     }
     result->arena = arena;
+    result->encoded = NULL;
     members_add_chain(result);
     *ret_result = result;
     return TALLY_OK;
@@ -45,7 +46,9 @@ enum tally_err client_result_new(struct bytes bytes, struct result **ret_result,
 
 void client_result_free(struct result *result)
 {
-    if (result != NULL) arena_close(result->arena); /* also frees `result` */
+    if (result == NULL) return;
+    buffer_release(result->encoded);
+    arena_close(result->arena); /* also frees `result` */
 }
 
 void tally_client_result_free(const void *public_result)

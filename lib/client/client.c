@@ -8,18 +8,16 @@
 #include <string.h>
 #include <tally/client.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
-#include "client/members.h"
-#include "client/objection.h"
+#include "client/handle.h"
 #include "client/perform.h"
 #include "client/proof_age.h"
-#include "client/reach.h"
 #include "client/rpc/rpc.h"
-#include "formats/receipt/trust_chain.h"
 
 /* Implements the client's handle and its retry loop.
  *
@@ -29,11 +27,11 @@
  * never hides a refusal, because a gate takes it for an outage and answers from its cache.
  *
  * reach.h selects the node. This file follows a node's redirect to the leader, and moves
- * to the leader after a follower has forwarded an append. */
+ * to the leader after a follower has forwarded an append. Reads return to a near node. */
 
 enum {
     TIMEOUT_MS_DEFAULT = 30 * 1000,
-    ATTEMPT_MS_MIN = 1000,  /* the shortest timeout of an attempt; see first_patience_ms() */
+    ATTEMPT_MS_MIN = 1000,  /* the shortest timeout of an attempt; see client_patience_ms() */
     ATTEMPT_ANSWERS = 4,    /* the timeout as a multiple of the recent response time */
     ANSWER_MS_FIRST = 1000, /* the initial estimate; many clients may connect at once */
     ANSWER_MS_MIN = 250,    /* the time to allow for a response */
@@ -43,31 +41,17 @@ enum {
     REDIAL_MS = 250,        /* the interval of reconnections while nodes cannot serve a call */
     REDIALS_QUICK = 8,      /* after this many in vain, the interval doubles with each */
     REDIAL_DOUBLINGS = 5,
-    PAUSED_CHECKS = 100, /* an older node then gets 1% more requests */
+    PAUSED_CHECKS = 100,   /* an older node then gets 1% more requests */
+    OWN_WRITES_MS = 10000, /* how long plain reads stay at the node that took an append */
     LARGE_REQUEST_SIZE = 256 * 1024,
-};
-
-struct tally_client {
-    struct reach *reach;
-    struct members_tls tls;
-    struct trust_memo trust_memo;
-    uint32_t timeout_ms;
-    uint32_t proof_age_ms;
-    uint32_t answer_ms;             /* a decaying maximum of the response times */
-    uint32_t unshared_checks;       /* how many more checks omit `earlier_size_min` */
-    uint32_t checks_with_all_links; /* and how many omit `known_config` */
-    uint32_t redials; /* reconnections since the nodes last served a call that needs a leader */
-    uint64_t redialled_ms; /* the time of the last one */
-    bool fresh, demands_newest;
-    struct objections objections;
-    char leader_url[LIMIT_URL_SIZE + 1]; /* from the last response, if it was forwarded */
 };
 
 /* The state of a call in progress. */
 struct call {
     struct tally_client *client;
     const struct rpc_request *request;
-    struct buffer *bytes;
+    struct buffer *bytes; /* `request`, encoded with the value of `fresh` below */
+    bool fresh;
     uint64_t began_ms, deadline_ms;
     uint64_t redial_ms;   /* the earliest time of the next reconnection; 0: not set */
     const char *cause;    /* why the last attempt failed, in general; NULL: see `last` */
@@ -159,6 +143,75 @@ void tally_client_close(struct tally_client *client)
     free(client);
 }
 
+/* ---- one request and its response ---- */
+
+/* Returns true if the request must see all acknowledged appends, although nodes may lag. */
+static bool is_fresh(const struct tally_client *client, const struct rpc_request *request)
+{
+    if (request->kind == RPC_APPEND || request->kind == RPC_TRANSFER) return false;
+    if (request->kind == RPC_PROVE) return client->fresh && request->fresh;
+    return client->fresh || request->fresh;
+}
+
+/* A near node may lag behind the one that acknowledged the client's own append, so only a fresh
+ * read leaves that node at once. */
+void client_choose_node(struct tally_client *client, const struct rpc_request *request)
+{
+    const bool writes = request->kind == RPC_APPEND || request->kind == RPC_TRANSFER;
+    const uint64_t now_ms = clock_monotonic_ms();
+
+    if (client->leader_url[0] != '\0') reach_prefer(client->reach, client->leader_url);
+    client->leader_url[0] = '\0';
+    if (writes) {
+        client->own_writes_until_ms = now_ms + OWN_WRITES_MS;
+        barrier_end(&client->barrier);
+    } else if (is_fresh(client, request) || now_ms >= client->own_writes_until_ms) {
+        reach_approach(client->reach);
+    }
+}
+
+struct sending client_sending(struct tally_client *client, const struct rpc_request *request)
+{
+    struct sending sending = {.request = request,
+                              .connection = reach_connection(client->reach),
+                              .sent_ms = clock_boot_ms()};
+
+    if (!is_fresh(client, request)) return sending;
+    sending.behind_barrier =
+        barrier_covers(&client->barrier, request, sending.connection, sending.sent_ms);
+    sending.fresh = !sending.behind_barrier;
+    return sending;
+}
+
+const char *client_receive(struct tally_client *client, const struct sending *sending,
+                           struct buffer *answer, struct result **ret_result)
+{
+    const bool same_connection = reach_connection(client->reach) == sending->connection;
+    struct result *result = NULL;
+    const enum tally_err err = client_result_new(buffer_bytes(answer), &result, NULL);
+
+    objections_note_response(&client->objections, client->reach, sending->request,
+                             err == TALLY_OK ? &result->response : NULL);
+    if (err != TALLY_OK) {
+        buffer_release(answer);
+        return "the response cannot be decoded";
+    }
+    result->encoded = answer;
+    if (sending->behind_barrier && !same_connection) {
+        client_result_free(result);
+        return "the connection changed during the request";
+    }
+    if (same_connection && sending->fresh)
+        barrier_note(&client->barrier, sending->request, &result->response, sending->connection,
+                     sending->sent_ms);
+    if (same_connection && result->response.pipeline_max > 0) {
+        client->pipeline_connection = sending->connection;
+        client->pipeline_max = result->response.pipeline_max;
+    }
+    *ret_result = result;
+    return NULL;
+}
+
 /* ---- one attempt ---- */
 
 static void set_last(struct call *call, const char *why)
@@ -193,11 +246,11 @@ static void set_unconnected(struct call *call)
     call->leaderless = false;
 }
 
-/* Returns the timeout of the first attempt. A response that takes much longer than earlier ones
- * is probably lost, and a retry is safe. When responses are slow, retries would only add load,
- * so the timeout grows with the recent response time. A large request is expensive to repeat,
- * so it waits for as long as the node may hold it. */
-static uint32_t first_patience_ms(const struct tally_client *client, size_t request_size)
+/* A response that takes much longer than earlier ones is probably lost, and a retry is safe.
+ * When responses are slow, retries would only add load, so the timeout grows with the recent
+ * response time. A large request is expensive to repeat, so it waits for as long as the node
+ * may hold it. */
+uint32_t client_patience_ms(const struct tally_client *client, size_t request_size)
 {
     const uint32_t usual_ms = ATTEMPT_ANSWERS * client->answer_ms;
 
@@ -346,6 +399,18 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
     return true;
 }
 
+/* Encodes the request, unless the call has it in this form. */
+static enum tally_err encode(struct call *call, bool fresh, struct tally_diag *diag)
+{
+    struct rpc_request asked = *call->request;
+
+    if (call->bytes != NULL && call->fresh == fresh) return TALLY_OK;
+    buffer_release(call->bytes);
+    call->bytes = NULL;
+    call->fresh = asked.fresh = fresh;
+    return rpc_request_encode(&asked, &call->bytes, diag);
+}
+
 /* Makes one attempt. Returns true if the call is complete, with its result in *ret_err. */
 static bool attempt(struct call *call, struct result **ret_result, enum tally_err *ret_err,
                     struct tally_diag *diag)
@@ -372,12 +437,14 @@ static bool attempt(struct call *call, struct result **ret_result, enum tally_er
         set_unconnected(call);
         return false;
     }
+    const struct sending sending = client_sending(call->client, call->request);
+
+    *ret_err = encode(call, sending.fresh, diag);
+    if (*ret_err != TALLY_OK) return true;
     if (!exchange(call, &answer)) return false;
-    err = client_result_new(buffer_bytes(answer), &result, NULL);
-    buffer_release(answer);
-    objections_note_response(&call->client->objections, reach, call->request,
-                             err == TALLY_OK ? &result->response : NULL);
-    if (err != TALLY_OK) return try_next(call, "the response cannot be decoded");
+    const char *why = client_receive(call->client, &sending, answer, &result);
+
+    if (why != NULL) return try_next(call, why);
     const bool over = take_answer(call, unknown_before, result, ret_err, diag);
     if (over && *ret_err == TALLY_OK)
         *ret_result = result;
@@ -443,14 +510,6 @@ static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
     return undecided || call->refusal == TALLY_OK ? TALLY_E_TIMEOUT : call->refusal;
 }
 
-/* Returns true if the request must be a linearizable read, because nodes may lag. */
-static bool is_fresh(const struct tally_client *client, const struct rpc_request *request)
-{
-    if (request->kind == RPC_APPEND || request->kind == RPC_TRANSFER) return false;
-    if (request->kind == RPC_PROVE) return client->fresh && request->fresh;
-    return client->fresh || request->fresh;
-}
-
 enum tally_err client_perform(struct tally_client *client, const struct rpc_request *request,
                               uint32_t wait_ms, struct result **ret_result,
                               struct tally_diag *diag)
@@ -463,21 +522,18 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
         .wait_ms = wait_ms,
         .pause_ms = PAUSE_MS_FIRST,
     };
-    struct rpc_request asked = *request;
-    asked.fresh = is_fresh(client, request);
     enum tally_err err = forks_check(diag);
-    if (err == TALLY_OK) err = rpc_request_encode(&asked, &call.bytes, diag);
+    if (err == TALLY_OK) err = encode(&call, is_fresh(client, request), diag);
 
     if (err != TALLY_OK) return err;
-    call.patience_ms = first_patience_ms(client, call.bytes->size);
-    if (client->leader_url[0] != '\0') reach_prefer(client->reach, client->leader_url);
-    client->leader_url[0] = '\0';
+    call.patience_ms = client_patience_ms(client, call.bytes->size);
+    client_choose_node(client, request);
     while (!attempt(&call, ret_result, &err, diag)) {
         if (pause_between(&call)) continue;
         err = give_up(&call, diag);
         break;
     }
-    if (err == TALLY_OK && (asked.fresh || asked.kind == RPC_APPEND || call.redial_ms != 0))
+    if (err == TALLY_OK && (call.fresh || request->kind == RPC_APPEND || call.redial_ms != 0))
         client->redials = 0;
     if (err == TALLY_OK)
         objections_withdraw(&client->objections, request);
@@ -496,6 +552,22 @@ void client_set_terms(struct tally_client *client, struct client_terms terms)
 {
     client->timeout_ms = terms.timeout_ms;
     client->fresh = terms.fresh;
+}
+
+void client_scope_begin(struct tally_client *client)
+{
+    client->barrier.scopes++;
+}
+
+void client_scope_end(struct tally_client *client)
+{
+    ASSERT(client->barrier.scopes > 0);
+    if (--client->barrier.scopes == 0) barrier_end(&client->barrier);
+}
+
+void client_scope_renew(struct tally_client *client)
+{
+    barrier_end(&client->barrier);
 }
 
 bool client_take_objection(struct tally_client *client, struct tally_diag *ret_why)

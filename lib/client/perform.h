@@ -14,6 +14,7 @@
  * allocated in `arena`. */
 struct result {
     struct arena *arena;
+    struct buffer *encoded; /* the response as a node sent it, or NULL */
     struct rpc_response response;
 };
 
@@ -34,6 +35,23 @@ TALLY_NODISCARD enum tally_err client_perform(struct tally_client *client,
                                               const struct rpc_request *request,
                                               uint32_t wait_ms, struct result **ret_result,
                                               struct tally_diag *diag);
+
+/* One of several reads that do not depend on each other. */
+struct client_read {
+    const struct rpc_request *request; /* neither a write, nor one that waits at the node */
+    uint32_t timeout_ms;               /* 0: the client's */
+    /* The outcome, as client_perform() would give it. Free `result`, which is NULL after an
+     * error, with client_result_free(). */
+    enum tally_err err;
+    struct result *result;
+    struct tally_diag diag;
+    bool skipped; /* `err` and `diag` are those of an earlier read */
+};
+/* Performs the reads in any order. If the node allows it, up to RPC_PIPELINE_MAX of them share
+ * one round trip; the first read on a connection is sent alone. Once a read has failed with an
+ * error for which tally_err_retry() holds, those that are still unanswered are skipped. */
+void client_perform_all(struct tally_client *client, struct client_read *reads, size_t count);
+
 /* Returns the longest time that one attempt waits for a response: a quarter of the client's
  * timeout, but at least one second. */
 uint32_t client_attempt_ms(const struct tally_client *client);

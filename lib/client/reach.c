@@ -23,19 +23,26 @@ enum {
     HEAD_START_MS = 200,     /* how long to dial a node before also dialling the next */
     PATIENCE_MS_MIN = 5000,  /* the first timeout of a connection attempt */
     PATIENCE_MS_MAX = 40000, /* the timeout doubles after each attempt, up to this */
+    NEAR_CONNECT_MS = 20,    /* a near node accepts a TCP connection within this time */
+    NEARER_MS = 10,          /* the least gain in round-trip time that justifies a change */
+    STAY_MS_MIN = 2000,      /* how long reach_approach() pauses after another selection */
+    STAY_MS_MAX = 60000,     /* the pause doubles each time that it changes the node again */
 };
 
 struct node {
     struct reach *reach;
     char url[LIMIT_URL_SIZE + 1];
-    struct dialer *dialer;  /* NULL: never dialed */
-    uint64_t head_until_ms; /* the earliest end of its head start */
-    bool had_start;         /* its head start has ended, or it has connected */
-    bool connected;         /* this field and those below are guarded by the lock */
-    unsigned losses;        /* connections that ended */
-    uint64_t down_ms;       /* when it was first dialled, or last disconnected */
-    uint64_t ended_ms;      /* when an established connection last ended, or 0 */
-    bool garbled;           /* that connection ended because of invalid data */
+    struct dialer *dialer; /* NULL: never dialed */
+    uint64_t dialled_ms;   /* when its head start began */
+    uint64_t timed;        /* the connection on which `fastest_ms` was measured */
+    uint64_t fastest_ms;   /* the shortest time from a request to a response */
+    bool had_start;        /* its head start has ended, or it has connected */
+    bool connected;        /* this field and those below are guarded by the lock */
+    uint64_t connection;   /* see reach_connection() */
+    unsigned losses;       /* connections that ended */
+    uint64_t down_ms;      /* when it was first dialled, or last disconnected */
+    uint64_t ended_ms;     /* when an established connection last ended, or 0 */
+    bool garbled;          /* that connection ended because of invalid data */
 };
 
 struct reach {
@@ -44,15 +51,25 @@ struct reach {
     size_t named;    /* the first nodes, which reach_open() was given */
     size_t replaced; /* the node that reach_learn() last considered for replacement */
     size_t wanted;
+    bool ordered;     /* the owner selects the nodes, so distance does not count */
+    uint64_t left_ms; /* when a node was last left for a cause other than distance, or 0 */
+    uint64_t approached_ms; /* when reach_approach() last changed the node, or 0 */
+    uint64_t stay_ms;       /* the pause of reach_approach() after `left_ms` */
     atomic_bool interrupted;
     char *ca;
     char *cert, *key; /* paths, or PEM texts; both NULL: no certificate */
     struct watched_file cert_file;
     char trouble[DIALER_TROUBLE_SIZE];
-    uint32_t number;        /* of the newest request */
-    pthread_mutex_t lock;   /* also guards `answer` */
-    pthread_cond_t changed; /* a connection opened or closed, or a response arrived */
-    struct buffer *answer;  /* to the newest request */
+    pthread_mutex_t lock;   /* also guards the fields below */
+    pthread_cond_t changed; /* a connection opened or closed, or the last response arrived */
+    uint64_t connections;   /* how many were established */
+    uint32_t number;        /* of the first request of `asked` */
+    struct {
+        struct buffer **answers; /* the waiting thread's */
+        size_t count;            /* 0 while no thread waits */
+        size_t missing;
+        uint64_t first_ms, last_ms; /* when responses arrived */
+    } asked;
 };
 
 /* ---- callbacks on the connection threads ----------------------------------------------- */
@@ -61,7 +78,9 @@ static void set_connected(struct node *node, bool connected)
 {
     pthread_mutex_lock(&node->reach->lock);
     node->connected = connected;
-    if (!connected) {
+    if (connected) {
+        node->connection = ++node->reach->connections;
+    } else {
         node->losses++;
         node->down_ms = clock_monotonic_ms();
     }
@@ -95,13 +114,20 @@ static void on_message(void *context, struct link *link, uint32_t number,
 
     (void)link;
     pthread_mutex_lock(&reach->lock);
-    if (number == reach->number && reach->answer == NULL) {
-        reach->answer = message;
+    const size_t position = (number - reach->number) & INT32_MAX; /* the wire has 31 bits */
+    bool complete = false;
+
+    if (position < reach->asked.count && reach->asked.answers[position] == NULL) {
+        reach->asked.answers[position] = message;
         message = NULL;
+        reach->asked.last_ms = clock_monotonic_ms();
+        if (reach->asked.missing == reach->asked.count)
+            reach->asked.first_ms = reach->asked.last_ms;
+        complete = --reach->asked.missing == 0;
     }
     pthread_mutex_unlock(&reach->lock);
     /* Signal after unlocking, or the woken thread would block on the lock at once. */
-    if (message == NULL) pthread_cond_signal(&reach->changed);
+    if (complete) pthread_cond_signal(&reach->changed);
     buffer_release(message); /* a stale response, or NULL */
 }
 
@@ -167,6 +193,8 @@ enum tally_err reach_open(const char *urls, const char *ca_file,
     if (reach == NULL) return TALLY_E_NO_MEMORY;
     (void)pthread_mutex_init(&reach->lock, NULL);
     clock_condition_init(&reach->changed);
+    reach->number = 1;
+    reach->stay_ms = STAY_MS_MIN;
     if (ca_file != NULL && !reach_trust(reach, strdup(ca_file))) err = TALLY_E_NO_MEMORY;
     for (const char *at = urls, *end; err == TALLY_OK; at = end + 1) {
         end = strchrnul(at, ',');
@@ -189,7 +217,6 @@ void reach_close(struct reach *reach)
 {
     if (reach == NULL) return;
     for (size_t i = 0; i < reach->count; i++) dialer_close(reach->nodes[i].dialer);
-    buffer_release(reach->answer);
     free(reach->ca);
     if (reach->key != NULL) secret_wipe(reach->key, strlen(reach->key));
     free(reach->cert);
@@ -307,6 +334,7 @@ void reach_next(struct reach *reach)
 {
     ASSERT(reach->count > 0);
     reach->wanted = (reach->wanted + 1) % reach->count;
+    reach->left_ms = clock_monotonic_ms();
 }
 
 /* When many clients start at once, their handshakes keep processors and nodes busy. The head
@@ -314,7 +342,7 @@ void reach_next(struct reach *reach)
  * more nodes would only add load. */
 static uint64_t head_start_until(const struct node *node)
 {
-    return max_u64(node->head_until_ms, link_up_ms() + HEAD_START_MS);
+    return max_u64(node->dialled_ms, link_up_ms()) + HEAD_START_MS;
 }
 
 static bool head_start_over(struct node *node, uint64_t now_ms)
@@ -353,6 +381,7 @@ bool reach_want(struct reach *reach, const char *url)
     struct node *node = url[0] == '\0' ? NULL : find_or_add(reach, url);
 
     if (node != NULL && !is_away(node)) reach->wanted = (size_t)(node - reach->nodes);
+    reach->left_ms = clock_monotonic_ms();
     return reach->wanted != before;
 }
 
@@ -379,7 +408,7 @@ static enum tally_err dial(struct node *node, uint64_t now_ms, struct tally_diag
                                          .context = node};
 
     if (node->dialer != NULL) return TALLY_OK;
-    node->head_until_ms = now_ms + HEAD_START_MS;
+    node->dialled_ms = now_ms;
     node->down_ms = now_ms; /* without a dialer, no callback runs */
     return dialer_open(&config, &node->dialer, diag);
 }
@@ -402,6 +431,15 @@ void reach_select(struct reach *reach, size_t node)
 {
     ASSERT(node < reach->count);
     reach->wanted = node;
+    reach->ordered = true;
+}
+
+uint64_t reach_connection(struct reach *reach)
+{
+    pthread_mutex_lock(&reach->lock);
+    const uint64_t connection = reach->nodes[reach->wanted].connection;
+    pthread_mutex_unlock(&reach->lock);
+    return connection;
 }
 
 enum reach_state reach_probe(struct reach *reach, size_t node)
@@ -471,6 +509,20 @@ static bool wait_connected(struct reach *reach, size_t count, uint64_t ms)
     return found;
 }
 
+/* Returns how much longer to wait for this node before the next is dialled as well. */
+static uint64_t head_start_left_ms(struct node *node, uint64_t now_ms)
+{
+    struct reach *reach = node->reach;
+
+    if (head_start_over(node, now_ms)) return 0;
+    pthread_mutex_lock(&reach->lock);
+    const bool is_first = reach->connections == 0;
+    pthread_mutex_unlock(&reach->lock);
+    if (!is_first || reach->ordered || dialer_reached(node->dialer))
+        return head_start_until(node) - now_ms;
+    return max_u64(node->dialled_ms + NEAR_CONNECT_MS, now_ms) - now_ms;
+}
+
 enum tally_err reach_connect(struct reach *reach, uint64_t until_ms, bool *ret_connected,
                              struct tally_diag *diag)
 {
@@ -486,13 +538,12 @@ enum tally_err reach_connect(struct reach *reach, uint64_t until_ms, bool *ret_c
         }
         struct node *last = node_from_wanted(reach, count - 1);
         const bool more = count < reach->count;
-        const uint64_t start_ms =
-            !more || head_start_over(last, now_ms) ? 0 : head_start_until(last) - now_ms;
+        const uint64_t start_ms = more ? head_start_left_ms(last, now_ms) : 0;
         *ret_connected =
             wait_connected(reach, count, more && start_ms < left_ms ? start_ms : left_ms);
         if (reach_interrupted(reach)) return TALLY_E_TIMEOUT;
         if (*ret_connected || left_ms == 0) return TALLY_OK;
-        if (more && head_start_over(last, clock_monotonic_ms())) count++;
+        if (more && head_start_left_ms(last, clock_monotonic_ms()) == 0) count++;
     }
 }
 
@@ -500,41 +551,126 @@ bool reach_await(struct reach *reach, size_t node, uint32_t ms)
 {
     const uint64_t now_ms = clock_monotonic_ms();
 
-    reach_select(reach, node);
+    ASSERT(node < reach->count);
+    reach->wanted = node;
     pthread_mutex_lock(&reach->lock);
     const uint64_t until_ms = reach->nodes[node].down_ms + ms;
     pthread_mutex_unlock(&reach->lock);
     return wait_connected(reach, 1, until_ms > now_ms ? until_ms - now_ms : 0);
 }
 
+/* ---- distance ---- */
+
+/* A busy machine makes a handshake slow, and a busy node a response. Neither can be faster than
+ * the network, so the smaller time is the better estimate. The node must be connected. */
+static uint64_t round_trip_ms(struct node *node)
+{
+    const uint64_t handshake_ms = dialer_round_trip_ms(node->dialer);
+
+    pthread_mutex_lock(&node->reach->lock);
+    const bool is_timed = node->timed == node->connection;
+    pthread_mutex_unlock(&node->reach->lock);
+    return is_timed ? min_u64(handshake_ms, node->fastest_ms) : handshake_ms;
+}
+
+/* The caller holds the lock. */
+static void note_response_time(struct node *node, uint64_t ms)
+{
+    if (node->timed != node->connection || ms < node->fastest_ms) node->fastest_ms = ms;
+    node->timed = node->connection;
+}
+
+/* Dials the named nodes, and returns the nearest one that is connected, or NULL. */
+static struct node *nearest_named(struct reach *reach)
+{
+    struct node *nearest = NULL;
+
+    for (size_t i = 0; i < reach->named; i++) {
+        struct node *node = &reach->nodes[i];
+
+        if (reach_probe(reach, i) != REACH_UP) continue;
+        if (nearest == NULL || round_trip_ms(node) < round_trip_ms(nearest)) nearest = node;
+    }
+    return nearest;
+}
+
+void reach_approach(struct reach *reach)
+{
+    struct node *selected = &reach->nodes[reach->wanted];
+    const uint64_t now_ms = clock_monotonic_ms();
+
+    if (reach->ordered || reach->count == 1 || selected->timed == 0 || !is_connected(selected))
+        return;
+    if (reach->left_ms != 0 && now_ms < reach->left_ms + reach->stay_ms) return;
+    const uint64_t selected_ms = round_trip_ms(selected);
+
+    if (selected_ms < NEARER_MS) return;
+    struct node *nearest = nearest_named(reach);
+
+    if (nearest == NULL ||
+        round_trip_ms(nearest) + max_u64(NEARER_MS, selected_ms / 3) > selected_ms)
+        return;
+    reach->wanted = (size_t)(nearest - reach->nodes);
+    if (reach->approached_ms == 0 || now_ms > reach->approached_ms + 2 * STAY_MS_MAX)
+        reach->stay_ms = STAY_MS_MIN;
+    else if (reach->left_ms >= reach->approached_ms)
+        reach->stay_ms = min_u64(2 * reach->stay_ms, STAY_MS_MAX);
+    reach->approached_ms = now_ms;
+}
+
 /* ---- requests ---- */
+
+/* Waits for the responses to `reach->asked`. The caller holds the lock. */
+static void await_answers(struct reach *reach, const struct node *node, unsigned losses,
+                          uint64_t patience_ms)
+{
+    while (reach->asked.missing > 0 && node->losses == losses && !reach_interrupted(reach)) {
+        const uint64_t until_ms = reach->asked.last_ms + patience_ms;
+        const uint64_t now_ms = clock_monotonic_ms();
+
+        if (now_ms >= until_ms) return;
+        const struct timespec until = clock_deadline(until_ms - now_ms);
+
+        (void)pthread_cond_timedwait(&reach->changed, &reach->lock, &until);
+    }
+}
+
+enum reach_result reach_ask_all(struct reach *reach, const struct bytes *requests, size_t count,
+                                uint64_t patience_ms, struct buffer **ret_answers)
+{
+    const uint64_t sent_ms = clock_monotonic_ms();
+    struct node *node = &reach->nodes[reach->wanted];
+
+    for (size_t i = 0; i < count; i++) ret_answers[i] = NULL;
+    pthread_mutex_lock(&reach->lock);
+    reach->asked.answers = ret_answers;
+    reach->asked.count = reach->asked.missing = count;
+    reach->asked.last_ms = sent_ms;
+    const uint32_t number = reach->number;
+    const unsigned losses = node->losses; /* detects a loss even after a reconnect */
+    pthread_mutex_unlock(&reach->lock);
+    const bool sent = dialer_send_all(node->dialer, number, requests, count);
+
+    pthread_mutex_lock(&reach->lock);
+    if (sent) await_answers(reach, node, losses, patience_ms);
+    const enum reach_result result = reach->asked.missing == 0 ? REACH_ANSWERED
+                                     : !sent                   ? REACH_UNSENT
+                                     : node->losses == losses  ? REACH_SILENT
+                                     : node->garbled           ? REACH_GARBLED
+                                                               : REACH_LOST;
+
+    if (reach->asked.missing < count) note_response_time(node, reach->asked.first_ms - sent_ms);
+    reach->asked.count = 0;
+    reach->number = (number + (uint32_t)count) & INT32_MAX;
+    pthread_mutex_unlock(&reach->lock);
+    if (result == REACH_SILENT) reach_redial(reach);
+    return result;
+}
 
 enum reach_result reach_ask(struct reach *reach, struct bytes request, uint64_t until_ms,
                             struct buffer **ret_answer)
 {
     const uint64_t now_ms = clock_monotonic_ms();
-    const struct timespec until = clock_deadline(until_ms > now_ms ? until_ms - now_ms : 0);
-    struct node *node = &reach->nodes[reach->wanted];
 
-    pthread_mutex_lock(&reach->lock);
-    const uint32_t number = ++reach->number & INT32_MAX; /* the wire has 31 bits */
-    reach->number = number;
-    buffer_release(reach->answer); /* a late response to an earlier request */
-    reach->answer = NULL;
-    const unsigned losses = node->losses; /* detects a loss even after a reconnect */
-    pthread_mutex_unlock(&reach->lock);
-    if (!dialer_send(node->dialer, number, request, 0)) return REACH_UNSENT;
-
-    pthread_mutex_lock(&reach->lock);
-    while (reach->answer == NULL && node->losses == losses && !reach_interrupted(reach))
-        if (pthread_cond_timedwait(&reach->changed, &reach->lock, &until) != 0) break;
-    const enum reach_result result = reach->answer != NULL    ? REACH_ANSWERED
-                                     : node->losses == losses ? REACH_SILENT
-                                     : node->garbled          ? REACH_GARBLED
-                                                              : REACH_LOST;
-    *ret_answer = reach->answer;
-    reach->answer = NULL;
-    pthread_mutex_unlock(&reach->lock);
-    if (result == REACH_SILENT) reach_redial(reach);
-    return result;
+    return reach_ask_all(reach, &request, 1, max_u64(until_ms, now_ms) - now_ms, ret_answer);
 }

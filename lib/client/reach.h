@@ -4,7 +4,8 @@
  * start. If it does not connect in that time, the next node is dialled as well, and the first
  * to connect is used, as RFC 8305 does with addresses. A node gets only one head start, and
  * none after it has been connected, so a dead leader does not delay clients that can reach
- * another node.
+ * another node. Until the first connection exists, a node that does not accept a TCP connection
+ * almost at once loses its head start, so a near node is used whatever the order of the URLs.
  *
  * Only one thread may use a handle at a time, except for reach_interrupt(). */
 #ifndef CLIENT_REACH_H
@@ -55,6 +56,10 @@ bool reach_renew(struct reach *reach);
  * new connection can lead to another node. */
 void reach_redial(struct reach *reach);
 void reach_next(struct reach *reach); /* selects the next node */
+/* Selects a named node that is connected and clearly nearer than the selected one, if there is
+ * one. If the selected node is distant, it dials the others in the background. It does nothing
+ * for a while after reach_next() or reach_want(), so that a faulty node is not tried too often. */
+void reach_approach(struct reach *reach);
 /* Selects the node with this URL, adding it if it is new. Returns false if it is already
  * selected, if dialling it has not succeeded, or if the URL cannot be used with the others. A
  * redirect therefore cannot downgrade tls+tcp to tcp. */
@@ -66,6 +71,7 @@ void reach_prefer(struct reach *reach, const char *url);
 
 /* Nodes are numbered from 0 to reach_count() - 1. Those of reach_open() come first. */
 size_t reach_named(const struct reach *reach);
+/* Selects a node. From then on, the handle does not prefer near nodes. */
 void reach_select(struct reach *reach, size_t node);
 enum reach_state { REACH_DOWN, REACH_REJECTED /* its last handshake failed */, REACH_UP };
 /* Returns the state of a node's connection. If it has none yet, dials it in the background. */
@@ -102,5 +108,16 @@ enum reach_result {
  * REACH_ANSWERED, the caller must release *ret_answer. */
 TALLY_NODISCARD enum reach_result reach_ask(struct reach *reach, struct bytes request,
                                             uint64_t until_ms, struct buffer **ret_answer);
+/* Sends `count` requests at once, and waits until all have a response, or none has arrived for
+ * `patience_ms`. Whatever the result, the caller must release each of `ret_answers`, which is
+ * NULL for a request without a response. */
+TALLY_NODISCARD enum reach_result reach_ask_all(struct reach *reach,
+                                                const struct bytes *requests, size_t count,
+                                                uint64_t patience_ms,
+                                                struct buffer **ret_answers);
+/* Returns the number of the selected node's newest connection, which no other connection of
+ * this handle has, or 0 if it had none. If the number is the same before a request and after
+ * its response, both used that connection. */
+uint64_t reach_connection(struct reach *reach);
 
 #endif

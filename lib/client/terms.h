@@ -14,6 +14,15 @@ struct client_terms {
 };
 struct client_terms client_terms(const struct tally_client *client);
 void client_set_terms(struct tally_client *client, struct client_terms terms);
+/* Begins and ends a scope, in which the reads of a `fresh` client share a barrier (barrier.h).
+ * They see every append that was acknowledged before the scope began, and the client's own. A
+ * scope is one command, library call or HTTP request, and never a client's life. Scopes may be
+ * nested, and then the outermost counts. */
+void client_scope_begin(struct tally_client *client);
+void client_scope_end(struct tally_client *client);
+/* Makes the next read linearizable, as is needed after a prompt, or after an append that went
+ * another way. */
+void client_scope_renew(struct tally_client *client);
 /* Makes the next call begin at another node. */
 void client_next_node(struct tally_client *client);
 /* Works like tally_client_answer(), but without mismatch_refuse(). */

@@ -172,8 +172,10 @@ struct dialer {
     bool rejected;                 /* `why` describes a failed handshake */
     size_t current;                /* the NNG dialer for the next attempt */
     enum phase phase;
-    struct link *link; /* BEGINS, UP, ENDS */
-    uint64_t until_ms; /* when the phase ends */
+    struct link *link;   /* BEGINS, UP, ENDS */
+    uint64_t until_ms;   /* when the phase ends */
+    uint64_t dialled_ms; /* when the newest attempt began to connect */
+    uint32_t round_trip_ms;
     uint32_t rest_ms, patience_ms;
     bool dials; /* `dialing` is in progress */
     bool closing;
@@ -262,6 +264,7 @@ static void dial_address(struct dialer *dialer, const char *address)
     }
     set_phase(dialer, DIALS, timeout_ms(dialer));
     dialer->dials = true;
+    dialer->dialled_ms = clock_monotonic_ms();
     (void)nng_aio_set_output(dialer->dialing, 0, NULL);
     nng_stream_dialer_dial(connector->nng, dialer->dialing);
 }
@@ -351,6 +354,10 @@ static void on_up(void *context, struct link *link)
     struct dialer *dialer = context;
 
     pthread_mutex_lock(&dialer->lock);
+    /* TCP, TLS and the greeting each take one round trip. */
+    const uint32_t round_trips = identity_config(dialer->identity) != NULL ? 3 : 2;
+
+    dialer->round_trip_ms = (uint32_t)(clock_monotonic_ms() - dialer->dialled_ms) / round_trips;
     dialer->phase = UP;
     dialer->rejected = false;
     dialer->mismatch_until_ms = 0;
@@ -541,6 +548,33 @@ bool dialer_send(struct dialer *dialer, uint32_t number, struct bytes message,
 
     link_release(link);
     return sent;
+}
+
+bool dialer_send_all(struct dialer *dialer, uint32_t first_number, const struct bytes *messages,
+                     size_t count)
+{
+    struct link *link = hold_link(dialer);
+    const bool sent = link != NULL && link_waiting(link) == 0 &&
+                      link_send_all(link, first_number, messages, count);
+
+    link_release(link);
+    return sent;
+}
+
+bool dialer_reached(struct dialer *dialer)
+{
+    pthread_mutex_lock(&dialer->lock);
+    const bool reached = dialer->phase == BEGINS || dialer->phase == UP;
+    pthread_mutex_unlock(&dialer->lock);
+    return reached;
+}
+
+uint32_t dialer_round_trip_ms(struct dialer *dialer)
+{
+    pthread_mutex_lock(&dialer->lock);
+    const uint32_t round_trip_ms = dialer->round_trip_ms;
+    pthread_mutex_unlock(&dialer->lock);
+    return round_trip_ms;
 }
 
 bool dialer_ready(struct dialer *dialer, size_t waiting_max)

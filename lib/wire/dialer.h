@@ -46,8 +46,15 @@ void dialer_close(struct dialer *dialer);
  * if nothing was sent. */
 bool dialer_send(struct dialer *dialer, uint32_t number, struct bytes message,
                  size_t waiting_max);
+/* Send like link_send_all(), unless any bytes are queued. Returns false if nothing was sent. */
+bool dialer_send_all(struct dialer *dialer, uint32_t first_number, const struct bytes *messages,
+                     size_t count);
 /* Return true if dialer_send() would send now. */
 bool dialer_ready(struct dialer *dialer, size_t waiting_max);
+/* Return true if a TCP connection exists, even if its handshake is not complete. */
+bool dialer_reached(struct dialer *dialer);
+/* Estimate the round-trip time of the newest link from how long it took to establish. */
+uint32_t dialer_round_trip_ms(struct dialer *dialer);
 /* Close the link, which may have failed silently, and reconnect. */
 void dialer_again(struct dialer *dialer);
 /* Describe why there is no link. The text starts with "no connection". */

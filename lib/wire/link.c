@@ -530,9 +530,16 @@ void link_release(struct link *link)
 
 bool link_send(struct link *link, uint32_t number, struct bytes message)
 {
+    return link_send_all(link, number, &message, 1);
+}
+
+bool link_send_all(struct link *link, uint32_t first_number, const struct bytes *messages,
+                   size_t count)
+{
     pthread_mutex_lock(&link->lock);
     if (link->up && !link->over) {
-        queue_message(link, number, message);
+        for (size_t i = 0; i < count && !link->over; i++)
+            queue_message(link, first_number + (uint32_t)i, messages[i]);
         send_queued(link);
     }
     const bool good = link->up && !link->over;

@@ -57,6 +57,9 @@ void link_release(struct link *link); /* NULL is accepted */
 /* Send a message, and queue whatever the kernel does not accept immediately. Never blocks.
  * Returns false if the link is not up. */
 bool link_send(struct link *link, uint32_t number, struct bytes message);
+/* The same for `count` messages with consecutive numbers, which share packets. */
+bool link_send_all(struct link *link, uint32_t first_number, const struct bytes *messages,
+                   size_t count);
 /* Return a hash of the remote IP address, without the port. */
 uint64_t link_source(const struct link *link);
 /* For a TLS link that is up, return tls_session_chain() and the remote address, which is valid

@@ -79,7 +79,7 @@ uint16_t client_net_port(const struct client_net *net);
  * Anyone can open many connections, or send requests without reading the responses, which then
  * stay in memory. The table has a fixed size. When it is full, or when unread responses grow
  * too large, it selects the connection that has been idle longest for closing. A well-behaved
- * client reconnects, and needs only one connection and one request at a time.
+ * client reconnects, and needs only one connection.
  *
  * The node cannot see when a response is read. A response therefore counts as unread until the
  * next one on its connection is sent or the connection closes.
@@ -89,7 +89,7 @@ uint16_t client_net_port(const struct client_net *net);
 
 enum {
     CONNECTIONS_MAX = 2048,                          /* each uses about 0.1 MB */
-    CONNECTIONS_REQUESTS_MAX = 2,                    /* pending or unread, per connection */
+    CONNECTIONS_REQUESTS_MAX = 512,                  /* pending or unread, per connection */
     CONNECTIONS_UNREAD_SIZE_MAX = 128 * 1024 * 1024, /* total bytes of responses */
     CONNECTIONS_UNREAD_SIZE_SMALL = 32 * 1024,       /* too small to justify closing */
 };

@@ -25,6 +25,7 @@
 enum {
     RPC_LOG_LIMIT_MAX = 1000,    /* records in one answer */
     RPC_PROVE_COUNT_MAX = 256,   /* receipts in one answer */
+    RPC_PIPELINE_MAX = 256,      /* requests that await a response on one connection */
     RPC_WAIT_MS_MAX = 60 * 1000, /* the longest wait at a node */
     RPC_TIMEOUT_MS_MAX = 3600 * 1000,
 };
@@ -108,6 +109,7 @@ struct rpc_response {
     const char *leader_url;  /* as in proto/rpc.proto; NULL as for `message` */
     const char *member_urls; /* the same */
     uint32_t refused_event;  /* of an append with TALLY_E_FAULT, from 1; otherwise 0 */
+    uint32_t pipeline_max;   /* as in proto/rpc.proto */
     enum rpc_kind kind;      /* RPC_NONE unless code is TALLY_OK */
     union {
         struct tally_append_result append;

@@ -633,6 +633,7 @@ static const struct binding_row response_rows[] = {
     BYTES_LIST(ENVELOPE, chain, chain.proofs, chain.proofs_count),
     TEXT(ENVELOPE, member_urls, member_urls),
     U32(ENVELOPE, refused_event, refused_event),
+    U32(ENVELOPE, pipeline_max, pipeline_max),
 };
 static const struct binding envelope = {BINDING(response)};
 

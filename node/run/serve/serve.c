@@ -30,6 +30,9 @@
  * below the response limit because an answer stays in memory until the client reads it. */
 enum { LOG_SIZE_MAX = 1024 * 1024 };
 
+_Static_assert(CONNECTIONS_REQUESTS_MAX >= 2 * RPC_PIPELINE_MAX,
+               "a client can send its next requests before its responses count as sent");
+
 enum { READ_MS = 5000 }; /* time to obtain a read index and to apply it */
 
 /* ---- faults of the rules ---- */
@@ -84,14 +87,16 @@ struct tally_bytes serve_lend(struct bytes bytes)
 
 void serve_answer(struct served_request *request, const struct rpc_response *response)
 {
+    struct rpc_response sent = *response;
     struct buffer *bytes = NULL;
     struct tally_diag diag = {{0}};
     enum tally_err err = TALLY_OK;
 
+    sent.pipeline_max = RPC_PIPELINE_MAX;
     if (response->code == TALLY_OK)
         err = access_check_answer(request->run->access, request->client, request->rpc.kind,
                                   &diag);
-    if (err == TALLY_OK) err = rpc_response_encode(response, &bytes, &diag);
+    if (err == TALLY_OK) err = rpc_response_encode(&sent, &bytes, &diag);
     if (err == TALLY_OK && response->code == TALLY_OK && response->kind == RPC_CHECK)
         atomic_fetch_add(&request->run->counted.checks[monitor_check_series(&response->answer)],
                          1);
