@@ -242,8 +242,8 @@ set(main
   # consensus, disks and the operation of a cluster
   disk_fault five_voters follower halt health kill9 local_cluster log_key_change readers recover setup single snapshot trust unit watch
   # approvals, stops, documents and keys
-  behaviour_digest bucket_services class_inputs delegation documents documents_erasure hosted mistakes policy_report prompts
-  root signers stops workflow
+  behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted mistakes
+  policy_report prompts root signers stops workflow
   # gates and libraries
   enforcement exec known_links library observer python refused_stops static store
   # the server, the console and the notifier

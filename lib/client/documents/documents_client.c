@@ -20,6 +20,7 @@
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/documents/download_cache.h"
 #include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/signer.h"
@@ -50,6 +51,8 @@ struct documents_server {
     struct http_reply reply; /* to the latest request */
     bool given_up;           /* every further request repeats the client's failure */
     bool out_of_scope;       /* of the latest download */
+    bool lacks_batches;      /* the server has not understood a batch */
+    struct download_cache cache;
 };
 
 /* ---- choosing the store ---------------------------------------------------------------- */
@@ -216,6 +219,7 @@ static void disconnect(struct documents_client *client)
     if (client == NULL || client->server == NULL) return;
     http_connection_close(client->server->connection);
     free(client->server->reply.body);
+    download_cache_close(&client->server->cache);
     secret_wipe(client->server, sizeof *client->server);
     free(client->server);
     client->server = NULL;
@@ -471,7 +475,8 @@ static bool is_transient(const struct documents_server *server)
     const unsigned status = server->reply.status;
 
     if (status == 429) return server->reply.retry_after_s > 0;
-    return status == 408 || (status >= 500 && status <= 504 && !states(server, "damaged"));
+    return status == 408 ||
+           (status >= 500 && status <= 504 && status != 501 && !states(server, "damaged"));
 }
 
 /* A replica takes a large body from a key only after a request without one. The number of those
@@ -536,17 +541,26 @@ static enum tally_err exchange(struct documents_server *server, const struct req
 
 /* ---- refusals -------------------------------------------------------------------------- */
 
-/* Copies the `detail` of a problem as inert text, or else `absent`. `diag` may be NULL. */
+#define OUT_OF_SCOPE_TEXT "the document is outside your scope"
+
+/* Copies the member `detail` as inert text, or else `absent`. */
+static void copy_detail(const json_t *object, const char *absent, struct tally_diag *diag)
+{
+    const char *detail = out_text_or_null(object, "detail");
+    char *text = diag->text;
+
+    tally_diag_set(diag, "%s", detail == NULL ? absent : detail);
+    (void)inert_copy(bytes_of(text, strlen(text)), false, text);
+}
+
+/* Likewise for the problem in the latest reply. `diag` may be NULL. */
 static void detail_of(const struct documents_server *server, const char *absent,
                       struct tally_diag *diag)
 {
     if (diag == NULL) return;
     json_t *problem = json_tree_of(bytes_of(server->reply.body, server->reply.size));
-    const char *detail = out_text_or_null(problem, "detail");
-    char *text = diag->text;
 
-    tally_diag_set(diag, "%s", detail == NULL ? absent : detail);
-    (void)inert_copy(bytes_of(text, strlen(text)), false, text);
+    copy_detail(problem, absent, diag);
     json_decref(problem);
 }
 
@@ -597,48 +611,228 @@ static enum tally_err fail_damaged(const struct documents_server *server,
                 OUT_HEX(hash->bytes), server->base);
 }
 
-/* Explains a reply that brings no document. */
-static enum tally_err not_served(struct documents_server *server, const struct tally_hash *hash,
-                                 struct tally_diag *diag)
-{
-    const bool erased = states(server, "erased");
+/* ---- downloads ------------------------------------------------------------------------- */
 
-    if (states(server, "damaged")) return fail_damaged(server, hash, diag);
-    if (!erased && !states(server, "missing")) return fail_on_reply(server, diag);
-    return fail(diag, TALLY_E_NOT_FOUND, "document %s %s the store %s", OUT_HEX(hash->bytes),
-                erased ? "was erased, and is not served by" : "is not in", server->base);
+/* Sets the result for a server's statement that it does not serve a document, unless `state` is
+ * no such statement. With DOCUMENTS_OUT_OF_SCOPE, the caller supplies the diag. */
+static bool take_state(const struct documents_server *server, const struct tally_hash *hash,
+                       const char *state, struct download *result)
+{
+    result->erased = text_same(state, "erased");
+    result->out_of_scope = text_same(state, DOCUMENTS_OUT_OF_SCOPE);
+    if (result->out_of_scope)
+        result->err = TALLY_E_ACCESS;
+    else if (text_same(state, "damaged"))
+        result->err = fail_damaged(server, hash, &result->diag);
+    else if (result->erased || text_same(state, "missing"))
+        result->err = fail(&result->diag, TALLY_E_NOT_FOUND, "document %s %s the store %s",
+                           OUT_HEX(hash->bytes),
+                           result->erased ? "was erased, and is not served by" : "is not in",
+                           server->base);
+    return result->err != TALLY_OK;
+}
+
+/* Verifies a content and its salt, which is in hex or NULL. */
+static void take_content(const struct documents_server *server, const struct tally_hash *hash,
+                         struct bytes content, const char *hex, struct download *result)
+{
+    uint8_t salt[DOCUMENT_SALT_SIZE];
+    const bool salted = hex != NULL && bytes_unhex(hex, strlen(hex), salt, sizeof salt);
+
+    result->err = document_of(content, salted ? salt : NULL, &result->document, &result->diag);
+    secret_wipe(salt, sizeof salt);
+    if (result->err != TALLY_OK || hash_equal(&result->document.id.hash, hash)) return;
+    document_free(&result->document);
+    result->err = fail_damaged(server, hash, &result->diag);
+}
+
+static struct download download_one(struct documents_server *server,
+                                    const struct tally_hash *hash, enum download_level level)
+{
+    const struct http_reply *reply = &server->reply;
+    const struct request request = {level == DOWNLOAD_STATE ? "HEAD" : "GET", "documents", hash,
+                                    NULL, NULL};
+    struct download result = {0};
+
+    result.err = exchange(server, &request, &result.diag);
+    if (result.err != TALLY_OK || (level == DOWNLOAD_STATE && confirms(server, "present")))
+        return result;
+    if (level == DOWNLOAD_CONTENT && reply->status == 200 &&
+        strcmp(reply->type, "application/octet-stream") == 0) {
+        take_content(server, hash, bytes_of(reply->body, reply->size),
+                     http_reply_header(reply, DOCUMENTS_SALT_HEADER), &result);
+        drop_reply(server); /* it may be large */
+    } else if (!take_state(server, hash, http_reply_header(reply, DOCUMENTS_STATE_HEADER),
+                           &result)) {
+        result.err = fail_on_reply(server, &result.diag);
+    } else if (result.out_of_scope) {
+        detail_of(server, OUT_OF_SCOPE_TEXT, &result.diag);
+    }
+    return result;
+}
+
+/* Returns false unless an item of a batch has the result for this document. */
+static bool take_item(const struct documents_server *server, const struct tally_hash *hash,
+                      const json_t *item, struct download *result)
+{
+    const char *text = json_string_value(json_object_get(item, "content"));
+
+    if (!out_is(item, "hash", OUT_HEX(hash->bytes))) return false;
+    if (take_state(server, hash, out_text_or_null(item, "state"), result)) {
+        if (result->out_of_scope) copy_detail(item, OUT_OF_SCOPE_TEXT, &result->diag);
+        return true;
+    }
+    if (text == NULL) return false;
+    const size_t size = base64_decoded_size(text, strlen(text));
+    uint8_t *data = malloc(size + 1);
+    const bool decoded = data != NULL && base64_decode(text, strlen(text), data);
+
+    if (decoded)
+        take_content(server, hash, bytes_of(data, size), out_text_or_null(item, "salt"),
+                     result);
+    free(data);
+    return decoded;
+}
+
+static char *batch_body(struct cached_download *const *entries, size_t count)
+{
+    const size_t size = sizeof "{\"hashes\":[]}" + count * (OUT_HEX_SIZE + 2);
+    char *body = malloc(size);
+
+    if (body == NULL) return NULL;
+    struct text text = text_begin(body, size);
+
+    for (size_t i = 0; i < count; i++)
+        text_put(&text, "%s\"%s\"", i == 0 ? "{\"hashes\":[" : ",",
+                 OUT_HEX(entries[i]->hash.bytes));
+    text_put(&text, "]}");
+    return body;
+}
+
+/* Asks for these documents in one request. Returns how many of the first ones the server has
+ * not postponed, which is at least one. Those of them that stay unknown need a single download.
+ * An older server, or a proxy that allows no POST, leaves all unknown. */
+static size_t download_batch(struct documents_server *server,
+                             struct cached_download *const *entries, size_t count)
+{
+    char *body = batch_body(entries, count);
+    struct download failure = {0};
+    size_t done = 0;
+
+    if (body == NULL) return count;
+    const struct document content = {.data = (uint8_t *)body, .size = strlen(body)};
+
+    failure.err =
+        exchange(server, &(struct request){"POST", "documents/batch", NULL, &content, NULL},
+                 &failure.diag);
+    free(body);
+    if (failure.err == TALLY_OK && is_transient(server))
+        failure.err = fail_on_reply(server, &failure.diag);
+    json_t *reply = failure.err == TALLY_OK && server->reply.status == 200
+                        ? json_tree_of(bytes_of(server->reply.body, server->reply.size))
+                        : NULL;
+    const json_t *items = json_object_get(reply, "items");
+
+    server->lacks_batches = failure.err == TALLY_OK && json_array_size(items) != count;
+    for (; done < count && !server->lacks_batches; done++) {
+        const json_t *item = json_array_get(items, done);
+        struct download result = failure;
+
+        if (done > 0 && out_is(item, "state", "postponed")) break;
+        if (failure.err != TALLY_OK || take_item(server, &entries[done]->hash, item, &result))
+            download_cache_set(&server->cache, entries[done], DOWNLOAD_CONTENT, &result);
+    }
+    json_decref(reply);
+    drop_reply(server);
+    return server->lacks_batches ? count : done;
+}
+
+void documents_client_rehearse(struct documents_client *client, bool on)
+{
+    if (client != NULL) client->rehearsing = on;
+}
+
+size_t documents_client_missed(const struct documents_client *client)
+{
+    return client == NULL || client->server == NULL ? 0 : client->server->cache.missed;
+}
+
+void documents_client_fetch_missed(struct documents_client *client)
+{
+    struct cached_download *batch[DOCUMENTS_BATCH_COUNT];
+
+    if (documents_client_missed(client) == 0) return;
+    struct documents_server *server = client->server;
+    struct download_cache *cache = &server->cache;
+
+    for (;;) {
+        size_t count = 0;
+
+        MAP_EACH (&cache->entries, entry)
+            if (count < COUNT(batch) && download_cache_lacks(entry)) batch[count++] = entry;
+        if (count == 0) break;
+        if (count > 1 && !server->lacks_batches) count = download_batch(server, batch, count);
+        for (size_t i = 0; i < count; i++) {
+            if (!download_cache_lacks(batch[i])) continue;
+            struct download result = download_one(server, &batch[i]->hash, batch[i]->wanted);
+
+            download_cache_set(cache, batch[i], batch[i]->wanted, &result);
+        }
+    }
+    MAP_EACH (&cache->entries, entry) entry->wanted = DOWNLOAD_NOTHING;
+    cache->missed = 0;
+}
+
+static bool only_notes(const struct documents_server *server)
+{
+    return server->client->rehearsing && !server->given_up;
+}
+
+static enum tally_err fail_rehearsed(struct tally_diag *diag)
+{
+    return fail(diag, TALLY_E_IO, "the document store has not been asked yet");
+}
+
+/* The caller owns the document of the result. */
+static struct download read_document(struct documents_server *server,
+                                     const struct tally_hash *hash, enum download_level level)
+{
+    const struct download *known = download_cache_find(&server->cache, hash, level);
+    struct download result = {0};
+
+    if (known == NULL && !only_notes(server)) return download_one(server, hash, level);
+    if (known == NULL) {
+        download_cache_note(&server->cache, hash, level);
+        result.err = fail_rehearsed(&result.diag);
+        return result;
+    }
+    const struct document *kept = &known->document;
+
+    result = *known;
+    result.document = (struct document){0};
+    if (known->err == TALLY_OK && level == DOWNLOAD_CONTENT)
+        result.err =
+            document_of(bytes_of(kept->data, (size_t)kept->size),
+                        kept->id.salted ? kept->salt : NULL, &result.document, &result.diag);
+    return result;
 }
 
 /* ---- operations ------------------------------------------------------------------------ */
 
+static enum tally_err error_of(const struct download *result, struct tally_diag *diag)
+{
+    return result->err == TALLY_OK ? TALLY_OK
+                                   : fail(diag, result->err, "%s", result->diag.text);
+}
+
 static enum tally_err server_find(const struct documents *store, const struct tally_hash *hash,
                                   struct document *ret_document, struct tally_diag *diag)
 {
-    struct documents_server *server = store->server;
-    uint8_t salt[DOCUMENT_SALT_SIZE];
-    enum tally_err err =
-        exchange(server, &(struct request){"GET", "documents", hash, NULL, NULL}, diag);
+    const struct download result = read_document(store->server, hash, DOWNLOAD_CONTENT);
 
-    *ret_document = (struct document){0};
-    server->out_of_scope = err == TALLY_OK && states(server, DOCUMENTS_OUT_OF_SCOPE);
-    if (err != TALLY_OK) return err;
-    if (server->out_of_scope) {
-        detail_of(server, "the document is outside your scope", diag);
-        return TALLY_E_ACCESS;
-    }
-    if (server->reply.status != 200 ||
-        strcmp(server->reply.type, "application/octet-stream") != 0)
-        return not_served(server, hash, diag);
-    const char *hex = http_reply_header(&server->reply, DOCUMENTS_SALT_HEADER);
-    const bool salted = hex != NULL && bytes_unhex(hex, strlen(hex), salt, sizeof salt);
-
-    err = document_of(bytes_of(server->reply.body, server->reply.size), salted ? salt : NULL,
-                      ret_document, diag);
-    secret_wipe(salt, sizeof salt);
-    drop_reply(server); /* it may be large */
-    if (err != TALLY_OK || hash_equal(&ret_document->id.hash, hash)) return err;
-    document_free(ret_document);
-    return fail_damaged(server, hash, diag);
+    *ret_document = result.document;
+    store->server->out_of_scope = result.out_of_scope;
+    return error_of(&result, diag);
 }
 
 static bool server_out_of_scope(const struct documents *store)
@@ -660,22 +854,30 @@ static enum tally_err server_get(const struct documents *store, const struct doc
 static enum tally_err server_verify(const struct documents *store, const struct document_id *id,
                                     struct tally_diag *diag)
 {
-    struct documents_server *server = store->server;
-    const enum tally_err err =
-        exchange(server, &(struct request){"HEAD", "documents", &id->hash, NULL, NULL}, diag);
+    const struct download result = read_document(store->server, &id->hash, DOWNLOAD_STATE);
 
-    if (err != TALLY_OK) return err;
-    if (confirms(server, "present") || states(server, DOCUMENTS_OUT_OF_SCOPE)) return TALLY_OK;
-    return not_served(server, &id->hash, diag);
+    return result.out_of_scope ? TALLY_OK : error_of(&result, diag);
 }
 
 static enum tally_err server_probe(const struct documents *store, const struct document_id *id,
                                    struct tally_diag *diag)
 {
-    const enum tally_err err = server_verify(store, id, diag);
-    const bool erased = err == TALLY_E_NOT_FOUND && states(store->server, "erased");
+    const struct download result = read_document(store->server, &id->hash, DOWNLOAD_STATE);
 
-    return erased || err == TALLY_E_CORRUPT ? TALLY_OK : err;
+    if (result.out_of_scope || result.erased || result.err == TALLY_E_CORRUPT) return TALLY_OK;
+    return error_of(&result, diag);
+}
+
+/* Sends a request that stores or deletes a document. */
+static enum tally_err change(struct documents_server *server, const struct request *request,
+                             struct tally_diag *diag)
+{
+    if (only_notes(server)) {
+        server->cache.missed++;
+        return fail_rehearsed(diag);
+    }
+    download_cache_forget(&server->cache, request->hash);
+    return exchange(server, request, diag);
 }
 
 static enum tally_err server_put(const struct documents *store, const struct document *document,
@@ -683,7 +885,7 @@ static enum tally_err server_put(const struct documents *store, const struct doc
 {
     struct documents_server *server = store->server;
     struct request request = {"PUT", "documents", &document->id.hash, document, NULL};
-    enum tally_err err = exchange(server, &request, diag);
+    enum tally_err err = change(server, &request, diag);
 
     /* The caller has checked the document, or restores it. Older servers lack the parameter. */
     if (err == TALLY_OK && states(server, "credential")) {
@@ -699,7 +901,7 @@ static enum tally_err server_purge(const struct documents *store, const struct d
 {
     struct documents_server *server = store->server;
     const enum tally_err err =
-        exchange(server, &(struct request){"POST", "purges", &id->hash, NULL, NULL}, diag);
+        change(server, &(struct request){"POST", "purges", &id->hash, NULL, NULL}, diag);
 
     *ret_deleted = err == TALLY_OK && confirms(server, "deleted");
     if (err != TALLY_OK || *ret_deleted || confirms(server, "missing")) return err;

@@ -40,6 +40,7 @@ struct documents_client {
     /* Private. */
     struct documents_server *server;
     struct documents_client *named; /* of documents_open_named() */
+    bool rehearsing;
     enum tally_err failure;
     struct tally_diag why;
 };
@@ -67,6 +68,26 @@ bool documents_open_named(struct documents_client *client, const struct document
  * erased or damaged document is no such error. `client` may be NULL. */
 TALLY_NODISCARD enum tally_err documents_client_failure(const struct documents_client *client,
                                                         struct tally_diag *diag);
+
+/* ---- rehearsals ------------------------------------------------------------------------ */
+
+/* Code that reads many documents can run several times, so that they are downloaded together.
+ * These functions accept a NULL client, and do nothing for a store that is no server. */
+
+/* While `on`, a call of the store that would need the network is only noted. It fails at once
+ * with TALLY_E_IO, which is no failure of the client. A client that has given up on the server
+ * needs no network, so its reads fail as usual. documents_ask_server() and the store of
+ * documents_open_named() are not affected. */
+void documents_client_rehearse(struct documents_client *client, bool on);
+/* Returns how many documents were noted since the last documents_client_fetch_missed(). Unless
+ * that is 0, discard the results of the rehearsal. */
+size_t documents_client_missed(const struct documents_client *client);
+/* Downloads the noted documents, also during a rehearsal, and keeps each result or error until
+ * the client is closed or changes that document. Later reads get these without the network.
+ * What exceeds the limits of download_cache.h is missed again, so limit the rehearsals. */
+void documents_client_fetch_missed(struct documents_client *client);
+
+/* ---- other routes ---------------------------------------------------------------------- */
 
 struct json_t;
 

@@ -223,6 +223,8 @@ def sweep(caller, packs):
                 response = caller.ask(target, body, method)
                 found |= planted(response.body + str(response.headers).encode())
                 check(response.status == OK or "Tally-Salt" not in response.headers, f"{target} has a salt")
+    in_json = Caller(caller.address, caller.headers | {"Content-Type": "application/json"})
+    found |= planted(in_json.ask("/v1/documents/batch", {"hashes": hashes}).body)
     return found | planted(caller.ask("/v1/diff?from=scorer/1&to=scorer/2").body)
 
 

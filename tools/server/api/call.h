@@ -38,6 +38,7 @@ struct call {
     struct http_response response; /* its status is 0 until one is set; or http_park() */
     struct tally_hash ledger_id;   /* set by writer_require() */
     struct tally_client *client;   /* NULL until call_client(), unless the route `asks_nodes` */
+    bool has_erasures;             /* private; see erased.h */
 
     /* The end of the call releases these. Each is NULL until the named function sets it. */
     const struct tally_status_result *ledger; /* call_ledger() */

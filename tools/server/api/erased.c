@@ -152,12 +152,13 @@ enum tally_err erased_check(struct call *call, const struct document_id *id, boo
     (void)pthread_mutex_lock(&erased->lock);
     struct erasure_position place = call->api->last_erasure;
     (void)pthread_mutex_unlock(&erased->lock);
-    enum tally_err err = add_erasures(call, &place);
+    enum tally_err err = call->has_erasures ? TALLY_OK : add_erasures(call, &place);
 
     if (err == TALLY_E_LOST) {
         place = (struct erasure_position){0};
         err = add_erasures(call, &place);
     }
+    call->has_erasures = err == TALLY_OK;
     (void)pthread_mutex_lock(&erased->lock);
     call->api->last_erasure = place;
     *ret_erased = json_object_get(erased->entries, OUT_HEX(id->hash.bytes)) != NULL;

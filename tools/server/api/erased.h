@@ -1,8 +1,9 @@
 /* erased - Tells whether the ledger has erased a document.
  *
- * A store can still hold an erased document, for example after a restore from a backup. Each
- * look-up asks a node for the erasures since the previous one. Only if one of them lists the
- * hash does it wait for the mirror, whose verified records then decide. Thread-safe. */
+ * A store can still hold an erased document, for example after a restore from a backup. The
+ * first look-up of each call asks a node for the erasures since the previous one. Only if one
+ * of them lists the hash does a look-up wait for the mirror, whose verified records then
+ * decide. Thread-safe. */
 #ifndef API_ERASED_H
 #define API_ERASED_H
 

@@ -10,6 +10,7 @@
 #include "http_server/bearer.h"
 #include "output/out.h"
 #include "server/api/key_trial.h"
+#include "server/api/routes.h"
 
 static struct tally_hash id_of(const struct credential *credential)
 {
@@ -92,12 +93,15 @@ bool key_callers_known(struct api *api, const struct http_request *head)
            is_known(&api->known_keys, &credential);
 }
 
-static bool may_be_large(const struct http_request *head)
+/* A full batch of downloads can be a key's first request. */
+static bool may_be_large(const struct call *call)
 {
-    const char *length = http_header(head, "Content-Length");
+    const char *length = http_header(call->request, "Content-Length");
+    const size_t small = call->route == &route_document_batch ? call->route->request_max
+                                                              : DOCUMENTS_STRANGER_BODY_MAX;
 
-    return http_header(head, "Transfer-Encoding") != NULL ||
-           (length != NULL && strtoull(length, NULL, 10) > DOCUMENTS_STRANGER_BODY_MAX);
+    return http_header(call->request, "Transfer-Encoding") != NULL ||
+           (length != NULL && strtoull(length, NULL, 10) > small);
 }
 
 enum tally_err key_callers_admit(struct call *call)
@@ -105,8 +109,7 @@ enum tally_err key_callers_admit(struct call *call)
     struct credential credential;
 
     if (read_credential(call, &credential) != TALLY_OK) return TALLY_E_ACCESS;
-    if (!may_be_large(call->request) || is_known(&call->api->known_keys, &credential))
-        return TALLY_OK;
+    if (!may_be_large(call) || is_known(&call->api->known_keys, &credential)) return TALLY_OK;
     return call_fail(call, TALLY_E_BUSY,
                      "this server has not yet looked up the key; send a request without a "
                      "body, and then the upload again");

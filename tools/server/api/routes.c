@@ -28,6 +28,7 @@ static const struct route *const routes[] = {
     &route_record,
     &route_receipt,
     &route_document,
+    &route_document_batch,
     &route_put_document,
     &route_purge,
     &route_upload,

@@ -5,11 +5,15 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/os/clock.h"
 #include "base/os/file.h"
+#include "base/text/base64.h"
+#include "base/text/inert.h"
 #include "bucket/diagnosis.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "server/api/erased.h"
 #include "server/api/guard.h"
 #include "server/api/routes.h"
@@ -47,14 +51,8 @@ static enum tally_err no_document(struct call *call)
             "the store does not have this document; it was never stored, or was erased"));
 }
 
-/* Sets a problem if the document is erased. The ledger must confirm that it is not. */
-static enum tally_err refuse_erased(struct call *call, const struct document_id *id,
-                                    const char *remedy)
+static enum tally_err refuse_erased(struct call *call, const char *remedy)
 {
-    bool erased = true;
-    enum tally_err err = erased_find(call, id, &erased);
-
-    if (err != TALLY_OK || !erased) return err;
     return refuse_stating(
         call, "erased",
         call_refuse(call, 410, "the ledger has erased this document%s", remedy));
@@ -67,16 +65,15 @@ static enum tally_err of_store(struct call *call, enum tally_err err)
     return err;
 }
 
-/* Finds the form in which the store has the document of the path. A plain document can have the
- * hash of a commitment, and must not hide the salted one. A failing store sets *ret_err. */
-static bool find_stored(struct call *call, struct document_id *ret_id, enum tally_err *ret_err)
+/* Finds the form in which the store has the document with id->hash. A plain document can have
+ * the hash of a commitment, and must not hide the salted one. A failing store sets *ret_err. */
+static bool find_stored(struct call *call, struct document_id *id, enum tally_err *ret_err)
 {
     enum tally_err err = TALLY_E_NOT_FOUND;
 
-    (void)call_hash(call, "hash", &ret_id->hash);
     for (int salted = 1; salted >= 0 && err == TALLY_E_NOT_FOUND; salted--) {
-        ret_id->salted = salted;
-        err = documents_probe(call->api->documents, ret_id, &call->diag);
+        id->salted = salted;
+        err = documents_probe(call->api->documents, id, &call->diag);
     }
     if (err != TALLY_E_NOT_FOUND) *ret_err = of_store(call, err);
     return err == TALLY_OK;
@@ -94,6 +91,44 @@ static enum tally_err require_store(struct call *call)
 }
 
 /* ---- download ---- */
+
+/* What the server may say about a document. After an error, it says nothing. */
+enum finding { PRESENT, MISSING, ERASED, DAMAGED, OUT_OF_SCOPE, OMITTED, POSTPONED };
+static const char *const findings[] = {
+    "present", "missing",   "erased", "damaged", DOCUMENTS_OUT_OF_SCOPE,
+    "omitted", "postponed", NULL};
+
+/* The first step of every download, which completes `id`. The ledger must confirm that the
+ * document is not erased. */
+static enum tally_err locate(struct call *call, struct document_id *id,
+                             enum finding *ret_finding)
+{
+    enum tally_err err = TALLY_OK;
+    bool erased = true;
+
+    *ret_finding = MISSING;
+    if (!find_stored(call, id, &err)) return err;
+    if (id->salted && call->caller.access < ACCESS_FULL)
+        return call_refuse(call, 403, "a salted document needs the access level full");
+    err = erased_find(call, id, &erased);
+    *ret_finding = erased ? ERASED : PRESENT;
+    return err;
+}
+
+/* The second step. For DAMAGED and OUT_OF_SCOPE, the call's diag has the cause. */
+static enum tally_err read_located(struct call *call, const struct document_id *id,
+                                   struct document *ret_document, enum finding *ret_finding)
+{
+    enum tally_err err = documents_get(call_documents(call), id, ret_document, &call->diag);
+
+    *ret_finding = documents_out_of_scope(call_documents(call), err) ? OUT_OF_SCOPE : PRESENT;
+    /* Every caller may learn whether the store is complete. */
+    if (*ret_finding == OUT_OF_SCOPE)
+        err = documents_verify(call->api->documents, id, &call->diag);
+    if (err != TALLY_E_CORRUPT && err != TALLY_E_NOT_FOUND) return of_store(call, err);
+    *ret_finding = err == TALLY_E_CORRUPT ? DAMAGED : MISSING;
+    return TALLY_OK;
+}
 
 /* Opens the file that `before` describes, unless it has changed since. Returns -1 otherwise. */
 static int open_unchanged(const char *path, const struct stat *before)
@@ -148,20 +183,18 @@ static enum tally_err attach(struct call *call, const struct document_id *id)
     char path[DISK_PATH_MAX] = "", hex[OUT_HEX_SIZE], disposition[128];
     struct document document;
     struct stat before = {0};
+    enum finding finding;
 
     /* No thread may wait for another one that waits for a bucket. */
     if (call->api->documents->bucket == NULL)
         (void)stat(documents_path(call->api->documents, id, path), &before);
     const bool large = before.st_size > COPIED_SIZE_MAX;
     if (large) (void)pthread_mutex_lock(&one_large);
-    enum tally_err err = documents_get(call_documents(call), id, &document, &call->diag);
-    const bool out_of_scope = documents_out_of_scope(call_documents(call), err);
+    enum tally_err err = read_located(call, id, &document, &finding);
 
-    /* Every caller may learn whether the store is complete. */
-    if (out_of_scope) err = documents_verify(call->api->documents, id, &call->diag);
-    err = of_store(call, err);
-    if (err == TALLY_OK && !out_of_scope) err = set_content(call, path, &before, &document);
-    if (err == TALLY_OK && !out_of_scope) {
+    if (err == TALLY_OK && finding == PRESENT)
+        err = set_content(call, path, &before, &document);
+    if (err == TALLY_OK && finding == PRESENT) {
         (void)snprintf(disposition, sizeof disposition, "attachment; filename=\"%s\"",
                        out_hex(id->hash.bytes, hex));
         http_response_header(&call->response, "Content-Disposition", disposition);
@@ -171,24 +204,25 @@ static enum tally_err attach(struct call *call, const struct document_id *id)
     }
     document_free(&document);
     if (large) (void)pthread_mutex_unlock(&one_large);
-    if (err == TALLY_OK && out_of_scope)
+    if (err != TALLY_OK) return err;
+    if (finding == OUT_OF_SCOPE)
         return stating(call, DOCUMENTS_OUT_OF_SCOPE,
                        call_problem(call, 403, TALLY_E_ACCESS, NULL));
-    if (err == TALLY_E_CORRUPT) return refuse_stating(call, "damaged", err);
-    return err == TALLY_E_NOT_FOUND ? no_document(call) : stating(call, "present", err);
+    if (finding == DAMAGED) return refuse_stating(call, "damaged", TALLY_E_CORRUPT);
+    return finding == MISSING ? no_document(call) : stating(call, "present", err);
 }
 
 static enum tally_err get_document(struct call *call)
 {
     struct document_id id;
+    enum finding finding = MISSING;
     enum tally_err err = require_store(call);
 
+    (void)call_hash(call, "hash", &id.hash);
+    if (err == TALLY_OK) err = locate(call, &id, &finding);
     if (err != TALLY_OK) return err;
-    if (!find_stored(call, &id, &err)) return err == TALLY_OK ? no_document(call) : err;
-    if (id.salted && call->caller.access < ACCESS_FULL)
-        return call_refuse(call, 403, "a salted document needs the access level full");
-    err = refuse_erased(call, &id, "");
-    return err != TALLY_OK || call->response.status != 0 ? err : attach(call, &id);
+    if (finding == MISSING) return no_document(call);
+    return finding == ERASED ? refuse_erased(call, "") : attach(call, &id);
 }
 
 static const struct api_field hash_parameters[] = {
@@ -212,6 +246,124 @@ const struct route route_document = {
     .handle = get_document,
 };
 
+/* ---- several downloads ---- */
+
+/* A bucket can be slow, so a batch postpones the documents that it has not begun by then. */
+enum { BATCH_MS = 1500, BATCH_REQUEST_MAX = 32 * 1024 };
+
+static bool exceeds_batch(const struct documents *store, const struct document_id *id)
+{
+    char path[DISK_PATH_MAX];
+    struct stat info;
+
+    return store->bucket == NULL && stat(documents_path(store, id, path), &info) == 0 &&
+           info.st_size > DOCUMENTS_BATCH_BYTES;
+}
+
+/* Adds the content to `item` if it fits into *space bytes, and lowers that number. */
+static enum tally_err fill_item(struct call *call, json_t *item, uint64_t *space,
+                                enum finding *finding)
+{
+    struct document_id id;
+    struct document document = {0};
+
+    (void)out_hash_in(item, "hash", &id.hash);
+    enum tally_err err = locate(call, &id, finding);
+
+    if (err == TALLY_OK && *finding == PRESENT && exceeds_batch(call->api->documents, &id))
+        *finding = OMITTED;
+    if (err == TALLY_OK && *finding == PRESENT)
+        err = read_located(call, &id, &document, finding);
+    if (err != TALLY_OK) return err;
+    if (*finding == DAMAGED) {
+        output_note(call->api->output, "a request of %s failed with E_CORRUPT: %s",
+                    call->caller.name, call->diag.text);
+    } else if (*finding == OUT_OF_SCOPE) {
+        char *text = call->diag.text;
+
+        (void)inert_copy(text_bytes(text), false, text);
+        out_put(item, "detail", json_string(text));
+    } else if (*finding == PRESENT && document.size > *space) {
+        *finding = document.size > DOCUMENTS_BATCH_BYTES ? OMITTED : POSTPONED;
+    } else if (*finding == PRESENT) {
+        char *text = alloc_or_stop(BASE64_TEXT_SIZE(document.size) + 1);
+
+        *space -= document.size;
+        base64_encode(document.data, (size_t)document.size, text);
+        out_put(item, "content", json_stringn_nocheck(text, BASE64_TEXT_SIZE(document.size)));
+        free(text);
+        if (id.salted) out_put(item, "salt", out_json_hex(document.salt, sizeof document.salt));
+    }
+    document_free(&document);
+    return TALLY_OK;
+}
+
+/* A failure that concerns one document is left to its single download, which reports it. If the
+ * nodes or a bucket fail, the whole request does. */
+static enum tally_err post_batch(struct call *call)
+{
+    uint64_t space = DOCUMENTS_BATCH_BYTES, until_ms = UINT64_MAX;
+    enum finding finding = PRESENT;
+    json_t *items = call_keep(call, json_array());
+    enum tally_err err = require_store(call);
+
+    if (err != TALLY_OK) return err;
+    JSON_EACH (json_object_get(call->body, "hashes"), hash) {
+        json_t *item = json_pack("{s:O}", "hash", hash);
+
+        out_push(items, item);
+        if (clock_monotonic_ms() >= until_ms) finding = POSTPONED;
+        if (finding != POSTPONED) err = fill_item(call, item, &space, &finding);
+        if (err != TALLY_OK) {
+            if (call->error_status == 503 ||
+                (call->error_status == 0 && problem_status(err) > 500))
+                return err;
+            err = TALLY_OK;
+            call->error_status = 0;
+            finding = OMITTED;
+        }
+        out_put(item, "state", json_string(findings[finding]));
+        /* The wait for the nodes, which the first stored document causes, does not count. */
+        if (until_ms == UINT64_MAX &&
+            (call->has_erasures || call->api->documents->bucket != NULL))
+            until_ms = clock_monotonic_ms() + BATCH_MS;
+    }
+    return call_json(call, json_pack("{s:O}", "items", items));
+}
+
+SCHEMA(batch_request, "DocumentBatchRequest", "The documents to download.",
+       HASH("hashes", "The SHA-256 or the commitment of each document.", .list = true, .min = 1,
+            .max = DOCUMENTS_BATCH_COUNT));
+SCHEMA(
+    batch_item, "DocumentBatchItem", "The result for one document.",
+    HASH("hash", "The hash from the request."),
+    TEXT("state",
+         "As in the header Tally-Document. An `omitted` document is too large for a batch, is "
+         "refused or cannot be read; download it singly. Ask again for a `postponed` one. All "
+         "items after it are postponed too, and the first item never is.",
+         .words = findings),
+    BASE64("content", "The content of a `present` document.", MAYBE),
+    HASH("salt", "Its salt, if the hash is a commitment.", MAYBE),
+    TEXT("detail", "Why the document is `out_of_scope`, for people.", MAYBE));
+SCHEMA(batch_response, "DocumentBatch", "Several documents.",
+       LIST("items", &batch_item, "One item for each hash, in the order of the request."));
+const struct route route_document_batch = {
+    "POST",
+    "/v1/documents/batch",
+    "getDocuments",
+    "Download several documents",
+    "Each document passes the same checks as in a single download. A response has at most 2 "
+    "MiB "
+    "of content, and less than 3 MiB in all. Repeating the request is safe.",
+    .access = ACCESS_GATE,
+    .takes_keys = true,
+    .request = &batch_request,
+    .request_max = BATCH_REQUEST_MAX,
+    .response = &batch_response,
+    ROUTE_ERRORS({404, .text = "The server has no document store."}),
+    .handle = post_batch,
+};
+
 /* ---- upload ---- */
 
 static enum tally_err admit_upload(struct call *call, size_t *ret_size_max)
@@ -230,11 +382,12 @@ static enum tally_err store_upload(struct call *call, const struct document *doc
                                    bool is_new)
 {
     const struct document_id *id = &document->id;
+    bool erased = false;
     enum tally_err err = require_store(call);
 
-    if (err == TALLY_OK && !is_new)
-        err = refuse_erased(call, id, ", so it is not stored again; use another file");
-    if (err != TALLY_OK || call->response.status != 0) return err;
+    if (err == TALLY_OK && !is_new) err = erased_find(call, id, &erased);
+    if (err != TALLY_OK) return err;
+    if (erased) return refuse_erased(call, ", so it is not stored again; use another file");
     err = writer_screen_document(call, document);
     if (err != TALLY_OK) return refuse_stating(call, "credential", err);
     if (!call->route->dry_run) {
@@ -358,6 +511,7 @@ static enum tally_err post_purge(struct call *call)
     bool deleted = false, erased = false;
     enum tally_err err = require_store(call);
 
+    (void)call_hash(call, "hash", &id.hash);
     /* The store can have the hash in both forms. */
     while (err == TALLY_OK && find_stored(call, &id, &err)) {
         err = erased_check(call, &id, &erased);

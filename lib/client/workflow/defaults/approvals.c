@@ -154,6 +154,18 @@ static enum tally_err list_review(struct workflow_run *run, const struct history
     return err;
 }
 
+/* Asks a server about all the documents in one request. */
+static void verify_together(struct documents_client *client, const struct documents *store,
+                            const struct inventory *inventory)
+{
+    documents_client_rehearse(client, true);
+    for (uint32_t i = 0; i < inventory->count; i++)
+        if (!inventory->entries[i].erased)
+            (void)documents_has(store, &inventory->entries[i].id);
+    documents_client_rehearse(client, false);
+    documents_client_fetch_missed(client);
+}
+
 static enum tally_err warn_of_inventory(struct workflow_run *run,
                                         const struct inventory *inventory,
                                         struct tally_diag *diag)
@@ -167,6 +179,8 @@ static enum tally_err warn_of_inventory(struct workflow_run *run,
     if (!other) store = used;
     const bool hides_path = run->context->remote != NULL && store.server == NULL;
 
+    if (err == TALLY_OK && !other && store.server != NULL)
+        verify_together(run->context->documents, &store, inventory);
     for (uint32_t i = 0; err == TALLY_OK && i < inventory->count; i++) {
         const struct inventory_entry *entry = &inventory->entries[i];
 
