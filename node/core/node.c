@@ -527,6 +527,7 @@ static void on_message(struct node *node, const struct node_event *event)
     case PEER_MESSAGE_INTRODUCTION:
     case PEER_MESSAGE_BLOCK:
     case PEER_MESSAGE_LOG_KEY:
+    case PEER_MESSAGE_LINKS:
         UNREACHABLE("the caller handles these kinds");
     }
 }

@@ -29,6 +29,8 @@ struct wire {
     Tally__Block block;
     Tally__LogKey log_key;
     Tally__Forward forward;
+    Tally__PeerLinks links;
+    Tally__PeerLink link[LIMIT_MEMBERS], *link_list[LIMIT_MEMBERS];
     ProtobufCBinaryData blocks[RAFT_BATCH_MAX];
 };
 
@@ -130,6 +132,30 @@ static void fill_forward(const struct peer_message *from, struct wire *wire)
     wire->message.forward = to;
 }
 
+static void fill_links(const struct peer_links *from, struct wire *wire)
+{
+    Tally__PeerLinks *to = &wire->links;
+
+    ASSERT(from->report.count <= LIMIT_MEMBERS);
+    tally__peer_links__init(to);
+    to->ping_us = from->ping_us;
+    to->echo_us = from->echo_us;
+    to->trouble_kind = from->report.trouble_kind;
+    to->election_ms = from->report.election_ms;
+    for (uint32_t i = 0; i < from->report.count; i++) {
+        Tally__PeerLink *link = wire->link_list[i] = &wire->link[i];
+
+        tally__peer_link__init(link);
+        link->member = from->report.links[i].member;
+        link->heard = from->report.links[i].heard;
+        link->connected = from->report.links[i].connected;
+        link->round_trip_us = from->report.links[i].round_trip_us;
+    }
+    to->n_links = from->report.count;
+    to->links = wire->link_list;
+    wire->message.links = to;
+}
+
 static void fill(const struct peer_message *from, struct wire *wire)
 {
     tally__peer_message__init(&wire->message);
@@ -181,6 +207,9 @@ static void fill(const struct peer_message *from, struct wire *wire)
         return;
     case PEER_MESSAGE_FORWARD:
         fill_forward(from, wire);
+        return;
+    case PEER_MESSAGE_LINKS:
+        fill_links(&from->links, wire);
         return;
     }
     UNREACHABLE("kind of a peer message");
@@ -314,6 +343,24 @@ static enum tally_err take_forward(const Tally__Forward *from, struct peer_messa
     return TALLY_OK;
 }
 
+static enum tally_err take_links(const Tally__PeerLinks *from, struct peer_links *to,
+                                 struct tally_diag *diag)
+{
+    if (from->n_links > LIMIT_MEMBERS) return refuse(diag, "the report has too many links");
+    *to = (struct peer_links){.ping_us = from->ping_us,
+                              .echo_us = from->echo_us,
+                              .report = {.trouble_kind = from->trouble_kind,
+                                         .election_ms = from->election_ms,
+                                         .count = (uint32_t)from->n_links}};
+    for (size_t i = 0; i < from->n_links; i++)
+        to->report.links[i] =
+            (struct tally_link_status){.member = from->links[i]->member,
+                                       .heard = from->links[i]->heard != 0,
+                                       .connected = from->links[i]->connected != 0,
+                                       .round_trip_us = from->links[i]->round_trip_us};
+    return TALLY_OK;
+}
+
 static enum tally_err take(const Tally__PeerMessage *from, struct peer_message *to,
                            struct tally_diag *diag)
 {
@@ -339,6 +386,8 @@ static enum tally_err take(const Tally__PeerMessage *from, struct peer_message *
         return TALLY_OK;
     case TALLY__PEER_MESSAGE__BODY_FORWARD:
         return take_forward(from->forward, to, diag);
+    case TALLY__PEER_MESSAGE__BODY_LINKS:
+        return take_links(from->links, &to->links, diag);
     case TALLY__PEER_MESSAGE__BODY__NOT_SET:
     default:
         return refuse(diag, "the message has no body");
@@ -364,6 +413,7 @@ enum tally_err peer_message_decode(struct bytes bytes, uint32_t from, uint32_t s
         return refuse(diag, "the message contains a field that is not valid for its type");
     message.raft.from = from;
     message.raft.to = self;
+    message.links.report.member = from;
     *ret_message = message;
     return TALLY_OK;
 }

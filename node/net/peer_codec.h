@@ -13,6 +13,7 @@
 #include "base/buffer.h"
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "formats/receipt/links.h"
 #include "net/peer_session.h"
 #include "raft/raft.h"
 
@@ -69,6 +70,13 @@ struct peer_forward {
 };
 enum { PEER_FORWARD_CONTROL_SIZE = 4096 }; /* a larger payload uses the bulk channel */
 
+/* A member's report on its links; see run/peers/link_reports.c. `report.member` is not sent,
+ * because the session identifies the sender. */
+struct peer_links {
+    uint64_t ping_us, echo_us; /* 0: absent */
+    struct links_report report;
+};
+
 /* The values are the numbers of the fields of PeerMessage. */
 enum peer_message_kind {
     PEER_MESSAGE_RAFT = 1,
@@ -78,6 +86,7 @@ enum peer_message_kind {
     PEER_MESSAGE_BLOCK = 5,
     PEER_MESSAGE_LOG_KEY = 6,
     PEER_MESSAGE_FORWARD = 7,
+    PEER_MESSAGE_LINKS = 8,
 };
 
 enum { PEER_COSIGNATURE_BYTES = 72 }; /* u64 time || Ed25519 signature */
@@ -101,6 +110,7 @@ struct peer_message {
     struct peer_block block;               /* BLOCK */
     struct peer_log_key log_key;           /* LOG_KEY */
     struct peer_forward forward;           /* FORWARD */
+    struct peer_links links;               /* LINKS */
     struct bytes payload; /* FORWARD: borrowed; empty except in a REQUEST or RESPONSE */
 };
 

@@ -500,6 +500,13 @@ bool peer_net_heard(struct peer_net *net, uint32_t peer_id)
     return heard;
 }
 
+bool peer_net_dialled(struct peer_net *net, uint32_t peer_id)
+{
+    struct peer *peer = find_peer(net, peer_id);
+
+    return peer != NULL && dialer_ready(peer->dialers[PEER_CONTROL], SIZE_MAX);
+}
+
 uint16_t peer_net_port(struct peer_net *net)
 {
     return listener_port(net->listener);

@@ -108,6 +108,9 @@ uint64_t peer_net_poll(struct peer_net *net, uint64_t now_ms);
 bool peer_net_connected(struct peer_net *net, uint32_t peer);
 /* Return true if, in addition, a frame arrived within PEER_NET_SILENT_MS. Thread-safe. */
 bool peer_net_heard(struct peer_net *net, uint32_t peer);
+/* Return true if our own control connection to `peer` is established, with or without a
+ * session. Thread-safe. */
+bool peer_net_dialled(struct peer_net *net, uint32_t peer);
 /* The port that is listened on. Thread-safe. */
 uint16_t peer_net_port(struct peer_net *net);
 /* Thread-safe. */

@@ -610,6 +610,7 @@ enum tally_err run_open(const struct node_config *config, char **restart, struct
     set_rate_limits(run, &config->rate_limits);
     (void)pthread_mutex_init(&run->faults.lock, NULL);
     (void)pthread_mutex_init(&run->directory.lock, NULL);
+    (void)pthread_mutex_init(&run->links.lock, NULL);
     (void)pthread_mutex_init(&run->space.lock, NULL);
     (void)pthread_mutex_init(&run->follow.lock, NULL);
     (void)pthread_mutex_init(&run->chain.lock, NULL);
@@ -804,6 +805,7 @@ void run_close(struct run *run)
     proof_cache_close(run->large_proofs);
     (void)pthread_mutex_destroy(&run->faults.lock);
     (void)pthread_mutex_destroy(&run->directory.lock);
+    (void)pthread_mutex_destroy(&run->links.lock);
     (void)pthread_mutex_destroy(&run->turn);
     free(run);
 }

@@ -44,6 +44,7 @@
 #include "run/monitor/log.h"
 #include "run/monitor/monitor.h"
 #include "run/peers/config_proofs.h"
+#include "run/peers/link_reports.h"
 #include "run/run.h"
 #include "run/schedule.h"
 #include "run/serve/holder.h"
@@ -184,6 +185,7 @@ struct run {
     struct run_hint hints[RUN_HINTS_MAX]; /* the loop's */
     uint32_t hints_count;
     uint64_t introduce_at_ms;
+    struct link_reports links;
     struct node_keys keys;
     struct certificate certificate; /* made from keys.tls, if a port uses it */
     struct store *store;

@@ -204,6 +204,9 @@ void run_on_peer_message(void *context, uint32_t from, enum peer_channel channel
         case PEER_MESSAGE_LOG_KEY:
             run_on_log_key(run, from, &decoded.log_key);
             break;
+        case PEER_MESSAGE_LINKS:
+            link_reports_receive(run, &decoded.links);
+            break;
         }
     }
     arena_close(arena);
@@ -290,6 +293,7 @@ static void tick(struct run *run, uint64_t now_ms)
     if (!run->read_only) {
         if (now_ms >= run->next_poll_ms) run->next_poll_ms = peer_net_poll(run->peers, now_ms);
         event.reading = ledger_is_reading(run->ledger);
+        link_reports_send(run, now_ms);
     }
     run_introduce(run, now_ms);
     run_log_key(run, now_ms);

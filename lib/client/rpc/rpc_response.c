@@ -133,6 +133,22 @@ static const struct binding_row member_status_rows[] = {
     FLAG(PEER, voter, voter),
 };
 
+#define LINK Tally__LinkStatus, struct tally_link_status
+static const struct binding_row link_status_rows[] = {
+    U32(LINK, member, member),
+    FLAG(LINK, heard, heard),
+    FLAG(LINK, connected, connected),
+    U32(LINK, round_trip_us, round_trip_us),
+};
+
+#define REPORT Tally__LinkReport, struct tally_link_report
+static const struct binding_row link_report_rows[] = {
+    U32(REPORT, member, member),
+    U32(REPORT, trouble_kind, trouble_kind),
+    U32(REPORT, election_ms, election_ms),
+    NESTED_LIST(REPORT, links, links, links_count, LINK, link_status),
+};
+
 static const char *status_fault(const void *message)
 {
     const char *origin = ((const Tally__StatusResponse *)message)->origin;
@@ -173,6 +189,7 @@ static const struct binding_row status_response_rows[] = {
     U32(STATUS, readers, readers),
     U32(STATUS, reading_flags, reading_flags),
     U64(STATUS, clock_ms, clock_ms),
+    NESTED_LIST(STATUS, reports, reports, reports_count, REPORT, link_report),
     {BINDING_CUSTOM, .fault = status_fault},
 };
 

@@ -53,6 +53,26 @@ enum tally_trouble {
     TALLY_TROUBLE_APPLY_FAILED
 };
 
+/* What a member reports about its link to one other member. */
+struct tally_link_status {
+    uint32_t member; /* The id of the other member. */
+    bool heard;      /* A message from the other member arrived in the last four seconds. */
+    bool connected;  /* The connection that the reporting member opens to it is established. */
+    /* The shortest recent round-trip time in microseconds, or 0 if the other member has
+     * answered no recent measurement. */
+    uint32_t round_trip_us;
+};
+
+/* What one member reports about itself and about its links to the others. */
+struct tally_link_report {
+    uint32_t member;       /* The id of the reporting member. */
+    uint32_t trouble_kind; /* Its enum tally_trouble. */
+    uint32_t election_ms;  /* Its election timeout in milliseconds. */
+    /* One entry for each other member that it knows. */
+    const struct tally_link_status *links;
+    size_t links_count;
+};
+
 /* The state of one node, from tally_client_status(). */
 struct tally_status_result {
     /* The name of the ledger. */
@@ -118,6 +138,10 @@ struct tally_status_result {
     uint32_t readers; /* A checksum of the node's rules for readers; 0 if anyone may read. */
     uint32_t reading_flags; /* Bits of enum tally_reading. An older node sets none. */
     uint64_t clock_ms;      /* The node's wall clock, since 1970; 0 from an older node. */
+    /* The node's own report, followed by those that other members sent it in the last three
+     * seconds. An older node returns none. */
+    const struct tally_link_report *reports;
+    size_t reports_count;
 };
 
 /* Where a node's rules for readers come from. */

@@ -82,6 +82,25 @@ static struct tally_bytes support_next(const struct run *run, uint32_t level,
     return (struct tally_bytes){buffer, SIGN_SIGNATURE_BYTES};
 }
 
+/* The result borrows from the region. */
+static void put_reports(struct run *run, struct served_request *request,
+                        struct tally_status_result *to)
+{
+    struct links *links = region_alloc(request->region, sizeof *links);
+    struct tally_link_report *reports =
+        region_zalloc(request->region, LIMIT_MEMBERS, sizeof *reports);
+
+    link_reports_collect(run, &request->status, links);
+    for (uint32_t i = 0; i < links->count; i++)
+        reports[i] = (struct tally_link_report){.member = links->reports[i].member,
+                                                .trouble_kind = links->reports[i].trouble_kind,
+                                                .election_ms = links->reports[i].election_ms,
+                                                .links = links->reports[i].links,
+                                                .links_count = links->reports[i].count};
+    to->reports = reports;
+    to->reports_count = links->count;
+}
+
 void serve_status(struct run *run, struct served_request *request)
 {
     const struct node_status *status = &request->status;
@@ -136,6 +155,7 @@ void serve_status(struct run *run, struct served_request *request)
         run->stuck.block != 0 ? run->stuck.trouble.text : serve_trouble(status->trouble);
     to->trouble_kind = status->trouble;
     access_describe(run->access, to);
+    put_reports(run, request, to);
     to->scrubbed_ms = atomic_load(&run->scrubbed.ended_ms);
     to->scrubbed_records = atomic_load(&run->scrubbed.records);
     if (ledger_read_identity(run->store, region_arena(request->region), &identity, NULL) ==
