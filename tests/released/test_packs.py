@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Goal: the page of a released evidence pack never changes. Method: each release left packs whose pages have every
-kind of comparison, and today's program verifies them. That also pins what a page takes from outside
-lib/auditor/evidence: the algorithms of compare/, the encodings of events, and the classes of files.
+kind of comparison, or the account of an interval. Today's program verifies them. That also pins what a page takes from
+outside lib/auditor/evidence: the algorithms of compare/, the encodings of events, and the classes of files.
 
 test_packs.py DIR [COUNT]    write packs to DIR (tests/released/make), and COUNT more of random versions"""
 import json
@@ -88,7 +88,7 @@ def write_folder(name, files):
 def set_up():
     pathlib.Path("open.yaml").write_text(POLICY)
     tally("policy publish --key=alice --with=bob --policy=open --file=open.yaml")
-    for name in "old", "new", "subset", "code1", "code2":
+    for name in "old", "new", "subset", "code1", "code2", "rows":
         write_folder(name, {"rows.txt": name.encode()})
     write_folder("other", weights(99))
     for line in (
@@ -163,6 +163,39 @@ def write_letters_pack(out):
     tally(f"report pack --out={out / 'letters'} --version=m/901")
 
 
+def write_interval_packs(out):
+    """From edition 6 on, a pack for an interval says which stops applied while its versions ran."""
+    def record(*lines):
+        for line in lines:
+            tally(line, "--key=alice")
+
+    def pack(name, *options):
+        tally(f"report pack --out={out / name} --from=-1d", *options)
+
+    record("environment register --environment=field --kind=production", "dataset register --dataset=rows rows",
+           "model create --model=served --owner=alice --risk-tier=low")
+    for number in range(1, 6):
+        version, folder = f"--version=served/{number}", f"served-{number}"
+        write_folder(folder, weights(200 + number))
+        record(f"register --model=served --version={number} --base=tiny-llama --kind=full {folder}"
+               + " --trained-on=rows" * (number == 3), f"request {version} --environment=field",
+               f"endpoint register --endpoint=at-{number} --environment=field --kind=online")
+        tally(f"promote --key=carol {version} --environment=field")
+        if number < 4:
+            record(f"deploy start --endpoint=at-{number} {version}", f"deploy activate --endpoint=at-{number} --root={folder}")
+    record("alias set --model=served --alias=live --version=served/4 --environment=field")
+    pack("interval-quiet", "--version=served/1")
+    record("quarantine --version=served/1 --cause=safety")
+    tally("release --key=carol --with=bob --version=served/1 --report=rows/rows.txt")
+    pack("interval-released", "--version=served/1")
+    tally("evaluate --key=carol --version=served/2 --category=safety --suite=harm --tests=new --result=failed")
+    record("dataset withdraw --dataset=rows --scope=all", "withdraw --version=served/4 --environment=field --approval",
+           "revoke --version=served/5 --cause=safety --with=bob", "observe --endpoint=at-4 --method=files --root=served-4")
+    pack("interval-environment", "--environment=field")
+    page = (out / "interval-environment/evidence.html").read_text(encoding="utf-8")
+    check("ran while stopped" in page, "the pack of the environment has no account of its stops")
+
+
 def write_packs(out, count):
     def pack(name, *options):
         tally(f"report pack --out={out / name}", *options)
@@ -193,6 +226,7 @@ def write_packs(out, count):
     tally(evaluate, "--metrics=acc=0.9", "--samples=200")
     tally("", *promote)
     pack("judged", "--version=judged/1")
+    write_interval_packs(out)
 
 
 def main():
