@@ -1,4 +1,4 @@
-"""Builds the test programs of the checkout and of release 0.6.0."""
+"""Builds the test programs of the checkout and of the last release."""
 
 from __future__ import annotations
 
@@ -11,9 +11,8 @@ from pathlib import Path
 from transcripts import Build
 
 ROOT = Path(__file__).resolve().parents[2]
-COMMIT = "0e242226f1004e2bb371e7c855b6765cc8d03960"
-PATCH = ROOT / "tests/decisions/0.6.0.patch"
-FOLDER = "build/decisions/0.6.0"
+RELEASE, COMMIT = "0.7.0", "55b3a786c40991f306b8a0359c853e54194bcd5e"
+FOLDER = ROOT / "build/decisions" / RELEASE
 PROGRAMS = ("eligibility_driver", "eligibility_driver_small", "ageing")
 
 
@@ -37,18 +36,16 @@ def checkout() -> Build:
 def extract_release() -> None:
     archive = subprocess.run(["git", "archive", COMMIT], cwd=ROOT, stdout=subprocess.PIPE, check=False)
     if archive.returncode != 0:
-        sys.exit(f"decisions: cannot read commit {COMMIT} (0.6.0); use a clone with the full history, or --sample")
-    shutil.rmtree(ROOT / FOLDER, ignore_errors=True)
-    (ROOT / FOLDER).mkdir(parents=True)
-    subprocess.run(["tar", "-x", "-C", ROOT / FOLDER], input=archive.stdout, check=True)
-    only_tests = f"--include={FOLDER}/tests/*"
-    subprocess.run(["git", "apply", f"--directory={FOLDER}", only_tests, PATCH], cwd=ROOT, check=True)
+        sys.exit(f"decisions: cannot read commit {COMMIT} ({RELEASE}); use a clone with the full history, or --sample")
+    shutil.rmtree(FOLDER, ignore_errors=True)
+    FOLDER.mkdir(parents=True)
+    subprocess.run(["tar", "-x", "-C", FOLDER], input=archive.stdout, check=True)
 
 
 def release(targets: tuple[str, ...] = PROGRAMS) -> Build:
-    """Build 0.6.0 from its own sources. The patch adds the transcript to its test programs."""
-    stamp, wanted = ROOT / FOLDER / "extracted", COMMIT.encode() + PATCH.read_bytes()
-    if not stamp.exists() or stamp.read_bytes() != wanted:
+    """Build the last release from its own sources."""
+    stamp = FOLDER / "extracted"
+    if not stamp.exists() or stamp.read_text() != COMMIT:
         extract_release()
-        stamp.write_bytes(wanted)
-    return build(ROOT / FOLDER, targets)
+        stamp.write_text(COMMIT)
+    return build(FOLDER, targets)

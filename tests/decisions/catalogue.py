@@ -37,8 +37,6 @@ ROUND = (
 SAMPLE_SEEDS = range(1, 3)
 SAMPLE_PINNED_SHARE = 0.15
 SAMPLE_AGED = "aged/years=1,train-every=7,test-every=13/30"
-# These expect a report that 0.6.0 gets wrong. Another pinned history has the same events, without the report.
-CORRECTED_REPORTS = ("a_failure_returns_without_a_record",)
 
 Pinned = tuple[int, Policy, Callable[[Script], None]]
 
@@ -46,8 +44,6 @@ Pinned = tuple[int, Policy, Callable[[Script], None]]
 def name_pinned() -> dict[str, Pinned]:
     named, counts = {}, Counter[str]()
     for level, policy, script in ALL_PINNED:
-        if script.__name__ in CORRECTED_REPORTS:
-            continue
         counts[script.__name__] += 1
         named[f"pinned/{script.__name__}/{counts[script.__name__]}"] = (level, policy, script)
     return named

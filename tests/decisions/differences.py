@@ -1,4 +1,4 @@
-"""Finds and describes the first difference between a transcript and that of 0.6.0, or its digest."""
+"""Finds and describes the first difference between a transcript and that of the last release, or its digest."""
 
 from __future__ import annotations
 
@@ -9,12 +9,13 @@ from collections import Counter
 from itertools import zip_longest
 from typing import NamedTuple
 
+from builds import RELEASE
 from transcripts import FAILURE, REQUEST, Step, Transcript
 
 WIDTH = 400  # of a value in a message
 NOTHING = "(nothing)"
-DECISION_CHANGED = "a decision changed: the same input gives another record, state or answer than in 0.6.0"
-INPUT_CHANGED = "the generator's input changed; record the digests again with 0.6.0: tests/decisions/run --record"
+DECISION_CHANGED = f"a decision changed: the same input gives another record, state or answer than in {RELEASE}"
+INPUT_CHANGED = f"the generator's input changed; record the digests again with {RELEASE}: tests/decisions/run --record"
 
 
 class Difference(Exception):
@@ -46,7 +47,7 @@ def compare(release: Transcript, checkout: Transcript) -> Counter[str]:
     """Return the number of equal lines of each kind, or raise the first Difference."""
     counts, event = Counter[str](), NOTHING
     for number, (old_step, new_step) in enumerate(zip_longest(release, checkout, fillvalue=[]), 1):
-        require_played(old_step, number, "0.6.0")
+        require_played(old_step, number, RELEASE)
         for index, (old, new) in enumerate(zip_longest(old_step, new_step, fillvalue=NOTHING)):
             if old != new:
                 position = len(os.path.commonprefix([old, new]))
@@ -55,7 +56,7 @@ def compare(release: Transcript, checkout: Transcript) -> Counter[str]:
                     f"step {number}: the {'input' if is_input else 'output'} differs\n"
                     f"  previous event: {event}\n"
                     f"  request:        {last_request(old_step[: index + 1])}\n"
-                    f"  0.6.0:          {excerpt(old, position)}\n"
+                    f"  release:        {excerpt(old, position)}\n"
                     f"  checkout:       {excerpt(new, position)}"
                 )
         event = last_request(old_step, "event") or event

@@ -15,8 +15,6 @@ from typing import IO, NamedTuple
 
 from session import Driver
 
-from added_remarks import without_added_remarks
-
 Step = list[str]
 Transcript = Iterator[Step]
 
@@ -45,8 +43,7 @@ class TranscribingDriver(Driver):
             lines = [] if verb in UNCOMPARED_VERBS else self.steps[-1]
             lines.append(REQUEST + request)
             replies += super().exchange([request])
-            reply = without_added_remarks(request, replies[-1]) if verb == "remarks" else replies[-1]
-            lines += ["reply " + reply, *self.file.read().splitlines()]
+            lines += ["reply " + replies[-1], *self.file.read().splitlines()]
             if verb == "event":
                 self.steps.append([])
         self.steps.append([])

@@ -1,9 +1,9 @@
 /* transcript - A text log of a test ledger's records, state roots and answers, which
- * tests/decisions/run compares with that of release 0.6.0.
+ * tests/decisions/run compares with that of the last release.
  *
  * The functions append lines to the file that TALLY_TRANSCRIPT names, and do nothing if that
- * variable is unset. The format and the order of the calls must match those in
- * tests/decisions/0.6.0.patch. Any error ends the process. Not thread-safe. */
+ * variable is unset. The format and the order of the calls must match those of that
+ * release. Any error ends the process. Not thread-safe. */
 #ifndef SUPPORT_TRANSCRIPT_H
 #define SUPPORT_TRANSCRIPT_H
 
