@@ -85,7 +85,8 @@ def approve(browser):
 def verify_vectors(browser):
     """Firefox has its own implementation of ECDSA and RSA, on which the console's verifier depends."""
     rows = json.loads(Path(SOURCE, "tests/unit/crypto/passkey_vectors.json").read_text())["signatures"]
-    verdicts = browser.ask(f"""import('{URL}verify/pubkey.js').then(({{keyType, verifySigner}}) => {{
+    browser.wait("globalThis.tallyModules")
+    verdicts = browser.ask(f"""Promise.resolve(tallyModules['verify/pubkey.js']).then(({{keyType, verifySigner}}) => {{
         const bytes = (text) => text ? Uint8Array.fromHex(text) : undefined;
         return Promise.all({json.dumps(rows)}.map((row) => {{
             const key = bytes(row.public_key), signer = {{batch_size: row.batch_size}};
@@ -121,7 +122,7 @@ def main():
             browser.add_authenticator()
             enrol(browser)
             approve(browser)
-            count = verify_vectors(browser) + ed25519_vectors.check_in(browser, URL)
+            count = verify_vectors(browser) + ed25519_vectors.check_in(browser)
         tally("audit --from-log=" + cluster.env["TALLY_CLUSTER"])
     print(f"Firefox {browser.version} enrolled a passkey, approved a request, and agrees on {count} signatures")
 

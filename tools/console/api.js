@@ -80,17 +80,19 @@ export async function markUndone(rows) {
   return rows;
 }
 
-// So many records the ledger has. Lists of one page ask at the same time: they share the answer.
-let size = null;
-export function ledgerSize() {
-  size ??= askJson('ledger').then(({ records }) => records);
-  size.finally(() => setTimeout(() => (size = null), 500)).catch(() => {});
-  return size;
+// The ledger's name and size. Lists of one page ask at the same time: they share the answer.
+let summary = null;
+export function ledgerSummary() {
+  summary ??= askJson('ledger');
+  summary.finally(() => setTimeout(() => (summary = null), 500)).catch(() => {});
+  return summary;
 }
+
+export const ledgerSize = async () => (await ledgerSummary()).records;
 
 // A new page must not miss the records that were appended since the previous one.
 export function forgetSize() {
-  size = null;
+  summary = null;
 }
 
 // Records from the newest on, a part at a time: {rows, from}, where `from` is how far back one has looked. A ledger has

@@ -1,5 +1,5 @@
 // The console's entry point: the router, and the header above every page.
-import { askJson, forgetSize, ledgerSize } from './api.js';
+import { forgetSize, ledgerSize, ledgerSummary } from './api.js';
 import { countRefused } from './pages/attention.js';
 import { cosignPage } from './pages/cosign.js';
 import { h } from './ui/dom.js';
@@ -117,7 +117,7 @@ async function show() {
   main.setAttribute('aria-busy', 'true');
   forgetMarks();
   forgetInputs();
-  forgetSize();
+  if (number > 1) forgetSize(); // the first page uses the size that came with the ledger's name
   showNumbers(number);
   showMe();
   at('news').replaceChildren();
@@ -152,8 +152,9 @@ document.querySelector('.skip').addEventListener('click', (event) => {
   event.preventDefault();
   at('main').focus();
 });
+at('not-started').remove();
 await startSession();
-askJson('ledger').then(
+ledgerSummary().then(
   ({ ledger }) => (at('ledger').textContent = ledger),
   () => {},
 );

@@ -1,6 +1,7 @@
 // Checks what the pages show: fetches the receipt of a record, checks it by the reader's trust file, and compares what
 // it proves with what a node said. Each mark says how that went, in words and by its shape.
 import { askText, forwards } from './api.js';
+import { SCHEMAS } from './packaged/schemas.js';
 import { BATCH_MAX, receiptText } from './receipt-batches.js';
 import { checkSeen } from './seen.js';
 import { Refused, encode, equal, fromBase64, hex, toBase64, unhex } from './verify/bytes.js';
@@ -52,8 +53,7 @@ export async function useTrust(chosen) {
 }
 
 export async function startReceipts() {
-  const schema = async (name) => (await fetch(name)).text();
-  types = readSchema(...(await Promise.all(['event.proto', 'ledger.proto'].map(schema))));
+  types = readSchema(...SCHEMAS);
   await useTrust(localStorage.getItem(KEPT)).catch(() => useTrust(null));
 }
 

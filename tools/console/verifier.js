@@ -1,5 +1,6 @@
 // The page that checks receipts without a node: a trust file, a receipt, and perhaps the folder that it is about.
 // It shows success only if it has verified all that it was given, and declines what it cannot verify.
+import { SCHEMAS } from './packaged/schemas.js';
 import { Refused, hex } from './verify/bytes.js';
 import { UNWITNESSED } from './verify/chain.js';
 import { h } from './ui/dom.js';
@@ -12,9 +13,6 @@ import { checkReceipt, countRefusedLinks } from './verify/receipt.js';
 import { readSchema } from './verify/schema.js';
 
 const at = (id) => document.getElementById(id);
-
-// In the saved page the schemas lie in the page; else beside it.
-const textOf = async (name) => at(name)?.textContent ?? (await (await fetch(name)).text());
 
 // Each is a list of {path, file}. A later choice replaces the list of its kind.
 const files = { trust: [], receipt: [], folder: [] };
@@ -188,7 +186,7 @@ const bytesOf = async ({ file }) => new Uint8Array(await file.arrayBuffer());
 
 // The elements of the result, or null if other files were chosen meanwhile.
 async function verify(receipt, trustFile, show) {
-  const types = readSchema(await textOf('event.proto'), await textOf('ledger.proto'));
+  const types = readSchema(...SCHEMAS);
   const trust = await readTrust(await bytesOf(trustFile));
   const result = await checkReceipt(types, trust, await bytesOf(receipt), true);
   const refusal = declineProof(result);

@@ -42,7 +42,7 @@ def main(arguments: list[str]) -> None:
         browser.look(WIDTH, 3000)
         browser.call("Page.navigate", url=url + PAGE)
         browser.wait("document.getElementById('use-local')")
-        browser.ask("import('./sign/identity.js').then(({ remember }) => remember('risk-officer'))")
+        browser.ask("loaded('sign/identity.js').then(({ remember }) => remember('risk-officer'))")
         browser.ask("document.getElementById('use-local').click()")
         browser.wait(LOADED)
         bottom = browser.ask("document.querySelector('.diff-file:nth-child(3)').getBoundingClientRect().bottom")

@@ -365,7 +365,7 @@ def closed_requests(browser, story):
     visit(browser)
     shows(browser, "#decision", "The policy still needs")
     check(count(browser, "#decision [data-action]") > 0, "a repeated request has no buttons")
-    browser.ask("import('./sign/identity.js').then(({ remember }) => remember('approver'))")
+    browser.ask("loaded('sign/identity.js').then(({ remember }) => remember('approver'))")
     visit(browser, "scorer/1/production")
     shows(browser, "#decision", "was approved for production, and promoted by deployer", "Withdraw my approval")
     shows(browser, "#evaluations", "auc 0.9")
@@ -490,7 +490,7 @@ def arithmetic(browser):
         for _ in range(500)
     ]
     found = browser.ask(
-        f"import('./ui/decimals.js').then((d) => {json.dumps(pairs)}"
+        f"loaded('ui/decimals.js').then((d) => {json.dumps(pairs)}"
         ".map((two) => [d.subtract(...two), d.compare(...two)]))"
     )
     with localcontext() as context:
@@ -501,7 +501,7 @@ def arithmetic(browser):
                 f"{a} - {b} = {difference}",
             )
     check(
-        browser.ask("import('./ui/decimals.js').then((d) => d.compare('-1e2000000000', '0.5'))") == -1,
+        browser.ask("loaded('ui/decimals.js').then((d) => d.compare('-1e2000000000', '0.5'))") == -1,
         "a huge exponent",
     )
 
@@ -521,7 +521,7 @@ def short_names(browser):
     ):
         limit = {"category": "quality", "suite": "s", "threshold": "max_drop", "limit": "1", "value_in_use": "9"}
         arguments = json.dumps([rows(own, 8), rows(other, 9), [limit | told]])
-        script = f"import('./pages/evaluations.js').then((e) => e.evaluationsOf(...{arguments}))"
+        script = f"loaded('pages/evaluations.js').then((e) => e.evaluationsOf(...{arguments}))"
         found = browser.ask(script)[0]["metrics"][0]
         check("fault" not in found and found["value_in_use"] == "9", f"{own} against {other}: {found}")
 
@@ -578,7 +578,7 @@ def main():
                 arithmetic(browser)
                 short_names(browser)
                 console_markdown.check_in(browser)
-                ed25519_vectors.check_in(browser, f"http://{address}/")
+                ed25519_vectors.check_in(browser)
             withheld(browser, story, address.replace(":7700", ":7701"))
             strays = [
                 url for url in browser.requests if "planted" in url or not url.startswith(f"http://{address[:-1]}")

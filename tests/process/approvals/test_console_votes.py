@@ -66,9 +66,9 @@ def without_a_role(person):
         person.browser.ask(f"window.{fault} = 'v1/drafts'")
         offers(person, VERSION, buttons=("quarantine", "revoke"))
         person.browser.ask(f"delete window.{fault}")
-    person.browser.ask("import('./sign/identity.js').then(({remember}) => remember(''))")
+    person.browser.ask("loaded('sign/identity.js').then(({remember}) => remember(''))")
     offers(person, REVIEW, buttons=("approve", "reject"))
-    person.browser.ask("import('./sign/identity.js').then(({remember}) => remember('officer'))")
+    person.browser.ask("loaded('sign/identity.js').then(({remember}) => remember('officer'))")
 
 
 def results_first(person):
@@ -78,7 +78,7 @@ def results_first(person):
     person.browser.click("#marks")
     person.browser.shows("States, warnings and lists are as the server reports them", within="#trust-box")
     person.browser.click("#marks")
-    warning = person.browser.ask(r"""import('./ui/state.js').then(({warningList}) => warningList(
+    warning = person.browser.ask(r"""loaded('ui/state.js').then(({warningList}) => warningList(
         ['other_base', 'incident'].map((type) => ({type, text: '<i>a\u202eb'}))).textContent)""")
     check(warning.count("<i>a\ufffdb") == 2, f"a user's text can reorder a warning: {warning!r}")
 
@@ -151,7 +151,7 @@ def main():
         person.load(URL, "#trust-box *")
         browser.choose("trust", os.environ["TALLY_TRUST"])
         browser.wait("document.getElementById('marks')")
-        browser.ask("import('./sign/identity.js').then(({remember}) => remember('officer'))")
+        browser.ask("loaded('sign/identity.js').then(({remember}) => remember('officer'))")
         without_a_role(person)
         record(f"role grant {ROLE}approver")
         offers(person, VERSION, buttons=("quarantine", "revoke"), withheld=("assess",))  # revoking needs two

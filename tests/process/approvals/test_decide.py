@@ -169,7 +169,7 @@ def the_encoding_is_that_of_the_command_line(person):
         check(Path(f"{name}.pending").exists(), made.text)
         file = list(Path(f"{name}.pending").read_bytes())
         ours = person.browser.ask(f"""(async (request, file) => {{
-            const modules = ['sign/intents', 'sign/pending', 'receipts'].map((name) => import(`./${{name}}.js`));
+            const modules = ['sign/intents', 'sign/pending', 'receipts'].map((name) => loaded(`${{name}}.js`));
             const [[intents, pending, receipts], subject] = [await Promise.all(modules), request.version];
             const [types, {{ledger}}] = [receipts.schemaNow(), receipts.trustNow()];
             const theirs = await pending.readPending(types, ledger, file);
@@ -187,8 +187,8 @@ def the_encoding_is_that_of_the_command_line(person):
         json.loads(line)["index"] for line in tally("log --fresh --json --type=evaluation.recorded").out.splitlines()
     ]
     same = person.browser.ask(f"""(async () => {{
-        const {{writeMessage}} = await import('./sign/encoder.js');
-        const {{receiptOf, schemaNow}} = await import('./receipts.js');
+        const {{writeMessage}} = await loaded('sign/encoder.js');
+        const {{receiptOf, schemaNow}} = await loaded('receipts.js');
         const same = (type, message, bytes) => writeMessage(schemaNow(), type, message).join() === bytes.join();
         const found = await Promise.all({indexes}.map((index) => receiptOf({{index}})));
         return found.map(({{event, record, extra}}) =>
@@ -250,7 +250,7 @@ def a_lying_console_gets_no_signature(person):
         return lambda body: b"" if re.match(rb'\s*{\s*"from"', body) else re.sub(*lie, body)
 
     for lie in (shown.encode(), other.encode()), (rb'"rank": *[0-9]+', b'"rank":99'):
-        person.browser.ask("import('./receipts.js').then(({useTrust}) => useTrust(null))")
+        person.browser.ask("loaded('receipts.js').then(({useTrust}) => useTrust(null))")
         with person.browser.spoilt("api/", spoil(lie)):
             person.review(2)
             person.browser.wait("document.getElementById('review-status').innerText.includes('unverified')")
@@ -356,10 +356,10 @@ def ask_and_answer(person):
     person.step("allowed", "has recorded the comment")
     person.review(2)
     person.sees(".review-concerns", "unanswered", "1 question has no answer yet")
-    person.browser.ask("import('./sign/identity.js').then(({remember}) => remember('alice'))")
+    person.browser.ask("loaded('sign/identity.js').then(({remember}) => remember('alice'))")
     person.visit("", "#asked")
     person.sees("#asked", "questions-for-you", "scorer 2 for production", "1 unanswered question")
-    person.browser.ask("import('./sign/identity.js').then(({remember}) => remember('officer'))")
+    person.browser.ask("loaded('sign/identity.js').then(({remember}) => remember('officer'))")
 
     shown = tally("pending --key=alice").out
     check("unanswered, by principal/officer" in shown and "tally answer scorer/2" in shown, shown)
@@ -474,7 +474,7 @@ def quarantine_and_revoke(person):
 
 
 def a_stop_needs_no_dry_run_and_no_store(person):
-    person.browser.ask("import('./sign/identity.js').then(({remember}) => remember('officer'))")
+    person.browser.ask("loaded('sign/identity.js').then(({remember}) => remember('officer'))")
     unknown = edit_json(lambda draft: draft["expected"].update(verdict="unknown", effects={"known": False}))
     with person.browser.spoilt("v1/drafts", unknown):
         start_finding(person, "revoke", 3)
@@ -555,7 +555,7 @@ def effects_come_before_the_prompt(person):
         expected["remarks"] = ["a remark on " + MARKUP]
 
     serve_version(3, "north", "south")
-    person.browser.ask("import('./sign/identity.js').then(({remember}) => remember('officer'))")
+    person.browser.ask("loaded('sign/identity.js').then(({remember}) => remember('officer'))")
     stops = "2 serving artifacts must not run", "scorer 3, live at north (production)", "live at south", "Must not run"
     with_effects(lambda _: None, "dialog .effects .callout.danger", *stops)
 
@@ -581,7 +581,7 @@ def effects_come_before_the_prompt(person):
 
 
 def a_person_without_a_passkey_gets_the_command(person):
-    person.browser.ask("import('./sign/identity.js').then(({remember}) => remember('bob'))")
+    person.browser.ask("loaded('sign/identity.js').then(({remember}) => remember('bob'))")
     tally("request --key=alice --version=assistant/1 --environment=production --ack=committed")
     person.visit("review/assistant/1/production", "[data-action=approve]")
     person.click("[data-action=approve]")

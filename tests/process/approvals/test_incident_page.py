@@ -304,7 +304,7 @@ def a_stop_survives_its_incident_id():
 def an_unnamed_report_is_refused(person):
     """A report is stored only with a signed event that names it."""
     content = base64.b64encode(b"Another text.").decode()
-    status = person.browser.ask(f"""import('./sign/submit.js').then(async ({{post}}) => {{
+    status = person.browser.ask(f"""loaded('sign/submit.js').then(async ({{post}}) => {{
         const batch = JSON.parse(seen.batches.at(-1));
         return (await post('batches', {{...batch, documents: [{{content: '{content}'}}]}})).status;
     }})""")

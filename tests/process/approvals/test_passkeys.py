@@ -134,7 +134,7 @@ def approve(page, version):
     """Returns the receipt of the approval."""
     tally("author", "request", f"--version=scorer/{version}", "--environment=production")
     page.open("passkeys")
-    page.browser.ask("""Promise.all([import('./sign/actions.js'),
+    page.browser.ask("""Promise.all([loaded('sign/actions.js'),
         fetch('api/pending').then((found) => found.json())]).then(
         ([{voteButtons}, {requests}]) => document.getElementById('main').append(
             voteButtons(requests[0], async () => ({outdated: false}))))""")

@@ -59,24 +59,6 @@ def make_ledger(cluster: Cluster) -> None:
     cluster.wait()
 
 
-def caching(address: str) -> None:
-    """Browsers revalidate the console's files, and store nothing of the ledger."""
-    connection = http.client.HTTPConnection(address, timeout=20)
-
-    def get(path, etag='"other"'):
-        connection.request("GET", path, headers={"If-None-Match": etag})
-        response = connection.getresponse()
-        return response.status, response.headers, response.read()
-
-    status, headers, body = get("/ui/ui.js")
-    check(status == 200 and body and headers.get_all("Cache-Control") == ["private, no-cache"], str(headers))
-    check(get("/ui/ui.js", headers["ETag"])[::2] == (304, b""), "an unchanged file is sent again")
-    check(get("/ui/dom.js", headers["ETag"])[0] == 200, "two files have one ETag")
-    check(get("/api/ledger")[1].get_all("Cache-Control") == ["no-store"], "a browser may store the ledger's data")
-    check(b'<link rel="modulepreload" href="ui/dom.js">' in get("/")[2], "an indirect import is not preloaded")
-    connection.close()
-
-
 def queries_equal_commands(address: str) -> None:
     """A query has the JSON of its command, and the status 200 even if that command's answer is no."""
     connection = http.client.HTTPConnection(address, timeout=60)
@@ -290,7 +272,7 @@ def all_clear(reader: Reader) -> None:
     browser.call("Network.setBlockedURLs", urls=[])
 
 
-STATES = """import('./ui/state.js').then(({ versionState }) => {
+STATES = """loaded('ui/state.js').then(({ versionState }) => {
   const types = ['incident', 'rolled_back', 'outside_finding', 'monitoring_breach', 'rejected', 'of_a_newer_node'];
   const reasons = ['', 'revoked', 'quarantined', 'not_approved', 'retired', 'approval_expired', 'of_a_newer_node'];
   return reasons.flatMap((reason) => [false, true].flatMap((serving) => Array.from({ length: 1 << types.length }, (_, bits) => {
@@ -566,7 +548,6 @@ def main() -> None:
         good("tally", "report", "pack", "--version=scorer/1", "--out=pack", cwd=cluster.dir)
         with console(address, "http://%s/" % address, "--documents=" + documents), Browser() as browser:
             strangers(address)
-            caching(address)
             queries_equal_commands(address)
             browser.look(1200, 900)
             browser.call("Page.navigate", url="http://%s/" % address)

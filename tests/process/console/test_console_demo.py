@@ -123,9 +123,9 @@ def press(browser, text):
     browser.wait(f"{buttons}.some((one) => one.textContent === {json.dumps(text)} && (one.click(), true))")
 
 
-def hash_in_parts(browser, module):
+def hash_in_parts(browser):
     """Treat every file of more than 100 bytes as large."""
-    browser.ask(f"import({module}).then(({{ sizes }}) => Object.assign(sizes, {{ whole: 100, part: 4099 }}))")
+    browser.ask("loaded('verify/filehash.js').then(({ sizes }) => Object.assign(sizes, { whole: 100, part: 4099 }))")
 
 
 def cancel_hashing(browser, ledger):
@@ -141,7 +141,7 @@ def cancel_hashing(browser, ledger):
 def search_page(browser, ledger, url):
     browser.call("Page.navigate", url=url + "#/search")
     browser.wait("document.getElementById('folder')")
-    hash_in_parts(browser, "'./verify/filehash.js'")
+    hash_in_parts(browser)
     cancel_hashing(browser, ledger)
     (ledger.folder / "sizes").mkdir()
     for size in (0, 100, 101, 119, 120, 128, 4098, 4099, 4100, 2 * 4099, 30000):
@@ -218,7 +218,7 @@ def offline_verifier(browser, ledger):
     registered = ledger.tally("log", "--json", subject="model/credit-scorer/version/2", type="version.registered")
     browser.call("Page.navigate", url=(ledger.folder / "verifier.html").as_uri())
     browser.wait("document.body?.dataset.ready")
-    hash_in_parts(browser, "addresses['verify/filehash.js']")
+    hash_in_parts(browser)
     receipt = ledger.folder / f"extracted/receipts/{json.loads(registered)['index']}.tlog-proof"
     browser.choose("files", receipt, ledger.trust)
     cancel_hashing(browser, ledger)

@@ -92,7 +92,7 @@ def crowd(site: Site) -> None:
             plain.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # ends with a reset
     for _ in range(20):
         gone = site.context().wrap_socket(site.connect(), server_hostname=NAME)
-        gone.sendall(b"GET /packaged/tweetnacl.js HTTP/1.1\r\nHost: %s\r\n\r\n" % NAME.encode() * 20)
+        gone.sendall(b"GET /verifier.js HTTP/1.1\r\nHost: %s\r\n\r\n" % NAME.encode() * 20)
         gone.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         gone.close()
     with contextlib.ExitStack() as stack:

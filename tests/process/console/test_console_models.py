@@ -223,7 +223,7 @@ def badge(pages):
     says("incidents", "success", "3 records verified")
     says("inventory", "neutral", "As the server reports it")
     says("record/1", "success", "1 record verified")
-    browser.ask("import('./receipts.js').then(({ useTrust }) => useTrust('local'))")  # it forgets the receipts
+    browser.ask("loaded('receipts.js').then(({ useTrust }) => useTrust('local'))")  # it forgets the receipts
     with pages.failing("api/receipt", "E_QUORUM", "no node answers"):
         says("incidents", "warning", "3 of 3 records unverified")
     with browser.spoilt("/api/log", lambda body: body.replace(b"SEVERITY_LOW", b"SEVERITY_HIGH")):

@@ -19,6 +19,11 @@ CHROMIUM = shutil.which("chromium-headless-shell") or shutil.which("chromium")
 OPTIONS = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
            "--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-extensions",
            "--hide-scrollbars", "--remote-debugging-pipe"]
+# In each page, loaded('ui/dom.js') resolves to the exports of that module, once the console has started.
+LOADED = """globalThis.loaded = async (name) => {
+  while (!globalThis.tallyModules) await new Promise((resume) => setTimeout(resume, 10));
+  return tallyModules[name];
+};"""
 
 
 def has_chromium() -> bool:
@@ -60,6 +65,7 @@ class Browser:
         self.session = self.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
         for domain in "Page", "Runtime", "Network", "Log":
             self.call(domain + ".enable")
+        self.call("Page.addScriptToEvaluateOnNewDocument", source=LOADED)
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -24,7 +24,7 @@ TOO_COMPLEX = (">" * 200 + " deep", "a|" * 2000 + "\n" + "-|" * 2000 + "\n" + "b
 
 
 def rendered(browser, text):
-    return browser.ask(f"import('./ui/markdown.js').then(({{ markdown }}) => markdown({json.dumps(text)}).innerHTML)")
+    return browser.ask(f"loaded('ui/markdown.js').then(({{ markdown }}) => markdown({json.dumps(text)}).innerHTML)")
 
 
 def check_in(browser):

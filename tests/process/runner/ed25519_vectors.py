@@ -24,12 +24,13 @@ def read():
     return [Vector(name, key, r + s, verdict == "OK") for name, key, r, s, verdict in rows]
 
 
-def check_in(browser, url):
-    """Check the verdicts of the console at `url`, which the browser shows. Return their number."""
+def check_in(browser):
+    """Check the verdicts of the console that the browser shows. Return their number."""
     rows = read()
+    browser.wait("globalThis.tallyModules")
     verdicts = browser.ask(f"""(async () => {{
-        const {{ encode, unhex }} = await import('{url}verify/bytes.js');
-        const {{ verify }} = await import('{url}verify/ed25519.js');
+        const {{ encode, unhex }} = tallyModules['verify/bytes.js'];
+        const {{ verify }} = tallyModules['verify/ed25519.js'];
         return Promise.all({json.dumps(rows)}.map(
             ([, key, signature]) => verify(unhex(key, 32), encode('tally'), unhex(signature, 64))));
     }})()""")

@@ -1,7 +1,7 @@
 // Runs in a page of the console, and plays a compromised one for test_passkeys.py. It gets assertions from the browser
 // without checking them, changes what hostile.submit() is told to, and posts the result.
 (async () => {
-  const load = (/** @type {string} */ name) => import(`./${name}.js`);
+  const load = (/** @type {string} */ name) => /** @type {any} */ (globalThis).loaded(`${name}.js`);
   const { hex, sha256, toBase64, unhex } = await load('verify/bytes');
   const { askJson } = await load('api');
   const { passkeyHistory } = await load('sign/identity');

@@ -1,7 +1,7 @@
 // Runs in a page of the console that has a virtual authenticator. Returns the algorithms that the page offers at the
 // feature levels 4 and 5, and the type of each key that it finds in all the ways in which browsers return one.
 (async () => {
-  const load = (/** @type {string} */ name) => import(`./${name}.js`);
+  const load = (/** @type {string} */ name) => /** @type {any} */ (globalThis).loaded(`${name}.js`);
   const { create } = await load('sign/passkey');
   const { publicKeyOf } = await load('sign/attestation');
   /** @type {Record<string, number[]>} */

@@ -8,7 +8,7 @@
 #include "base/count.h"
 #include "base/os/file.h"
 
-/* Made by tools/CMakeLists.txt: `pages`, a row for each file. */
+/* Made by tools/console.cmake: `pages`, a row for each file. */
 #include "server/console/pages_table.h"
 
 const struct page *page_named(const char *name)
@@ -26,22 +26,15 @@ struct http_response page_response(const struct page *page, const struct http_re
                                       : http_response_copy(200, page->type, page->text);
 
     http_response_header(&answer, "ETag", page->etag);
-    http_response_header(&answer, "Cache-Control", "private, no-cache");
+    /* A shared cache must store nothing, because a proxy may restrict even these files, or add
+     * a person's cookie to the response. */
+    http_response_header(&answer, "Cache-Control",
+                         page->immutable ? "private, max-age=31536000, immutable"
+                                         : "private, no-cache");
     return answer;
 }
 
 /* ---- the verifier in one file ---------------------------------------------------------- */
-
-/* Each file depends only on those before it. */
-static const char *const parts[] = {
-    "event.proto",        "ledger.proto",       "packaged/tweetnacl.js",
-    "verify/bytes.js",    "verify/ed25519.js",  "verify/schema.js",
-    "verify/note.js",     "verify/chain.js",    "verify/client_data.js",
-    "verify/pubkey.js",   "verify/proof.js",    "verify/recovery.js",
-    "verify/receipt.js",  "ui/dom.js",          "ui/words.js",
-    "packaged/sha256.js", "verify/filehash.js", "verify/manifest.js",
-    "ui/modal.js",        "ui/ui.js",           "ui/progress.js",
-    "ui/hashing.js",      "ui/proof.js",        "verifier.js"};
 
 static void put_page(FILE *file, const char *name)
 {
@@ -63,19 +56,14 @@ static void put_verifier(FILE *file)
 
         if (strncmp(at, "<link ", 6) == 0) {
             (void)fputs("<meta http-equiv=\"Content-Security-Policy\" content=\"default-src "
-                        "'none'; script-src 'unsafe-inline' blob:; style-src 'unsafe-inline'\">"
+                        "'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'\">"
                         "\n<style>\n",
                         file);
             put_page(file, "style/style.css");
             (void)fputs("</style>\n", file);
         } else if (strncmp(at, "<script ", 8) == 0) {
-            for (size_t i = 0; i < COUNT(parts); i++) {
-                (void)fprintf(file, "<script type=\"text/plain\" id=\"%s\">\n", parts[i]);
-                put_page(file, parts[i]);
-                (void)fputs("</script>\n", file);
-            }
-            (void)fputs("<script>\n", file);
-            put_page(file, "inline.js");
+            (void)fputs("<script type=\"module\">\n", file);
+            put_page(file, "verifier.js");
             (void)fputs("</script>\n", file);
         } else {
             (void)fwrite(at, 1, size, file);

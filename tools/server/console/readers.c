@@ -205,7 +205,7 @@ static enum tally_err check_link(struct console_readers *readers, const char *fr
 static const char page_head[] =
     "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\">"
     "<meta name=\"viewport\" content=\"width=device-width\">"
-    "<title>Tally</title><link rel=\"stylesheet\" href=\"style.css\">"
+    "<title>Tally</title><link rel=\"stylesheet\" href=\"style/style.css\">"
     "<main><h1>";
 
 /* Builds a refusal: an HTML page if `page` is set, otherwise a text for a script to display. */
