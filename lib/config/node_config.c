@@ -335,6 +335,7 @@ enum tally_err node_config_read(struct config *config, struct node_config *ret_c
         .leader_priority = file.leader_priority.location.line != 0
                                ? (uint32_t)file.leader_priority.value
                                : NODE_PRIORITY_DEFAULT,
+        .sets_priority = file.leader_priority.location.line != 0,
         .log_level = index_of_choice(file.log.text, log_levels, NODE_LOG_INFO),
         .watch = file.watch.text,
         .rate_limits = file.rate_limits,
@@ -432,6 +433,9 @@ void node_config_print(const struct node_config *config, FILE *out)
         (void)fputs("tls:\n", out);
     print_tls(out, "peers", &config->tls_peers);
     print_tls(out, "clients", &config->tls_clients);
+    (void)fprintf(out,
+                  "# If the file has no leader_priority, a node at the leader site uses %d.\n",
+                  NODE_PRIORITY_LEADER_SITE);
     (void)fprintf(out, "leader_priority: %u\n", (unsigned)config->leader_priority);
     (void)fprintf(out, "memory_mib: %u\n", (unsigned)config->memory_mib);
     (void)fprintf(out, "profile: %s\nfuture_ms: %u\nlog: %s\n", profiles[config->profile],

@@ -92,7 +92,7 @@ struct node_config_reader {
 /* ---- node config ----------------------------------------------------------------------- */
 
 enum { NODE_MEMORY_MIB_MIN = 256, NODE_MEMORY_MIB_DEFAULT = 512 };
-enum { NODE_PRIORITY_DEFAULT = 50, NODE_PRIORITY_MAX = 100 };
+enum { NODE_PRIORITY_DEFAULT = 50, NODE_PRIORITY_LEADER_SITE = 75, NODE_PRIORITY_MAX = 100 };
 
 enum node_profile { NODE_PROFILE_LAN, NODE_PROFILE_WAN };
 enum node_log_level { NODE_LOG_DEBUG, NODE_LOG_INFO, NODE_LOG_WARNING, NODE_LOG_ERROR };
@@ -129,6 +129,7 @@ struct node_config {
     enum node_profile profile;
     uint64_t future_ms, memory_mib;
     uint32_t leader_priority;
+    bool sets_priority; /* otherwise the genesis's leader site raises the priority */
     enum node_log_level log_level;
     const char *watch; /* NULL: off */
     struct node_config_rates rate_limits;

@@ -60,9 +60,12 @@ struct node_setup {
     uint32_t election_ms, heartbeat_ms;
     uint32_t leader_priority; /* a leader hands over to a healthy voter with a higher one */
     uint64_t prefer_ms;       /* the shortest time for which that voter must be healthy */
-    uint64_t future_ms;       /* NODE_FUTURE_MS unless a test says otherwise */
-    uint64_t cache_size;      /* bytes of blocks in memory; uncommitted ones may exceed it */
-    uint64_t backlog_size;    /* bytes of unapplied blocks that would delay a check too long */
+    /* While the node is a member at `leader_site`, which may be empty, it has this priority. */
+    uint32_t site_priority;
+    char leader_site[LIMIT_NAME_SIZE + 1];
+    uint64_t future_ms;    /* NODE_FUTURE_MS unless a test says otherwise */
+    uint64_t cache_size;   /* bytes of blocks in memory; uncommitted ones may exceed it */
+    uint64_t backlog_size; /* bytes of unapplied blocks that would delay a check too long */
     /* The store cannot be written. The node serves reads from its current data, sends nothing
      * to other members and requests no jobs. */
     bool read_only;

@@ -9,6 +9,8 @@
  * - A leader that an operator chose against the priorities stays for the rest of its term.
  * - The fields are sent only from feature level 6 on, because older programs drop a message
  *   with an unknown field. */
+#include <string.h>
+
 #include "core/node_internal.h"
 #include "formats/event/feature.h"
 
@@ -17,6 +19,21 @@ enum {
     LASTED_MS = 600000,  /* leading for this long cancels a member's earlier attempts */
     CHECK_ELECTIONS = 2, /* election timeouts between checks of the voters */
 };
+
+/* A new member learns its site only when it applies the change that added it. */
+static uint32_t own_priority(const struct node *node)
+{
+    const struct publish_config *now = publish_now(node->publish);
+
+    for (uint32_t i = 0; i < now->cluster.members_count; i++) {
+        const struct ledger_member *member = &now->cluster.members[i];
+
+        if (member->id == now->self && node->config.leader_site[0] != '\0' &&
+            strcmp(member->site, node->config.leader_site) == 0)
+            return node->config.site_priority;
+    }
+    return node->config.leader_priority;
+}
 
 /* Return the record of a member, or NULL for a non-member. A change of membership that moves a
  * member to another position resets its record. */
@@ -45,7 +62,7 @@ static bool is_outranked(struct node *node, uint32_t id)
 {
     const struct raft_members *members = raft_members(node->raft);
     const struct contender *chosen = contender_of(node, id);
-    uint32_t highest = node->config.leader_priority;
+    uint32_t highest = own_priority(node);
 
     for (uint32_t i = 0; i < members->count; i++) {
         const struct contender *other = contender_of(node, members->ids[i]);
@@ -59,7 +76,7 @@ void node_prefer_fill(struct node *node, struct raft_message *message)
 {
     if (!level_has(node->level, FEATURE_LEADER_PRIORITY)) return;
     if (message->type == RAFT_APPEND_REPLY) {
-        message->priority = node->config.leader_priority;
+        message->priority = own_priority(node);
         message->ready = node_trouble(node) == TALLY_TROUBLE_NONE && !node_fit_slow(node);
     }
     if (message->type == RAFT_TIMEOUT_NOW)
@@ -117,7 +134,7 @@ static void check_voters(struct node *node)
         struct contender *voter = contender_of(node, members->ids[i]);
 
         if (!members->voters[i] || !has_waited(node, voter)) continue;
-        if (voter->priority > (best != NULL ? best->priority : node->config.leader_priority))
+        if (voter->priority > (best != NULL ? best->priority : own_priority(node)))
             best = voter;
     }
     node->prefer.checked_commit = raft_commit(node->raft);

@@ -28,6 +28,8 @@
 #include "config/node_config.h"
 #include "crypto/secret.h"
 #include "formats/event/feature.h"
+#include "formats/record/genesis.h"
+#include "ledger/read/read.h"
 #include "ledger/read/search_cache.h"
 #include "program/allocated.h"
 #include "program/region.h"
@@ -446,13 +448,24 @@ static void on_request(void *context, struct client_request *client)
                                 .arrived_ms = clock_monotonic_ms()});
 }
 
+/* A node whose first block is damaged must start, so it then goes without the preference. */
+static void read_leader_site(struct run *run, struct arena *arena, struct node_setup *setup)
+{
+    struct event genesis;
+
+    if (!run->config->sets_priority &&
+        ledger_read_event(run->store, 0, arena, &genesis, NULL) == TALLY_OK)
+        genesis_leader_site(&genesis, setup->leader_site);
+}
+
 static enum tally_err open_node(struct run *run, struct arena *arena, struct tally_diag *diag)
 {
-    const struct node_setup setup = {
+    struct node_setup setup = {
         .publish = &run->publish,
         .election_ms = run->election_ms,
         .heartbeat_ms = run->config->profile == NODE_PROFILE_WAN ? 200 : 30,
         .leader_priority = run->config->leader_priority,
+        .site_priority = NODE_PRIORITY_LEADER_SITE,
         .prefer_ms = NODE_PREFER_MS,
         .future_ms = run->config->future_ms,
         .cache_size = budget_get().recent_blocks,
@@ -474,6 +487,7 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
         setup.leader_priority != NODE_PRIORITY_DEFAULT)
         run_log(run, RUN_LOG_WARNING, "priority_ignored",
                 "why=\"leader_priority needs feature level 6; see 'tally cluster upgrade'\"");
+    read_leader_site(run, arena, &setup);
     run->random = secret_random_u64();
     err = node_open(&setup, &start, clock_monotonic_ms(), run->random, &run->node, diag);
     free(start.blocks);

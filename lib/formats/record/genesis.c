@@ -176,6 +176,17 @@ static struct bytes encode_file(uint64_t time_ms, struct bytes event,
     return canon_pack(&file, arena);
 }
 
+void genesis_leader_site(const struct event *event, char ret_site[LIMIT_NAME_SIZE + 1])
+{
+    enum { REASON_FIELD = 13, PREFIX_SIZE = sizeof GENESIS_LEADER_SITE - 1 };
+    const struct bytes reason = canon_find(event->bytes, REASON_FIELD);
+
+    ret_site[0] = '\0';
+    if (reason.size > PREFIX_SIZE && memcmp(reason.data, GENESIS_LEADER_SITE, PREFIX_SIZE) == 0)
+        (void)snprintf(ret_site, LIMIT_NAME_SIZE + 1, "%.*s", (int)(reason.size - PREFIX_SIZE),
+                       (const char *)reason.data + PREFIX_SIZE);
+}
+
 enum tally_err genesis_new(const struct genesis_spec *spec, struct arena *arena,
                            struct bytes *ret_file, struct tally_diag *diag)
 {
@@ -184,6 +195,7 @@ enum tally_err genesis_new(const struct genesis_spec *spec, struct arena *arena,
     ProtobufCMessage *config = NULL;
     struct tally_hash signers[LIMIT_GENESIS_SIGNERS];
     const struct bytes config_bytes = ledger_config_encode(spec->config, arena);
+    char reason[sizeof GENESIS_LEADER_SITE + LIMIT_NAME_SIZE];
     struct genesis checked;
     struct bytes encoded, file = {0};
     enum tally_err err;
@@ -215,6 +227,10 @@ enum tally_err genesis_new(const struct genesis_spec *spec, struct arena *arena,
     event.claimed_time_ms = spec->time_ms;
     event.payload_case = TALLY__EVENT__PAYLOAD_LEDGER_GENESIS;
     event.ledger_genesis = &payload;
+    if (spec->leader_site != NULL && spec->leader_site[0] != '\0') {
+        (void)snprintf(reason, sizeof reason, GENESIS_LEADER_SITE "%s", spec->leader_site);
+        event.reason = reason;
+    }
     /* No randomness: the same input gives the same genesis. */
     encoded =
         encode_event(event, spec->name, no_ledger.bytes, signers, spec->root_keys_count, arena);
@@ -387,6 +403,7 @@ enum tally_err genesis_decode(struct bytes file, struct arena *arena,
     const struct event_genesis *facts = &genesis->event.genesis;
     struct policy policy;
 
+    genesis_leader_site(&genesis->event, genesis->leader_site);
     err = check_envelope(genesis, diag);
     if (err == TALLY_OK) err = check_keys(facts, diag);
     /* Every node that supports the ledger's level must be able to apply its first policy. */

@@ -23,6 +23,10 @@
 
 enum { GENESIS_ORIGIN_SIZE = LIMIT_NAME_SIZE + 1 + 32 + 1 };
 
+/* The event's `reason` can name the site that should lead, after this prefix. */
+#define GENESIS_LEADER_SITE "leader-site."
+enum { GENESIS_LEADER_SITE_MAX = LIMIT_NAME_SIZE - (sizeof GENESIS_LEADER_SITE - 1) };
+
 /* The input for a new genesis. Keys are copied; texts are borrowed for the call. */
 struct genesis_spec {
     const char *name;
@@ -32,6 +36,7 @@ struct genesis_spec {
     struct bytes policy;                /* in force from the beginning; size 0: none */
     struct bytes sealed_log_key;        /* from genesis_key_new(); size 0: none */
     struct bytes reader_authorities;    /* PEM; size 0: anyone may read */
+    const char *leader_site;            /* NULL or empty: none */
     uint32_t root_threshold, stolen_keys;
     uint32_t root_keys_count;
     const uint8_t (*root_keys)[SIGN_PUBLIC_BYTES]; /* any order, each once */
@@ -45,6 +50,7 @@ struct genesis {
     struct bytes event_bytes;
     struct event event; /* decoded; event.genesis has the facts */
     struct ledger_config config;
+    char leader_site[LIMIT_NAME_SIZE + 1]; /* empty: none */
     uint32_t signers_count;
     struct batch_signer signers[LIMIT_GENESIS_SIGNERS]; /* verified; ascending by key id */
 };
@@ -60,6 +66,8 @@ TALLY_NODISCARD enum tally_err genesis_new(const struct genesis_spec *spec, stru
 TALLY_NODISCARD enum tally_err genesis_decode(struct bytes file, struct arena *arena,
                                               struct genesis *ret_genesis,
                                               struct tally_diag *diag);
+/* Copy the site that should lead from a genesis event. It is empty if the event names none. */
+void genesis_leader_site(const struct event *event, char ret_site[LIMIT_NAME_SIZE + 1]);
 /* Add one root key's signature. Errors: TALLY_E_SIGNERS (no root key), TALLY_E_CONFLICT (it
  * signed already), TALLY_E_NO_MEMORY, and those of the signer. */
 TALLY_NODISCARD enum tally_err genesis_sign(const struct genesis *genesis,

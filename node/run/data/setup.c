@@ -48,6 +48,7 @@ static const char config_text[] =
     "# advertise: tls+tcp://n1.example:7500   for the member line (default: listen.clients)\n"
     "# profile: lan           lan (default), or wan if the network often stalls for 150 ms\n"
     "# leader_priority: 50    0 to 100; the healthy voter with the highest value leads\n"
+    "#                        (default: 50, or 75 at the site of `tally setup --leader-site`)\n"
     "# future_ms: 5000        how far a block's time may be ahead of this node's clock\n"
     "# memory_mib: 512        memory budget in MiB; at least 256\n"
     "# log: info              debug, info (default), warning or error\n"

@@ -162,6 +162,8 @@ def check_second_run(network: Network, alice: Shell, bootstrap: str) -> None:
     passphrase = network.disk("n1") / "etc/tally/n1.passphrase"
     before = passphrase.read_bytes()
     alice.type(bootstrap)
+    check("was created without" in alice.type(f"{bootstrap} --leader-site=berlin", USAGE), "another leader site")
+    until(lambda: re.search(r"\bn2\b.*\bleader\b", alice.type("tally cluster status")), "the node in Paris leads")
     for place in ("/var/lib", "/mnt/missing"):
         check("mount other storage" in alice.type(f"{bootstrap} --backup={place}", 1), "no remedy")
     (network.disk(SERVER) / "var/lib/tally-backup/snapshots").unlink()
@@ -177,6 +179,7 @@ def check_failed_runs(network: Network, alice: Shell, bootstrap: str) -> None:
     check("n1 is 127.0.1.1" in alice.type(bootstrap.replace(NODES["n1"], "n1"), 1), "a node may listen on loopback")
     check("cannot log in" in alice.type(bootstrap.replace(NODES["n1"], "n9"), 1), "no cause")
     check("requires several" in alice.type(re.sub(r"--root-keys=\S+", "", bootstrap), USAGE), "no root keys")
+    check("no node is at the site 'pari'" in alice.type(f"{bootstrap} --leader-site=pari", USAGE), "an unknown site")
 
 
 def check_taken_port(alice: Shell, bootstrap: str) -> None:

@@ -5,6 +5,7 @@
 
 #include "auditor/cluster/publication.h"
 #include "auditor/explain/builtin_policies.h"
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/text/text.h"
 #include "config/genesis_config.h"
@@ -276,9 +277,42 @@ static enum tally_err finish_members(struct ledger_config *members, uint32_t lev
                : genesis_key_new(members, arena, ret_sealed);
 }
 
+static enum tally_err check_leader_site(const char *site, const struct ledger_config *members,
+                                        uint32_t level, struct tally_diag *diag)
+{
+    char names[160];
+    struct text sites = text_begin(names, sizeof names);
+    bool found = false;
+
+    if (site == NULL) return TALLY_OK;
+    for (uint32_t i = 0; i < members->members_count; i++) {
+        const struct ledger_member *member = &members->members[i];
+        uint32_t first = 0;
+
+        while (strcmp(members->members[first].site, member->site) != 0) first++;
+        if (first == i) text_put(&sites, "%s%s", i == 0 ? "" : ", ", member->site);
+        found = found || strcmp(member->site, site) == 0;
+    }
+    if (!found)
+        return fail(diag, TALLY_E_INVALID,
+                    "--leader-site: no node is at the site '%.64s'; choose one of %s", site,
+                    names);
+    if (strlen(site) > GENESIS_LEADER_SITE_MAX)
+        return fail(diag, TALLY_E_INVALID,
+                    "--leader-site: the site's name has more than %d characters; give "
+                    "'tallyd setup --site' a shorter one",
+                    (int)GENESIS_LEADER_SITE_MAX);
+    if (!level_has(level, FEATURE_LEADER_PRIORITY))
+        return fail(diag, TALLY_E_INVALID,
+                    "--leader-site requires feature level %d or later; raise --feature-level",
+                    FEATURE_LEVEL(FEATURE_LEADER_PRIORITY));
+    return TALLY_OK;
+}
+
 enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, struct bytes readers,
-                             uint64_t time_ms, struct arena *arena, struct bytes *ret_file,
-                             const char **ret_policy, struct tally_diag *diag)
+                             const char *leader_site, uint64_t time_ms, struct arena *arena,
+                             struct bytes *ret_file, const char **ret_policy,
+                             struct tally_diag *diag)
 {
     struct genesis_config file;
     struct ledger_config *members = arena_zalloc(arena, 1, sizeof *members);
@@ -316,7 +350,9 @@ enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, struct
     if (err != TALLY_OK) return err;
     if (config_result(config) != TALLY_OK) return TALLY_E_MALFORMED;
 
-    err = finish_members(members, level, stolen_keys, arena, &sealed, diag);
+    err = check_leader_site(leader_site, members, level, diag);
+    if (err == TALLY_OK)
+        err = finish_members(members, level, stolen_keys, arena, &sealed, diag);
     if (err != TALLY_OK) return err;
     const struct genesis_spec spec = {
         .name = file.name.text,
@@ -327,6 +363,7 @@ enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, struct
         .sealed_log_key = sealed,
         .reader_authorities =
             level_has(level, FEATURE_RECORDED_READERS) ? readers : (struct bytes){0},
+        .leader_site = leader_site,
         .root_threshold = (uint32_t)file.root.threshold.value,
         .stolen_keys = stolen_keys,
         .root_keys_count = file.root.keys.count,

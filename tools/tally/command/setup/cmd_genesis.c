@@ -70,6 +70,8 @@ static void print_genesis(struct cli *cli, const struct genesis *genesis)
     for (uint32_t i = 0; i < genesis->config.members_count; i++)
         cli_line(cli, "member", "%u %s at %s", genesis->config.members[i].id,
                  genesis->config.members[i].name, genesis->config.members[i].site);
+    if (genesis->leader_site[0] != '\0')
+        cli_line(cli, "leader", "preferably at %s", genesis->leader_site);
     for (uint32_t i = 0; i < facts->principals_count; i++)
         print_principal(cli, &facts->principals[i]);
     cli_line(
@@ -131,7 +133,7 @@ static enum tally_err run_new(struct cli *cli)
     enum tally_err err = config_open(path, &config, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = genesis_build(config, (uint32_t)cli_number(cli, "stolen-keys", 0), (struct bytes){0},
-                        clock_wall_ms(), cli->arena, &file, &policy, &diag);
+                        NULL, clock_wall_ms(), cli->arena, &file, &policy, &diag);
     if (err == TALLY_E_MALFORMED) (void)fputs(config_faults(config), cli->output->err);
     config_close(config);
     if (err == TALLY_E_MALFORMED) return err;

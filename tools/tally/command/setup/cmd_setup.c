@@ -81,14 +81,15 @@ static enum tally_err print_json(struct setup *setup)
     for (uint32_t i = 0; i < setup->genesis.config.members_count; i++)
         out_push(members, json_string(setup->genesis.config.members[i].name));
     return cli_json(
-        setup->cli, "{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o, s:o, s:s*, s:b, s:s*}", "name",
-        setup->genesis.event.genesis.name, "ledger_id",
+        setup->cli, "{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o, s:o, s:s*, s:b, s:s*, s:s*}",
+        "name", setup->genesis.event.genesis.name, "ledger_id",
         out_json_hash(setup->trust.ledger_id.bytes), "genesis", SETUP_GENESIS, "trust",
         SETUP_TRUST, "members", members, "keys", keys, "cluster", setup->cluster, "receipts",
         publication_json(&setup->margin), "sites", publication_sites_json(&setup->margin),
         "authority", is_restricted(setup) ? READER_FOLDER : NULL, REQUIREMENT_KEY,
         setup->trust.trust->needs_proofs, "server_config",
-        setup->server.url != NULL ? SERVER_FOLDER "/server.yaml" : NULL);
+        setup->server.url != NULL ? SERVER_FOLDER "/server.yaml" : NULL, "leader_site",
+        text_or_null(setup->genesis.leader_site));
 }
 
 /* Was the node set up with `tallyd setup --restrict-reading`? */
@@ -149,6 +150,7 @@ static enum tally_err print_result(struct setup *setup)
 {
     const struct ledger_config *config = &setup->genesis.config;
     struct cli *cli = setup->cli;
+    const char *leader_site = text_or_null(setup->genesis.leader_site);
     char keys[PEOPLE_MAX * (LIMIT_NAME_SIZE + 2)];
     struct text key = text_begin(keys, sizeof keys);
 
@@ -176,6 +178,7 @@ static enum tally_err print_result(struct setup *setup)
         cli_line(cli, "server", SERVER_FOLDER " (the configuration and secrets of %s)",
                  setup->server.url);
     }
+    if (leader_site != NULL) cli_line(cli, "leader", "preferably at %s", leader_site);
     publication_print(cli->output, &setup->margin);
     if (!cli_flag(cli, "production")) print_left_open(setup);
     print_starts(setup);
@@ -542,8 +545,8 @@ static enum tally_err build_genesis(struct setup *setup)
         config_open_text("setup", bytes_of(setup->yaml.to, setup->yaml.at), &config, &diag);
     if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
     err = genesis_build(config, (uint32_t)cli_number(setup->cli, "stolen-keys", 0),
-                        setup->authority.certificate, clock_wall_ms(), setup->cli->arena,
-                        &setup->file, &policy, &diag);
+                        setup->authority.certificate, cli_text(setup->cli, "leader-site"),
+                        clock_wall_ms(), setup->cli->arena, &setup->file, &policy, &diag);
     if (err == TALLY_E_MALFORMED) say_faults(setup->cli, config_faults(config));
     config_close(config);
     if (err == TALLY_E_MALFORMED) return TALLY_E_INVALID;
@@ -673,6 +676,9 @@ static const struct cli_option options[] = {
         "policy", "NAME|FILE",
         "policy to start with: 'default' (the default), 'small', 'pipeline', 'none' or a "
         "policy file"),
+    OPTION_TEXT("leader-site", "SITE",
+                "the site whose nodes should lead whenever one of them is healthy, as given to "
+                "'tallyd setup --site'; a node's own 'leader_priority' overrides it"),
     OPTION_NUMBER("stolen-keys", "F", 0, LIMIT_VOTERS - 1,
                   "number of compromised node keys that verification tolerates (default 0)"),
     OPTION_NUMBER(
