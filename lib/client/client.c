@@ -15,6 +15,7 @@
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/handle.h"
+#include "client/memo.h"
 #include "client/perform.h"
 #include "client/proof_age.h"
 #include "client/rpc/rpc.h"
@@ -204,6 +205,8 @@ const char *client_receive(struct tally_client *client, const struct sending *se
     if (same_connection && sending->fresh)
         barrier_note(&client->barrier, sending->request, &result->response, sending->connection,
                      sending->sent_ms);
+    if (result->response.code == TALLY_OK)
+        client->is_serial = result->response.pipeline_max <= 1;
     if (same_connection && result->response.pipeline_max > 0) {
         client->pipeline_connection = sending->connection;
         client->pipeline_max = result->response.pipeline_max;
@@ -523,6 +526,10 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
         .pause_ms = PAUSE_MS_FIRST,
     };
     enum tally_err err = forks_check(diag);
+
+    if (err == TALLY_OK && client->memo != NULL &&
+        memo_answer(client->memo, request, ret_result, &err, diag))
+        return err;
     if (err == TALLY_OK) err = encode(&call, is_fresh(client, request), diag);
 
     if (err != TALLY_OK) return err;

@@ -19,6 +19,7 @@ struct tally_client {
     struct members_tls tls;
     struct trust_memo trust_memo;
     struct barrier barrier;
+    struct memo *memo; /* NULL unless one is open */
     uint32_t timeout_ms;
     uint32_t proof_age_ms;
     uint32_t answer_ms;             /* a decaying maximum of the response times */
@@ -29,6 +30,7 @@ struct tally_client {
     uint64_t own_writes_until_ms; /* until then, plain reads do not move to a nearer node */
     uint64_t pipeline_connection; /* the connection whose node advertised `pipeline_max` */
     uint32_t pipeline_max;
+    bool is_serial; /* the last successful response advertised none */
     bool fresh, demands_newest;
     struct objections objections;
     char leader_url[LIMIT_URL_SIZE + 1]; /* from the last response, if it was forwarded */

@@ -1,9 +1,9 @@
 /* Implements client_perform_all(), which sends many reads without waiting for each response.
  *
  * A pipelined read gets one attempt, and only a conclusive response settles it. Whenever a
- * round leaves reads unsettled, the first of them goes through the retry loop of client.c, which
- * finds a node that works. The next round is half as large, because the cause may be a node that
- * is overloaded. Each iteration therefore settles at least one read. */
+ * round leaves reads unsettled, the first of them goes through the retry loop of client.c,
+ * which finds a node that works. The next round is half as large, because the cause may be a
+ * node that is overloaded. Each iteration therefore settles at least one read. */
 #include "base/count.h"
 #include "base/fail.h"
 #include "client/handle.h"

@@ -238,7 +238,8 @@ static enum tally_err read_started(struct records records, struct run *run)
     for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
         if (event->refs[i].rel == REL_BASE || event->refs[i].rel == REL_TRAINED_ON ||
             event->refs[i].rel == REL_PRODUCED_BY)
-            err = read_reference(records, &event->refs[i], run);
+            err = cluster_tolerate(records.cluster,
+                                   read_reference(records, &event->refs[i], run));
     return err;
 }
 
@@ -514,7 +515,7 @@ enum tally_err diff_add_training(struct records records, const struct diff_query
 {
     const json_t *from = query->from, *to = query->to;
     struct run old = {0}, new = {0};
-    enum tally_err err = read_run(records, from, &old);
+    enum tally_err err = cluster_tolerate(records.cluster, read_run(records, from, &old));
 
     if (err == TALLY_OK) err = read_run(records, to, &new);
     json_t *training = json_pack("{s:o*, s:o*, s:[], s:[], s:[]}", "from", run_json(&old), "to",

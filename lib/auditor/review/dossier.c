@@ -220,7 +220,7 @@ enum tally_err dossier_read_query(struct records records, const struct dossier_q
 
     *ret_dossier = NULL;
     if (err == TALLY_OK) err = add_registration(&work);
-    if (err == TALLY_OK) err = add_source(&work);
+    if (err == TALLY_OK) err = cluster_tolerate(records.cluster, add_source(&work));
     if (err == TALLY_OK) err = add_known(&work, query);
     if (err != TALLY_OK) return err;
     add_rejections(&work);

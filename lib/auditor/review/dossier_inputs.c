@@ -72,8 +72,8 @@ static enum tally_err add_referred(struct walk *walk, const struct event *event)
         const enum tally_err err =
             history_event(walk->records.cluster, &event->refs[i].event_hash,
                           walk->records.arena, &named, walk->records.diag);
-        if (err != TALLY_OK) return err;
-        add_input(walk, named.event.subject);
+        if (cluster_tolerate(walk->records.cluster, err) != TALLY_OK) return err;
+        if (err == TALLY_OK) add_input(walk, named.event.subject);
     }
     return TALLY_OK;
 }

@@ -241,6 +241,7 @@ enum tally_err dossier_results_add(struct dossier_work *work)
         --*left;
         err = add_result(work, &history, judged,
                          judged->deciding ? &dossier->results : &dossier->other_results);
+        err = cluster_tolerate(work->records.cluster, err);
     }
     if (known != &own && important_left > 0) dossier->judged_size = known->size;
     reverse(&dossier->results);

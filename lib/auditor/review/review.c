@@ -9,6 +9,7 @@
 #include "auditor/compromise/screening.h"
 #include "auditor/diff/diff.h"
 #include "auditor/log/cluster.h"
+#include "auditor/log/rehearsal.h"
 #include "auditor/review/review_names.h"
 #include "auditor/review/review_work.h"
 #include "base/text/text.h"
@@ -41,9 +42,6 @@ static bool is_brief(const struct review_query *query, const struct review *revi
            (!query->summarised || review->requests_count > SUMMARISED_MAX);
 }
 
-typedef enum tally_err review_step(const struct review_work *work,
-                                   struct review_request *request);
-
 static enum tally_err for_each_request(const struct review_work *work, struct review *review,
                                        review_step *step)
 {
@@ -51,7 +49,7 @@ static enum tally_err for_each_request(const struct review_work *work, struct re
 
     for (size_t i = 0; i < review->requests_count && err == TALLY_OK; i++) {
         arena_reset(work->records.arena);
-        err = step(work, &review->requests[i]);
+        err = cluster_tolerate(work->records.cluster, step(work, &review->requests[i]));
     }
     return err;
 }
@@ -96,11 +94,12 @@ static enum tally_err read_passes(struct review_work work, struct review **ret_r
     if (err == TALLY_OK) err = review_list(&work, review);
     own.only_concerns |= query->summarised && is_list(query, review);
     if (err == TALLY_OK) err = choose_store(&work);
-    if (err == TALLY_OK && !is_brief(query, review)) err = add_facts(&work, review);
-    if (err == TALLY_OK && query->with_documents) {
+    if (err == TALLY_OK && query->with_documents)
         review->names = review_names_open(cluster_of(work.client), work.store);
+    work.store = rehearsal_store(work.records.cluster, work.store);
+    if (err == TALLY_OK && !is_brief(query, review)) err = add_facts(&work, review);
+    if (err == TALLY_OK && query->with_documents)
         err = for_each_request(&work, review, review_add_documents);
-    }
     if (work.known != NULL) work.records.cluster.calls->free_result(work.known);
     arena_close(work.records.arena);
     if (err != TALLY_OK) {
@@ -111,6 +110,26 @@ static enum tally_err read_passes(struct review_work work, struct review **ret_r
     return TALLY_OK;
 }
 
+struct reading {
+    struct review_work work;
+    struct review **ret_review;
+};
+
+static enum tally_err read_or_rehearse(void *context, bool is_rehearsal)
+{
+    const struct reading *reading = context;
+    struct review_work work = reading->work;
+    struct tally_diag diag = {""};
+    struct review *discarded = NULL;
+
+    if (!is_rehearsal) return read_passes(work, reading->ret_review);
+    work.records.diag = &diag;
+    const enum tally_err err = read_passes(work, &discarded);
+
+    review_close(discarded);
+    return err;
+}
+
 enum tally_err review_read(struct tally_client *client, const struct review_query *query,
                            struct review **ret_review, struct tally_diag *diag)
 {
@@ -119,8 +138,10 @@ enum tally_err review_read(struct tally_client *client, const struct review_quer
         .client = client,
         .records = {.cluster = cluster_of(client), .diag = diag},
     };
+    struct reading reading = {work, ret_review};
 
-    return read_passes(work, ret_review);
+    return rehearse_and_read(work.records.cluster, query->documents_client, read_or_rehearse,
+                             &reading);
 }
 
 enum tally_err review_read_past(struct tally_client *client, struct cluster past,

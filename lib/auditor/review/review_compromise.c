@@ -185,7 +185,7 @@ static void add_warnings(const struct review_work *work, struct review_request *
 enum tally_err review_add_compromises(const struct review_work *work,
                                       struct review_request *request)
 {
-    if (work->authorities == NULL) return TALLY_OK;
+    if (work->authorities == NULL || request->facts == NULL) return TALLY_OK;
     struct basis basis = {work->records, region_open(),
                           .since = authorities_since(work->authorities)};
     const struct survivors_source source = {work->records.cluster, basis.region,

@@ -9,6 +9,7 @@
 #include "auditor/review/dossier_usage.h"
 #include "auditor/review/review_work.h"
 #include "auditor/review/stopped_prompts.h"
+#include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "formats/event/event_values.h"
@@ -79,6 +80,7 @@ static enum tally_err add_comparison(const struct review_work *work,
     };
 
     err = renewal_read(work->records, &renewal, work->region, &request->last_approval);
+    err = cluster_tolerate(work->records.cluster, err);
     if (err == TALLY_OK) err = add_active(work, request, &usage);
     if (err != TALLY_OK) return err;
 
@@ -222,6 +224,8 @@ static void warn_of_misses(const struct review_work *work, struct review_request
 
 enum tally_err review_add_facts(const struct review_work *work, struct review_request *request)
 {
+    static review_step *const steps[] = {add_comparison, warn_of_source, warn_of_base,
+                                         review_add_likely_origin, warn_of_stopped_prompts};
     const struct review_heading *heading = &request->heading;
     const struct dossier_query query = {
         .version = heading->version,
@@ -235,11 +239,8 @@ enum tally_err review_add_facts(const struct review_work *work, struct review_re
     enum tally_err err =
         dossier_read_query(work->records, &query, work->region, &request->facts);
 
-    if (err == TALLY_OK) err = add_comparison(work, request);
-    if (err == TALLY_OK) err = warn_of_source(work, request);
-    if (err == TALLY_OK) err = warn_of_base(work, request);
-    if (err == TALLY_OK) err = review_add_likely_origin(work, request);
-    if (err == TALLY_OK) err = warn_of_stopped_prompts(work, request);
+    for (size_t i = 0; i < COUNT(steps) && err == TALLY_OK; i++)
+        err = cluster_tolerate(work->records.cluster, steps[i](work, request));
     if (err == TALLY_OK) warn_of_misses(work, request);
     return err;
 }

@@ -23,6 +23,10 @@ struct review_work {
     const struct tally_approvals_result *known;
 };
 
+/* Adds something to a request. */
+typedef enum tally_err review_step(const struct review_work *work,
+                                   struct review_request *request);
+
 /* Like review_read(), but through `past` (past_cluster.h), and for the request `asked` even if
  * it was stuck. The query must be `unrequested`, so that the review has exactly one request. */
 TALLY_NODISCARD enum tally_err review_read_past(

@@ -349,7 +349,7 @@ static enum tally_err take_stop(void *context, const struct history_event *item)
     if (err == TALLY_OK) err = open_files(search, version, &stopped);
     if (err == TALLY_OK) compare(search, &stopped);
     region_close(stopped.region);
-    return err;
+    return cluster_tolerate(search->records.cluster, err);
 }
 
 /* Compares the stopped versions of a model, or of all models if `model` is NULL. */

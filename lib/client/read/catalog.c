@@ -379,10 +379,11 @@ static enum tally_err ask_about_each(const struct reading *reading, size_t envir
         enum tally_err err =
             cluster.calls->answer(cluster.client, &question, &answer, reading->diag);
 
-        if (err != TALLY_OK) return err;
-        err = catalog_put_answer(state, answer, reading->arena);
-        cluster.calls->free_result(answer);
-        if (err != TALLY_OK) return err;
+        if (err == TALLY_OK) {
+            err = catalog_put_answer(state, answer, reading->arena);
+            cluster.calls->free_result(answer);
+        }
+        if (cluster_tolerate(cluster, err) != TALLY_OK) return err;
     }
     return TALLY_OK;
 }

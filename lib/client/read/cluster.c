@@ -4,6 +4,7 @@
 #include <tally/event.h>
 
 #include "base/fail.h"
+#include "client/memo.h"
 
 /* One attempt gets a quarter of this, which covers a node's search for effects. */
 enum { STOP_DRY_RUN_MS = 10000 };
@@ -64,6 +65,7 @@ const struct cluster_calls cluster_client_calls = {
     .set_terms = client_set_terms,
     .next_node = client_next_node,
     .trust_memo = client_trust_memo,
+    .is_real = true,
 };
 
 struct client_terms cluster_terms(struct cluster cluster)
@@ -87,6 +89,33 @@ struct trust_memo *cluster_trust_memo(struct cluster cluster)
 void cluster_next_node(struct cluster cluster)
 {
     if (cluster.calls->next_node != NULL) cluster.calls->next_node(cluster.client);
+}
+
+void cluster_scope_begin(struct cluster cluster)
+{
+    if (cluster.client != NULL && cluster.calls->is_real) client_scope_begin(cluster.client);
+}
+
+void cluster_scope_end(struct cluster cluster)
+{
+    if (cluster.client != NULL && cluster.calls->is_real) client_scope_end(cluster.client);
+}
+
+void cluster_scope_renew(struct cluster cluster)
+{
+    if (cluster.client != NULL && cluster.calls->is_real) client_scope_renew(cluster.client);
+}
+
+bool cluster_rehearses(struct cluster cluster)
+{
+    return cluster.calls->is_real && memo_rehearses(cluster.client);
+}
+
+enum tally_err cluster_tolerate(struct cluster cluster, enum tally_err err)
+{
+    if (err == TALLY_OK || !cluster_rehearses(cluster)) return err;
+    memo_note_error(cluster.client);
+    return TALLY_OK;
 }
 
 enum tally_err cluster_search(struct cluster cluster, const struct tally_log_query *query,

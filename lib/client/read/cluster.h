@@ -42,6 +42,8 @@ struct cluster_calls {
     __typeof__(client_set_terms) *set_terms;
     __typeof__(client_next_node) *next_node;
     __typeof__(client_trust_memo) *trust_memo;
+    /* The client is a real one, so it can have a scope and a memo. */
+    bool is_real;
 };
 extern const struct cluster_calls cluster_client_calls; /* the real client */
 
@@ -50,11 +52,23 @@ struct cluster {
     struct tally_client *client;
 };
 
-/* Call the last four functions of the table, if it has them. */
+/* Call the functions of client/terms.h, if the table has them. */
 struct client_terms cluster_terms(struct cluster cluster);
 void cluster_set_terms(struct cluster cluster, struct client_terms terms);
 void cluster_next_node(struct cluster cluster);
 struct trust_memo *cluster_trust_memo(struct cluster cluster);
+/* These three also accept a cluster without a client. */
+void cluster_scope_begin(struct cluster cluster);
+void cluster_scope_end(struct cluster cluster);
+void cluster_scope_renew(struct cluster cluster);
+
+/* Return true during a rehearsal (client/memo.h). */
+bool cluster_rehearses(struct cluster cluster);
+/* Return TALLY_OK during a rehearsal, where a lacking read may be the cause of `err`, and
+ * otherwise `err`. Use it between steps that do not depend on each other, so that one rehearsal
+ * finds the reads of them all. The next step must not use what the failed one should have
+ * set. */
+TALLY_NODISCARD enum tally_err cluster_tolerate(struct cluster cluster, enum tally_err err);
 
 /* Read a page of records with a filter. Errors: those of tally_client_log(), and TALLY_E_LEVEL
  * without a message if the node is too old for that. */

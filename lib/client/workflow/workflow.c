@@ -583,6 +583,15 @@ enum tally_err workflow_value(struct workflow_run *run, const struct event_field
 
 /* ---- the payload ------------------------------------------------------------------------- */
 
+bool workflow_ask(const struct workflow_run *run, const char *question)
+{
+    const struct command_context *context = run->context;
+
+    if (context->ask == NULL) return false;
+    cluster_scope_renew(run->cluster); /* the ledger moves on while the person thinks */
+    return context->ask(context->context, question);
+}
+
 bool workflow_has(const struct workflow_run *run, const char *field)
 {
     return json_object_get(run->payload, field) != NULL;
@@ -889,7 +898,7 @@ static void keep_recorded_flag(struct workflow_run *run)
                  run->subject);
 }
 
-enum tally_err workflow_make(struct workflow_run *run)
+static enum tally_err make_event(struct workflow_run *run)
 {
     const char *id = hub_id_of_subject(run);
     enum tally_err err =
@@ -923,6 +932,21 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK && run->row->type == EVENT_EVALUATION_RECORDED && run->repeated == NULL)
         err = find_test_data(run);
     return err == TALLY_OK ? workflow_screen_staged(run) : err;
+}
+
+bool workflow_shares_barrier(const struct workflow *row)
+{
+    return row->type != EVENT_ERASURE_REQUESTED && row->type != EVENT_ERASURE_EXECUTED;
+}
+
+enum tally_err workflow_make(struct workflow_run *run)
+{
+    if (!workflow_shares_barrier(run->row)) return make_event(run);
+    cluster_scope_begin(run->cluster);
+    const enum tally_err err = make_event(run);
+
+    cluster_scope_end(run->cluster);
+    return err;
 }
 
 enum tally_err workflow_encode(const struct workflow_run *run, size_t signers_count,

@@ -157,6 +157,10 @@ bool workflow_is_none(const struct workflow *row, const struct event_field *fiel
                       const char *text);
 bool workflow_word_in(const char *words, const char *word); /* `words` may be NULL */
 
+/* Return whether the reads for this command may be in a scope (client/terms.h). An erasure
+ * cannot be undone, so each of its reads is linearizable. */
+bool workflow_shares_barrier(const struct workflow *row);
+
 /* ---- values ------------------------------------------------------------------------------ */
 
 /* Expand a bare name or a full subject to a subject of this kind. For a version,
@@ -181,6 +185,9 @@ TALLY_NODISCARD enum tally_err workflow_value(struct workflow_run *run,
 /* ---- for the callbacks ------------------------------------------------------------------- */
 
 bool workflow_has(const struct workflow_run *run, const char *field);
+/* Put a question to the person. Returns false unless the answer is yes, and also if nobody can
+ * be asked. */
+bool workflow_ask(const struct workflow_run *run, const char *question);
 /* Is the payload's field absent, or does it have this hash? */
 bool workflow_allows(const struct workflow_run *run, const char *field, const uint8_t hash[32]);
 

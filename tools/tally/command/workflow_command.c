@@ -70,6 +70,7 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     submit->may_yield = submit->options.once && !submit->options.dry_run && !is_out_taken &&
                         yields + 1 < ONCE_ATTEMPTS_MAX;
     run->cluster = cluster_of(submit->client);
+    if (workflow_shares_barrier(row)) cluster_scope_begin(run->cluster); /* until the close */
     run->arena = submit->arena;
     run->signer = &submit->actor;
     run->before = submit->has_pending ? &submit->pending.event : NULL;

@@ -259,6 +259,7 @@ static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask
         explain_preview(submit->output, &(struct preview){submit->client, submit->arena,
                                                           &submit->pending.event, result});
     if (!submit->has_key || submit->resumed) return TALLY_OK;
+    if (result->changes_approved) cluster_scope_renew(cluster_of(submit->client));
     return confirm_changes(submit->output, result);
 }
 

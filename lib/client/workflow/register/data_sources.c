@@ -389,8 +389,7 @@ static enum tally_err offer_source(const struct linking *linking, const char *so
                  subject, source, missed, text_last_segment(source), reason);
     (void)snprintf(question, sizeof question, "Was %s made from %s, and should it say so?",
                    subject, source);
-    if (!may_ask || context->ask == NULL || !context->ask(context->context, question))
-        return TALLY_OK;
+    if (!may_ask || !workflow_ask(linking->run, question)) return TALLY_OK;
     const enum tally_err err = add_source(linking, source);
 
     relative_of(linking, source)->is_descendant = true;
@@ -517,7 +516,7 @@ static enum tally_err offer_split(const struct conversion *conversion, const cha
         split, conversion->source->subject, run->subject, text_last_segment(split));
     (void)snprintf(question, sizeof question, "Does %s include the data of %s?", run->subject,
                    split);
-    if (context->ask == NULL || !context->ask(context->context, question)) return TALLY_OK;
+    if (!workflow_ask(run, question)) return TALLY_OK;
     return out_insert_sorted(workflow_list(run->payload, shares_field), split)
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;

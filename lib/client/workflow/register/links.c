@@ -551,7 +551,6 @@ static void warn_if_untraced(const struct linker *linker)
 /* Ask whether to declare the link and, if not, whether to sign without it. */
 static enum tally_err ask(const struct linker *linker, const char *options, bool *ret_declares)
 {
-    const struct command_context *context = linker->run->context;
     const struct link *link = &linker->link;
     char question[2 * WORDS_SIZE];
 
@@ -562,11 +561,11 @@ static enum tally_err ask(const struct linker *linker, const char *options, bool
     else
         (void)snprintf(question, sizeof question,
                        "This version names no source. Was it converted from %s?", link->origin);
-    *ret_declares = context->ask(context->context, question);
+    *ret_declares = workflow_ask(linker->run, question);
     if (*ret_declares || linker->version.version_registered.run[0] != '\0' ||
-        context->ask(context->context, "Sign it without that link?"))
+        workflow_ask(linker->run, "Sign it without that link?"))
         return TALLY_OK;
-    return context_failf(context, TALLY_E_SIGNERS,
+    return context_failf(linker->run->context, TALLY_E_SIGNERS,
                          "nothing was signed; name what the version was made from with "
                          "--converts, --merges or --trained-on");
 }

@@ -245,8 +245,7 @@ enum tally_err same_weights_tell(struct workflow_run *run)
     if (is_shared) warn(&owners);
     arena_close(owners.arena);
     if (!is_shared || run->earlier != NULL || context->ask == NULL ||
-        context->ask(context->context,
-                     "Findings against this version can stop other models. Register it?"))
+        workflow_ask(run, "Findings against this version can stop other models. Register it?"))
         return TALLY_OK;
     return context_failf(context, TALLY_E_SIGNERS,
                          "nothing was signed, because the answer was not 'yes'");

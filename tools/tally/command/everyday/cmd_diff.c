@@ -3,33 +3,39 @@
 
 #include "auditor/diff/diff.h"
 #include "auditor/diff/diff_print.h"
+#include "auditor/log/rehearsal.h"
 #include "auditor/review/dossier_compare.h"
+#include "base/text/text.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
+#include "command/rehearsed.h"
 
-static enum tally_err run(struct cli *cli)
+struct versions {
+    char from[LIMIT_SUBJECT_SIZE + 1]; /* "": nothing */
+    char to[LIMIT_SUBJECT_SIZE + 1];
+};
+
+static enum tally_err compare(struct cli *cli, const void *context, bool is_rehearsal)
 {
-    char versions[2][LIMIT_SUBJECT_SIZE + 1];
-    const uint32_t count = cli->arguments_count;
+    const struct versions *versions = context;
     const bool restricted = cli_flag(cli, "no-documents");
     const struct documents *store = NULL;
     struct tally_diag diag = {""};
     struct documents chosen;
     json_t *diff = NULL;
-    enum tally_err err = options_use_key(cli);
+    enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; err == TALLY_OK && i < count; i++)
-        err = workflow_subject(&cli->context, "version", SUBJECT_VERSION, cli->arguments[i],
-                               versions[i]);
-    if (err == TALLY_OK) err = options_connect(cli, true);
-    if (err != TALLY_OK) return err;
     if (!restricted)
         err = diff_choose_store(cli->cluster.client, cli->context.documents,
                                 cli_text(cli, "documents"), &chosen, &store, &diag);
     if (err == TALLY_OK)
-        err = dossier_diff(cli->cluster.client, count == 2 ? versions[0] : NULL,
-                           versions[count == 2], store, restricted, &diff, &diag);
+        err = dossier_diff(cli->cluster.client, text_or_null(versions->from), versions->to,
+                           rehearsal_store(cli->cluster, store), restricted, &diff, &diag);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
+    if (is_rehearsal) {
+        json_decref(diff);
+        return TALLY_OK;
+    }
     if (cli_flag(cli, "json")) return out_json(cli->output, diff);
     const json_t *from = json_object_get(cli_keep(cli, diff), "from");
 
@@ -39,6 +45,19 @@ static enum tally_err run(struct cli *cli)
     diff_print(cli->output->out, diff, cli_flag(cli, "lines") ? DIFF_LINES : DIFF_WHOLE);
     diff_print_origins(cli->output, diff, DIFF_WHOLE);
     return TALLY_OK;
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    const uint32_t count = cli->arguments_count;
+    struct versions versions = {"", ""};
+    enum tally_err err = options_use_key(cli);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < count; i++)
+        err = workflow_subject(&cli->context, "version", SUBJECT_VERSION, cli->arguments[i],
+                               i + 1 < count ? versions.from : versions.to);
+    if (err == TALLY_OK) err = options_connect(cli, true);
+    return err == TALLY_OK ? rehearsed_run(cli, compare, &versions) : err;
 }
 
 static const struct cli_option options[] = {

@@ -10,6 +10,7 @@
 #include "client/read/catalog_json.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
+#include "command/rehearsed.h"
 
 enum { SCREEN_ROWS = 20 }; /* the rows that a terminal gets without --all */
 
@@ -226,11 +227,23 @@ static void print_list(struct cli *cli, const struct catalog *catalog)
 
 /* ---- the command ---- */
 
-static enum tally_err run_list(struct cli *cli)
+static enum tally_err list(struct cli *cli, const void *query, bool is_rehearsal)
 {
     struct tally_diag diag = {""};
-    char model[LIMIT_SUBJECT_SIZE + 1] = "";
     struct catalog catalog;
+    const enum tally_err err =
+        catalog_read(cli->cluster, query, region_arena(cli->region), &catalog, &diag);
+
+    if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
+    if (is_rehearsal) return TALLY_OK;
+    if (cli_flag(cli, "json")) return out_json(cli->output, catalog_json(&catalog));
+    print_list(cli, &catalog);
+    return TALLY_OK;
+}
+
+static enum tally_err run_list(struct cli *cli)
+{
+    char model[LIMIT_SUBJECT_SIZE + 1] = "";
 
     if (cli->arguments_count > 0) {
         const char *name = workflow_bare_name(SUBJECT_MODEL, cli->arguments[0]);
@@ -240,18 +253,14 @@ static enum tally_err run_list(struct cli *cli)
                 cli, "'%s' is not the name of a model; for a version, use 'tally show'", name);
         (void)snprintf(model, sizeof model, "model/%s", name);
     }
-    enum tally_err err = options_connect(cli, true);
+    const enum tally_err err = options_connect(cli, true);
 
     if (err != TALLY_OK) return err;
     const struct catalog_query query = {.subject = text_or_null(model),
                                         .environment = workflow_environment(&cli->context),
                                         .with_serving = true};
 
-    err = catalog_read(cli->cluster, &query, region_arena(cli->region), &catalog, &diag);
-    if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
-    if (cli_flag(cli, "json")) return out_json(cli->output, catalog_json(&catalog));
-    print_list(cli, &catalog);
-    return TALLY_OK;
+    return rehearsed_run(cli, list, &query);
 }
 
 static const struct cli_option list_options[] = {

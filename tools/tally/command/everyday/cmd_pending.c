@@ -10,6 +10,7 @@
 #include "client/workflow/workflow.h"
 #include "command/everyday/pending_signatures.h"
 #include "command/options.h"
+#include "command/rehearsed.h"
 
 /* ---- a decided review ---- */
 
@@ -98,8 +99,9 @@ static void mention_decided(struct cli *cli, const struct review_query *query)
              review_decision_word(decisions.chosen->kind));
 }
 
-static enum tally_err print_pending(struct cli *cli, const struct review_query *query)
+static enum tally_err print_pending(struct cli *cli, const void *context, bool is_rehearsal)
 {
+    const struct review_query *query = context;
     const bool as_json = cli_flag(cli, "json");
     struct tally_diag diag = {""};
     struct review *review = NULL;
@@ -108,7 +110,8 @@ static enum tally_err print_pending(struct cli *cli, const struct review_query *
 
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     const char *note = NULL;
-    json_t *signatures = pending_signatures_read(cli, query, &note);
+    json_t *signatures =
+        is_rehearsal ? cli_keep(cli, json_array()) : pending_signatures_read(cli, query, &note);
 
     if (as_json) {
         err = review_json(review, &json, &diag);
@@ -162,7 +165,7 @@ static enum tally_err run(struct cli *cli)
     if (decided) return print_decided(cli, &query);
     if (cli_flag(cli, "key")) (void)snprintf(me, sizeof me, "principal/%s", cli->key.name);
     if (query.person == NULL) query.person = me;
-    return print_pending(cli, &query);
+    return rehearsed_run(cli, print_pending, &query);
 }
 
 static const struct cli_option options[] = {

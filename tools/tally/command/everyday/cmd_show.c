@@ -19,6 +19,7 @@
 #include "client/read/catalog_json.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
+#include "command/rehearsed.h"
 #include "crypto/hash.h"
 #include "gate/check/gate.h"
 #include "governance/eligibility/provenance.h"
@@ -44,6 +45,7 @@ struct show_refusal {
 
 struct show {
     struct cli *cli;
+    bool is_rehearsal; /* it then has no `environments` */
     struct tally_gate gate;
     struct history_policy policy;
     struct tally_diag diag;
@@ -86,13 +88,29 @@ static bool is_retracted(const struct dossier *dossier)
 }
 
 /* Ending a finding cannot restore a retracted version, so it has the steps of a retired one. */
-static enum tally_err add_steps(struct show *show, struct show_environment *environment)
+static enum tally_err find_steps(struct show *show, const struct catalog_state *state,
+                                 struct tally_answer cause, struct next_steps *ret_steps)
 {
     const struct next_steps_query query = steps_query(show);
-    struct tally_answer cause = *environment->result->answer;
 
     if (is_retracted(show->dossier)) cause.reason = "retired";
-    return next_steps_find(&query, environment->state, &cause, &environment->steps);
+    return next_steps_find(&query, state, &cause, ret_steps);
+}
+
+/* The gate remembers stops, so a rehearsal reads the steps for the node's unverified answer. */
+static enum tally_err rehearse_steps(struct show *show, const struct catalog_state *state,
+                                     const struct tally_question *question)
+{
+    const struct cluster cluster = show->cli->cluster;
+    const struct tally_answer *answer = NULL;
+    struct next_steps steps = {0};
+    enum tally_err err = cluster.calls->answer(cluster.client, question, &answer, &show->diag);
+
+    if (err != TALLY_OK) return err;
+    show->inputs_count = (uint32_t)answer->inputs_count;
+    err = find_steps(show, state, *answer, &steps);
+    cluster.calls->free_result(answer);
+    return err;
 }
 
 /* The gate's answer replaces the unverified one that the state has from the catalog. */
@@ -101,6 +119,8 @@ static enum tally_err add_environment(struct show *show, struct catalog_state *s
     const struct cli *cli = show->cli;
     const struct tally_question question = {
         .check = {.environment = state->environment, .version = show->subject}};
+
+    if (show->is_rehearsal) return rehearse_steps(show, state, &question);
     struct show_environment *environment =
         REGION_PUSH(cli->region, show->environments, show->environments_count);
     enum tally_err err = gate_check(cli->cluster, &show->gate, &question, NULL,
@@ -112,7 +132,7 @@ static enum tally_err add_environment(struct show *show, struct catalog_state *s
     environment->state = state;
     show->inputs_count = (uint32_t)answer->inputs_count;
     err = catalog_put_answer(state, answer, region_arena(cli->region));
-    if (err == TALLY_OK) err = add_steps(show, environment);
+    if (err == TALLY_OK) err = find_steps(show, state, *answer, &environment->steps);
     return err;
 }
 
@@ -178,7 +198,8 @@ static enum tally_err add_periods(struct show *show)
         query.subject = reader.likely_version = show->subject;
         event_terms_add(&query.roots, region_arena(cli->region), term_of_digest(root));
     }
-    const enum tally_err err = service_reader_list(&reader, &query, &show->periods);
+    const enum tally_err err =
+        cluster_tolerate(cli->cluster, service_reader_list(&reader, &query, &show->periods));
 
     return err == TALLY_OK ? undeployed_page_read(&reader, &query, root, &show->undeployed)
                            : err;
@@ -269,6 +290,10 @@ static enum tally_err show_read(struct show *show)
     struct catalog catalog;
     enum tally_err err = read_catalog(cli, show->subject, &catalog, &show->diag);
 
+    if (err != TALLY_OK && show->is_rehearsal) { /* these need nothing from the catalog */
+        (void)add_dossier(show);
+        (void)!history_policy_now(cli->cluster, cli->arena, &show->policy, &show->diag);
+    }
     if (err == TALLY_E_NOT_FOUND && names_other_subject(argument, &catalog))
         return read_other_subject(show, argument);
     if (err != TALLY_OK) return err;
@@ -278,7 +303,7 @@ static enum tally_err show_read(struct show *show)
     if (err == TALLY_OK)
         err = history_policy_now(cli->cluster, cli->arena, &show->policy, &show->diag);
     for (size_t i = 0; i < show->version->states_count && err == TALLY_OK; i++)
-        err = add_environment(show, &show->version->states[i]);
+        err = cluster_tolerate(cli->cluster, add_environment(show, &show->version->states[i]));
     if (err == TALLY_OK) err = add_lineage_warning(show);
     if (err == TALLY_OK) err = add_periods(show);
     return err;
@@ -433,6 +458,27 @@ static void print_version(struct output *output, const struct show *show)
 
 /* ---- the command ---- */
 
+/* The context is a struct show with the subject and the gate. */
+static enum tally_err read_and_print(struct cli *cli, const void *context, bool is_rehearsal)
+{
+    struct show show = *(const struct show *)context;
+
+    show.is_rehearsal = is_rehearsal;
+    enum tally_err err = show_read(&show);
+
+    if (is_rehearsal) return err;
+    if (err != TALLY_OK)
+        err = cluster_fail(cli->output, err, &show.diag);
+    else if (cli_flag(cli, "json"))
+        err = out_json(cli->output, show_json(&show));
+    else if (show.endpoint != NULL)
+        print_endpoint(cli->output, &show);
+    else
+        print_version(cli->output, &show);
+    show_free(&show);
+    return err;
+}
+
 static enum tally_err run(struct cli *cli)
 {
     struct show show = {.cli = cli, .diag = {""}};
@@ -448,17 +494,7 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = options_connect(cli, true);
     if (err != TALLY_OK) return err;
     show.gate = (struct tally_gate){.trust = trust.data, .trust_size = trust.size};
-    err = show_read(&show);
-    if (err != TALLY_OK)
-        err = cluster_fail(cli->output, err, &show.diag);
-    else if (cli_flag(cli, "json"))
-        err = out_json(cli->output, show_json(&show));
-    else if (show.endpoint != NULL)
-        print_endpoint(cli->output, &show);
-    else
-        print_version(cli->output, &show);
-    show_free(&show);
-    return err;
+    return rehearsed_run(cli, read_and_print, &show);
 }
 
 static const struct cli_option options[] = {

@@ -10,6 +10,7 @@
 #include "base/text/text.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
+#include "command/rehearsed.h"
 #include "crypto/keys/keyfile.h"
 
 enum { FILES_MAX = 1024 };
@@ -36,9 +37,16 @@ static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights
     return TALLY_OK;
 }
 
+struct asked {
+    struct tally_serving_query query;
+    const char *me; /* principal/<id>, or "" */
+};
+
 /* Prints the overview, and returns the answer of the first entry that may not run. */
-static enum tally_err show(struct cli *cli, struct tally_serving_query query, const char *me)
+static enum tally_err show(struct cli *cli, const void *context, bool is_rehearsal)
 {
+    const struct asked *asked = context;
+    const struct tally_serving_query query = asked->query;
     struct tally_client *client = cli->cluster.client;
     const bool summarise = !cli_flag(cli, "json") && isatty(fileno(cli->output->out)) == 1;
     struct overview_serving serving;
@@ -47,7 +55,7 @@ static enum tally_err show(struct cli *cli, struct tally_serving_query query, co
         overview_read_serving(cli->output, client, query, cli->region, &serving);
 
     if (err != TALLY_OK) return err;
-    overview_read_notices(cli->output, client, me, cli->region, &notices);
+    overview_read_notices(cli->output, client, asked->me, cli->region, &notices);
     notices.outlook = policy_outlook_read(cluster_of(client), OUTLOOK_EVENTS_MAX, cli->region);
     if (cli_flag(cli, "json"))
         err = out_json(cli->output, overview_json(&serving, &notices));
@@ -59,7 +67,7 @@ static enum tally_err show(struct cli *cli, struct tally_serving_query query, co
     if (err == TALLY_OK && !summarise) overview_print_remedies(cli->output, &serving);
     overview_close_notices(&notices);
 
-    if (err != TALLY_OK) return err;
+    if (err != TALLY_OK || is_rehearsal) return err;
     return serving.refused_count == 0 ? TALLY_OK : serving.entries[0].item.answer->check.answer;
 }
 
@@ -78,7 +86,7 @@ static enum tally_err run(struct cli *cli)
     if (query.environment != NULL) query.environment += strlen("environment/");
     if (err == TALLY_OK && query.weights != NULL) err = take_files(cli, &weights);
     if (err == TALLY_OK) err = options_connect(cli, true);
-    return err == TALLY_OK ? show(cli, query, me) : err;
+    return err == TALLY_OK ? rehearsed_run(cli, show, &(struct asked){query, me}) : err;
 }
 
 static const struct cli_option options[] = {
