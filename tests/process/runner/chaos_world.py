@@ -36,8 +36,8 @@ class NotAble(Exception):
 class Weather:
     """The process that switches all packets; places are numbered from 1."""
 
-    def __init__(self, places, seed):
-        self.process = subprocess.Popen([os.path.join(support.BIN, "network_faults"), str(places), str(seed)],
+    def __init__(self, places, seed, program=None):
+        self.process = subprocess.Popen([program or os.path.join(support.BIN, "network_faults"), str(places), str(seed)],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
         line = self.process.stdout.readline().strip()
         if not line.startswith("ready "):
