@@ -449,13 +449,15 @@ static void on_request(void *context, struct client_request *client)
 }
 
 /* A node whose first block is damaged must start, so it then goes without the preference. */
-static void read_leader_site(struct run *run, struct arena *arena, struct node_setup *setup)
+static void read_leader_site(struct run *run, struct node_setup *setup)
 {
+    struct arena *scratch = arena_or_stop();
     struct event genesis;
 
     if (!run->config->sets_priority &&
-        ledger_read_event(run->store, 0, arena, &genesis, NULL) == TALLY_OK)
+        ledger_read_event(run->store, 0, scratch, &genesis, NULL) == TALLY_OK)
         genesis_leader_site(&genesis, setup->leader_site);
+    arena_close(scratch);
 }
 
 static enum tally_err open_node(struct run *run, struct arena *arena, struct tally_diag *diag)
@@ -487,7 +489,7 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
         setup.leader_priority != NODE_PRIORITY_DEFAULT)
         run_log(run, RUN_LOG_WARNING, "priority_ignored",
                 "why=\"leader_priority needs feature level 6; see 'tally cluster upgrade'\"");
-    read_leader_site(run, arena, &setup);
+    read_leader_site(run, &setup);
     run->random = secret_random_u64();
     err = node_open(&setup, &start, clock_monotonic_ms(), run->random, &run->node, diag);
     free(start.blocks);
