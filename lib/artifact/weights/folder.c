@@ -648,7 +648,13 @@ static enum tally_err compute(struct folder *folder, struct tensors *tensors,
                         "%s/%s: the file cannot be read or has changed; try again",
                         folder->directory, item->file->path);
     }
-    if (second_pass != NULL) err = read_tensors(folder, tensors, *second_pass);
+    if (second_pass != NULL) {
+        struct reuse_claim claim;
+
+        reuse_claim(folder->manifest, &claim);
+        err = read_tensors(folder, tensors, *second_pass);
+        reuse_release(&claim);
+    }
     if (err == TALLY_OK) err = add_model(folder, tensors);
     const enum tally_err finished = digests_finish(&folder->digests, ret_weights);
 

@@ -19,6 +19,8 @@ static atomic_bool enabled;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* protects the variables below */
 static uint64_t uses;
 static struct slot slots[SLOTS];
+static struct reuse_claim *claims;
+static pthread_cond_t released = PTHREAD_COND_INITIALIZER;
 
 void weights_reuse_files(void)
 {
@@ -72,4 +74,39 @@ bool reuse_recall(const struct tally_manifest_file *file, struct tensors *tensor
     if (added) slot->used = ++uses;
     pthread_mutex_unlock(&lock);
     return added;
+}
+
+static bool is_claimed(const struct tally_manifest_file *file)
+{
+    for (const struct reuse_claim *claim = claims; claim != NULL; claim = claim->next)
+        if (hash_equal(&claim->file->digest, &file->digest)) return true;
+    return false;
+}
+
+void reuse_claim(const struct tally_manifest *manifest, struct reuse_claim *ret_claim)
+{
+    const struct tally_manifest_file *largest = NULL;
+
+    *ret_claim = (struct reuse_claim){0};
+    for (size_t i = 0; enabled && i < manifest->files_count; i++)
+        if (largest == NULL || manifest->files[i].size > largest->size)
+            largest = &manifest->files[i];
+    if (largest == NULL || largest->size < FILE_SIZE_MIN) return;
+    pthread_mutex_lock(&lock);
+    while (is_claimed(largest)) pthread_cond_wait(&released, &lock);
+    *ret_claim = (struct reuse_claim){largest, claims};
+    claims = ret_claim;
+    pthread_mutex_unlock(&lock);
+}
+
+void reuse_release(struct reuse_claim *claim)
+{
+    struct reuse_claim **link = &claims;
+
+    if (claim->file == NULL) return;
+    pthread_mutex_lock(&lock);
+    while (*link != claim) link = &(*link)->next;
+    *link = claim->next;
+    pthread_cond_broadcast(&released);
+    pthread_mutex_unlock(&lock);
 }

@@ -21,4 +21,14 @@ void reuse_remember(const struct tally_manifest_file *file, struct tensors *tens
 /* Adds the remembered entry of `file` to `tensors`. False: the file must be read. */
 bool reuse_recall(const struct tally_manifest_file *file, struct tensors *tensors);
 
+/* A thread's claim on the largest file of a manifest. The fields are private. */
+struct reuse_claim {
+    const struct tally_manifest_file *file;
+    struct reuse_claim *next;
+};
+/* Waits while another thread has claimed a file with the same digest, so that only the first of
+ * them hashes it. The manifest and the claim must stay valid until reuse_release(). */
+void reuse_claim(const struct tally_manifest *manifest, struct reuse_claim *ret_claim);
+void reuse_release(struct reuse_claim *claim);
+
 #endif
