@@ -245,7 +245,7 @@ set(main
   behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted mistakes
   policy_report prompts root signers stops workflow
   # gates and libraries
-  enforcement exec known_links library observer python refused_stops static store
+  enforcement exec known_links library observer python refused_stops static store store_distance
   # the server, the console and the notifier
   console_files curl_example gateway gateway_keys notify officer_week serve sign_in_tokens
   # audits, witnesses and releases

@@ -1,9 +1,9 @@
 /* The listeners of tracker.h. Each has one connection to one node.
  *
  * A listener asks one question at a short interval, and the response has the node's number of
- * records. When that has changed, it asks all others. It reads the node's own state, which
- * needs no quorum, so the nearest node decides how soon a no arrives, and no other can hide
- * it. */
+ * records. When that has changed, it asks all others, as many in each round trip as the node
+ * allows. It reads the node's own state, which needs no quorum, so the nearest node decides how
+ * soon a no arrives, and no other can hide it. */
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,11 +29,19 @@ struct listener {
     size_t number; /* in `urls` and `heard_size` */
     const char *url;
     struct tally_client *client;
-    uint64_t size; /* of the node's last answer */
+    uint64_t size;       /* of the node's last answer */
+    size_t pipeline_max; /* the questions that the node accepts at once; at least 1 */
     uint64_t rounds, explore_ms;
     bool is_silent;
     struct followed **round; /* the questions that it holds for this round */
     size_t count, capacity;
+};
+
+/* A question on its way to the node. */
+struct pending {
+    struct followed *followed;
+    struct asked asked;
+    struct rpc_request request;
 };
 
 /* Takes over a node's no, and removes the yes that a later start could use. */
@@ -56,42 +64,93 @@ static void store_no(const struct tracker_options *options,
     gate_result_free(no);
 }
 
-/* Asks one question, unless the node has answered it in its present state. Returns false if
- * the node is unlikely to answer any other. */
-static bool listen_to(struct listener *listener, struct followed *followed, bool always)
+/* Takes ownership of the read's result. Returns false if the node is unlikely to answer any
+ * other question. */
+static bool hear(struct listener *listener, struct pending *pending, struct client_read *read)
 {
     struct tracker *tracker = listener->tracker;
+    struct followed *followed = pending->followed;
     struct gate_reply reply = {.free = tally_client_result_free};
+    enum tally_err err = read->err;
     bool is_new_no = false;
 
-    (void)pthread_mutex_lock(&tracker->lock);
-    if (!always && followed->heard_size[listener->number] == listener->size) {
-        (void)pthread_mutex_unlock(&tracker->lock);
-        return true;
+    if (err == TALLY_OK) {
+        reply.answer = &read->result->response.answer;
+        listener->pipeline_max =
+            max_u64(min_u64(read->result->response.pipeline_max, RPC_PIPELINE_MAX), 1);
     }
-    struct asked asked = followed->asked;
-
-    /* Marked first, so that a check which resets the mark meanwhile is not overlooked. */
-    followed->heard_size[listener->number] = listener->size;
-    (void)pthread_mutex_unlock(&tracker->lock);
-    const enum tally_err err =
-        client_answer(listener->client, asked_question(&asked), &reply.answer, NULL);
+    /* client_answer() handles early releases, which refuse or ignore parts of a question. */
+    if (err == TALLY_E_MALFORMED || (err == TALLY_OK && reply.answer->as_of_ms == 0)) {
+        gate_reply_free(&reply);
+        reply = (struct gate_reply){.free = tally_client_result_free};
+        err = client_answer(listener->client, &pending->request.question, &reply.answer, NULL);
+    }
     const bool concerns_all = tally_err_retry(err) || err == TALLY_E_ACCESS;
 
     (void)pthread_mutex_lock(&tracker->lock);
     const uint64_t due_ms = followed->state.due_ms;
+    uint64_t *heard_size = &followed->heard_size[listener->number];
 
-    if (err == TALLY_OK) listener->size = reply.answer->check.size;
-    if (err == TALLY_OK && hash_equal(&asked.root, &followed->asked.root))
-        is_new_no = answer_state_hear(&followed->state, reply.answer);
-    if (concerns_all) followed->heard_size[listener->number] = 0;
+    if (err == TALLY_OK) {
+        listener->size = reply.answer->check.size;
+        /* After a reconnection, a load balancer can lead to a node that lags. */
+        *heard_size = min_u64(*heard_size, listener->size);
+        if (hash_equal(&pending->asked.root, &followed->asked.root))
+            is_new_no = answer_state_hear(&followed->state, reply.answer);
+    }
+    if (concerns_all) *heard_size = 0;
     if (err == TALLY_E_ACCESS) tracker_doubt_all(tracker, false);
     if (followed->state.due_ms != due_ms) (void)pthread_cond_broadcast(&tracker->changed);
     (void)pthread_mutex_unlock(&tracker->lock);
     if (is_new_no && tracker->options.cache != NULL)
-        store_no(&tracker->options, asked_question(&asked), &reply);
+        store_no(&tracker->options, &pending->request.question, &reply);
     gate_reply_free(&reply);
     return !concerns_all;
+}
+
+/* Asks these questions in one round trip. Returns false as hear() does, but only after it has
+ * taken every answer that did arrive. */
+static bool ask_together(struct listener *listener, struct followed **questions, size_t count)
+{
+    struct tracker *tracker = listener->tracker;
+    struct pending *pending = alloc_or_stop(count * sizeof *pending);
+    struct client_read *reads = alloc_or_stop(count * sizeof *reads);
+    bool responds = true;
+
+    (void)pthread_mutex_lock(&tracker->lock);
+    for (size_t i = 0; i < count; i++) {
+        pending[i] = (struct pending){questions[i], questions[i]->asked, {.kind = RPC_CHECK}};
+        pending[i].request.question = *asked_question(&pending[i].asked);
+        reads[i] = (struct client_read){.request = &pending[i].request};
+        /* Marked first, so that a check which resets the mark meanwhile is not overlooked. */
+        questions[i]->heard_size[listener->number] = listener->size;
+    }
+    (void)pthread_mutex_unlock(&tracker->lock);
+    client_perform_all(listener->client, reads, count);
+    for (size_t i = 0; i < count; i++) responds &= hear(listener, &pending[i], &reads[i]);
+    free(reads);
+    free(pending);
+    return responds;
+}
+
+/* Asks the round's questions that the node has not answered in its present state. A node
+ * without pipelining gets one at a time, so that a no takes effect before the round ends. */
+static bool ask_outdated(struct listener *listener)
+{
+    struct tracker *tracker = listener->tracker;
+    struct followed *outdated[RPC_PIPELINE_MAX];
+
+    for (size_t next = 0; next < listener->count;) {
+        size_t count = 0;
+
+        (void)pthread_mutex_lock(&tracker->lock);
+        for (; next < listener->count && count < listener->pipeline_max; next++)
+            if (listener->round[next]->heard_size[listener->number] != listener->size)
+                outdated[count++] = listener->round[next];
+        (void)pthread_mutex_unlock(&tracker->lock);
+        if (count > 0 && !ask_together(listener, outdated, count)) return false;
+    }
+    return true;
 }
 
 /* Learns the other members, whose URLs only the response to a held check has. A single URL may
@@ -160,11 +219,10 @@ static void listen_once(struct listener *listener)
     hold_questions(listener, false);
     (void)pthread_mutex_unlock(&tracker->lock);
     if (listener->count == 0) return;
-    bool responds =
-        listen_to(listener, listener->round[listener->rounds++ % listener->count], true);
+    const bool responds =
+        ask_together(listener, &listener->round[listener->rounds++ % listener->count], 1) &&
+        ask_outdated(listener);
 
-    for (size_t i = 0; responds && i < listener->count; i++)
-        responds = listen_to(listener, listener->round[i], false);
     if (count_responding(listener, responds) < NODES_ENOUGH && responds)
         explore(listener, listener->round[0]);
     (void)pthread_mutex_lock(&tracker->lock);
@@ -199,8 +257,8 @@ void listeners_add(struct tracker *tracker, const char *urls)
             continue;
         struct listener *listener = alloc_or_stop(sizeof *listener);
 
-        *listener =
-            (struct listener){tracker, tracker->urls_count, .url = allocated(strdup(url))};
+        *listener = (struct listener){tracker, tracker->urls_count,
+                                      .url = allocated(strdup(url)), .pipeline_max = 1};
         tracker->urls[tracker->urls_count++] = listener->url;
         thread_start(run_listener, listener);
     }

@@ -1,4 +1,4 @@
-/* thread - Starts a thread that runs until the process ends. */
+/* thread - Starts a thread that nobody waits for. */
 #ifndef MODELS_THREAD_H
 #define MODELS_THREAD_H
 

@@ -151,12 +151,20 @@ enum {
     SHARED_MS = 1000,      /* how long one failure stands for those of other questions */
     SLOW_FAILURES_MAX = 3, /* in a row, before the questions that wait get the last one */
     NOTE_MS = 60 * 1000,   /* between two notes about failed confirmations */
+    EXTRAS_MAX = 7,        /* checkers, in addition to the two permanent ones */
+    WAITING_PER_EXTRA = 4, /* questions; a new connection costs as much time as three checks */
 };
 
-/* One of the two threads that check. */
+/* A thread that checks, with its own client.
+ *
+ * An extra checker runs only while the nodes answer, and records only their answers. If it gets
+ * none, it leaves the question to the permanent checker and ends. That checker alone judges
+ * failures and answers from the cache, so a node that refuses further connections causes no
+ * outage. */
 struct checker {
     struct tracker *tracker;
     bool confirms; /* it takes the questions that have had a yes, and reads no files */
+    bool is_extra;
     struct tally_client *client;
     struct buffer *trust;
     bool trust_unusable;
@@ -235,7 +243,8 @@ static enum tally_err prepare_client(struct checker *checker, uint32_t timeout_m
 
     if (err != TALLY_OK) return err;
     client_demand_newest(checker->client);
-    if (!is_new || checker->confirms) client_set_terms(checker->client, brief);
+    if (!is_new || checker->confirms || checker->is_extra)
+        client_set_terms(checker->client, brief);
     if (clock_boot_ms() < checker->rotate_ms) return TALLY_OK;
     if (!is_new) client_next_node(checker->client);
     checker->rotate_ms = clock_boot_ms() + LEASE_TURN_MS;
@@ -331,9 +340,17 @@ static void run_check(struct checker *checker, struct attempt *check)
 /* ---- the threads ---- */
 
 /* The caller holds the lock. */
+static bool may_take(const struct checker *checker, const struct followed *followed)
+{
+    return !followed->in_check && followed->state.had_yes == checker->confirms &&
+           !(checker->is_extra && followed->bars_extras);
+}
+
+/* Returns NULL if an extra checker has waited in vain. The caller holds the lock. */
 static struct followed *await_due(const struct checker *checker)
 {
     struct tracker *tracker = checker->tracker;
+    const uint64_t idle_until_ms = checker->is_extra ? clock_boot_ms() + LOOK_MS : UINT64_MAX;
 
     for (;;) {
         const uint64_t now_ms = clock_boot_ms();
@@ -343,19 +360,19 @@ static struct followed *await_due(const struct checker *checker)
         for (size_t i = 0; i < tracker->count; i++) {
             struct followed *each = tracker->items[i];
 
-            if (each->in_check || each->state.had_yes != checker->confirms ||
-                each->state.due_ms >= due_ms)
-                continue;
+            if (!may_take(checker, each) || each->state.due_ms >= due_ms) continue;
             next = each;
             due_ms = each->state.due_ms;
         }
         if (next != NULL && due_ms <= now_ms) return next;
+        if (now_ms >= idle_until_ms) return NULL;
         const struct timespec until = clock_deadline(due_ms - now_ms);
 
         (void)pthread_cond_timedwait(&tracker->changed, &tracker->lock, &until);
     }
 }
 
+/* Returns NULL as await_due() does. */
 static struct followed *begin_check(const struct checker *checker, struct attempt *ret_check)
 {
     struct tracker *tracker = checker->tracker;
@@ -363,6 +380,10 @@ static struct followed *begin_check(const struct checker *checker, struct attemp
     (void)pthread_mutex_lock(&tracker->lock);
     struct followed *followed = await_due(checker);
 
+    if (followed == NULL) {
+        (void)pthread_mutex_unlock(&tracker->lock);
+        return NULL;
+    }
     followed->holders++;
     followed->in_check = true;
     *ret_check = (struct attempt){.asked = followed->asked,
@@ -380,7 +401,8 @@ static struct followed *begin_check(const struct checker *checker, struct attemp
         ret_check->question = &followed->given;
         ret_check->gate.artifact = followed->artifact;
         ret_check->gate.base = followed->base;
-        if (ret_check->first) ret_check->gate.source = TALLY_CACHE_FALLBACK;
+        if (ret_check->first && !checker->is_extra)
+            ret_check->gate.source = TALLY_CACHE_FALLBACK;
     }
     ret_check->timeout_ms = tracker->options.cache == NULL
                                 ? LEASE_TURN_MS
@@ -420,6 +442,7 @@ static bool end_check(const struct checker *checker, struct followed *followed,
     const bool is_ended = is_yes && !followed->state.had_yes;
 
     if (taken && result != NULL) {
+        followed->bars_extras = true;
         if (is_yes) describe_yes(result, &followed->known);
         if (!hash_is_zero(&result->behaviour)) followed->behaviour = result->behaviour;
         followed->other_root = result->other_root;
@@ -446,35 +469,85 @@ static void report_failure(struct checker *checker, const struct attempt *check)
     checker->note_ms = check->sent_ms + NOTE_MS;
 }
 
-static void *run_checker(void *context)
+/* Ends a check without an outcome, so the question is still due. */
+static void leave_question(struct tracker *tracker, struct followed *followed)
 {
-    struct checker *checker = context;
-
-    (void)!reload_trust(checker, &(struct tally_diag){""});
-    for (;;) {
-        struct attempt check;
-        struct tally_diag why = {""};
-        struct followed *followed = begin_check(checker, &check);
-
-        run_check(checker, &check);
-        report_failure(checker, &check);
-        if (end_check(checker, followed, &check) && check.gate.cache != NULL &&
-            check.result != NULL &&
-            cache_forget(&(struct cache){&check.gate, check.result->question}, NULL,
-                         CACHE_ONE_ENVIRONMENT, &why) != TALLY_OK)
-            output_note(checker->tracker->options.output, "the cache could not be cleared: %s",
-                        why.text);
-        tally_gate_result_free(check.result);
-    }
-    return NULL;
+    (void)pthread_mutex_lock(&tracker->lock);
+    followed->bars_extras = true;
+    followed->in_check = false;
+    followed_release(followed);
+    (void)pthread_cond_broadcast(&tracker->changed);
+    (void)pthread_mutex_unlock(&tracker->lock);
 }
 
-static void start_checker(struct tracker *tracker, bool confirms)
+static void *run_checker(void *context);
+
+static void start_checker(struct checker settings)
 {
     struct checker *checker = alloc_or_stop(sizeof *checker);
 
-    *checker = (struct checker){.tracker = tracker, .confirms = confirms};
+    *checker = settings;
     thread_start(run_checker, checker);
+}
+
+static void start_extras(struct tracker *tracker)
+{
+    /* The permanent checkers report an unusable trust file. */
+    const struct checker extra = {.tracker = tracker, .is_extra = true, .trust_unusable = true};
+    const uint64_t now_ms = clock_boot_ms();
+    size_t waiting = 0;
+
+    (void)pthread_mutex_lock(&tracker->lock);
+    for (size_t i = 0; i < tracker->count; i++)
+        if (may_take(&extra, tracker->items[i]) && tracker->items[i]->state.due_ms <= now_ms)
+            waiting++;
+    for (; tracker->extras < min_u64(waiting / WAITING_PER_EXTRA, EXTRAS_MAX);
+         tracker->extras++)
+        start_checker(extra);
+    (void)pthread_mutex_unlock(&tracker->lock);
+}
+
+/* Returns false if the checker, which is then an extra one, should end. */
+static bool check_next(struct checker *checker)
+{
+    struct tracker *tracker = checker->tracker;
+    struct attempt check;
+    struct tally_diag why = {""};
+    struct followed *followed = begin_check(checker, &check);
+
+    if (followed == NULL) return false;
+    run_check(checker, &check);
+    if (checker->is_extra && check.result == NULL) {
+        leave_question(tracker, followed);
+        return false;
+    }
+    report_failure(checker, &check);
+    if (end_check(checker, followed, &check) && check.gate.cache != NULL &&
+        check.result != NULL &&
+        cache_forget(&(struct cache){&check.gate, check.result->question}, NULL,
+                     CACHE_ONE_ENVIRONMENT, &why) != TALLY_OK)
+        output_note(tracker->options.output, "the cache could not be cleared: %s", why.text);
+    if (!checker->confirms && !checker->is_extra && check.result != NULL &&
+        !check.result->cached)
+        start_extras(tracker);
+    tally_gate_result_free(check.result);
+    return true;
+}
+
+static void *run_checker(void *context)
+{
+    struct checker *checker = context;
+    struct tracker *tracker = checker->tracker;
+
+    (void)!reload_trust(checker, &(struct tally_diag){""});
+    while (check_next(checker)) continue;
+    tally_client_close(checker->client);
+    buffer_release(checker->trust);
+    free(checker);
+    (void)pthread_mutex_lock(&tracker->lock);
+    tracker->extras--;
+    (void)pthread_mutex_unlock(&tracker->lock);
+    return NULL;
 }
 
 struct tracker *tracker_open(const struct tracker_options *options)
@@ -487,7 +560,7 @@ struct tracker *tracker_open(const struct tracker_options *options)
     listeners_add(tracker, options->cluster.urls);
     tracker->urls_named = tracker->urls_count;
     (void)pthread_mutex_unlock(&tracker->lock);
-    start_checker(tracker, false);
-    start_checker(tracker, true);
+    start_checker((struct checker){.tracker = tracker});
+    start_checker((struct checker){.tracker = tracker, .confirms = true});
     return tracker;
 }

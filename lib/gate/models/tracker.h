@@ -2,11 +2,12 @@
  *
  * A watch for each question would need a thread, and a connection to every node. Here one
  * thread checks the questions that have no yes, and another confirms those that have one, so
- * that reading files delays no confirmation. A listener for each node (listeners.c) finds
+ * that reading files delays no confirmation. While many questions wait for their first answer,
+ * up to seven extra threads check them too. A listener for each node (listeners.c) finds
  * changes. docs/reference/model-stores.md gives the intervals.
  *
- * The functions are thread-safe, and wait for no node and no file. The threads never end, so
- * the process must end with _exit(). */
+ * The functions are thread-safe, and wait for no node and no file. Only the extra threads end,
+ * so the process must end with _exit(). */
 #ifndef MODELS_TRACKER_H
 #define MODELS_TRACKER_H
 

@@ -28,6 +28,7 @@ struct followed {
     struct tally_gate_files base;
     unsigned holders;
     bool in_check;
+    bool bars_extras;             /* it has had an answer, or an extra checker got none */
     struct asked asked;           /* the question of the last answer, which needs no files */
     struct tally_hash behaviour;  /* of the artifact, or zeros */
     struct tally_hash other_root; /* that of the last result */
@@ -46,6 +47,7 @@ struct tracker {
     size_t count, capacity;
     const char *urls[REACH_NODES_MAX]; /* of the listeners */
     size_t urls_count, urls_named;
+    size_t extras; /* extra checkers that are running */
     bool objected; /* the last confirmation failed, and not because of an outage */
     size_t silent; /* listeners whose node did not respond in their last round */
 };
