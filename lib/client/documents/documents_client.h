@@ -19,9 +19,8 @@
 
 #include <tally/event.h>
 
+#include "client/documents/credential.h"
 #include "client/documents/documents.h"
-#include "crypto/pubkey.h"
-#include "wire/http/url.h"
 
 /* Zero it and set the public members, which are borrowed and optional. */
 struct documents_client {
@@ -108,32 +107,5 @@ struct json_t *documents_purge_warnings(const struct documents *store);
 
 /* Errors: TALLY_E_INVALID, unless the URL is that of a site with HTTPS or on this machine. */
 TALLY_NODISCARD enum tally_err documents_url_check(const char *url, struct tally_diag *diag);
-
-/* ---- credentials ----------------------------------------------------------------------- */
-
-/* A short-lived bearer credential for a server's documents, signed by a person's or a
- * service's key.
- *
- * It is valid for one ledger and one web origin, and it is not an event
- * (docs/spec/formats.md, "Credentials for documents"). Thread-safe. */
-
-#define CREDENTIAL_PREFIX "tally_key."
-
-enum {
-    CREDENTIAL_LIFE_S = 10 * 60, /* a server allows its clock to differ by as much again */
-    CREDENTIAL_ORIGIN_SIZE = HTTP_AUTHORITY_SIZE + 8,
-    CREDENTIAL_TEXT_SIZE = 640,
-};
-
-struct credential {
-    struct tally_hash ledger_id;
-    uint64_t until_s;                    /* the expiry, in seconds since 1970 */
-    char origin[CREDENTIAL_ORIGIN_SIZE]; /* "https://tally.example" */
-    struct pubkey key;                   /* set by credential_verify() */
-};
-
-/* Returns whether the key in the text has signed it. Anybody can make such a text, so the
- * caller checks the key, the ledger, the origin and the expiry. It does not block. */
-bool credential_verify(const char *text, struct credential *ret_credential);
 
 #endif

@@ -1,5 +1,5 @@
 /* key_callers - Authenticates callers of the document routes by a credential that an enrolled
- * key has signed (client/documents/documents_client.h).
+ * key has signed (client/documents/credential.h).
  *
  * Anybody can sign with a key of their own, so a credential is checked in two steps. The first
  * does not block, and sees only the request's head. The second asks the ledger about the key,
