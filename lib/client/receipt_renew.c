@@ -14,12 +14,14 @@
 #include "formats/receipt/receipt.h"
 
 enum { POLL_MS_MIN = 50, POLL_MS_MAX = 1000, REQUEST_MS_MIN = 2000, REQUEST_MS_MAX = 10000 };
+enum { WATCHED_MS_MIN = HTTP_QUIET_MS + HTTP_PROBE_MS + 1000 }; /* leaves time for a probe */
 
 struct receipt_renewer {
     struct buffer *trust;
     struct receipt_judge *before; /* judges the old receipts, and assumes outsiders */
     struct receipt_judge *after;  /* judges the new ones under the current copy, or is NULL */
     struct remote_log *remote;    /* or NULL */
+    struct http_session *session; /* which `remote` uses, or NULL */
     struct arena *fetched;        /* holds `copy` if it is remote, or is NULL */
     struct log_copy copy;
     struct tile_tree tree;
@@ -94,6 +96,7 @@ enum tally_err receipt_renewer_fetch(struct receipt_renewer *renewer, const char
     if (err == TALLY_OK) err = arena_open(0, &arena);
     if (err != TALLY_OK) return err;
     remote_log_set_timeout(renewer->remote, timeout_ms);
+    if (renewer->session != NULL) remote_log_watch(renewer->remote, renewer->session);
     err = remote_log_note(renewer->remote, REMOTE_CHECKPOINT, arena, &copy.checkpoint, diag);
     const bool changed =
         err == TALLY_OK && !bytes_equal(copy.checkpoint.note, renewer->copy.checkpoint.note);
@@ -312,7 +315,8 @@ bool receipt_renew_retries(enum tally_err err)
 
 enum tally_err receipt_renew_wait(struct bytes trust, const char *url,
                                   const struct tally_certificate *certificate,
-                                  struct bytes receipt, uint64_t wait_ms, struct arena *arena,
+                                  struct http_session *session, struct bytes receipt,
+                                  uint64_t wait_ms, struct arena *arena,
                                   struct bytes *ret_receipt, struct tally_diag *diag)
 {
     const uint64_t deadline_ms = clock_monotonic_ms() + wait_ms;
@@ -321,17 +325,22 @@ enum tally_err receipt_renew_wait(struct bytes trust, const char *url,
     struct bytes file = {0};
     enum tally_err err = receipt_renewer_open(trust, &renewer, diag);
 
+    if (err == TALLY_OK) renewer->session = session;
     if (err == TALLY_OK) err = arena_open(0, &scratch);
     for (uint64_t pause_ms = POLL_MS_MIN; scratch != NULL;
          pause_ms = min_u64(2 * pause_ms, POLL_MS_MAX)) {
-        const uint64_t request_ms = min_u64(max_u64(wait_ms, REQUEST_MS_MIN), REQUEST_MS_MAX);
+        const uint64_t request_ms =
+            min_u64(max_u64(wait_ms, session == NULL ? REQUEST_MS_MIN : WATCHED_MS_MIN),
+                    REQUEST_MS_MAX);
 
         arena_reset(scratch);
         err = receipt_renewer_fetch(renewer, url, certificate, (uint32_t)request_ms, diag);
         if (err == TALLY_OK) err = receipt_renew(renewer, receipt, scratch, &file, diag);
         const uint64_t now_ms = clock_monotonic_ms();
 
-        if (!receipt_renew_retries(err) || now_ms >= deadline_ms) break;
+        if (!receipt_renew_retries(err) || now_ms >= deadline_ms ||
+            (renewer->remote != NULL && remote_log_gave_up(renewer->remote)))
+            break;
         wait_ms = deadline_ms - now_ms;
         (void)poll(NULL, 0, (int)min_u64(pause_ms, wait_ms));
     }
@@ -363,7 +372,7 @@ enum tally_err tally_receipt_refresh_as(const void *trust, size_t trust_size,
     enum tally_err err = arena_open(0, &arena);
 
     if (err == TALLY_OK)
-        err = receipt_renew_wait(bytes_of(trust, trust_size), log_url, certificate,
+        err = receipt_renew_wait(bytes_of(trust, trust_size), log_url, certificate, NULL,
                                  bytes_of(receipt, receipt_size), wait_ms, arena, &file, diag);
     if (err == TALLY_OK) {
         *ret_receipt = strndup((const char *)file.data, file.size);

@@ -20,6 +20,8 @@
 
 enum {
     ERROR_BODY_SIZE = 64 * 1024, /* an error page may be larger than the requested file */
+    /* The parallel readers of a log can starve each other on a slow link. */
+    SHARED_LINK_QUIET_MS = 2 * HTTP_QUIET_MS,
     BASE_SIZE = sizeof "https://" + HTTP_AUTHORITY_SIZE + HTTP_HOST_SIZE,
 };
 
@@ -33,6 +35,8 @@ struct remote_log {
     struct http_reply reply; /* to the latest request, or zeros */
     bool unreachable;        /* the latest request failed for that reason */
     struct http_client_connection *connection;
+    bool watched, answered;
+    struct http_session *session; /* replaces `connection`; or NULL */
 };
 
 /* ---- opening ------------------------------------------------------------------------- */
@@ -182,6 +186,17 @@ enum tally_err remote_log_open(const char *url, const struct tally_certificate *
     return err;
 }
 
+void remote_log_watch(struct remote_log *log, struct http_session *session)
+{
+    log->watched = true;
+    log->session = session;
+}
+
+bool remote_log_gave_up(const struct remote_log *log)
+{
+    return log->session != NULL && http_session_gave_up(log->session, log->base);
+}
+
 struct remote_log *remote_log_copy(const struct remote_log *log)
 {
     struct remote_log *copy = malloc(sizeof *copy);
@@ -189,6 +204,7 @@ struct remote_log *remote_log_copy(const struct remote_log *log)
     if (copy == NULL) return NULL;
     *copy = *log;
     copy->connection = NULL;
+    copy->session = NULL;
     copy->reply = (struct http_reply){0};
     return copy;
 }
@@ -260,7 +276,7 @@ static enum tally_err unusable(const struct remote_log *log, const char *path, c
 static enum tally_err get_once(struct remote_log *log, const char *path, size_t size_max,
                                struct tally_diag *diag)
 {
-    char url[BASE_SIZE + HTTP_URL_SIZE];
+    char url[BASE_SIZE + HTTP_URL_SIZE], health_url[BASE_SIZE + sizeof HTTP_HEALTH_PATH];
     struct http_field headers[1 + COUNT(log->headers)];
     size_t count = 0;
 
@@ -276,14 +292,22 @@ static enum tally_err get_once(struct remote_log *log, const char *path, size_t 
         .timeout_ms = log->timeout_ms,
         .body_max = size_max > ERROR_BODY_SIZE ? size_max : ERROR_BODY_SIZE,
         .kept = &log->connection,
+        .liveness = {.health_url = log->watched ? health_url : NULL,
+                     .quiet_ms =
+                         log->answered && log->session == NULL ? SHARED_LINK_QUIET_MS : 0,
+                     .bytes_per_ms = log->watched ? 1 : 0},
         .ret_unreachable = &log->unreachable,
     };
 
     (void)snprintf(url, sizeof url, "%s%s", log->base, path);
+    (void)snprintf(health_url, sizeof health_url, "%s" HTTP_HEALTH_PATH, log->base);
     free(log->reply.body);
     log->reply = (struct http_reply){0};
-    const enum tally_err err = http_call(&call, &log->reply, diag);
+    const enum tally_err err = log->session != NULL
+                                   ? http_session_call(log->session, &call, &log->reply, diag)
+                                   : http_call(&call, &log->reply, diag);
     if (err != TALLY_OK) return err;
+    log->answered = true;
     if (log->reply.status != 200) return refused(log, path, diag);
     return log->reply.size <= size_max ? TALLY_OK
                                        : unusable(log, path, "it is too large", diag);

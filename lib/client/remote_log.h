@@ -24,7 +24,7 @@
 #include "client/members.h"
 #include "formats/merkle/tile_tree.h"
 #include "formats/note/export_checkpoint.h"
-#include "wire/http/client.h"
+#include "wire/http/session.h"
 
 struct remote_log;
 
@@ -65,6 +65,12 @@ TALLY_NODISCARD enum tally_err remote_log_open(const char *url,
                                                const struct tally_certificate *certificate,
                                                uint32_t timeout_ms, struct remote_log **ret_log,
                                                struct tally_diag *diag);
+/* Makes requests fail early with TALLY_E_TIMEOUT if the server is silent, and go on while a
+ * slow one makes progress (struct http_liveness). They use `session` unless it is NULL. It must
+ * outlive the log, and copies do not use it. */
+void remote_log_watch(struct remote_log *log, struct http_session *session);
+/* Returns whether that session has given up on the server. */
+bool remote_log_gave_up(const struct remote_log *log);
 /* Creates a second client of the same log, for another thread. Returns NULL without memory. */
 struct remote_log *remote_log_copy(const struct remote_log *log);
 /* NULL is accepted. */

@@ -23,7 +23,7 @@ struct json_t;
 
 /* All members are borrowed. */
 struct waiting_source {
-    const struct documents_client *credentials;
+    struct documents_client *credentials;
     const char *documents;       /* the option of that name, or NULL */
     struct tally_client *client; /* of the nodes */
     struct tally_hash ledger_id;

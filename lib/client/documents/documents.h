@@ -33,7 +33,7 @@
 #define DOCUMENTS_SALT_HEADER  "Tally-Salt"
 /* The largest body that a server takes from a key that it has not yet found in the ledger. */
 enum { DOCUMENTS_STRANGER_BODY_MAX = 16 * 1024 };
-/* The limits of POST /v1/documents/batch: its hashes, and the bytes of content in a response. */
+/* The limits of POST /v1/documents/batch: its hashes, and a response's bytes of content. */
 enum { DOCUMENTS_BATCH_COUNT = 256, DOCUMENTS_BATCH_BYTES = 2 * 1024 * 1024 };
 
 struct documents {

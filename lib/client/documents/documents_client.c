@@ -26,7 +26,7 @@
 #include "crypto/keys/signer.h"
 #include "crypto/secret.h"
 #include "formats/note/trust_edit.h"
-#include "wire/http/client.h"
+#include "wire/http/session.h"
 #include "wire/http/token_file.h"
 
 enum { DOCUMENTS_URL_SIZE = 256, NAMED_TIMEOUT_MS = 2000 };
@@ -41,16 +41,18 @@ struct ledger {
 struct documents_server {
     struct documents_client *client;
     char base[DOCUMENTS_URL_SIZE + 1]; /* ends with a slash */
+    char health_url[DOCUMENTS_URL_SIZE + sizeof "/" HTTP_HEALTH_PATH];
     struct http_url url;
     bool from_trust; /* the user did not name the URL */
     struct ledger ledger;
 
     char authorization[sizeof "Bearer " + HTTP_TOKEN_MAX]; /* or "" */
-    uint64_t renew_ms; /* the clock_boot_ms() at which `authorization` is made again */
-    struct http_client_connection *connection;
+    uint64_t renew_ms;       /* the clock_boot_ms() at which `authorization` is made again */
     struct http_reply reply; /* to the latest request */
     bool given_up;           /* every further request repeats the client's failure */
     bool out_of_scope;       /* of the latest download */
+    bool admitted;           /* the server has accepted the credential */
+    bool unreachable;        /* the latest request failed for that reason */
     bool lacks_batches;      /* the server has not understood a batch */
     struct download_cache cache;
 };
@@ -129,6 +131,8 @@ static enum tally_err open_server(struct documents_client *client, const char *u
         client->server->client = client;
         client->server->from_trust = from_trust;
         memcpy(client->server->base, base, sizeof base);
+        (void)snprintf(client->server->health_url, sizeof client->server->health_url,
+                       "%s" HTTP_HEALTH_PATH, base);
         (void)http_url_parse_base(base, &client->server->url);
     }
     if (ledger->has_id) client->server->ledger = *ledger;
@@ -178,6 +182,35 @@ enum tally_err documents_choose(struct documents_client *client, const char *loc
     return err;
 }
 
+struct http_session *documents_client_session(struct documents_client *client)
+{
+    if (client == NULL) return NULL;
+    if (client->owner != NULL) client = client->owner;
+    if (client->session == NULL) client->session = http_session_open();
+    return client->session;
+}
+
+static const char *log_ca(void)
+{
+    return text_or_null(getenv("TALLY_LOG_CA"));
+}
+
+/* The ledger's id is not known yet, so a second client makes the choice. */
+void documents_client_prepare(struct documents_client *client, const char *location)
+{
+    struct documents store;
+
+    location = documents_configured(location);
+    if (client == NULL || (location != NULL && !documents_is_url(location))) return;
+    struct documents_client own = {.trust_file = client->trust_file,
+                                   .ca_file = client->ca_file};
+
+    if (choose_store(&own, location, NULL, &store, NULL) == TALLY_OK && store.server != NULL &&
+        documents_client_session(client) != NULL)
+        http_session_prepare(client->session, store.server->health_url, log_ca());
+    documents_client_close(&own);
+}
+
 static const char *host_of(const struct http_url *url)
 {
     return strcmp(url->host, "localhost") == 0 ? "127.0.0.1" : url->host;
@@ -194,6 +227,7 @@ bool documents_open_named(struct documents_client *client, const struct document
 
     named->trust_file = client->trust_file;
     named->ca_file = client->ca_file != NULL ? client->ca_file : client->nodes_ca_file;
+    named->owner = client;
     named->signer = client->signer;
     named->key_file = client->key_file;
     named->timeout_ms = NAMED_TIMEOUT_MS;
@@ -217,7 +251,6 @@ enum tally_err documents_client_failure(const struct documents_client *client,
 static void disconnect(struct documents_client *client)
 {
     if (client == NULL || client->server == NULL) return;
-    http_connection_close(client->server->connection);
     free(client->server->reply.body);
     download_cache_close(&client->server->cache);
     secret_wipe(client->server, sizeof *client->server);
@@ -231,6 +264,8 @@ void documents_client_close(struct documents_client *client)
     disconnect(client->named);
     free(client->named);
     client->named = NULL;
+    http_session_close(client->session);
+    client->session = NULL;
 }
 
 /* ---- credentials ----------------------------------------------------------------------- */
@@ -325,7 +360,10 @@ enum {
     TIMEOUT_MS = 30 * 1000,
     RETRIES = 6, /* after 0.1, 0.2, ... 3.2 seconds */
     FIRST_PAUSE_MS = 100,
-    SLOW_BYTES_PER_MS = 64, /* an upload gets time for this rate */
+    UNREACHABLE_MS = 6500, /* no later retry follows a request that reached no server */
+    URGENT_QUIET_MS = 1000,
+    SLOW_BYTES_PER_MS = 64,   /* a transfer gets time for this rate, */
+    SLOWEST_BYTES_PER_MS = 1, /* or for this one if the client has no timeout of its own */
     PROBES_MAX = 4,
     ASK_TIMEOUT_MS = 5 * 1000,
     JSON_REPLY_MAX = 8 * 1024 * 1024,
@@ -347,6 +385,8 @@ static void drop_reply(struct documents_server *server)
 static enum tally_err send_once(struct documents_server *server, const struct request *request,
                                 uint32_t timeout_ms, struct tally_diag *diag)
 {
+    const struct documents_client *client = server->client;
+    struct http_session *session = documents_client_session(server->client);
     const struct document *document = request->document;
     const bool is_json = request->hash == NULL;
     char url[sizeof server->base + OUT_HEX_SIZE + 64], salt[OUT_HEX_SIZE];
@@ -354,11 +394,17 @@ static enum tally_err send_once(struct documents_server *server, const struct re
     struct http_call call = {.method = request->method,
                              .url = url,
                              .headers = {.items = fields},
-                             .ca_file = text_or_null(getenv("TALLY_LOG_CA")),
+                             .ca_file = log_ca(),
                              .timeout_ms = timeout_ms,
                              .body_max = is_json ? JSON_REPLY_MAX : DOCUMENT_SIZE_MAX,
-                             .kept = &server->connection};
+                             .liveness = {.health_url = server->health_url,
+                                          .quiet_ms = client->urgent ? URGENT_QUIET_MS : 0,
+                                          .bytes_per_ms = client->timeout_ms == 0
+                                                              ? SLOWEST_BYTES_PER_MS
+                                                              : SLOW_BYTES_PER_MS},
+                             .ret_unreachable = &server->unreachable};
 
+    if (session == NULL) return TALLY_E_NO_MEMORY;
     if (is_json)
         (void)snprintf(url, sizeof url, "%sv1/%s", server->base, request->route);
     else
@@ -370,7 +416,8 @@ static enum tally_err send_once(struct documents_server *server, const struct re
             (struct http_field){"Authorization", server->authorization};
     if (document != NULL) {
         call.body = bytes_of(document->data, (size_t)document->size);
-        call.timeout_ms += (uint32_t)(document->size / SLOW_BYTES_PER_MS);
+        /* The server may pass the document on to a bucket. */
+        if (!client->urgent) call.timeout_ms += (uint32_t)(document->size / SLOW_BYTES_PER_MS);
         fields[call.headers.count++] = (struct http_field){
             "Content-Type", is_json ? "application/json" : "application/octet-stream"};
     }
@@ -379,7 +426,9 @@ static enum tally_err send_once(struct documents_server *server, const struct re
         fields[call.headers.count++] = (struct http_field){DOCUMENTS_SALT_HEADER, salt};
     }
     drop_reply(server);
-    const enum tally_err err = http_call(&call, &server->reply, diag);
+    const enum tally_err err = http_session_call(session, &call, &server->reply, diag);
+
+    server->admitted |= http_reply_header(&server->reply, DOCUMENTS_STATE_HEADER) != NULL;
     secret_wipe(salt, sizeof salt);
     return err;
 }
@@ -406,16 +455,20 @@ static bool is_transient(const struct documents_server *server)
 
 /* A replica takes a large body from a key only after a request without one. The number of those
  * requests varies, so that a balancer's rotation cannot keep them from the upload's replica. */
-static void introduce_key(struct documents_server *server, const struct request *request,
-                          unsigned attempt, uint32_t timeout_ms)
+static enum tally_err introduce_key(struct documents_server *server,
+                                    const struct request *request, unsigned attempt,
+                                    uint32_t timeout_ms, struct tally_diag *diag)
 {
     const struct request probe = {"HEAD", "documents", request->hash, NULL, NULL};
+    enum tally_err err = TALLY_OK;
 
     if (request->document == NULL || request->document->size <= DOCUMENTS_STRANGER_BODY_MAX ||
-        request->hash == NULL || strstr(server->authorization, CREDENTIAL_PREFIX) == NULL)
-        return;
-    for (unsigned n = 0; n <= attempt % PROBES_MAX; n++)
-        if (send_once(server, &probe, timeout_ms, NULL) != TALLY_OK) break;
+        request->hash == NULL || strstr(server->authorization, CREDENTIAL_PREFIX) == NULL ||
+        (attempt == 0 && server->admitted))
+        return TALLY_OK;
+    for (unsigned n = 0; n <= attempt % PROBES_MAX && err == TALLY_OK; n++)
+        err = send_once(server, &probe, timeout_ms, diag);
+    return err;
 }
 
 static enum tally_err fail_request(struct documents_server *server, enum tally_err err,
@@ -441,22 +494,29 @@ static enum tally_err exchange(struct documents_server *server, const struct req
     if (server->given_up) return documents_client_failure(server->client, diag);
     enum tally_err err = server_authorise(server, &cause);
     if (err != TALLY_OK) return fail_request(server, err, true, &cause, diag);
-    const uint64_t deadline_ms = clock_monotonic_ms() + timeout_ms;
+    const uint64_t began_ms = clock_monotonic_ms();
 
     for (unsigned attempt = 0;; attempt++) {
         uint64_t pause_ms = (uint64_t)FIRST_PAUSE_MS << attempt;
 
-        introduce_key(server, request, attempt, timeout_ms / 4);
-        err = send_once(server, request, timeout_ms, &cause);
+        err = introduce_key(server, request, attempt, timeout_ms, &cause);
+        if (err == TALLY_OK) err = send_once(server, request, timeout_ms, &cause);
         if (server->reply.status == 401 && token_was_replaced(server))
             err = send_once(server, request, timeout_ms, &cause);
         pause_ms = max_u64(pause_ms, UINT64_C(1000) * server->reply.retry_after_s);
-        if ((err == TALLY_OK ? !is_transient(server) : err == TALLY_E_INVALID) ||
-            attempt == RETRIES || clock_monotonic_ms() + pause_ms >= deadline_ms)
+        const uint64_t next_ms = clock_monotonic_ms() + pause_ms - began_ms;
+
+        if ((err == TALLY_OK ? !is_transient(server)
+                             : err == TALLY_E_INVALID || err == TALLY_E_TIMEOUT) ||
+            attempt == RETRIES || next_ms >= timeout_ms ||
+            (server->unreachable && next_ms >= UNREACHABLE_MS))
             break;
         (void)poll(NULL, 0, (int)pause_ms);
     }
     if (err == TALLY_OK) return TALLY_OK;
+    /* Fewer retries say too little for the command's other parts. */
+    if (err == TALLY_E_IO && server->unreachable && timeout_ms >= ASK_TIMEOUT_MS)
+        http_session_give_up(documents_client_session(server->client), server->base, &cause);
     tally_diag_set(&why, "cannot reach the document store: %.150s; %s", cause.text,
                    strstr(cause.text, "certificate") != NULL
                        ? "set TALLY_LOG_CA to trust a private authority"
@@ -878,7 +938,7 @@ static enum tally_err exchange_json(struct documents_server *server, const char 
     return *ret_reply != NULL ? TALLY_OK : fail_on_reply(server, diag);
 }
 
-enum tally_err documents_ask_server(const struct documents_client *client, const char *location,
+enum tally_err documents_ask_server(struct documents_client *client, const char *location,
                                     const struct tally_hash *ledger_id, const char *route,
                                     const json_t *body, json_t **ret_reply,
                                     struct tally_diag *diag)
@@ -887,6 +947,7 @@ enum tally_err documents_ask_server(const struct documents_client *client, const
                                    .ca_file = client->ca_file,
                                    .signer = client->signer,
                                    .key_file = client->key_file,
+                                   .owner = client,
                                    .timeout_ms = client->timeout_ms == 0 ? ASK_TIMEOUT_MS
                                                                          : client->timeout_ms};
     struct documents store;

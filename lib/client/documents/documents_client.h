@@ -12,8 +12,9 @@
  * no token except that of a line "URL TOKEN". TALLY_LOG_CA names a PEM file that replaces the
  * system's certificate authorities.
  *
- * Transient failures are retried for a few seconds. Once the server has proved unreachable or
- * has refused the caller, later requests fail at once. One thread at a time. */
+ * Transient failures are retried for a few seconds, and a silent server is found out as quickly
+ * (struct http_liveness). Once the server has proved unreachable or has refused the caller,
+ * later requests fail at once. All requests share one connection. One thread at a time. */
 #ifndef DOCUMENTS_DOCUMENTS_CLIENT_H
 #define DOCUMENTS_DOCUMENTS_CLIENT_H
 
@@ -29,7 +30,8 @@ struct documents_client {
     const char *trust_file, *ca_file;
     const struct tally_signer *signer;
     const char *key_file; /* is loaded if there is no `signer`; NULL: $TALLY_KEY; "": none */
-    uint32_t timeout_ms;  /* of a request with its retries; 0: 30 seconds */
+    uint32_t timeout_ms;  /* of a request with its retries, plus time for its bytes; 0: 30 s */
+    bool urgent;          /* a stop is waiting, so a silent server is found out sooner */
     bool warned;          /* for the caller, which has told the user about the failure */
     /* Only for documents_open_named(): a last file that may be a trust file, and the URL of the
      * calling server. `told` is for the caller, which has warned that it uses another store. */
@@ -39,6 +41,8 @@ struct documents_client {
     /* Private. */
     struct documents_server *server;
     struct documents_client *named; /* of documents_open_named() */
+    struct documents_client *owner; /* whose session this client uses; NULL: its own */
+    struct http_session *session;
     bool rehearsing;
     enum tally_err failure;
     struct tally_diag why;
@@ -55,6 +59,14 @@ TALLY_NODISCARD enum tally_err documents_choose(struct documents_client *client,
                                                 const struct tally_hash *ledger_id,
                                                 struct documents *ret_store,
                                                 struct tally_diag *diag);
+
+/* If documents_choose() would choose a server, this starts to connect to it in the background.
+ * Call it early in a command that will probably need the server. It reports no errors, and
+ * `client` may be NULL. */
+void documents_client_prepare(struct documents_client *client, const char *location);
+/* Returns the client's session (wire/http/session.h) for the command's other requests. It is
+ * NULL if `client` is, or if memory runs out. */
+struct http_session *documents_client_session(struct documents_client *client);
 
 /* Opens the server that the trust file names, which is the store that approvers read. Returns
  * false if there is none, or if its URL is that of `used`. It may still be the same store under
@@ -92,13 +104,14 @@ struct json_t;
 
 /* Calls /v1/ROUTE of the store's server, or of the trust file's if the store is a folder. It
  * posts `body`, or gets the route if that is NULL, and returns a new JSON value. It uses the
- * credentials of `client`, but its failures are not those of `client`, and its default timeout
- * is 5 seconds. Errors: TALLY_E_NOT_FOUND (no server is named), TALLY_E_IO, TALLY_E_ACCESS, and
- * those of documents_choose() and of a signer. */
+ * credentials and the session of `client`, but its failures are not those of `client`, and its
+ * default timeout is 5 seconds. The request must be idempotent. Errors: TALLY_E_NOT_FOUND (no
+ * server is named), TALLY_E_IO, TALLY_E_ACCESS, and those of documents_choose() and of a
+ * signer. */
 TALLY_NODISCARD enum tally_err documents_ask_server(
-    const struct documents_client *client, const char *location,
-    const struct tally_hash *ledger_id, const char *route, const struct json_t *body,
-    struct json_t **ret_reply, struct tally_diag *diag);
+    struct documents_client *client, const char *location, const struct tally_hash *ledger_id,
+    const char *route, const struct json_t *body, struct json_t **ret_reply,
+    struct tally_diag *diag);
 
 /* Call it after documents_remove(). If the store is a server that has warned that its bucket
  * keeps deleted documents, it returns a new array of the unverified texts, and otherwise NULL.

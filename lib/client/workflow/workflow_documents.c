@@ -90,7 +90,9 @@ static void shorten_timeout(const struct workflow_run *run)
 {
     struct documents_client *client = run->context->documents;
 
-    if (client != NULL && (client->timeout_ms == 0 || client->timeout_ms > STOP_TIMEOUT_MS))
+    if (client == NULL) return;
+    client->urgent = true;
+    if (client->timeout_ms == 0 || client->timeout_ms > STOP_TIMEOUT_MS)
         client->timeout_ms = STOP_TIMEOUT_MS;
 }
 
@@ -387,11 +389,7 @@ enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
 
     if (run->staged == NULL) return TALLY_OK;
     const enum tally_err opened = workflow_store(run, &store, &diag);
-    if (stop && opened == TALLY_OK && store.server != NULL) {
-        /* An upload gets time for its size, so a short request finds a silent server first. */
-        shorten_timeout(run);
-        (void)documents_has(&store, &run->staged->document.id);
-    }
+    if (stop && opened == TALLY_OK && store.server != NULL) shorten_timeout(run);
     for (const struct workflow_staged *at = run->staged; at != NULL; at = at->next) {
         if (stop) hurry(run, &store, at->document.size);
         const enum tally_err err =

@@ -398,7 +398,7 @@ static void explain_failure(const struct http_exchange *exchange, enum tally_err
     if (proxy->url != NULL && proxy->variable != NULL)
         text_put(&text, " (from %s; NO_PROXY lists exceptions)", proxy->variable);
     if (err == TALLY_E_TIMEOUT)
-        text_put(&text, " did not reply in time");
+        text_put(&text, exchange->silent ? " does not respond" : " did not reply in time");
     else
         text_put(&text, " %s: %s", exchange->untrusted ? "is not trusted" : "failed",
                  exchange->failure);
@@ -434,21 +434,32 @@ void http_connection_close(struct http_client_connection *connection)
     restore_sigpipe(&pipe, &before);
 }
 
-/* Only requests that change nothing share a connection, because libcurl repeats a request if
- * the server closes a kept connection. */
 static enum tally_err send_request(struct http_exchange *exchange)
 {
     const struct http_call *call = exchange->call;
-    const bool shared = call->kept != NULL && only_reads(call);
-    void *state = shared ? *call->kept : NULL;
+    const uint64_t now_ms = clock_monotonic_ms();
+    const struct http_progress start = {
+        .began_ms = now_ms, .moved_ms = now_ms, .alive_ms = now_ms};
+    void *state = call->kept != NULL ? *call->kept : NULL;
     sigset_t pipe, before;
 
     block_sigpipe(&pipe, &before);
-    const enum tally_err err = transport()->send(exchange, &state);
+    exchange->progress = start;
+    exchange->progress.reused = state != NULL;
+    enum tally_err err = transport()->send(exchange, &state);
 
-    if (err != TALLY_OK || !shared) transport()->close(state);
+    if (exchange->stale) {
+        transport()->close(state);
+        state = NULL;
+        exchange->failure[0] = '\0';
+        exchange->stale = exchange->unreachable = false;
+        exchange->progress = start;
+        exchange->progress.alive_ms = clock_monotonic_ms();
+        err = transport()->send(exchange, &state);
+    }
+    if (err != TALLY_OK || call->kept == NULL) transport()->close(state);
     restore_sigpipe(&pipe, &before);
-    if (shared) *call->kept = err == TALLY_OK ? state : NULL;
+    if (call->kept != NULL) *call->kept = err == TALLY_OK ? state : NULL;
     return err;
 }
 
@@ -461,6 +472,7 @@ enum tally_err http_call(const struct http_call *call, struct http_reply *ret_re
     if (call->ret_unreachable != NULL) *call->ret_unreachable = false;
     if (err != TALLY_OK) return err;
     err = send_request(&exchange);
+    if (exchange.silent && call->liveness.ret_silent != NULL) *call->liveness.ret_silent = true;
     if (call->ret_unreachable != NULL)
         *call->ret_unreachable =
             err == TALLY_E_TIMEOUT || (err == TALLY_E_IO && exchange.unreachable);

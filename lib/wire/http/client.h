@@ -18,6 +18,8 @@ enum {
     HTTP_REPLY_SIZE = 1024 * 1024,
     HTTP_CALL_HEADERS_MAX = 32,
     HTTP_REASON_SIZE = 128,
+    HTTP_QUIET_MS = 2000,
+    HTTP_PROBE_MS = 2000,
 };
 
 /* A connection that stays open between calls. */
@@ -26,6 +28,21 @@ struct http_client_connection;
 /* The key with which libcurl signs a request to S3 (AWS Signature Version 4). */
 struct http_signing {
     const char *region, *key_id, *secret;
+};
+
+#define HTTP_HEALTH_PATH "v1/health" /* below the URL of a Tally server */
+
+/* Lets a call find out early that its server is silent. Whenever no byte has moved for
+ * `quiet_ms`, the client sends a HEAD request on a second connection. If that gets no reply
+ * within HTTP_PROBE_MS either, the call fails with TALLY_E_TIMEOUT. The time in which the
+ * server's name is resolved does not count. */
+struct http_liveness {
+    const char *health_url; /* which the server answers at once; NULL: the rest is ignored */
+    uint32_t quiet_ms;      /* 0: HTTP_QUIET_MS */
+    /* If not 0, so many bytes that have moved add 1 ms to the call's timeout. The call still
+     * ends when nothing has moved for as long as its timeout. */
+    uint32_t bytes_per_ms;
+    bool *ret_silent; /* if not NULL, it is set to true if the call fails for that reason */
 };
 
 struct http_call {
@@ -40,10 +57,12 @@ struct http_call {
     uint32_t timeout_ms; /* for the whole call, but the system's resolver is not interrupted;
                             0: HTTP_CALL_MS */
     size_t body_max;     /* of the decoded reply, in bytes; 0: HTTP_REPLY_SIZE */
-    /* NULL: the call has its own connection. Otherwise a GET or HEAD may use *kept, which
-     * starts as NULL, and leaves its connection there. All calls that share it must have the
-     * same `ca_file`. */
+    /* NULL: the call has its own connection. Otherwise it may use *kept, which starts as NULL,
+     * and leaves its connection there. All calls that share it must have the same `ca_file`.
+     * They must be idempotent, because a request is sent again if that connection is dead. */
     struct http_client_connection **kept;
+    struct http_liveness liveness;
+    const _Atomic bool *cancelled; /* if not NULL, setting it makes the call time out soon */
     /* If set, the headers must have a Content-Type, because libcurl 7.88 signs even a header
      * that it omits. The defaults are not added, because a proxy may change them. */
     const struct http_signing *signing;

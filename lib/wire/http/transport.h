@@ -13,6 +13,17 @@
 #define HTTP_INSTALL_CURL                                                                      \
     "install libcurl (libcurl4 on Debian) and use a tally that is not static"
 
+/* The state of liveness.c. Times are those of clock_monotonic_ms(). */
+struct http_progress {
+    uint64_t began_ms, moved_ms; /* of the call, and of its latest progress */
+    uint64_t alive_ms;           /* of the latest progress or probe */
+    uint64_t moved, by_kernel;   /* bytes in both directions */
+    int unsent;                  /* bytes that the peer has not acknowledged */
+    unsigned answered_probes;    /* since the latest progress */
+    bool probe_failed, has_reply;
+    bool reused; /* the call began with a kept connection */
+};
+
 /* The state of one call. */
 struct http_exchange {
     /* The request, which client.c has checked. */
@@ -34,6 +45,9 @@ struct http_exchange {
     char failure[160]; /* the cause of TALLY_E_IO */
     bool untrusted;    /* the cause is a certificate */
     bool unreachable;  /* the cause is one of those that struct http_call lists */
+    bool silent;       /* the cause of TALLY_E_TIMEOUT is that of struct http_liveness */
+    bool stale;        /* the kept connection is dead, and a new one may work */
+    struct http_progress progress;
 };
 
 struct http_transport {
@@ -52,6 +66,13 @@ bool http_transport_signs(void);
 
 /* Sets `failure` unless it is set already, and returns TALLY_E_IO. */
 enum tally_err http_exchange_fail(struct http_exchange *exchange, const char *failure);
+/* A transport waits for the network for at most this long, and then calls the next function. */
+uint32_t http_exchange_wait_ms(const struct http_exchange *exchange);
+/* Returns false if the transport must give up with TALLY_E_TIMEOUT. `fd` is its socket, or -1
+ * if it has none yet, and the two numbers count the bytes of this request and its reply. It may
+ * block for HTTP_PROBE_MS. */
+bool http_exchange_goes_on(struct http_exchange *exchange, int fd, uint64_t sent,
+                           uint64_t received);
 /* These two add to the reply. They return false, and set `failure`, if it does not fit. */
 bool http_exchange_add_header(struct http_exchange *exchange, struct bytes name,
                               struct bytes value);

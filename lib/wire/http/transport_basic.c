@@ -1,5 +1,8 @@
 /* The transport for a static program or a system without libcurl, on libevent's evhttp. It
- * makes one connection for each request, and supports neither proxies nor interim replies. */
+ * supports neither proxies nor interim replies.
+ *
+ * evhttp cannot repeat a TLS handshake, so it is never allowed to reconnect: a kept connection
+ * is used only while its socket is open and quiet. */
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
 #include <event2/bufferevent_ssl.h>
@@ -7,24 +10,38 @@
 #include <event2/http.h>
 #include <event2/keyvalq_struct.h>
 #include <netdb.h>
+#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "wire/http/transport.h"
 
-/* A request to one address. */
+/* A connection to one address, and its current request. */
 struct attempt {
-    struct http_exchange *exchange;
+    struct http_exchange *exchange; /* NULL between requests */
     struct event_base *base;
+    struct event *timer;
     struct evhttp_connection *http;
     bool connected;    /* the server may have received the request */
     bool in_handshake; /* the server has sent bytes, and the TLS handshake is not done */
     bool alerted;      /* the server has sent a fatal TLS alert */
+    bool expired;      /* http_exchange_goes_on() has ended the request */
     size_t received;   /* in bytes */
 };
+
+struct state {
+    SSL_CTX *tls;           /* or NULL; it is kept because the authorities are slow to load */
+    struct attempt attempt; /* zeros without a connection */
+    struct http_url url;    /* of that connection */
+};
+
+enum { EVHTTP_TIMEOUT_S = 24 * 60 * 60 }; /* run_until() ends a request earlier */
 
 static const char exhausted[] = "the process is out of memory or has too many open files";
 
@@ -65,7 +82,7 @@ static void on_tls_state(const SSL *ssl, int where, int value)
     attempt->in_handshake = !attempt->connected && BIO_number_read(SSL_get_rbio(ssl)) > 0;
 }
 
-static enum tally_err open_tls(const char *ca, void **ret_tls)
+static enum tally_err open_tls(const char *ca, SSL_CTX **ret_tls)
 {
     SSL_CTX *tls = *ret_tls = SSL_CTX_new(TLS_client_method());
 
@@ -108,6 +125,7 @@ static void on_input(struct evbuffer *input, const struct evbuffer_cb_info *info
     struct attempt *attempt = argument;
 
     (void)input;
+    if (attempt->exchange == NULL) return;
     attempt->received += info->n_added;
     if (attempt->received / 2 > attempt->exchange->encoded_max + HTTP_HEAD_SIZE)
         fail_attempt(attempt, HTTP_TOO_LARGE);
@@ -159,11 +177,37 @@ static void on_reply(struct evhttp_request *request, void *argument)
 
 /* ---- the request --------------------------------------------------------------------- */
 
+static void on_timer(evutil_socket_t fd, short events, void *argument)
+{
+    (void)fd;
+    (void)events;
+    (void)argument;
+}
+
+static int socket_of(const struct attempt *attempt)
+{
+    return bufferevent_getfd(evhttp_connection_get_bufferevent(attempt->http));
+}
+
+static void close_connection(struct attempt *attempt)
+{
+    if (attempt->http != NULL) evhttp_connection_free(attempt->http);
+    if (attempt->timer != NULL) event_free(attempt->timer);
+    if (attempt->base != NULL) {
+        (void)event_base_loop(attempt->base, EVLOOP_NONBLOCK); /* releases the stream */
+        event_base_free(attempt->base);
+    }
+    *attempt = (struct attempt){0};
+}
+
 /* These two return false if resources run out. */
 static bool open_connection(struct attempt *attempt, SSL_CTX *tls, const char *address)
 {
     const struct http_exchange *exchange = attempt->exchange;
-    struct bufferevent *stream = attempt->base == NULL ? NULL : open_stream(attempt, tls);
+
+    attempt->base = event_base_new();
+    if (attempt->base != NULL) attempt->timer = evtimer_new(attempt->base, on_timer, NULL);
+    struct bufferevent *stream = attempt->timer == NULL ? NULL : open_stream(attempt, tls);
 
     if (stream == NULL) return false;
     attempt->http = evhttp_connection_base_bufferevent_new(attempt->base, NULL, stream, address,
@@ -173,8 +217,7 @@ static bool open_connection(struct attempt *attempt, SSL_CTX *tls, const char *a
         return false;
     }
     evhttp_connection_set_max_headers_size(attempt->http, HTTP_HEAD_SIZE);
-    evhttp_connection_set_max_body_size(attempt->http, (ev_ssize_t)exchange->encoded_max);
-    evhttp_connection_set_timeout(attempt->http, (int)(exchange->timeout_ms / 1000) + 2);
+    evhttp_connection_set_timeout(attempt->http, EVHTTP_TIMEOUT_S);
     return evbuffer_add_cb(bufferevent_get_input(stream), on_input, attempt) != NULL;
 }
 
@@ -191,7 +234,8 @@ static bool start_request(struct attempt *attempt)
     if (request == NULL) return false;
     struct evkeyvalq *headers = evhttp_request_get_output_headers(request);
     int failed = evhttp_add_header(headers, "Host", exchange->url.authority);
-    failed |= evhttp_add_header(headers, "Connection", "close");
+    evhttp_connection_set_max_body_size(attempt->http, (ev_ssize_t)exchange->encoded_max);
+    if (call->kept == NULL) failed |= evhttp_add_header(headers, "Connection", "close");
     for (size_t i = 0; i < exchange->headers_count; i++)
         failed |=
             evhttp_add_header(headers, exchange->headers[i].name, exchange->headers[i].value);
@@ -204,19 +248,40 @@ static bool start_request(struct attempt *attempt)
         evhttp_request_free(request);
     else if (evhttp_make_request(attempt->http, request, method, exchange->url.target) != 0)
         lose_connection(attempt, HTTP_NO_CONNECTION);
+    else /* the body must not wait for the acknowledgement of the head */
+        (void)setsockopt(socket_of(attempt), IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     return failed == 0;
 }
 
-/* Returns whether the attempt has ended by that time. */
-static bool run_until(const struct attempt *attempt, uint64_t end_ms)
+static bool has_ended(const struct attempt *attempt)
 {
-    const struct http_exchange *exchange = attempt->exchange;
-    const uint64_t now_ms = clock_monotonic_ms(), ms = end_ms > now_ms ? end_ms - now_ms : 0;
-    const struct timeval left = {(time_t)(ms / 1000), (suseconds_t)(ms % 1000 * 1000)};
+    return attempt->expired || attempt->exchange->status != 0 ||
+           attempt->exchange->failure[0] != '\0';
+}
 
-    if (exchange->failure[0] == '\0' && event_base_loopexit(attempt->base, &left) == 0)
-        (void)event_base_dispatch(attempt->base);
-    return exchange->status != 0 || exchange->failure[0] != '\0';
+static bool goes_on(const struct attempt *attempt)
+{
+    const size_t size = attempt->exchange->call->body.size;
+    const size_t waiting = evbuffer_get_length(
+        bufferevent_get_output(evhttp_connection_get_bufferevent(attempt->http)));
+
+    return http_exchange_goes_on(attempt->exchange, socket_of(attempt),
+                                 size - min_u64(size, waiting), attempt->received);
+}
+
+/* Returns whether the attempt has ended by that time. */
+static bool run_until(struct attempt *attempt, uint64_t end_ms)
+{
+    for (uint64_t now_ms; !has_ended(attempt) && (now_ms = clock_monotonic_ms()) < end_ms;) {
+        const uint64_t ms = min_u64(end_ms - now_ms, http_exchange_wait_ms(attempt->exchange));
+        const struct timeval left = {(time_t)(ms / 1000), (suseconds_t)(ms % 1000 * 1000)};
+
+        if (evtimer_add(attempt->timer, &left) != 0 ||
+            event_base_loop(attempt->base, EVLOOP_ONCE) < 0)
+            fail_attempt(attempt, exhausted);
+        attempt->expired = !has_ended(attempt) && !goes_on(attempt);
+    }
+    return has_ended(attempt);
 }
 
 static bool has_peer(const struct attempt *attempt)
@@ -224,44 +289,41 @@ static bool has_peer(const struct attempt *attempt)
     struct sockaddr_storage peer;
     socklen_t size = sizeof peer;
 
-    return getpeername(bufferevent_getfd(evhttp_connection_get_bufferevent(attempt->http)),
-                       (struct sockaddr *)&peer, &size) == 0;
+    return getpeername(socket_of(attempt), (struct sockaddr *)&peer, &size) == 0;
 }
 
 /* Unless it is the last one, an address gets half of the remaining time to accept the
  * connection, as in libcurl. Returns whether the next address should be tried. */
-static bool try_address(struct http_exchange *exchange, SSL_CTX *tls, const struct addrinfo *at,
-                        uint64_t end_ms)
+static bool try_address(struct http_exchange *exchange, struct state *state,
+                        const struct addrinfo *at)
 {
-    struct attempt attempt = {.exchange = exchange, .base = event_base_new()};
-    const uint64_t half_ms = (clock_monotonic_ms() + end_ms) / 2;
+    struct attempt *attempt = &state->attempt;
+    const uint64_t half_ms =
+        (clock_monotonic_ms() + exchange->progress.began_ms + exchange->timeout_ms) / 2;
     char address[NI_MAXHOST];
 
+    close_connection(attempt);
+    attempt->exchange = exchange;
     exchange->failure[0] = '\0';
     exchange->untrusted = exchange->unreachable = false;
     if (getnameinfo(at->ai_addr, at->ai_addrlen, address, sizeof address, NULL, 0,
                     NI_NUMERICHOST) != 0 ||
-        !open_connection(&attempt, tls, address) || !start_request(&attempt))
-        fail_attempt(&attempt, exhausted);
-    else if (!run_until(&attempt, half_ms) && (at->ai_next == NULL || has_peer(&attempt)))
-        attempt.connected = !run_until(&attempt, end_ms) || attempt.connected;
-    if (attempt.http != NULL) evhttp_connection_free(attempt.http);
-    if (attempt.base != NULL) {
-        (void)event_base_loop(attempt.base, EVLOOP_NONBLOCK); /* releases the stream */
-        event_base_free(attempt.base);
-    }
-    return !attempt.connected;
+        !open_connection(attempt, state->tls, address) || !start_request(attempt))
+        fail_attempt(attempt, exhausted);
+    else if (!run_until(attempt, half_ms) && (at->ai_next == NULL || has_peer(attempt)))
+        (void)run_until(attempt, UINT64_MAX);
+    return !attempt->connected && !attempt->expired;
 }
 
 /* An unreachable address does not hide why an earlier one failed. */
-static void try_addresses(struct http_exchange *exchange, SSL_CTX *tls,
-                          const struct addrinfo *at, uint64_t end_ms)
+static void try_addresses(struct http_exchange *exchange, struct state *state,
+                          const struct addrinfo *at)
 {
     char failure[sizeof exchange->failure] = "";
     bool untrusted = false;
 
     for (bool more = true; more && at != NULL; at = at->ai_next) {
-        more = try_address(exchange, tls, at, end_ms);
+        more = try_address(exchange, state, at);
         if (exchange->failure[0] == '\0' || exchange->unreachable) continue;
         memcpy(failure, exchange->failure, sizeof failure);
         untrusted = exchange->untrusted;
@@ -272,32 +334,78 @@ static void try_addresses(struct http_exchange *exchange, SSL_CTX *tls,
     exchange->unreachable = false;
 }
 
-/* The state is a TLS context, because the authorities are slow to load. */
-static enum tally_err send_request(struct http_exchange *exchange, void **state)
+static enum tally_err send_on_new(struct http_exchange *exchange, struct state *state)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-    const uint64_t end_ms = clock_monotonic_ms() + exchange->timeout_ms;
     struct addrinfo *found = NULL;
-    enum tally_err err = TALLY_OK;
 
-    if (exchange->url.tls && *state == NULL) err = open_tls(exchange->call->ca_file, state);
-    const int code =
-        err == TALLY_OK ? getaddrinfo(exchange->url.host, NULL, &hints, &found) : 0;
+    exchange->progress.reused = false;
+    if (exchange->url.tls && state->tls == NULL) {
+        const enum tally_err err = open_tls(exchange->call->ca_file, &state->tls);
+
+        if (err != TALLY_OK) return err;
+    }
+    const int code = getaddrinfo(exchange->url.host, NULL, &hints, &found);
+
     exchange->unreachable = code != 0 && code != EAI_MEMORY && code != EAI_SYSTEM;
     if (code != 0) return http_exchange_fail(exchange, gai_strerror(code));
-    if (found != NULL) {
-        try_addresses(exchange, *state, found, end_ms);
-        freeaddrinfo(found);
-    }
-    ERR_clear_error();
-    if (err != TALLY_OK) return err;
-    if (exchange->failure[0] != '\0') return TALLY_E_IO;
-    return exchange->status != 0 ? TALLY_OK : TALLY_E_TIMEOUT;
+    exchange->progress.alive_ms = clock_monotonic_ms();
+    state->url = exchange->url;
+    try_addresses(exchange, state, found);
+    freeaddrinfo(found);
+    return TALLY_OK;
 }
 
-static void close_state(void *state)
+/* An idle connection is readable only if the server has closed it or has sent too much. */
+static bool is_reusable(const struct state *state, const struct http_url *url)
 {
-    SSL_CTX_free(state);
+    const struct attempt *attempt = &state->attempt;
+
+    if (attempt->http == NULL || !http_url_same_origin(&state->url, url)) return false;
+    struct pollfd idle = {.fd = socket_of(attempt), .events = POLLIN};
+    struct bufferevent *stream = evhttp_connection_get_bufferevent(attempt->http);
+
+    return idle.fd >= 0 && poll(&idle, 1, 0) == 0 &&
+           evbuffer_get_length(bufferevent_get_input(stream)) == 0;
+}
+
+static void send_on_kept(struct http_exchange *exchange, struct attempt *attempt)
+{
+    attempt->exchange = exchange;
+    attempt->received = 0;
+    if (!start_request(attempt)) fail_attempt(attempt, exhausted);
+    (void)run_until(attempt, UINT64_MAX);
+    exchange->stale |= exchange->unreachable;
+}
+
+static enum tally_err send_request(struct http_exchange *exchange, void **kept)
+{
+    if (*kept == NULL) *kept = calloc(1, sizeof(struct state));
+    struct state *state = *kept;
+    enum tally_err err = TALLY_OK;
+
+    if (state == NULL) return TALLY_E_NO_MEMORY;
+    if (is_reusable(state, &exchange->url))
+        send_on_kept(exchange, &state->attempt);
+    else
+        err = send_on_new(exchange, state);
+    if (err == TALLY_OK && exchange->failure[0] != '\0') err = TALLY_E_IO;
+    if (err == TALLY_OK && exchange->status == 0) err = TALLY_E_TIMEOUT;
+    if (err != TALLY_OK) close_connection(&state->attempt);
+    state->attempt.exchange = NULL;
+    ERR_clear_error();
+    return err;
+}
+
+static void close_state(void *kept)
+{
+    struct state *state = kept;
+
+    if (state == NULL) return;
+    close_connection(&state->attempt);
+    SSL_CTX_free(state->tls);
+    free(state);
+    ERR_clear_error();
 }
 
 const struct http_transport http_transport_basic = {send_request, close_state};

@@ -12,12 +12,14 @@
 #include <sys/auxv.h>
 #include <unistd.h>
 
+#include "base/count.h"
 #include "base/text/inert.h"
 #include "wire/http/transport.h"
 
 enum {
     VERSION_MIN = 0x074400,         /* 7.68 */
     SIGNING_VERSION_MIN = 0x075700, /* 7.87, which signs all headers and a given body hash */
+    POLL_MS_MAX = 1000,             /* as in curl_easy_perform() */
 };
 
 #define FUNCTIONS(X)                                                                           \
@@ -25,7 +27,14 @@ enum {
     X(global_init)                                                                             \
     X(easy_init)                                                                               \
     X(easy_setopt)                                                                             \
-    X(easy_perform)                                                                            \
+    X(multi_init)                                                                              \
+    X(multi_setopt)                                                                            \
+    X(multi_add_handle)                                                                        \
+    X(multi_perform)                                                                           \
+    X(multi_poll)                                                                              \
+    X(multi_info_read)                                                                         \
+    X(multi_remove_handle)                                                                     \
+    X(multi_cleanup)                                                                           \
     X(easy_getinfo)                                                                            \
     X(easy_reset) X(easy_cleanup) X(easy_strerror) X(slist_append) X(slist_free_all)
 
@@ -36,9 +45,16 @@ static struct {
     bool loaded, signs;
 } curl;
 
+struct state {
+    CURLM *multi; /* holds the open connection */
+    CURL *handle;
+    int fd; /* the socket that was opened last, or -1; only for reading its counters */
+};
+
 struct transfer {
     struct http_exchange *exchange;
-    CURL *handle;
+    struct state *state;
+    CURL *handle; /* that of `state` */
     struct curl_slist *headers;
     size_t head_received; /* in bytes, with interim replies */
     bool refused;         /* libcurl has not accepted an option */
@@ -69,9 +85,11 @@ static void load(void)
 static curl_socket_t on_socket(void *context, curlsocktype purpose,
                                struct curl_sockaddr *address)
 {
-    (void)context;
+    struct state *state = context;
+
     (void)purpose;
-    return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+    state->fd = socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+    return state->fd;
 }
 
 static struct bytes trimmed(const char *from, const char *end)
@@ -211,12 +229,12 @@ static void set_connection(struct transfer *transfer)
     SET(NOPROXY, "");
     SET(HEADEROPT, (long)CURLHEADER_SEPARATE);
     SET(SUPPRESS_CONNECT_HEADERS, 1L);
-    SET(USERAGENT, "tally/" TALLY_VERSION); /* for the proxy */
-    SET(TIMEOUT_MS, (long)exchange->timeout_ms);
+    SET(USERAGENT, "tally/" TALLY_VERSION);             /* for the proxy */
+    SET(CONNECTTIMEOUT_MS, (long)exchange->timeout_ms); /* shared by the host's addresses */
     SET(NOSIGNAL, 1L);
-    SET(MAXCONNECTS, 1L);
     SET(ERRORBUFFER, transfer->error);
     SET(OPENSOCKETFUNCTION, on_socket);
+    SET(OPENSOCKETDATA, transfer->state);
     SET(HEADERFUNCTION, on_header);
     SET(HEADERDATA, transfer);
     SET(WRITEFUNCTION, on_body);
@@ -278,10 +296,41 @@ static bool is_unreachable(const struct transfer *transfer, CURLcode code)
            strstr(transfer->error, "unexpected eof") != NULL;
 }
 
+static bool goes_on(const struct transfer *transfer)
+{
+    curl_off_t sent = 0;
+
+    (void)curl.easy_getinfo(transfer->handle, CURLINFO_SIZE_UPLOAD_T, &sent);
+    return http_exchange_goes_on(transfer->exchange, transfer->state->fd, (uint64_t)sent,
+                                 transfer->head_received + transfer->exchange->size);
+}
+
+/* Works like curl_easy_perform(), but liveness.c decides when to give up. */
+static CURLcode run(const struct transfer *transfer)
+{
+    CURLM *multi = transfer->state->multi;
+    CURLMcode failure = curl.multi_add_handle(multi, transfer->handle);
+    int running = 1, queued = 0;
+
+    while (failure == CURLM_OK && (failure = curl.multi_perform(multi, &running)) == CURLM_OK &&
+           running > 0 && goes_on(transfer)) {
+        const uint32_t wait_ms = http_exchange_wait_ms(transfer->exchange);
+
+        failure = curl.multi_poll(multi, NULL, 0, (int)min_u64(wait_ms, POLL_MS_MAX), NULL);
+    }
+    const CURLMsg *done = curl.multi_info_read(multi, &queued);
+    const CURLcode code = done != NULL          ? done->data.result
+                          : failure == CURLM_OK ? CURLE_OPERATION_TIMEDOUT
+                                                : CURLE_FAILED_INIT;
+
+    (void)curl.multi_remove_handle(multi, transfer->handle);
+    return code;
+}
+
 static enum tally_err perform(struct transfer *transfer)
 {
     struct http_exchange *exchange = transfer->exchange;
-    const CURLcode code = curl.easy_perform(transfer->handle);
+    const CURLcode code = run(transfer);
     long status = 0, tunnel = 0;
 
     (void)curl.easy_getinfo(transfer->handle, CURLINFO_RESPONSE_CODE, &status);
@@ -304,12 +353,24 @@ static enum tally_err perform(struct transfer *transfer)
     return http_exchange_fail(exchange, cause(transfer, code));
 }
 
-/* The state is a handle, which holds the open connection. */
-static enum tally_err send_request(struct http_exchange *exchange, void **state)
+static struct state *open_state(void)
 {
-    if (*state == NULL) *state = curl.easy_init();
-    if (*state == NULL) return TALLY_E_NO_MEMORY;
-    struct transfer transfer = {.exchange = exchange, .handle = *state};
+    struct state *state = malloc(sizeof *state);
+
+    if (state == NULL) return NULL;
+    *state = (struct state){curl.multi_init(), curl.easy_init(), -1};
+    if (state->multi != NULL) (void)curl.multi_setopt(state->multi, CURLMOPT_MAXCONNECTS, 1L);
+    return state;
+}
+
+static enum tally_err send_request(struct http_exchange *exchange, void **kept)
+{
+    if (*kept == NULL) *kept = open_state();
+    struct state *state = *kept;
+
+    if (state == NULL || state->multi == NULL || state->handle == NULL)
+        return TALLY_E_NO_MEMORY;
+    struct transfer transfer = {.exchange = exchange, .state = state, .handle = state->handle};
 
     set_connection(&transfer);
     set_authorities(&transfer);
@@ -324,9 +385,14 @@ static enum tally_err send_request(struct http_exchange *exchange, void **state)
     return err;
 }
 
-static void close_state(void *state)
+static void close_state(void *kept)
 {
-    if (state != NULL) curl.easy_cleanup(state);
+    struct state *state = kept;
+
+    if (state == NULL) return;
+    if (state->handle != NULL) curl.easy_cleanup(state->handle);
+    if (state->multi != NULL) (void)curl.multi_cleanup(state->multi);
+    free(state);
 }
 
 const struct http_transport *http_transport_curl(void)

@@ -239,7 +239,7 @@ static enum tally_err add_witnesses(struct call *call, struct bytes *receipt)
                              &(enum tally_verdict){TALLY_VERDICT_NONE}, NULL, NULL) == TALLY_OK)
         return TALLY_OK;
     err = receipt_renew_wait(trust, NULL, cluster_certificate(&call->api->settings.cluster),
-                             *receipt, 0, call->arena, receipt, &why);
+                             NULL, *receipt, 0, call->arena, receipt, &why);
     return err == TALLY_OK ? TALLY_OK
                            : call_fail(call, err == TALLY_E_SPLIT_VIEW ? err : TALLY_E_QUORUM,
                                        "recorded, not yet witnessed: %s", why.text);

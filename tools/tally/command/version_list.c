@@ -807,8 +807,8 @@ static enum tally_err save_receipt(struct list *list, struct row *row)
         err = cli_fail(&own, TALLY_E_IO, &diag);
     if (err == TALLY_OK) row->facts.receipt = region_strdup(row->region, path);
     if (err == TALLY_OK && unwitnessed && !submit->unwitnessed) { /* give up only once */
-        err = submit_await_witnesses(own.output, submit->trust, proof, path, deadline_ms,
-                                     list->scratch);
+        err = submit_await_witnesses(own.output, own.context.documents, submit->trust, proof,
+                                     path, deadline_ms, list->scratch);
         submit->unwitnessed = err == TALLY_E_QUORUM;
         if (submit->unwitnessed) err = TALLY_OK;
     }

@@ -26,6 +26,7 @@
 #include "base/text/lines.h"
 #include "base/text/redact.h"
 #include "base/text/text.h"
+#include "client/documents/documents_client.h"
 #include "client/read/history.h"
 #include "client/receipt_renew.h"
 #include "client/terms.h"
@@ -243,14 +244,15 @@ enum tally_err submit_check(struct output *output, struct tally_client *client,
     return err;
 }
 
-enum tally_err submit_await_witnesses(struct output *output, struct bytes trust,
-                                      struct bytes proof, const char *path,
+enum tally_err submit_await_witnesses(struct output *output, struct documents_client *server,
+                                      struct bytes trust, struct bytes proof, const char *path,
                                       uint64_t deadline_ms, struct arena *arena)
 {
     struct tally_diag diag = {""};
     struct bytes renewed = {0};
+    struct http_session *session = documents_client_session(server);
     enum tally_err err =
-        receipt_renew_wait(trust, NULL, NULL, proof, 0, arena, &renewed, &diag);
+        receipt_renew_wait(trust, NULL, NULL, session, proof, 0, arena, &renewed, &diag);
     const uint64_t now_ms = clock_monotonic_ms();
 
     if (receipt_renew_retries(err) && now_ms < deadline_ms) {
@@ -258,7 +260,7 @@ enum tally_err submit_await_witnesses(struct output *output, struct bytes trust,
             output_note(output,
                         "the members' receipt is in %s; waiting for the outside witnesses",
                         path);
-        err = receipt_renew_wait(trust, NULL, NULL, proof, deadline_ms - now_ms, arena,
+        err = receipt_renew_wait(trust, NULL, NULL, session, proof, deadline_ms - now_ms, arena,
                                  &renewed, &diag);
     }
     if (err == TALLY_OK) {
@@ -559,8 +561,8 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
     err = delete_erased(submit, outcome);
     if (err != TALLY_OK) return err;
     if (submit->unwitnessed) { /* an interrupted wait resumes from OUT.pending */
-        err = submit_await_witnesses(output, submit->trust, proof, submit->out, deadline_ms,
-                                     submit->arena);
+        err = submit_await_witnesses(output, submit->options.workflow->documents, submit->trust,
+                                     proof, submit->out, deadline_ms, submit->arena);
         if (err != TALLY_OK && err != TALLY_E_QUORUM) return err;
         submit->unwitnessed = err != TALLY_OK;
     }
@@ -689,8 +691,8 @@ enum tally_err submit_receipt_found(struct submit *submit, const struct history_
     }
     write_file_list(submit);
     if (!submit->unwitnessed) return TALLY_OK;
-    err = submit_await_witnesses(submit->output, submit->trust, proof, submit->out, deadline_ms,
-                                 submit->arena);
+    err = submit_await_witnesses(submit->output, submit->options.workflow->documents,
+                                 submit->trust, proof, submit->out, deadline_ms, submit->arena);
     submit->unwitnessed = err != TALLY_OK;
     return err;
 }

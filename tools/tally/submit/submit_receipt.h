@@ -58,10 +58,12 @@ TALLY_NODISCARD enum tally_err submit_check(struct output *output, struct tally_
                                             struct bytes *proof, bool *ret_unwitnessed);
 /* Waits until the deadline for the outside cosignatures of `proof`, which is saved in `path`,
  * and then replaces that file. Errors, reported: TALLY_E_QUORUM (for any reason that may pass;
- * the file is kept), TALLY_E_SPLIT_VIEW, TALLY_E_IO. */
-TALLY_NODISCARD enum tally_err submit_await_witnesses(struct output *output, struct bytes trust,
-                                                      struct bytes proof, const char *path,
-                                                      uint64_t deadline_ms,
+ * the file is kept), TALLY_E_SPLIT_VIEW, TALLY_E_IO. With the command's `server`, which may be
+ * NULL, it does not wait for a server that has proved silent. */
+TALLY_NODISCARD enum tally_err submit_await_witnesses(struct output *output,
+                                                      struct documents_client *server,
+                                                      struct bytes trust, struct bytes proof,
+                                                      const char *path, uint64_t deadline_ms,
                                                       struct arena *arena);
 
 /* ---- output files ---- */

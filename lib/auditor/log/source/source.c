@@ -582,6 +582,7 @@ enum tally_err source_open_url(struct output *output, const struct source_option
                           options->certificate.cert_file != NULL ? &options->certificate : NULL,
                           options->timeout_ms, &source->remote, &diag);
     if (err != TALLY_OK) return output_fail(output, err, &diag);
+    remote_log_watch(source->remote, NULL);
     for (;;) {
         err = ask_checkpoint(source, false, &diag);
         if (err == TALLY_OK) err = check_trust(source, &diag);

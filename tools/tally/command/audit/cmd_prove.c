@@ -59,7 +59,7 @@ static enum tally_err refresh(struct cli *cli)
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = from != NULL && strstr(from, "://") == NULL
               ? renew_from_directory(cli, trust, old, &new, &diag)
-              : receipt_renew_wait(trust, from, NULL, old,
+              : receipt_renew_wait(trust, from, NULL, NULL, old,
                                    cli_duration_ms(cli, "timeout", CLUSTER_TIMEOUT_S),
                                    cli->arena, &new, &diag);
     const bool changed = err == TALLY_OK && !bytes_equal(old, new);
@@ -105,9 +105,9 @@ static enum tally_err save(struct cli *cli, uint64_t deadline_ms, struct bytes p
     if (!unwitnessed || !receipt_file_holds(out, proof))
         err = file_write(out, proof, 0644, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    return unwitnessed
-               ? submit_await_witnesses(cli->output, trust, proof, out, deadline_ms, cli->arena)
-               : TALLY_OK;
+    return unwitnessed ? submit_await_witnesses(cli->output, cli->context.documents, trust,
+                                                proof, out, deadline_ms, cli->arena)
+                       : TALLY_OK;
 }
 
 /* Returns true if a quorum has the record that a node lacked, and warns without a quorum. */
