@@ -247,7 +247,7 @@ set(main
   # gates and libraries
   enforcement exec known_links library observer python refused_stops static store store_distance
   # the server, the console and the notifier
-  console_files curl_example gateway gateway_keys notify officer_week serve sign_in_tokens
+  console_files curl_example gateway gateway_keys notify officer_week serve serve_barriers sign_in_tokens
   # audits, witnesses and releases
   export offline pack pending_updates release_signature release_tools report tile_server witness)
 # `--campaigns` has long runs of faults, and the ways to install that compile third-party code.

@@ -47,9 +47,9 @@ def token(name: str, access: str) -> str:
 
 
 @contextlib.contextmanager
-def serve(*options: str, command: str = "gateway") -> Iterator[str]:
-    """Run a server on a random loopback address, and yield that address."""
-    address = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3)) + ":7800"
+def serve(*options: str, command: str = "gateway", address: str = "") -> Iterator[str]:
+    """Run a server on this or a random loopback address, and yield that address."""
+    address = address or "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3)) + ":7800"
     words = ["tally", command, f"--listen={address}", *options]
     with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as process:
         try:

@@ -15,7 +15,8 @@ void api_mirror_share(struct mirror *mirror, struct follower *follower);
  * the progress in `diag`. TALLY_E_IO replaces any error that has a 4xx status. */
 TALLY_NODISCARD enum tally_err api_mirror(struct api *api, struct mirror_reader **ret_reader,
                                           struct tally_diag *diag);
-/* Like api_mirror(), but waits a few seconds more for a checkpoint of so many records. */
+/* Like api_mirror(), but waits a few seconds more for a checkpoint of so many records. It
+ * does not ask the nodes if call->ledger shows that the mirror has their newest checkpoint. */
 TALLY_NODISCARD enum tally_err api_mirror_covering(struct call *call, uint64_t records,
                                                    struct mirror_reader **ret_reader);
 /* Opens a reader with every record that was committed before the call. Use it to describe the

@@ -17,6 +17,7 @@
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/terms.h"
 #include "client/workflow/workflow.h"
 #include "program/allocated.h"
 #include "program/region.h"
@@ -202,7 +203,7 @@ struct http_response call_end(struct call *call, enum tally_err err)
     /* A handler that set no response has failed too: nothing may look like a success. */
     if (err != TALLY_OK || (call->response.status == 0 && call->response.park_ms == 0))
         (void)call_problem(call, 0, err, NULL);
-    api_return_client(call->api, call->client);
+    call_release_client(call);
     guard_close(call->guard);
     if (call->ledger != NULL) cluster_calls->free_result(call->ledger);
     replay_close(call->replay);
@@ -220,9 +221,8 @@ struct call *call_defer(struct call *call)
     struct call *deferred = alloc_or_stop(sizeof *deferred);
 
     ASSERT(call->stream == NULL); /* it would write to the call's old address */
-    api_return_client(call->api, call->client);
+    call_release_client(call);
     *deferred = *call;
-    deferred->client = NULL;
     deferred->output.reporter.context = deferred;
     *call = (struct call){.api = call->api, .response.status = 202}; /* which is discarded */
     http_defer(deferred->request);
@@ -237,10 +237,18 @@ void call_answer(struct call *deferred, enum tally_err err)
 
 enum tally_err call_client(struct call *call)
 {
-    if (call->client == NULL &&
-        api_take_client(call->api, &call->client, &call->diag) != TALLY_OK)
-        return TALLY_E_IO;
+    if (call->client != NULL) return TALLY_OK;
+    if (api_take_client(call->api, &call->client, &call->diag) != TALLY_OK) return TALLY_E_IO;
+    client_scope_begin(call->client);
     return TALLY_OK;
+}
+
+void call_release_client(struct call *call)
+{
+    if (call->client == NULL) return;
+    client_scope_end(call->client);
+    api_return_client(call->api, call->client);
+    call->client = NULL;
 }
 
 enum tally_err call_ledger(struct call *call)

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "client/read/history.h"
+#include "client/terms.h"
 #include "client/workflow/erase.h"
 #include "crypto/hash.h"
 #include "output/out.h"
@@ -198,6 +199,8 @@ enum tally_err erased_delete(struct call *call, const struct document_id *id)
     struct mirror_reader *reader = NULL;
     enum tally_err err = routes_drop_settled(call);
 
+    /* A deletion cannot be undone, so it does not rest on an earlier barrier. */
+    if (call->client != NULL) client_scope_renew(call->client);
     if (err == TALLY_OK) err = api_mirror_current(call, &reader);
     if (err == TALLY_OK) err = read_inventory(call, reader, &inventory);
     if (err == TALLY_OK)

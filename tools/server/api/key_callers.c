@@ -7,6 +7,7 @@
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
+#include "client/terms.h"
 #include "http_server/bearer.h"
 #include "output/out.h"
 #include "server/api/key_trial.h"
@@ -117,6 +118,28 @@ enum tally_err key_callers_admit(struct call *call)
 
 /* ---- the ledger ---- */
 
+/* The dry run is always linearizable, so it should be the call's barrier. But it needs the key's
+ * owner, which is therefore read from a state that may lag, and again behind the barrier.
+ * Returns TALLY_E_STALE if that does not give the owner. */
+static enum tally_err try_with_one_barrier(struct key_trial *trial, const struct tally_hash *id)
+{
+    const struct client_terms terms = client_terms(trial->client);
+    const struct tally_key_result *current = NULL;
+
+    client_set_terms(trial->client, (struct client_terms){terms.timeout_ms, .fresh = false});
+    enum tally_err err = key_trial_select(trial, id);
+
+    client_set_terms(trial->client, terms);
+    if (err == TALLY_E_UNKNOWN_KEY) return TALLY_E_STALE;
+    if (err == TALLY_OK) err = key_trial_note(trial);
+    if (err == TALLY_OK)
+        err = tally_client_key(trial->client, id->bytes, &current, trial->diag);
+    if (err == TALLY_OK && strcmp(current->principal, trial->key->principal) != 0)
+        err = TALLY_E_STALE;
+    tally_client_result_free(current);
+    return err;
+}
+
 enum tally_err key_callers_confirm(struct call *call)
 {
     struct credential credential;
@@ -127,8 +150,11 @@ enum tally_err key_callers_confirm(struct call *call)
     struct key_trial trial = {
         .client = call->client, .ledger_id = credential.ledger_id, .diag = &call->diag};
 
-    if (err == TALLY_OK) err = key_trial_select(&trial, &id);
-    if (err == TALLY_OK) err = key_trial_note(&trial);
+    if (err == TALLY_OK) err = try_with_one_barrier(&trial, &id);
+    if (err == TALLY_E_STALE) {
+        err = key_trial_select(&trial, &id);
+        if (err == TALLY_OK) err = key_trial_note(&trial);
+    }
     if (err == TALLY_OK) {
         (void)snprintf(call->caller.name, sizeof call->caller.name, "%.*s",
                        CALLER_NAME_SIZE - 1, trial.key->principal);

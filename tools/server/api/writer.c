@@ -418,8 +418,7 @@ static void *attempt_again(void *context)
     struct writer_attempt attempt = {0};
     const enum tally_err err = sending->build(call, &attempt);
 
-    api_return_client(call->api, call->client);
-    call->client = NULL;
+    call_release_client(call);
     if (attempt.members == NULL)
         call_answer(call, err);
     else
