@@ -243,7 +243,7 @@ set(main
   disk_fault five_voters follower halt health kill9 local_cluster log_key_change readers recover setup single snapshot trust unit watch
   # approvals, stops, documents and keys
   behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted mistakes
-  policy_report prompts root signers stops workflow
+  policy_report prompts root signers silent_server stops workflow
   # gates and libraries
   enforcement exec known_links library observer python refused_stops static store store_distance
   # the server, the console and the notifier

@@ -59,8 +59,8 @@ TALLY_NODISCARD enum tally_err receipt_renew(struct receipt_renewer *renewer,
 /* Can a later attempt succeed after this error of the two functions above? */
 bool receipt_renew_retries(enum tally_err err);
 /* Fetches and renews until that succeeds, cannot succeed, or `wait_ms` have passed. It tries at
- * least once, and returns the last error. With a `session`, which may be NULL, it also ends once
- * the server has proved silent. */
+ * least once, and returns the last error. With a `session`, which may be NULL, it also ends
+ * once the server has proved silent. */
 TALLY_NODISCARD enum tally_err receipt_renew_wait(
     struct bytes trust, const char *url, const struct tally_certificate *certificate,
     struct http_session *session, struct bytes receipt, uint64_t wait_ms, struct arena *arena,

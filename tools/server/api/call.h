@@ -62,8 +62,9 @@ struct http_response call_end(struct call *call, enum tally_err err);
 struct call *call_defer(struct call *call);
 void call_answer(struct call *deferred, enum tally_err err);
 
-/* Sets `client`, which the call keeps until its end. Its reads share a barrier (client/terms.h),
- * so they see everything that was acknowledged before the request arrived. Errors: TALLY_E_IO. */
+/* Sets `client`, which the call keeps until its end. Its reads share a barrier
+ * (client/terms.h), and see everything that was acknowledged before the request arrived.
+ * Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err call_client(struct call *call);
 /* Gives up `client`, if the call has one. */
 void call_release_client(struct call *call);

@@ -118,8 +118,8 @@ enum tally_err key_callers_admit(struct call *call)
 
 /* ---- the ledger ---- */
 
-/* The dry run is always linearizable, so it should be the call's barrier. But it needs the key's
- * owner, which is therefore read from a state that may lag, and again behind the barrier.
+/* The dry run is always linearizable, so it should be the call's barrier. But it needs the
+ * key's owner, which is therefore read from a state that may lag, and again behind the barrier.
  * Returns TALLY_E_STALE if that does not give the owner. */
 static enum tally_err try_with_one_barrier(struct key_trial *trial, const struct tally_hash *id)
 {

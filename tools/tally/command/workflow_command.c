@@ -15,6 +15,7 @@
 #include "auditor/explain/builtin_policies.h"
 #include "base/assert.h"
 #include "base/text/text.h"
+#include "client/documents/documents_client.h"
 #include "client/stops.h"
 #include "client/workflow/register/register.h"
 #include "command/offboard/offboard.h"
@@ -61,6 +62,10 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     run->explains_denial = true;
     enum tally_err err = workflow_begin(run);
     if (err != TALLY_OK) return err;
+    /* A registration stores the version's contents, and a vote and a promotion read them. */
+    if ((row->type == EVENT_VERSION_REGISTERED && !cli_any(cli, "dry-run", "draft")) ||
+        row->type == EVENT_APPROVAL_GRANTED || row->type == EVENT_STAGE_TRANSITIONED)
+        documents_client_prepare(cli->context.documents, cli_text_if_any(cli, "documents"));
     options_name_receipt(cli, run->subject, row->type, skip);
     err = options_open_attempt(cli, skip, submit);
     if (err != TALLY_OK) return err;

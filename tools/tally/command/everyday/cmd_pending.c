@@ -7,6 +7,7 @@
 #include "auditor/log/mirror/mirror.h"
 #include "auditor/review/review_json.h"
 #include "auditor/review/review_print.h"
+#include "client/documents/documents_client.h"
 #include "client/workflow/workflow.h"
 #include "command/everyday/pending_signatures.h"
 #include "command/options.h"
@@ -163,6 +164,7 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = options_connect(cli, true);
     if (err != TALLY_OK) return err;
     if (decided) return print_decided(cli, &query);
+    if (query.with_documents) documents_client_prepare(query.documents_client, query.documents);
     if (cli_flag(cli, "key")) (void)snprintf(me, sizeof me, "principal/%s", cli->key.name);
     if (query.person == NULL) query.person = me;
     return rehearsed_run(cli, print_pending, &query);
