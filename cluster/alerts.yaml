@@ -26,6 +26,17 @@ groups:
         annotations:
           summary: "{{ $labels.member }} is unreachable from the other members"
           do: "Start the node. A halted node refuses to start and prints the reason. If the node is running, search the logs for peer_silent and tls_failed, and check its certificate, address and firewall."
+      # TallyMemberAway and TallyNoLeader cover a member that has lost most of its links.
+      - alert: TallyLinkDown
+        expr: >
+          tally_network_member_reachable == 0
+          unless on (job, member) avg by (job, member) (tally_network_member_reachable) <= 0.5
+          unless on (job, instance) tally_server_has_leader == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no link to {{ $labels.member }}, which other members reach"
+          do: "Run 'tally cluster status', which shows the direction that fails and what it puts at risk. Check the peer addresses, and the firewalls between the two nodes."
       # The second condition also finds a node of a release that has no tally_node_ready.
       - alert: TallyNodeNotReady
         expr: >
@@ -57,15 +68,19 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} differs from those of the other nodes by {{ $value | humanizeDuration }}"
           do: "Repair the machine's time synchronisation. A node rejects blocks whose time is ahead of its clock."
-      # A ledger with a single voter has no redundancy by design.
+      # A ledger with a single voter has no redundancy by design. The count serves for a leader of a release that has
+      # no tally_node_failure_tolerated.
       - alert: TallyNoFailureTolerated
         expr: >
-          max by (job) (tally_node_voters_available <= floor(tally_node_voters / 2) + 1 and tally_node_voters > 1)
+          max by (job) (tally_node_voters_available and tally_node_voters > 1
+                        and (tally_node_failure_tolerated == 0
+                             or (tally_node_voters_available <= floor(tally_node_voters / 2) + 1
+                                 unless tally_node_failure_tolerated == 1)))
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has only {{ $value }} available voters, and stops if one more fails"
-          do: "Run 'tally cluster status', and repair or replace the voters that are down or behind. Restart no other node until then. A cluster of two voters needs a third."
+          summary: "{{ $labels.job }} has only {{ $value }} available voters, or too few links between them, and can stop if one more fails"
+          do: "Run 'tally cluster status', and repair the missing links and the voters that are down, behind or short of disk space. Restart no other node until then. A cluster of two voters needs a third."
       # A ledger at a single site, or without named sites, claims no such redundancy.
       - alert: TallySiteLossNotTolerated
         expr: >
@@ -75,7 +90,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The loss of {{ with $labels.site }}the site {{ . }}{{ else }}an unnamed site{{ end }} can stop the events or the proofs of {{ $labels.job }}"
-          do: "Run 'tally cluster status', and repair any voter that is down. Otherwise add a voter at another site, or replace one of this site's voters with one elsewhere."
+          do: "Run 'tally cluster status', and repair any voter or link that is down. Otherwise add a voter at another site, or replace one of this site's voters with one elsewhere."
       - alert: TallyDiskNearlyFull
         expr: tally_disk_free_bytes < 2 * 1024 * 1024 * 1024
         for: 1m

@@ -46,7 +46,30 @@ tests:
       - {series: 'tally_network_member_reachable{job="tally", instance="n2", member="n3"}', values: "1x10"}
       - {series: 'tally_network_member_reachable{job="tally", instance="n3", member="n3"}', values: "1x10"}
     promql_expr_test:
-      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 9m}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 4m}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TallyLinkDown", alertstate="firing", job="tally", instance="n1", member="n3", severity="warning"}', value: 1}
+
+  - name: three voters lack a link, have older followers, or have an older leader and a failure
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tally-a", instance="n1"}', values: "1x15"}
+      - {series: 'tally_node_voters{job="tally-a", instance="n1"}', values: "3x15"}
+      - {series: 'tally_node_voters_available{job="tally-a", instance="n1"}', values: "3x15"}
+      - {series: 'tally_node_failure_tolerated{job="tally-a", instance="n1"}', values: "0x15"}
+      - {series: 'tally_node_voters{job="tally-b", instance="n1"}', values: "3x15"}
+      - {series: 'tally_node_voters_available{job="tally-b", instance="n1"}', values: "3x15"}
+      - {series: 'tally_node_failure_tolerated{job="tally-b", instance="n1"}', values: "NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN"}
+      - {series: 'tally_node_voters{job="tally-c", instance="n1"}', values: "3x15"}
+      - {series: 'tally_node_voters_available{job="tally-c", instance="n1"}', values: "2x15"}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TallyNoFailureTolerated", alertstate="firing", job="tally-a", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="TallyNoFailureTolerated", alertstate="firing", job="tally-c", severity="critical"}', value: 1}
 
   - name: one ledger needs one of its sites for proofs, and another has a single site
     interval: 1m

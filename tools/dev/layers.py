@@ -134,7 +134,7 @@ CORE_USES = {
     *below("tally", "err.h verify.h event.h client.h"),  # errors, hashes, signers and the terms of an append
     *below("formats/record", "batch.h block.h"),
     *below("formats/event", "feature.h ledger_config.h level.h"),  # the members and the feature level
-    *below("formats/receipt", "config_proof.h trust_file.h"),
+    *below("formats/receipt", "config_proof.h links.h trust_file.h"),
     *below("config", "config.h node_config.h"),
     "client/rpc/proto.h",  # this and the next are helpers for protocol buffers
     "formats/event/canon.h",

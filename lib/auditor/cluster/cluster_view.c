@@ -1,9 +1,9 @@
 /* Judges a cluster from the status responses of its nodes.
  *
  * The responses are taken at different moments and some are missing, so each judgement says
- * what it assumes. The leader's view of the voters prevails if the leader responded. Reading
- * counts as restricted only if every member has confirmed it. Only nodes_ask() and
- * cluster_view_read() do I/O. */
+ * what it assumes. A prediction rests on the reports of all members, and relies on no member
+ * and no link without one. Reading counts as restricted only if every member has confirmed it.
+ * Only nodes_ask() and cluster_view_read() do I/O. */
 #include "auditor/cluster/cluster_view.h"
 
 #include <jansson.h>
@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "auditor/cluster/link_view.h"
 #include "auditor/log/recoveries.h"
 #include "base/assert.h"
 #include "base/os/clock.h"
@@ -184,12 +185,24 @@ void nodes_free(struct nodes *nodes)
     nodes->others = 0;
 }
 
+/* Returns the response of list[i], unless there is none or it is about another ledger. */
+static const struct tally_status_result *response_at(const struct nodes *nodes, size_t i)
+{
+    const struct tally_status_result *status = nodes->list[i].status;
+    const struct tally_status_result *first = nodes_first(nodes);
+
+    return status != NULL && first != NULL &&
+                   memcmp(status->ledger_id, first->ledger_id, sizeof first->ledger_id) == 0
+               ? status
+               : NULL;
+}
+
 const struct tally_status_result *nodes_newest(const struct nodes *nodes)
 {
     const struct tally_status_result *best = NULL;
 
-    for (size_t i = 0; i < nodes->count; i++) {
-        const struct tally_status_result *status = nodes->list[i].status;
+    for (size_t i = 0; i < nodes->count + nodes->others; i++) {
+        const struct tally_status_result *status = response_at(nodes, i);
 
         if (status == NULL || status->leader_id == 0) continue;
         if (best == NULL || status->term > best->term) best = status;
@@ -206,8 +219,8 @@ const struct tally_status_result *nodes_first(const struct nodes *nodes)
 
 const struct tally_status_result *nodes_answer(const struct nodes *nodes, uint32_t id)
 {
-    for (size_t i = 0; i < nodes->count; i++) {
-        const struct tally_status_result *status = nodes->list[i].status;
+    for (size_t i = 0; i < nodes->count + nodes->others; i++) {
+        const struct tally_status_result *status = response_at(nodes, i);
 
         if (status != NULL && status->node_id == id) return status;
     }
@@ -219,20 +232,6 @@ const char *nodes_name(const struct tally_status_result *status, uint32_t id)
     for (size_t i = 0; i < status->members_count; i++)
         if (status->members[i].id == id) return status->members[i].name;
     return status->node_id == id ? status->node_name : "";
-}
-
-bool nodes_hears(const struct tally_status_result *status, uint32_t id)
-{
-    enum { SILENT_MS = 1000 };
-
-    for (size_t i = 0; i < status->members_count; i++) {
-        const struct tally_member_status *member = &status->members[i];
-
-        if (member->id == id)
-            return member->reachable &&
-                   (strcmp(status->role, "leader") != 0 || member->heard_ms_ago < SILENT_MS);
-    }
-    return false;
 }
 
 /* ---- health ---------------------------------------------------------------------------- */
@@ -257,12 +256,11 @@ static const char *const advice[FAULTS][2] = {
                  " (check the address and firewall, or wait if the node has just started)"},
 };
 
-/* One node's view of the voters, with the faulty ones grouped by reason. */
+/* The voters, with the faulty ones grouped by reason. */
 struct voters {
-    const struct tally_status_result *view;
     uint32_t count, working, needed;
+    uint32_t available; /* the working ones, as a set of health->topology */
     char faulty[FAULTS][NAMES_SIZE];
-    uint32_t absent; /* unavailable voters, as a bit set over view->members */
 };
 
 static void add_name(char names[NAMES_SIZE], const char *name)
@@ -272,21 +270,19 @@ static void add_name(char names[NAMES_SIZE], const char *name)
     (void)snprintf(names + at, NAMES_SIZE - at, "%s%s", at == 0 ? "" : ", ", name);
 }
 
-/* Uses the leader's view if there is one; otherwise contact with any node counts. */
-static bool is_heard(const struct nodes *nodes, const struct tally_status_result *leader,
-                     uint32_t id)
+/* `set` is a set of health->topology. */
+static const char *names_of(const struct health *health, uint32_t set, char names[NAMES_SIZE])
 {
-    if (leader != NULL) return leader->node_id == id || nodes_hears(leader, id);
-    for (size_t i = 0; i < nodes->count; i++)
-        if (nodes->list[i].status != NULL && nodes_hears(nodes->list[i].status, id))
-            return true;
-    return false;
+    names[0] = '\0';
+    for (uint32_t i = 0; i < health->topology.count; i++)
+        if ((set >> i & 1) != 0) add_name(names, health->view->members[i].name);
+    return names;
 }
 
-/* Returns the fault that keeps the node from working as leader, or FAULTS if it has none. */
-static enum fault fault_of(const struct tally_status_result *status)
+/* Returns the fault that keeps a member from working as leader, or FAULTS if it has none. */
+static enum fault fault_of(const struct links_report *report)
 {
-    switch (status->trouble_kind) {
+    switch (report == NULL ? TALLY_TROUBLE_NONE : report->trouble_kind) {
     case TALLY_TROUBLE_READ_ONLY:
     case TALLY_TROUBLE_DISK_FULL:
     case TALLY_TROUBLE_DISK_LOW:
@@ -299,66 +295,104 @@ static enum fault fault_of(const struct tally_status_result *status)
         return READS;
     case TALLY_TROUBLE_APPLY_FAILED:
         return STUCK;
+    case TALLY_TROUBLE_NONE:
     case TALLY_TROUBLE_CLOCK_WRONG:
     case TALLY_TROUBLE_BLOCK_EARLY:
     case TALLY_TROUBLE_ASKS:
         return FAULTS;
-    default: /* the problem, if any, is reported only as text */
-        return status->trouble[0] == '\0' ? FAULTS : OTHER;
+    default:
+        return OTHER;
     }
 }
 
-static void look_at_voters(const struct nodes *nodes, const struct tally_status_result *leader,
+/* A leader expects a reply to each heartbeat, so it notices a silent member before the reports
+ * do. Such a member may have failed, unless it responded itself. */
+static void heed_leader(const struct nodes *nodes, const struct tally_status_result *leader,
+                        struct topology *topology)
+{
+    enum { SILENT_MS = 1000 };
+
+    for (uint32_t i = 0; i < topology->count; i++) {
+        if (leader->members[i].heard_ms_ago < SILENT_MS) continue;
+        topology_cut_from_leader(topology, 1U << i);
+        if (nodes_answer(nodes, topology->ids[i]) == NULL) topology->unsure |= 1U << i;
+    }
+}
+
+/* Sets the links and the topology. `leader` is health->view, or NULL if no leader responded. */
+static void look_at_links(const struct nodes *nodes, const struct tally_status_result *leader,
+                          struct health *health)
+{
+    const struct tally_status_result *view = health->view, *status;
+    struct topology *topology = &health->topology;
+
+    for (size_t i = 0; i < nodes->count + nodes->others; i++)
+        if ((status = response_at(nodes, i)) != NULL) link_view_add_own(&health->links, status);
+    for (size_t i = 0; i < nodes->count + nodes->others; i++)
+        if ((status = response_at(nodes, i)) != NULL)
+            link_view_add_relayed(&health->links, status);
+    for (size_t i = 0; i < view->members_count; i++)
+        topology_add(topology, view->members[i].id, view->members[i].voter);
+    topology->leader = topology_member(topology, view->leader_id);
+    topology_observe(topology, &health->links);
+    if (leader != NULL) heed_leader(nodes, leader, topology);
+    /* A member that nobody reaches may have failed since it sent its report. */
+    for (uint32_t i = 0; i < topology->count; i++)
+        if (nodes_answer(nodes, topology->ids[i]) == NULL &&
+            !links_reach(&health->links, topology->ids[i]))
+            topology->unsure |= 1U << i;
+    health->failures = topology_failures(topology);
+}
+
+/* Returns the members that did not respond, and that no other member reaches. */
+static uint32_t unreached(const struct nodes *nodes, const struct health *health)
+{
+    uint32_t set = 0;
+
+    for (uint32_t i = 0; i < health->topology.count; i++) {
+        const uint32_t id = health->topology.ids[i];
+
+        if (nodes_answer(nodes, id) == NULL && !links_reach(&health->links, id)) set |= 1U << i;
+    }
+    return set;
+}
+
+static void look_at_voters(const struct nodes *nodes, const struct health *health,
                            struct voters *voters)
 {
-    for (size_t i = 0; i < voters->view->members_count; i++) {
-        const struct tally_member_status *member = &voters->view->members[i];
-        const struct tally_status_result *own = nodes_answer(nodes, member->id);
-        const bool heard = is_heard(nodes, leader, member->id);
-        enum fault fault = own == NULL ? FAULTS : fault_of(own);
+    const struct topology *topology = &health->topology;
+    const uint32_t gone = unreached(nodes, health) & ~topology->leader;
 
-        if (!member->voter) continue;
-        voters->count++;
-        if (own == NULL && !heard) fault = DOWN;
-        if (own != NULL && leader != NULL && !heard) fault = UNHEARD;
-        if (fault < FAULTS) add_name(voters->faulty[fault], member->name);
-        if (fault == FAULTS || fault == READS ||
-            (fault == FULL && own->trouble_kind == TALLY_TROUBLE_DISK_LOW))
-            voters->working++;
-        else
-            voters->absent |= 1U << i;
+    voters->available = topology_available(topology) & ~gone;
+    for (uint32_t i = 0; i < topology->count; i++) {
+        enum fault fault = fault_of(links_report_of(&health->links, topology->ids[i]));
+
+        if ((topology->voters >> i & 1) == 0) continue;
+        if ((gone >> i & 1) != 0)
+            fault = DOWN;
+        else if (((voters->available | topology->down) >> i & 1) == 0)
+            fault = UNHEARD;
+        if (fault < FAULTS) add_name(voters->faulty[fault], health->view->members[i].name);
     }
+    voters->count = (uint32_t)__builtin_popcount(topology->voters);
+    voters->working = (uint32_t)__builtin_popcount(voters->available);
     voters->needed = voters->count / 2 + 1;
-}
-
-/* Returns the members of `config` that are not available voters, as a set for sites_judge(). */
-static uint32_t down_in(const struct ledger_config *config, const struct voters *voters)
-{
-    uint32_t down = UINT32_MAX;
-
-    for (uint32_t i = 0; i < config->members_count; i++)
-        for (size_t k = 0; k < voters->view->members_count; k++)
-            if (voters->view->members[k].id == config->members[i].id &&
-                voters->view->members[k].voter && (voters->absent >> k & 1) == 0)
-                down &= ~(1U << i);
-    return down;
 }
 
 /* Fills in the margin, and returns whether receipts wait for voters that are unavailable. */
 static bool look_at_receipts(const struct nodes *nodes, const struct voters *voters,
-                             struct publication_margin *ret_margin)
+                             struct health *health)
 {
+    struct publication_margin *margin = &health->margin;
     struct ledger_config config;
 
-    if (!config_of(voters->view, &config)) return false;
-    const uint32_t down = down_in(&config, voters);
-
-    for (size_t i = 0; i < nodes->count; i++)
-        if (nodes->list[i].has_genesis)
-            publication_margin(&config, nodes->list[i].stolen_keys, down, ret_margin);
-    if (ret_margin->voters == 0) sites_judge(&config, 0, down, &ret_margin->sites);
-    if (nodes->witnessed) publication_require_witnesses(ret_margin);
-    return voters->absent != 0 && !ret_margin->sites.has_proofs;
+    if (!config_of(health->view, &config)) return false;
+    for (size_t i = 0; i < nodes->count + nodes->others && margin->voters == 0; i++)
+        if (nodes->list[i].has_genesis && response_at(nodes, i) != NULL)
+            publication_margin(&config, nodes->list[i].stolen_keys, &health->topology, margin);
+    if (margin->voters == 0) sites_judge(&config, 0, &health->topology, &margin->sites);
+    if (nodes->witnessed) publication_require_witnesses(margin);
+    return voters->working < voters->count && !margin->sites.has_proofs;
 }
 
 /* ---- the diagnosis and the remedy -------------------------------------------------------- */
@@ -376,14 +410,11 @@ static const char slow_network[] = "if round trips between the nodes approach 15
  * a quorum has acknowledged a block of its term, while the followers still name it. */
 static bool is_leader_unconfirmed(const struct nodes *nodes)
 {
-    const struct tally_status_result *newest = nodes_newest(nodes), *leader = NULL;
+    const struct tally_status_result *newest = nodes_newest(nodes);
+    const struct tally_status_result *leader =
+        newest == NULL ? NULL : nodes_answer(nodes, newest->leader_id);
     uint32_t voters = 0, confirmed = 0;
 
-    for (size_t i = 0; newest != NULL && i < nodes->count + nodes->others; i++) {
-        const struct tally_status_result *status = nodes->list[i].status;
-
-        if (status != NULL && status->node_id == newest->leader_id) leader = status;
-    }
     if (leader == NULL) return false;
     if (strcmp(leader->role, "leader") != 0) return true;
     for (size_t i = 0; i < leader->members_count; i++) {
@@ -397,21 +428,18 @@ static bool is_leader_unconfirmed(const struct nodes *nodes)
 }
 
 /* A quorum is running but has no leader: names the voters that reach too few of the others. */
-static void advise_election(const struct nodes *nodes, const struct voters *voters,
+static void advise_election(const struct health *health, const struct voters *voters,
                             struct text *todo)
 {
+    const struct topology *topology = &health->topology;
     char alone[NAMES_SIZE] = "";
 
-    for (size_t i = 0; i < voters->view->members_count; i++) {
-        const struct tally_member_status *member = &voters->view->members[i];
-        const struct tally_status_result *own = nodes_answer(nodes, member->id);
-        uint32_t heard = 1;
+    for (uint32_t i = 0; i < topology->count; i++) {
+        const uint32_t reached = topology->voters & ~topology->missing[i];
 
-        if (!member->voter || own == NULL) continue;
-        for (size_t k = 0; k < voters->view->members_count; k++)
-            heard += k != i && voters->view->members[k].voter &&
-                     nodes_hears(own, voters->view->members[k].id);
-        if (heard < voters->needed) add_name(alone, member->name);
+        if (((topology->voters & ~topology->unsure) >> i & 1) != 0 &&
+            (uint32_t)__builtin_popcount(reached) < voters->needed)
+            add_name(alone, health->view->members[i].name);
     }
     if (alone[0] != '\0')
         put_advice(todo, "too few other voters are reachable from ", alone,
@@ -424,58 +452,158 @@ static void advise_election(const struct nodes *nodes, const struct voters *vote
             slow_network, "");
 }
 
+/* Names the missing and the slow links, except those of members that have another remedy. */
+static void advise_links(const struct nodes *nodes, const struct health *health,
+                         const struct voters *voters, struct text *todo)
+{
+    const struct topology *topology = &health->topology;
+    const uint32_t learners = ~topology->voters & ~topology->down & ~unreached(nodes, health);
+    const uint32_t members = voters->available | learners;
+    char pairs[NAMES_SIZE];
+    struct text list = text_begin(pairs, sizeof pairs);
+    uint32_t count = 0;
+    bool slow = false;
+
+    for (uint32_t i = 0; i < topology->count; i++) {
+        for (uint32_t k = i + 1; (members >> i & 1) != 0 && k < topology->count; k++) {
+            if ((members >> k & 1) == 0) continue;
+            slow |= (topology->voters >> i & 1) != 0 &&
+                    ((topology->slow[i] & topology->voters) >> k & 1) != 0;
+            if (links_state(&health->links, topology->ids[i], topology->ids[k]) != LINKS_DOWN)
+                continue;
+            text_put(&list, "%s%s and %s", count++ == 0 ? "" : ", ",
+                     health->view->members[i].name, health->view->members[k].name);
+        }
+    }
+    if (count > 0)
+        put_advice(todo, count == 1 ? "repair the link between " : "repair the links between ",
+                   pairs, " (check the peer addresses and firewalls)");
+    if (slow)
+        put_advice(todo, "a round trip between two voters exceeds the election timeout; ",
+                   "set 'profile: wan' on every node, or repair the network", "");
+}
+
+/* Ends the diagnosis of a working ledger with the failures that it tolerates. */
+static void put_tolerance(const struct health *health, const struct voters *voters,
+                          struct text *why)
+{
+    const struct topology best = topology_at_best(&health->topology);
+    char names[NAMES_SIZE];
+    uint32_t critical = 0;
+
+    for (uint32_t i = 0; i < best.count; i++)
+        if (topology_outcome(&best, 1U << i, 0, NULL) != SITE_CONTINUE) critical |= 1U << i;
+    critical &= voters->available;
+    if (voters->count == 1)
+        text_put(why, "so there is no redundancy");
+    else if (health->failures > 0)
+        text_put(why, "so %u may fail", (unsigned)health->failures);
+    else if (critical == 0)
+        text_put(why, "but it is unknown whether a failure can be tolerated");
+    else if (voters->working == voters->needed)
+        text_put(why, "so no further failure can be tolerated");
+    else
+        text_put(why, "but the failure of %s%s can stop the ledger",
+                 (critical & (critical - 1)) == 0 ? "" : "any one of ",
+                 names_of(health, critical, names));
+}
+
+/* Returns whether the voters that nobody reaches could have a leader among themselves. */
+static bool may_work_elsewhere(const struct nodes *nodes, const struct health *health,
+                               const struct voters *voters)
+{
+    const uint32_t gone = unreached(nodes, health) & health->topology.voters;
+
+    return health->topology.leader == 0 && (uint32_t)__builtin_popcount(gone) >= voters->needed;
+}
+
+static void describe_unknown(const struct nodes *nodes, const struct voters *voters,
+                             struct health *health)
+{
+    const uint32_t gone = unreached(nodes, health), silent = health->topology.unsure & ~gone;
+    struct text text = text_begin(health->unknown, sizeof health->unknown);
+    char names[NAMES_SIZE];
+
+    if (silent != 0)
+        put_advice(&text, "the health and some links of ", names_of(health, silent, names),
+                   ", for which neither a response nor a relayed report arrived");
+    if (gone != 0)
+        put_advice(&text, "the state of ", names_of(health, gone, names),
+                   ", which neither this client nor any reporting member reaches");
+    if (may_work_elsewhere(nodes, health, voters))
+        put_advice(&text, "whether those voters accept events among themselves", "", "");
+}
+
+static void put_count(const struct health *health, const struct voters *voters,
+                      struct text *why)
+{
+    text_put(why, "%s%u of %u voters %s available",
+             (voters->available & health->topology.unsure) != 0 ? "up to " : "",
+             (unsigned)voters->working, (unsigned)voters->count,
+             voters->working == 1 && voters->count > 1 ? "is" : "are");
+}
+
 static void judge_health(const struct nodes *nodes, struct health *health, struct text *why,
                          struct text *todo)
 {
     const struct tally_status_result *newest = nodes_newest(nodes);
     const struct tally_status_result *leader =
         newest == NULL ? NULL : nodes_answer(nodes, newest->leader_id);
-    struct voters voters = {.view = newest == NULL ? nodes_first(nodes) : newest};
+    struct voters voters = {.count = 0};
 
     if (leader != NULL && strcmp(leader->role, "leader") != 0) leader = NULL;
-    if (leader != NULL) voters.view = leader;
-    ASSERT(voters.view != NULL); /* a node has answered */
-    look_at_voters(nodes, leader, &voters);
-    const bool delayed = look_at_receipts(nodes, &voters, &health->margin);
+    health->view = leader != NULL ? leader : newest != NULL ? newest : nodes_first(nodes);
+    ASSERT(health->view != NULL); /* a node has answered */
+    look_at_links(nodes, leader, health);
+    look_at_voters(nodes, health, &voters);
+    describe_unknown(nodes, &voters, health);
+    const bool delayed = look_at_receipts(nodes, &voters, health);
     for (int i = 0; i < FAULTS; i++)
         if (voters.faulty[i][0] != '\0')
             put_advice(todo, advice[i][0], voters.faulty[i], advice[i][1]);
-    /* If a node follows a leader that we cannot reach, assume that the leader has a quorum. */
-    if (newest != NULL && leader == NULL && voters.working < voters.needed)
+    /* If a node follows a leader that has no report, assume that the leader has a quorum. */
+    if ((health->topology.leader & health->topology.unsure) != 0 &&
+        voters.working < voters.needed)
         voters.working = voters.needed;
+    const struct links_report *leading =
+        links_report_of(&health->links, health->view->leader_id);
+
     health->err = TALLY_E_QUORUM;
-    if (leader != NULL && fault_of(leader) != FAULTS) {
+    if (fault_of(leading) != FAULTS) {
         health->err = TALLY_E_BUSY;
-        text_put(why, "not accepted: the leader %s has a problem: %s", leader->node_name,
-                 leader->trouble);
+        text_put(why, "not accepted: the leader %s has a problem%s%s",
+                 nodes_name(health->view, leading->member), leader != NULL ? ": " : "",
+                 leader != NULL ? leader->trouble : "");
     } else if (voters.working < voters.needed && voters.faulty[STUCK][0] != '\0') {
         /* Stuck voters store a healthy leader's blocks, but cosign none of them. */
         text_put(why, "%s: %s cannot apply a committed block",
                  leader == NULL ? "not accepted" : "no receipts", voters.faulty[STUCK]);
     } else if (voters.working < voters.needed) {
-        text_put(why, "not accepted: %u of %u voters %s available, but a quorum needs %u",
-                 (unsigned)voters.working, (unsigned)voters.count,
-                 voters.working == 1 ? "is" : "are", (unsigned)voters.needed);
+        text_put(why, "not accepted: ");
+        put_count(health, &voters, why);
+        text_put(why, ", but a quorum needs %u", (unsigned)voters.needed);
+        if (may_work_elsewhere(nodes, health, &voters))
+            text_put(why, ", unless the others are running and only cut off from here");
     } else if (newest == NULL) {
-        text_put(why, "not accepted: %u of %u voters are available, but there is no leader",
-                 (unsigned)voters.working, (unsigned)voters.count);
-        advise_election(nodes, &voters, todo);
+        text_put(why, "not accepted: ");
+        put_count(health, &voters, why);
+        text_put(why, ", but %s",
+                 (voters.available & health->topology.unsure) != 0
+                     ? "no node that responded knows a leader"
+                     : "there is no leader");
+        advise_election(health, &voters, todo);
     } else if (is_leader_unconfirmed(nodes)) {
         text_put(why, "not accepted: the leader is changing, and no quorum follows %s",
                  nodes_name(newest, newest->leader_id));
         put_advice(todo, "try again; ", slow_network, "");
     } else {
         health->err = TALLY_OK;
-        text_put(why, "accepted: %s is the leader, %u of %u voters are available, ",
-                 nodes_name(newest, newest->leader_id), (unsigned)voters.working,
-                 (unsigned)voters.count);
-        if (voters.count == 1)
-            text_put(why, "so there is no redundancy");
-        else if (voters.working == voters.needed)
-            text_put(why, "so no further failure can be tolerated");
-        else
-            text_put(why, "so %u may fail", (unsigned)(voters.working - voters.needed));
+        text_put(why, "accepted: %s is the leader, ", nodes_name(newest, newest->leader_id));
+        put_count(health, &voters, why);
+        text_put(why, ", ");
+        put_tolerance(health, &voters, why);
         if (delayed) text_put(why, "; receipts are delayed until more voters are available");
+        advise_links(nodes, health, &voters, todo);
     }
 }
 
@@ -488,11 +616,10 @@ const struct node *health_failed(const struct nodes *nodes)
 
 void health_of(const struct nodes *nodes, struct health *health)
 {
+    *health = (struct health){.err = health_failed(nodes)->err};
     struct text why = text_begin(health->why, sizeof health->why);
     struct text todo = text_begin(health->todo, sizeof health->todo);
 
-    health->margin = (struct publication_margin){.voters = 0};
-    health->err = health_failed(nodes)->err;
     if (nodes_first(nodes) != NULL) {
         judge_health(nodes, health, &why, &todo);
     } else if (health->err == TALLY_E_ACCESS) {
@@ -663,7 +790,7 @@ json_t *cluster_view_json(const struct cluster_view *view)
         out_push(i < nodes->count ? list : others, json_node(&nodes->list[i]));
     return json_pack(
         "{s:b, s:s, s:s, s:s, s:o, s:s, s:s, s:o, s:o*, s:o*, s:s, s:s, s:s, s:b, s:b, s:o, "
-        "s:o*}",
+        "s:o*, s:i, s:s, s:o}",
         "takes_events", health->err == TALLY_OK, "why", health->why, "do", health->todo,
         "ledger", any->ledger, "ledger_id", out_json_hash(any->ledger_id), "origin",
         any->origin, "leader", best == NULL ? "" : nodes_name(best, best->leader_id), "nodes",
@@ -673,7 +800,9 @@ json_t *cluster_view_json(const struct cluster_view *view)
         "reading_recorded", (restriction.flags & TALLY_READING_RECORDED) != 0,
         "reading_expires", (restriction.flags & TALLY_READING_EXPIRES) != 0, "other_nodes",
         others, "sites",
-        health->margin.voters == 0 ? NULL : publication_sites_json(&health->margin));
+        health->margin.voters == 0 ? NULL : publication_sites_json(&health->margin),
+        "failures_tolerated", (int)health->failures, "unknown", health->unknown, "links",
+        link_view_json(&health->links, health->view));
 }
 
 /* Asks the node with the most records, which is the first to have an acknowledgement. */
@@ -697,6 +826,26 @@ static struct recovery_notice find_recovery(const struct nodes *nodes)
     return recovery;
 }
 
+/* Returns whether a later poll may differ because an election is in progress, or because a node
+ * has just started and is still connecting to the others. */
+static bool is_settling(const struct nodes *nodes, const struct health *health)
+{
+    enum { CONNECTING_MS = 2000 };
+    const struct topology *topology = &health->topology;
+    bool led = false;
+
+    for (size_t i = 0; i < nodes->count; i++)
+        led |= nodes->list[i].status != NULL && nodes->list[i].status->leader_id != 0;
+    for (uint32_t i = 0; i < topology->count; i++) {
+        const struct tally_status_result *status = nodes_answer(nodes, topology->ids[i]);
+
+        if (status != NULL && status->uptime_ms < CONNECTING_MS &&
+            (topology->missing[i] & ~topology->unsure) != 0)
+            return true;
+    }
+    return !led || is_leader_unconfirmed(nodes);
+}
+
 enum tally_err cluster_view_read(const struct cluster_options *cluster, uint32_t timeout_ms,
                                  struct cluster_view *ret_view)
 {
@@ -704,19 +853,17 @@ enum tally_err cluster_view_read(const struct cluster_options *cluster, uint32_t
     struct nodes *nodes = &ret_view->nodes;
 
     *nodes = nodes_named(cluster, timeout_ms);
-    /* Without a confirmed leader, an election may be in progress, so poll until the timeout. */
     for (;;) {
         const enum tally_err err = nodes_ask(nodes);
 
         if (err != TALLY_OK) return err;
-        const bool has_leader = nodes_newest(nodes) != NULL && !is_leader_unconfirmed(nodes);
-
-        if (nodes_first(nodes) == NULL || has_leader || clock_monotonic_ms() >= deadline_ms)
+        health_of(nodes, &ret_view->health);
+        if (nodes_first(nodes) == NULL || !is_settling(nodes, &ret_view->health) ||
+            clock_monotonic_ms() >= deadline_ms)
             break;
         nodes_free(nodes);
         (void)poll(NULL, 0, ASK_AGAIN_MS);
     }
-    health_of(nodes, &ret_view->health);
     ret_view->recovery = find_recovery(nodes);
     return TALLY_OK;
 }

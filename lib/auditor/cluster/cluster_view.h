@@ -41,18 +41,15 @@ struct nodes nodes_named(const struct cluster_options *cluster, uint32_t timeout
 TALLY_NODISCARD enum tally_err nodes_ask(struct nodes *nodes);
 void nodes_free(struct nodes *nodes);
 
-/* The functions below look only at the nodes of --cluster. */
-
 /* Returns the response with the highest term among those that name a leader, or NULL. */
 const struct tally_status_result *nodes_newest(const struct nodes *nodes);
-/* Returns the first response, or NULL if no node responded. */
+/* Returns the first response, or NULL if no node of --cluster responded. The other functions
+ * here ignore responses about a ledger other than the one in this response. */
 const struct tally_status_result *nodes_first(const struct nodes *nodes);
 /* Returns the response of member `id`, or NULL if it was not queried or did not respond. */
 const struct tally_status_result *nodes_answer(const struct nodes *nodes, uint32_t id);
 /* Returns the name of member `id` in a status response, or "" if it is not listed. */
 const char *nodes_name(const struct tally_status_result *status, uint32_t id);
-/* Returns whether the node that sent `status` has had recent contact with member `id`. */
-bool nodes_hears(const struct tally_status_result *status, uint32_t id);
 
 /* ---- the judgement ----------------------------------------------------------------------- */
 
@@ -61,9 +58,16 @@ struct health {
      * TALLY_E_BUSY: the leader has a problem, such as a full disk. Any other value: no node
      * responded, and this is the first node's error. */
     enum tally_err err;
-    char why[512];                    /* the diagnosis: one line without a full stop */
-    char todo[512];                   /* the remedy, in the same form; "" if there is none */
+    char why[512];     /* the diagnosis: one line without a full stop */
+    char todo[512];    /* the remedy, in the same form; "" if there is none */
+    char unknown[512]; /* what could not be found out, in the same form; "" if nothing */
     struct publication_margin margin; /* `voters` is 0 if it is unknown */
+    /* The rest is set only if a node responded. `view` is the response whose list of members
+     * was used, and is borrowed from the nodes. */
+    const struct tally_status_result *view;
+    struct link_set links;    /* the reports of the nodes, or else those that they relay */
+    struct topology topology; /* in the order of view->members */
+    uint32_t failures;        /* events certainly continue if this many more voters fail */
 };
 
 /* Determines whether the ledger accepts events and, if it does not, the reason and the remedy.

@@ -68,8 +68,8 @@ static uint32_t policy_failures(const struct ledger_config *config, uint32_t mos
     return most;
 }
 
-void publication_margin(const struct ledger_config *config, uint32_t stolen_keys, uint32_t down,
-                        struct publication_margin *ret_margin)
+void publication_margin(const struct ledger_config *config, uint32_t stolen_keys,
+                        const struct topology *topology, struct publication_margin *ret_margin)
 {
     const uint32_t voters = ledger_config_voters(config);
     const uint32_t needed = trust_file_needed(voters, stolen_keys);
@@ -80,7 +80,7 @@ void publication_margin(const struct ledger_config *config, uint32_t stolen_keys
                                     .stolen_keys = stolen_keys,
                                     .needed = needed,
                                     .failures = policy_failures(config, voters - needed)};
-    sites_judge(config, stolen_keys, down, &ret_margin->sites);
+    sites_judge(config, stolen_keys, topology, &ret_margin->sites);
     /* With fewer than three voters, one failure stops the ledger whatever the settings. */
     if (ret_margin->failures > 0 || (voters < 3 && stolen_keys < voters)) return;
     if (stolen_keys >= voters)

@@ -37,9 +37,9 @@ struct publication_margin {
     struct sites sites;
     bool witnessed; /* proofs also need a tile server and outside witnesses */
 };
-/* `down` is as for sites_judge(), and affects only `sites`. */
-void publication_margin(const struct ledger_config *config, uint32_t stolen_keys, uint32_t down,
-                        struct publication_margin *ret_margin);
+/* `topology` is as for sites_judge(), and affects only `sites`. */
+void publication_margin(const struct ledger_config *config, uint32_t stolen_keys,
+                        const struct topology *topology, struct publication_margin *ret_margin);
 /* Returns whether this is a valid trust file that requires outside witnesses. */
 bool publication_is_witnessed(struct bytes trust_file);
 /* Withdraws the promise that proofs survive the loss of a site, because the ledger does not

@@ -1,19 +1,20 @@
 #include "formats/receipt/links.h"
 
-const struct links_report *links_report_of(const struct links *links, uint32_t member)
+const struct links_report *links_report_of(const struct link_set *links, uint32_t member)
 {
     for (uint32_t i = 0; i < links->count; i++)
         if (links->reports[i].member == member) return &links->reports[i];
     return NULL;
 }
 
-void links_add(struct links *links, const struct links_report *report)
+void links_add(struct link_set *links, const struct links_report *report)
 {
     if (links->count < LIMIT_MEMBERS && links_report_of(links, report->member) == NULL)
         links->reports[links->count++] = *report;
 }
 
-const struct tally_link_status *links_end(const struct links *links, uint32_t from, uint32_t to)
+const struct tally_link_status *links_end(const struct link_set *links, uint32_t from,
+                                          uint32_t to)
 {
     const struct links_report *report = links_report_of(links, from);
 
@@ -22,7 +23,7 @@ const struct tally_link_status *links_end(const struct links *links, uint32_t fr
     return NULL;
 }
 
-enum links_state links_state(const struct links *links, uint32_t a, uint32_t b)
+enum links_state links_state(const struct link_set *links, uint32_t a, uint32_t b)
 {
     const struct tally_link_status *ends[] = {links_end(links, a, b), links_end(links, b, a)};
     bool confirmed = ends[0] != NULL && ends[1] != NULL;
@@ -35,7 +36,7 @@ enum links_state links_state(const struct links *links, uint32_t a, uint32_t b)
     return confirmed ? LINKS_UP : LINKS_UNKNOWN;
 }
 
-uint32_t links_round_trip_us(const struct links *links, uint32_t a, uint32_t b)
+uint32_t links_round_trip_us(const struct link_set *links, uint32_t a, uint32_t b)
 {
     const struct tally_link_status *one = links_end(links, a, b), *two = links_end(links, b, a);
     const uint32_t first = one == NULL ? 0 : one->round_trip_us;
@@ -51,7 +52,7 @@ static bool times_out(const struct links_report *report, uint32_t round_trip_us)
            round_trip_us / 1000 >= report->election_ms;
 }
 
-bool links_is_slow(const struct links *links, uint32_t a, uint32_t b)
+bool links_is_slow(const struct link_set *links, uint32_t a, uint32_t b)
 {
     const uint32_t round_trip_us = links_round_trip_us(links, a, b);
 
@@ -59,7 +60,7 @@ bool links_is_slow(const struct links *links, uint32_t a, uint32_t b)
            times_out(links_report_of(links, b), round_trip_us);
 }
 
-bool links_reach(const struct links *links, uint32_t member)
+bool links_reach(const struct link_set *links, uint32_t member)
 {
     for (uint32_t i = 0; i < links->count; i++) {
         const uint32_t from = links->reports[i].member;

@@ -19,7 +19,7 @@ struct links_report {
     struct tally_link_status links[LIMIT_MEMBERS];
 };
 
-struct links {
+struct link_set {
     uint32_t count;
     struct links_report reports[LIMIT_MEMBERS];
 };
@@ -27,21 +27,21 @@ struct links {
 enum links_state { LINKS_DOWN, LINKS_UNKNOWN, LINKS_UP };
 
 /* Adds a copy of the report, unless its member already has one or the collection is full. */
-void links_add(struct links *links, const struct links_report *report);
+void links_add(struct link_set *links, const struct links_report *report);
 /* Returns the member's report, or NULL. */
-const struct links_report *links_report_of(const struct links *links, uint32_t member);
+const struct links_report *links_report_of(const struct link_set *links, uint32_t member);
 /* Returns what member `from` reports about its link to member `to`, or NULL. */
-const struct tally_link_status *links_end(const struct links *links, uint32_t from,
+const struct tally_link_status *links_end(const struct link_set *links, uint32_t from,
                                           uint32_t to);
 
-enum links_state links_state(const struct links *links, uint32_t a, uint32_t b);
+enum links_state links_state(const struct link_set *links, uint32_t a, uint32_t b);
 /* Returns the shorter of the two ends' round-trip times in microseconds, or 0 if the link is
  * not up or neither end has measured it. */
-uint32_t links_round_trip_us(const struct links *links, uint32_t a, uint32_t b);
+uint32_t links_round_trip_us(const struct link_set *links, uint32_t a, uint32_t b);
 /* Returns whether a round trip lasts as long as the election timeout of either end. A new
  * leader then resigns before the first reply arrives over this link. */
-bool links_is_slow(const struct links *links, uint32_t a, uint32_t b);
+bool links_is_slow(const struct link_set *links, uint32_t a, uint32_t b);
 /* Returns whether any report has a link to the member that is not down. */
-bool links_reach(const struct links *links, uint32_t member);
+bool links_reach(const struct link_set *links, uint32_t member);
 
 #endif

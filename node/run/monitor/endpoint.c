@@ -83,6 +83,7 @@ static void gather(struct run *run, const struct watch *watch, struct monitor_va
     };
     for (uint32_t i = 0; i < watch->status.members_count; i++)
         metrics->reachable[i] = serve_reachable(run, watch->status.members[i].id);
+    link_reports_collect(run, &watch->status, &metrics->links);
     for (size_t i = 0; i <= MONITOR_SYNC_BOUNDS; i++)
         metrics->syncs[i] = atomic_load(&run->counted.syncs[i]);
     for (size_t i = 0; i < MONITOR_VERDICTS; i++)

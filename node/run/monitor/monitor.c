@@ -104,8 +104,8 @@ static void put_one(struct text *to, const char *name, const char *type, uint64_
     text_put(to, "%s %llu\n", name, (unsigned long long)value);
 }
 
-static void put_labelled(struct text *to, const char *name, const char *label,
-                         const char *label_value, uint64_t value)
+static void put_series(struct text *to, const char *name, const char *label,
+                       const char *label_value)
 {
     text_put(to, "%s{%s=\"", name, label);
     for (const char *c = label_value; *c != '\0'; c++) {
@@ -114,7 +114,14 @@ static void put_labelled(struct text *to, const char *name, const char *label,
         else
             text_put(to, *c == '"' || *c == '\\' ? "\\%c" : "%c", *c);
     }
-    text_put(to, "\"} %llu\n", (unsigned long long)value);
+    text_put(to, "\"} ");
+}
+
+static void put_labelled(struct text *to, const char *name, const char *label,
+                         const char *label_value, uint64_t value)
+{
+    put_series(to, name, label, label_value);
+    text_put(to, "%llu\n", (unsigned long long)value);
 }
 
 static void put_syncs(struct text *to, const struct monitor_values *metrics)
@@ -257,46 +264,83 @@ static void put_memory(struct text *to, const struct monitor_values *metrics)
     put_labelled(to, used, "part", "state_tree", metrics->state_tree_size);
 }
 
-/* `down` is as for sites_judge(). */
-static void put_sites(struct text *to, const struct watch *watch, uint32_t down)
+static void put_round_trips(struct text *to, const struct node_status *status,
+                            const struct link_set *links)
+{
+    static const char name[] = "tally_network_member_round_trip_seconds";
+
+    put_head(to, name, "gauge", "Shortest recent round-trip time to the member, in seconds.");
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        const struct tally_link_status *link =
+            links_end(links, links->reports[0].member, status->members[i].id);
+
+        if (link == NULL || link->round_trip_us == 0) continue;
+        put_series(to, name, "member", status->members[i].name);
+        text_put(to, "%u.%06u\n", link->round_trip_us / 1000000, link->round_trip_us % 1000000);
+    }
+}
+
+/* `at_best` is the outcome if everything that no member has reported on works. */
+static const char *survival(enum site_outcome outcome, enum site_outcome at_best)
+{
+    return outcome == SITE_CONTINUE ? "1" : at_best == SITE_CONTINUE ? "NaN" : "0";
+}
+
+static void put_predictions(struct text *to, const struct watch *watch,
+                            const struct topology *topology)
 {
     static const char name[] = "tally_node_site_loss_survived";
-    struct sites sites;
+    static const char tolerated[] = "tally_node_failure_tolerated";
+    const struct topology best = topology_at_best(topology);
+    struct sites sites, at_best;
 
-    sites_judge(&watch->config, watch->stolen_keys, down, &sites);
-    put_head(to, name, "gauge", "1 if the service continues without the site, otherwise 0.");
+    put_head(to, tolerated, "gauge",
+             "1 if events continue after any one voter fails, 0 if they can stop, and NaN if "
+             "that depends on a member that sends no report.");
+    text_put(to, "%s %s\n", tolerated,
+             survival(topology_failures(topology) > 0 ? SITE_CONTINUE : SITE_STOP,
+                      topology_failures(&best) > 0 ? SITE_CONTINUE : SITE_STOP));
+    sites_judge(&watch->config, watch->stolen_keys, topology, &sites);
+    sites_judge(&watch->config, watch->stolen_keys, &best, &at_best);
+    put_head(to, name, "gauge",
+             "1 if the service continues without the site, 0 if it can stop, and NaN if that "
+             "depends on a member that sends no report.");
     /* A site's name has no character that needs escaping. */
-    for (const struct site_loss *loss = sites.losses; loss < sites.losses + sites.count; loss++)
-        text_put(
-            to,
-            "%s{site=\"%s\",service=\"events\"} %d\n%s{site=\"%s\",service=\"proofs\"} %d\n",
-            name, loss->site, loss->events == SITE_CONTINUE, name, loss->site,
-            loss->proofs == SITE_CONTINUE);
+    for (uint32_t i = 0; i < sites.count; i++) {
+        const struct site_loss *loss = &sites.losses[i];
+
+        text_put(to, "%s{site=\"%s\",service=\"events\"} %s\n", name, loss->site,
+                 survival(loss->events, at_best.losses[i].events));
+        text_put(to, "%s{site=\"%s\",service=\"proofs\"} %s\n", name, loss->site,
+                 survival(loss->proofs, at_best.losses[i].proofs));
+    }
 }
 
 /* Only a leader knows how far the logs of the others reach. */
-static void put_voters(struct text *to, const struct watch *watch,
-                       const struct monitor_values *metrics)
+static void put_voters(struct text *to, const struct watch *watch, const struct link_set *links)
 {
     const struct node_status *status = &watch->status;
-    uint64_t voters = 0, available = 0;
-    uint32_t down = UINT32_MAX;
+    struct topology topology = {.count = 0};
 
-    for (uint32_t i = 0; i < status->members_count; i++) {
-        if (!status->members[i].voter) continue;
-        voters++;
-        if (status->members[i].id != status->leader &&
-            (!metrics->reachable[i] || status->members[i].match < watch->older_commit))
-            continue;
-        available++;
-        for (uint32_t k = 0; k < watch->config.members_count; k++)
-            if (watch->config.members[k].id == status->members[i].id) down &= ~(1U << k);
-    }
-    put_one(to, "tally_node_voters", "gauge", voters, "Number of members that vote.");
+    for (uint32_t i = 0; i < status->members_count; i++)
+        topology_add(&topology, status->members[i].id, status->members[i].voter);
+    put_one(to, "tally_node_voters", "gauge", (uint64_t)__builtin_popcount(topology.voters),
+            "Number of members that vote.");
     if (status->role != RAFT_LEADER) return;
-    put_one(to, "tally_node_voters_available", "gauge", available,
-            "Number of voters that this leader reaches and that keep up with its log.");
-    put_sites(to, watch, down);
+    topology.leader = topology_member(&topology, status->leader);
+    topology_observe(&topology, links);
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        const uint32_t id = status->members[i].id;
+
+        /* A member without a link to the leader is behind for that reason alone. */
+        if (id != status->leader && status->members[i].match < watch->older_commit &&
+            links_state(links, status->leader, id) != LINKS_DOWN)
+            topology.down |= 1U << i;
+    }
+    put_one(to, "tally_node_voters_available", "gauge",
+            (uint64_t)__builtin_popcount(topology_available(&topology)),
+            "Number of voters that have a link to this leader, accept its blocks and keep up.");
+    put_predictions(to, watch, &topology);
 }
 
 static void put_health(struct text *to, const struct watch *watch,
@@ -346,7 +390,8 @@ void monitor_metrics(const struct watch *watch, const struct monitor_values *met
                      struct text *to)
 {
     put_ledger(to, watch, metrics);
-    put_voters(to, watch, metrics);
+    put_voters(to, watch, &metrics->links);
+    put_round_trips(to, &watch->status, &metrics->links);
     put_health(to, watch, metrics);
     put_expiries(to, metrics);
     put_refusals(to, &watch->status);

@@ -15,6 +15,7 @@
 #include "core/node.h"
 #include "crypto/x509/expiry.h"
 #include "formats/event/ledger_config.h"
+#include "formats/receipt/links.h"
 
 enum {
     MONITOR_DEAD_MS = 5000,    /* the loop is dead if it stalls for this long */
@@ -71,6 +72,7 @@ struct monitor_values {
     uint64_t now_ms, wall_ms; /* monotonic, and since 1970 */
     struct expiry expiries[MONITOR_EXPIRIES];
     bool reachable[LIMIT_MEMBERS]; /* indexed like status.members */
+    struct link_set links;         /* this node's report comes first */
     uint64_t syncs[MONITOR_SYNC_BOUNDS + 1], syncs_us;
     uint64_t verdicts[MONITOR_VERDICTS];
     uint64_t faults[MONITOR_FAULTS];

@@ -34,7 +34,7 @@ static uint32_t round_trip_us(const struct link_reports_peer *peer, uint64_t now
 }
 
 void link_reports_collect(struct run *run, const struct node_status *status,
-                          struct links *ret_links)
+                          struct link_set *ret_links)
 {
     const uint64_t now_ms = clock_monotonic_ms();
     struct links_report *own = &ret_links->reports[0];
@@ -105,7 +105,7 @@ void link_reports_send(struct run *run, uint64_t now_ms)
 
     if (now_ms < links->look_at_ms) return;
     struct node_status status;
-    struct links now;
+    struct link_set now;
 
     links->look_at_ms = now_ms + LOOK_MS;
     node_status(run->node, now_ms, &status);

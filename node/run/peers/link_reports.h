@@ -37,8 +37,9 @@ struct run;
 void link_reports_send(struct run *run, uint64_t now_ms);
 /* On the event loop, handle another member's message. */
 void link_reports_receive(struct run *run, const struct peer_links *message);
-/* Get this node's report, followed by the recent ones of the members in `status`. Any thread. */
+/* Get this node's report, followed by the recent ones of the members in `status`.
+ * Any thread. */
 void link_reports_collect(struct run *run, const struct node_status *status,
-                          struct links *ret_links);
+                          struct link_set *ret_links);
 
 #endif

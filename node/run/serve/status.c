@@ -86,7 +86,7 @@ static struct tally_bytes support_next(const struct run *run, uint32_t level,
 static void put_reports(struct run *run, struct served_request *request,
                         struct tally_status_result *to)
 {
-    struct links *links = region_alloc(request->region, sizeof *links);
+    struct link_set *links = region_alloc(request->region, sizeof *links);
     struct tally_link_report *reports =
         region_zalloc(request->region, LIMIT_MEMBERS, sizeof *reports);
 

@@ -1,10 +1,12 @@
 /* Goal: of a cluster in trouble the right thing is said first, with what to do. Method: answers
  * of nodes made by hand, each row with other faults of a cluster of three. */
 #include <check.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "auditor/cluster/cluster_view.h"
+#include "auditor/cluster/link_view.h"
 #include "formats/receipt/sites.h"
 #include "support/check_main.h"
 
@@ -34,7 +36,9 @@ static const struct {
      "accepted: n1 is the leader, 2 of 3 voters are available, so no further failure can be "
      "tolerated",
      "free disk space on n3"},
-    {"LFw", TALLY_OK, "accepted: n1 is the leader, 3 of 3 voters are available, so 1 may fail",
+    {"LFw", TALLY_OK,
+     "accepted: n1 is the leader, 3 of 3 voters are available, but the failure of n1 can stop "
+     "the ledger",
      "free disk space on n3"},
     {"LFr", TALLY_OK, "accepted: n1 is the leader, 3 of 3 voters are available, so 1 may fail",
      "wait for the ledger to be loaded on n3"},
@@ -54,7 +58,9 @@ static const struct {
      "start n3; free disk space on n1, n2"},
     {"OFF", TALLY_E_BUSY, "not accepted: the leader n1 has a problem: it has trouble",
      "check the problem reported by n1"},
-    {"Cxx", TALLY_E_QUORUM, "not accepted: 1 of 3 voters is available, but a quorum needs 2",
+    {"Cxx", TALLY_E_QUORUM,
+     "not accepted: 1 of 3 voters is available, but a quorum needs 2, unless the others are "
+     "running and only cut off from here",
      "start n2, n3"},
     {"CCx", TALLY_E_QUORUM, "not accepted: 2 of 3 voters are available, but there is no leader",
      "start n3; too few other voters are reachable from n1, n2 (check the addresses and "
@@ -121,10 +127,38 @@ START_TEST(one_follower_asked)
     struct health health;
 
     answer("FLF", 0, &nodes.list[0]);
-    members[0][2].reachable = false;
     health_of(&nodes, &health);
     ck_assert_int_eq(health.err, TALLY_OK);
-    ck_assert_ptr_nonnull(strstr(health.why, "accepted: n2 is the leader, "));
+    ck_assert_str_eq(health.why,
+                     "accepted: n2 is the leader, up to 3 of 3 voters are available, "
+                     "but it is unknown whether a failure can be tolerated");
+    ck_assert_ptr_nonnull(strstr(health.unknown, "of n2, n3, for which"));
+}
+END_TEST
+
+/* Members outside --cluster count, and one end's report suffices to show a missing link. */
+START_TEST(a_link_between_followers_is_down)
+{
+    struct nodes nodes = {.count = 1, .others = COUNT - 1};
+    struct health health;
+
+    for (uint32_t i = 0; i < COUNT; i++) answer("LFF", i, &nodes.list[i]);
+    members[2][1].reachable = false;
+    health_of(&nodes, &health);
+    ck_assert_str_eq(health.why, "accepted: n1 is the leader, 3 of 3 voters are available, but "
+                                 "the failure of n1 can stop the ledger");
+    ck_assert_ptr_nonnull(strstr(health.todo, "repair the link between n2 and n3"));
+    json_t *links = link_view_json(&health.links, health.view);
+
+    ck_assert_str_eq(json_string_value(json_object_get(json_array_get(links, 2), "why")),
+                     "n3 receives nothing from n2, although n2 hears n3");
+    json_decref(links);
+
+    /* A node of another ledger says nothing about this one. */
+    answers[2].ledger_id[0] = 1;
+    health_of(&nodes, &health);
+    ck_assert_uint_eq(health.failures, 0);
+    ck_assert_ptr_nonnull(strstr(health.unknown, "of n3, for which"));
 }
 END_TEST
 
@@ -184,6 +218,7 @@ static void draw_layout(struct layout *layout)
         struct ledger_member *member = &config->members[i];
 
         member->voter = draw(5) > 0 || (layout->voters == 0 && i + 1 == config->members_count);
+        member->id = 1 + i;
         member->log_key[0] = (uint8_t)(1 + i);
         member->cosign_key[0] = (uint8_t)(101 + i);
         layout->voters += member->voter;
@@ -236,10 +271,14 @@ START_TEST(losses_of_sites_match_brute_force)
 
     for (int round = 0; round < LAYOUTS; round++) {
         struct sites sites;
+        struct topology topology = {.count = 0};
         uint32_t voters = 0, listed = 0;
 
         draw_layout(&layout);
-        sites_judge(&layout.config, layout.stolen_keys, layout.down, &sites);
+        for (uint32_t i = 0; i < layout.config.members_count; i++)
+            topology_add(&topology, 1 + i, layout.config.members[i].voter);
+        topology.down = layout.down;
+        sites_judge(&layout.config, layout.stolen_keys, &topology, &sites);
         for (uint32_t k = 0; k < sites.count; k++) {
             const struct site_loss *loss = &sites.losses[k];
             const uint32_t lost =
@@ -268,6 +307,7 @@ static Suite *make_suite(void)
 
     tcase_add_loop_test(all, said, 0, (int)(sizeof rows / sizeof rows[0]));
     tcase_add_test(all, one_follower_asked);
+    tcase_add_test(all, a_link_between_followers_is_down);
     tcase_add_loop_test(all, a_leader_counts_only_once_a_quorum_follows_it, 0, 2);
     tcase_add_test(all, losses_of_sites_match_brute_force);
     suite_add_tcase(suite, all);

@@ -163,6 +163,29 @@ START_TEST(log_key_round_trip)
 }
 END_TEST
 
+START_TEST(links_round_trip)
+{
+    struct peer_message message = {
+        .kind = PEER_MESSAGE_LINKS,
+        .links = {7, 8, {.member = 99, .trouble_kind = 5, .election_ms = 150}}};
+
+    for (uint32_t i = 0; i < LIMIT_MEMBERS; i++)
+        message.links.report.links[message.links.report.count++] =
+            (struct tally_link_status){i + 1, i % 2 == 0, i % 3 == 0, 1000 * i};
+    round_trip(&message);
+    const struct links_report *report = &again.links.report;
+
+    ck_assert(again.links.ping_us == 7 && again.links.echo_us == 8);
+    ck_assert_uint_eq(report->member, again.raft.from); /* no member reports for another */
+    ck_assert(report->trouble_kind == 5 && report->election_ms == 150);
+    ck_assert_uint_eq(report->count, LIMIT_MEMBERS);
+    for (uint32_t i = 0; i < LIMIT_MEMBERS; i++)
+        ck_assert(report->links[i].member == i + 1 && report->links[i].heard == (i % 2 == 0) &&
+                  report->links[i].connected == (i % 3 == 0) &&
+                  report->links[i].round_trip_us == 1000 * i);
+}
+END_TEST
+
 START_TEST(forward_round_trip)
 {
     static const uint8_t bytes[PEER_FORWARD_CONTROL_SIZE + 1] = {1, 2, 3};
@@ -331,6 +354,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, introduction_round_trip);
     tcase_add_test(tc, log_key_round_trip);
     tcase_add_test(tc, block_round_trip);
+    tcase_add_test(tc, links_round_trip);
     tcase_add_test(tc, forward_round_trip);
     tcase_add_test(tc, what_is_not_of_its_type_is_not_sent);
     tcase_add_test(tc, other_messages);

@@ -82,7 +82,7 @@ START_TEST(every_name_is_explained_before_its_values)
             ck_assert_msg(strncmp(line, name, strlen(name)) == 0, "%s", line);
         }
     }
-    ck_assert_uint_eq(names, 32);
+    ck_assert_uint_eq(names, 33);
 }
 END_TEST
 
@@ -99,6 +99,38 @@ START_TEST(names_of_members_are_escaped)
         value(text, "tally_network_member_reachable{member=\"a\\\"b\\\\c\\nd\"}"), 1);
     ck_assert_double_eq(value(text, "tally_network_member_reachable{member=\"n2\"}"), 0);
     ck_assert_ptr_null(strstr(text, "certificate_expiry")); /* none ends */
+}
+END_TEST
+
+/* Member 2 leads. The followers have a link, have none, or send no reports. */
+START_TEST(tolerance_rests_on_the_reports_of_the_followers)
+{
+    static const char *const expected[] = {"1", "0", "NaN"};
+    struct monitor_values values = {.links.count = _i == 2 ? 1 : 3};
+    char line[64];
+
+    status.role = RAFT_LEADER;
+    status.members_count = 3;
+    for (uint32_t i = 0; i < 3; i++) {
+        status.members[i].id = i + 1;
+        status.members[i].voter = true;
+        (void)snprintf(status.members[i].name, sizeof status.members[i].name, "n%u", i + 1);
+    }
+    values.links.reports[0] = (struct links_report){
+        .member = 2, .count = 2, .links = {{1, true, true, 80500}, {3, true, true, 0}}};
+    values.links.reports[1] = (struct links_report){
+        .member = 1, .count = 2, .links = {{2, true, true, 0}, {3, _i == 0, true, 0}}};
+    values.links.reports[2] = (struct links_report){
+        .member = 3, .count = 2, .links = {{1, true, true, 0}, {2, true, true, 0}}};
+    look();
+    const char *text = metrics(&values);
+
+    (void)snprintf(line, sizeof line, "\ntally_node_failure_tolerated %s\n", expected[_i]);
+    ck_assert_ptr_nonnull(strstr(text, line));
+    ck_assert_double_eq(value(text, "tally_node_voters_available"), 3);
+    ck_assert_double_eq_tol(
+        value(text, "tally_network_member_round_trip_seconds{member=\"n1\"}"), 0.0805, 1e-9);
+    ck_assert_ptr_null(strstr(text, "round_trip_seconds{member=\"n3\"}"));
 }
 END_TEST
 
@@ -210,6 +242,7 @@ static Suite *make_suite(void)
     tcase_add_checked_fixture(tc, setup, NULL);
     tcase_add_test(tc, every_name_is_explained_before_its_values);
     tcase_add_test(tc, names_of_members_are_escaped);
+    tcase_add_loop_test(tc, tolerance_rests_on_the_reports_of_the_followers, 0, 3);
     tcase_add_test(tc, a_histogram_adds_up);
     tcase_add_test(tc, the_largest_page_fits);
     tcase_add_test(tc, who_starts_is_not_ready_before_it_has_what_the_leader_has);

@@ -17,6 +17,15 @@ function nodeState(one, leader) {
   return one.trouble ? badge('danger', one.trouble) : badge('success', one.name === leader ? 'Leader' : 'Follower');
 }
 
+function linkRow({ members, state, why, round_trip_us: roundTrip }) {
+  const kind = { up: 'success', down: 'danger' }[state] ?? 'warning';
+  return [
+    members.join(' and '),
+    [badge(kind, capitalised(state)), why && ` ${why}`],
+    roundTrip ? `${(Math.ceil(roundTrip / 100) / 10).toFixed(1)} ms` : null,
+  ];
+}
+
 // The newest checkpoint, by the receipt of its last record.
 async function checkpoint(size) {
   if (!trustNow() || size === 0) return h.p({ class: 'quiet' }, 'Choose a trust file to see the verified checkpoint.');
@@ -59,8 +68,8 @@ function filteredRecords(kind, parts) {
 }
 
 async function nodes() {
-  const { origin, leader, nodes: all } = await askJson('nodes');
-  const rows = all.map((one) => [
+  const { origin, leader, nodes: listed, other_nodes: others, links, why, unknown } = await askJson('nodes');
+  const rows = [...listed, ...others].map((one) => [
     one.name ?? one.url,
     nodeState(one, leader),
     one.records,
@@ -69,6 +78,9 @@ async function nodes() {
   ]);
   return [
     dataTable(['Node', 'Status', 'Records', 'Signed', 'Disk checked'], rows),
+    h.p(`Events are ${why}.`),
+    unknown && h.p({ class: 'note' }, `Unknown: ${unknown}.`),
+    links.length > 0 && dataTable(['Link', 'Status', 'Round trip'], links.map(linkRow)),
     h.p({ class: 'note' }, "The ledger's name in signed checkpoints is ", h.code({ class: 'whole' }, origin)),
   ];
 }

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "auditor/cluster/cluster_view.h"
+#include "auditor/cluster/link_view.h"
 #include "auditor/log/recoveries.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
@@ -100,11 +101,13 @@ static void print_text(struct cli *cli, const struct nodes *nodes, const struct 
 
     cli_line(cli, "events", "%s", health->why);
     if (health->todo[0] != '\0') cli_line(cli, "do", "%s", health->todo);
+    if (health->unknown[0] != '\0') cli_line(cli, "unknown", "%s", health->unknown);
     if (any != NULL) {
         cli_line(cli, "ledger", "%s, feature level %u", any->origin,
                  (unsigned)any->feature_level);
         cli_line(cli, "leader", "%s",
                  best == NULL ? "unknown" : nodes_name(best, best->leader_id));
+        link_view_print_missing(cli->output, &health->links, health->view);
         publication_print(cli->output, &health->margin);
         restriction_of(nodes, &restriction);
         cli_line(cli, "reading", "%s", restriction.text);
@@ -119,6 +122,7 @@ static void print_text(struct cli *cli, const struct nodes *nodes, const struct 
     for (size_t i = 0; i < nodes->count + nodes->others; i++)
         print_node(cli, &nodes->list[i], restriction.reading >= READING_PARTLY_OPEN);
     if (leader != NULL && strcmp(leader->role, "leader") == 0) print_members(cli, leader);
+    if (any != NULL) link_view_print_table(cli->output, &health->links, health->view);
 }
 
 /* ---- terminal display ------------------------------------------------------------------ */
@@ -326,7 +330,10 @@ const struct cli_command command_cluster_status = {
                    "the output shows whether "
                    "the ledger currently accepts events and, if it does not, the reason. If an "
                    "action is needed, the next line suggests it. A table of the nodes follows, "
-                   "including those that did not respond.\n\n"
+                   "including those that did not respond, and a table of the round-trip times "
+                   "between them. "
+                   "Predictions rest on what all members report about each other. The output "
+                   "names each missing link, and whatever the command could not find out.\n\n"
                    "The exit status is 0 if the ledger accepts events.",
     .examples = "tally cluster status "
                 "--cluster=tls+tcp://10.0.0.1:7500,tls+tcp://10.0.1.1:7500 --ca=nodes.pem",

@@ -25,6 +25,8 @@ struct change {
     struct ledger_config next; /* the voters and publication policy after the command */
     uint32_t stolen_keys;      /* from the genesis */
     uint32_t moved;            /* the id of a member whose peer URL changes, or 0 */
+    bool observed;             /* `health` is set, but its `view` is no longer valid */
+    struct health health;      /* before the change */
 };
 
 #define CHANGE_OPTIONS                                                                         \
@@ -121,20 +123,44 @@ static json_t *member_json(const struct ledger_member *member)
     return json;
 }
 
-/* Computes the margin of `next`. A member counts as unavailable if it is `moved`, or if the
- * node that supplied `now` did not reach it. */
-static void change_margin(const struct change *change, struct publication_margin *ret_margin)
+enum { OBSERVE_TIMEOUT_MS = 1000 };
+
+/* Returns the state of the members and their links, in which the `moved` member is down. The
+ * first call queries all members; if none responds in time, the response in `now` is used. */
+static struct topology change_topology(struct change *change)
 {
-    const struct tally_status_result *status = change->now.status;
-    uint32_t down = UINT32_MAX;
+    if (!change->observed) {
+        struct nodes nodes = nodes_named(&change->submit.options.cluster, OBSERVE_TIMEOUT_MS);
 
-    for (uint32_t i = 0; i < change->next.members_count; i++) {
-        const uint32_t id = change->next.members[i].id;
-
-        if (id != change->moved && (id == status->node_id || nodes_hears(status, id)))
-            down &= ~(1U << i);
+        if (nodes_ask(&nodes) == TALLY_OK && nodes_first(&nodes) != NULL) {
+            health_of(&nodes, &change->health);
+            nodes_free(&nodes);
+        } else {
+            nodes.list[0].status = change->now.status;
+            health_of(&nodes, &change->health);
+        }
+        change->observed = true;
     }
-    publication_margin(&change->next, change->stolen_keys, down, ret_margin);
+    struct topology topology = change->health.topology;
+
+    topology.down |= topology_member(&topology, change->moved);
+    return topology;
+}
+
+/* Prints the margin, and what its prediction could not rely on. */
+static void change_print(const struct change *change, const struct publication_margin *margin)
+{
+    publication_print(change->cli->output, margin);
+    if (change->health.unknown[0] != '\0')
+        cli_line(change->cli, "unknown", "%s", change->health.unknown);
+}
+
+/* Computes the margin of `next`. */
+static void change_margin(struct change *change, struct publication_margin *ret_margin)
+{
+    const struct topology topology = change_topology(change);
+
+    publication_margin(&change->next, change->stolen_keys, &topology, ret_margin);
     if (publication_is_witnessed(change->submit.trust))
         publication_require_witnesses(ret_margin);
 }
@@ -169,8 +195,7 @@ static enum tally_err change_carry_out(struct change *change, const char *action
         cli_keep(change->cli, json_pack("{s:o, s:o}", "receipts", publication_json(&margin),
                                         "sites", publication_sites_json(&margin)));
     err = signers_append(submit, EVENT_LEDGER_MEMBER_CHANGED, draft);
-    if (submit->options.dry_run && !submit->output->json)
-        publication_print(submit->output, &margin);
+    if (submit->options.dry_run && !submit->output->json) change_print(change, &margin);
     if (err != TALLY_OK) return err;
     /* A removed leader is an exception, because the command should wait for its successor. */
     const bool disconnects =
@@ -228,7 +253,7 @@ static enum tally_err fail_pending(const struct change *change)
 
 /* Prints the member's state. `what` is the value of "is" in JSON output. `record` is the index
  * of the record that made the change, or 0 if no change was needed. */
-static enum tally_err say(const struct change *change, const char *what,
+static enum tally_err say(struct change *change, const char *what,
                           const struct ledger_member *member, uint64_t record)
 {
     const bool already = record == 0, removed = strcmp(what, "no member") == 0;
@@ -255,7 +280,7 @@ static enum tally_err say(const struct change *change, const char *what,
              removed ? "not a member" : what);
     cli_line(cli, "id", "%u", (unsigned)member->id);
     if (!already) cli_line(cli, "record", "%llu", (unsigned long long)record);
-    publication_print(cli->output, &margin);
+    change_print(change, &margin);
     if (removed && !already)
         cli_line(cli, "next",
                  "remove its URL from TALLY_CLUSTER, and from `cluster` in the configuration "
@@ -558,20 +583,24 @@ static enum tally_err check_peer_url(struct cli *cli, const struct ledger_config
 
 /* The other members stop dialling the old peer URL at once, so they must be a quorum by
  * themselves until the member listens on the new one. */
-static bool warn_about_quorum(struct cli *cli, const struct members *now,
-                              const struct ledger_member *moved)
+static bool warn_about_quorum(struct change *change, const struct ledger_member *moved)
 {
-    const struct tally_status_result *status = now->status;
-    const uint32_t voters = ledger_config_voters(&now->config), quorum = voters / 2 + 1;
-    uint32_t others = 0;
+    struct cli *cli = change->cli;
+    const uint32_t voters = ledger_config_voters(&change->now.config), quorum = voters / 2 + 1;
 
-    for (size_t i = 0; i < status->members_count; i++) {
-        const struct tally_member_status *other = &status->members[i];
+    if (!moved->voter || voters == 1) return false;
+    const struct topology topology = change_topology(change);
+    const uint32_t others = (uint32_t)__builtin_popcount(topology_available(&topology));
+    const enum site_outcome outcome = topology_outcome(&topology, 0, 0, NULL);
 
-        others += other->voter && other->id != moved->id &&
-                  (other->reachable || other->id == status->node_id);
+    if (outcome == SITE_CONTINUE) return false;
+    if (others >= quorum || outcome == SITE_UNKNOWN) {
+        cli_note(cli,
+                 "warning: this move %s the quorum until %s listens on %s, because links "
+                 "between the other voters are missing or unknown; see 'tally cluster status'",
+                 outcome == SITE_STOP ? "costs" : "may cost", moved->name, moved->peer_url);
+        return true;
     }
-    if (!moved->voter || voters == 1 || others >= quorum) return false;
     cli_note(cli,
              "warning: this move costs the quorum, which needs %u voters while only %u besides "
              "%s %s reachable; the ledger accepts no events and answers no checks until %s "
@@ -582,7 +611,7 @@ static bool warn_about_quorum(struct cli *cli, const struct members *now,
 }
 
 /* `record` is the index of the record that made the change, or 0 if no change was needed. */
-static enum tally_err say_moved(const struct change *change, const struct ledger_member *member,
+static enum tally_err say_moved(struct change *change, const struct ledger_member *member,
                                 uint64_t record, bool costs_quorum)
 {
     struct cli *cli = change->cli;
@@ -601,7 +630,7 @@ static enum tally_err say_moved(const struct change *change, const struct ledger
     cli_line(cli, "peers", "%s", member->peer_url);
     cli_line(cli, "clients", "%s", member->client_url);
     cli_line(cli, "site", "%s (to change the site, replace the member)", member->site);
-    publication_print(cli->output, &margin);
+    change_print(change, &margin);
     if (record == 0) return TALLY_OK;
     cli_line(cli, "record", "%llu", (unsigned long long)record);
     cli_line(
@@ -633,8 +662,7 @@ static enum tally_err move(struct change *change)
     err = check_peer_url(cli, &change->now.config, &moved);
     if (err != TALLY_OK) return err;
     if (strcmp(moved.peer_url, member->peer_url) != 0) change->moved = moved.id;
-    const bool costs_quorum =
-        change->moved != 0 && warn_about_quorum(cli, &change->now, &moved);
+    const bool costs_quorum = change->moved != 0 && warn_about_quorum(change, &moved);
 
     err = change_carry_out(change, "MEMBER_ACTION_MOVE", &moved);
     return err == TALLY_OK ? say_moved(change, &moved, change->submit.index, costs_quorum)

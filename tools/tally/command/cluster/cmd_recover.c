@@ -434,7 +434,7 @@ static enum tally_err print(struct recover *recover, bool complete)
     struct text url = text_begin(urls, sizeof urls);
     struct publication_margin margin;
 
-    publication_margin(config, recover->build.past.stolen_keys, 0, &margin);
+    publication_margin(config, recover->build.past.stolen_keys, NULL, &margin);
     if (recover->build.trust.trust != NULL && trust_needs_outsiders(recover->build.trust.trust))
         publication_require_witnesses(&margin);
     for (uint32_t i = 0; i < config->members_count; i++)

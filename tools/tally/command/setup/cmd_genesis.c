@@ -88,7 +88,7 @@ static enum tally_err print_unsealed(struct cli *cli, const struct genesis *gene
 {
     struct publication_margin margin;
 
-    publication_margin(&genesis->config, genesis->event.genesis.stolen_keys, 0, &margin);
+    publication_margin(&genesis->config, genesis->event.genesis.stolen_keys, NULL, &margin);
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:s, s:s*, s:o, s:o, s:o, s:o}", "file", path, "name",
                         genesis->event.genesis.name, "policy", policy, "event_hash",

@@ -154,7 +154,7 @@ static enum tally_err print_result(struct setup *setup)
     char keys[PEOPLE_MAX * (LIMIT_NAME_SIZE + 2)];
     struct text key = text_begin(keys, sizeof keys);
 
-    publication_margin(config, setup->genesis.event.genesis.stolen_keys, 0, &setup->margin);
+    publication_margin(config, setup->genesis.event.genesis.stolen_keys, NULL, &setup->margin);
     if (cli_flag(cli, "json")) return print_json(setup);
     for (size_t i = setup->makes_root ? 1 : 0; i < setup->made.count; i++)
         text_put(&key, "%s%s", key.at == 0 ? "" : ", ", setup->made.names[i]);
