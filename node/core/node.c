@@ -373,8 +373,8 @@ void node_halt_roots(struct node *node)
 /* ---- messages from members ------------------------------------------------------------- */
 
 enum {
-    BACKLOG_BLOCKS_MAX = 512,    /* blocks not yet written or verified */
-    BACKLOG_BLOCKS_MAX_LOW = 32, /* the limit when disk space is low */
+    BACKLOG_BLOCKS_MAX = RAFT_UNACKED_MAX, /* blocks not yet written or verified */
+    BACKLOG_BLOCKS_MAX_LOW = 32,           /* the limit when disk space is low */
 };
 
 /* The metadata that Raft needs for the blocks of a message. */
@@ -456,7 +456,7 @@ static bool blocks_describe(struct node *node, const struct node_message *messag
 }
 
 /* Return true if writes or verification lag so far that more blocks would only fill memory.
- * The leader resends dropped blocks. */
+ * A leader normally pauses before that, and resends any blocks that are dropped. */
 static bool is_backlogged(const struct node *node)
 {
     const uint64_t done = min_u64(node->durable, node->checked);

@@ -39,7 +39,9 @@
  * A ring holds the newest RAFT_RING entries, and always includes those that are not "settled"
  * (committed, durable and verified on this node). A leader proposes only while unsettled
  * entries are below LIMIT_UNCOMMITTED_BLOCKS and LIMIT_UNCOMMITTED_SIZE. A follower accepts up
- * to RAFT_UNSETTLED_MAX blocks and twice that size, and the leader resends the rest.
+ * to RAFT_UNSETTLED_MAX blocks and twice that size, and drops the rest. To avoid that, a leader
+ * pauses while a follower is more than RAFT_UNACKED_MAX blocks, or LIMIT_UNCOMMITTED_SIZE
+ * bytes, behind with its acknowledgements.
  *
  * Invariants
  * The term and commit index never decrease, a vote never changes within a term, and committed
@@ -60,6 +62,7 @@
 enum {
     RAFT_RING = 4096,             /* newest entries kept in memory */
     RAFT_BATCH_MAX = 64,          /* entries in one AppendEntries */
+    RAFT_UNACKED_MAX = 512,       /* blocks beyond which a follower is sent no more */
     RAFT_NOBODY = 0,              /* no member has this id */
     RAFT_TERM_JUMP_MAX = 1 << 20, /* a message further ahead than this is dropped */
     RAFT_CONFIGS_MAX = 8,         /* Config blocks above the commit index */

@@ -33,6 +33,9 @@ struct raft_progress {
     bool flows;                      /* it accepted blocks since the last probe */
     bool below;                      /* it reported that its log ends before the ring */
     bool probe_again;                /* no reply; probe again without blocks */
+    bool lost;                       /* its log was rolled back, so it acknowledges nothing */
+    uint32_t stalls;                 /* timeouts since `received` advanced, up to STALLS_MAX */
+    uint64_t unacked_size;           /* an estimate of the bytes sent above `match` */
     uint64_t heard_ms;               /* its last message of our term; 0: never */
     uint64_t progress_ms;            /* when `received` advanced or nothing was in flight */
     uint32_t sent_first, sent_count; /* messages in flight, oldest first */

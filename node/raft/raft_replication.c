@@ -3,6 +3,7 @@
 #include "raft/raft_internal.h"
 
 enum { MESSAGE_SIZE_MAX = LIMIT_BLOCK_SIZE + 16 * 1024 }; /* of the blocks in one message */
+enum { STALLS_MAX = 2 };
 
 static void window_clear(struct raft_progress *peer)
 {
@@ -17,6 +18,7 @@ static void window_add(struct raft_progress *peer, uint64_t last, uint64_t size)
         (struct raft_sent){.last = last, .size = size};
     peer->sent_count++;
     peer->sent_size += size;
+    peer->unacked_size += size;
 }
 
 static void window_free_to(struct raft_progress *peer, uint64_t received)
@@ -66,13 +68,20 @@ void raft_lead(struct raft *raft)
     raft_note(raft, RAFT_NOTE_ELECTED, raft->term, raft->last);
 }
 
+/* One timeout suggests a lost message. After a second one, the follower is probably refusing
+ * the next block, for example until it has applied its log, so only that block is offered. */
+static uint32_t batch_max(const struct raft_progress *peer)
+{
+    return peer->stalls == STALLS_MAX ? 1 : RAFT_BATCH_MAX;
+}
+
 /* Send as many entries from `peer->next` on as fit in one message; the first always fits. A
  * repeated probe carries no entries, because the peer may be down. */
 static void send_append(struct raft *raft, struct raft_progress *peer)
 {
     const struct raft_entry *prev = raft_entry(raft, peer->next - 1);
     struct raft_message *m = raft_message_add(raft, RAFT_APPEND, peer->id);
-    const uint32_t count_max = peer->probe_again ? 0 : RAFT_BATCH_MAX;
+    const uint32_t count_max = peer->probe_again ? 0 : batch_max(peer);
     uint64_t size = 0;
 
     ASSERT(prev != NULL);
@@ -101,9 +110,12 @@ static void backfill(struct raft *raft, struct raft_progress *peer)
 {
     if (peer->feed == RAFT_FEED_BACKFILL) return;
     if (raft->fx->backfills_count == LIMIT_MEMBERS) return;
+    const uint64_t last =
+        batch_max(peer) == 1 && peer->next < raft->commit ? peer->next : raft->commit;
+
     peer->feed = RAFT_FEED_BACKFILL;
     raft->fx->backfills[raft->fx->backfills_count++] =
-        (struct raft_backfill){.to = peer->id, .from = peer->next, .last = raft->commit};
+        (struct raft_backfill){.to = peer->id, .from = peer->next, .last = last};
     raft_note(raft, RAFT_NOTE_PEER_BEHIND, peer->id, peer->next);
 }
 
@@ -117,6 +129,17 @@ static bool window_open(const struct raft_progress *peer)
            peer->sent_size + MESSAGE_SIZE_MAX <= LIMIT_INFLIGHT_SIZE;
 }
 
+/* The window covers only the network, because a block leaves it on arrival. A follower that is
+ * slower than the network would fill its memory and drop blocks, so its acknowledgements limit
+ * the stream too. */
+static bool is_busy(const struct raft_progress *peer)
+{
+    const uint64_t unacked = peer->next - 1 - peer->match;
+
+    return !peer->lost && unacked > 0 &&
+           (unacked > RAFT_UNACKED_MAX || peer->unacked_size >= LIMIT_UNCOMMITTED_SIZE);
+}
+
 static void feed(struct raft *raft, struct raft_progress *peer)
 {
     if (peer->id == raft->config.self) return;
@@ -128,7 +151,7 @@ static void feed(struct raft *raft, struct raft_progress *peer)
             if (peer->probe_sent) return;
             break;
         case RAFT_FEED_STREAM:
-            if (peer->next > raft->last || !window_open(peer)) return;
+            if (peer->next > raft->last || !window_open(peer) || is_busy(peer)) return;
             break;
         }
         if (peer->feed == RAFT_FEED_PROBE && peer->next - 1 < raft->first && !peer->below) {
@@ -188,6 +211,7 @@ void raft_heartbeats(struct raft *raft)
             raft->now_ms - peer->progress_ms >= raft->config.election_ms) {
             probe(raft, peer, peer->next);
             peer->probe_again = true;
+            if (peer->stalls < STALLS_MAX) peer->stalls++;
         }
     }
 }
@@ -251,6 +275,19 @@ static void on_rejection(struct raft *raft, struct raft_progress *peer,
     peer->below = next - 1 < raft->first;
 }
 
+/* The sizes of blocks that are older than the ring are unknown, so each acknowledged block
+ * counts with the average size. */
+static void advance_match(struct raft_progress *peer, uint64_t match)
+{
+    const uint64_t sent = peer->next - 1;
+
+    if (match >= sent)
+        peer->unacked_size = 0;
+    else if (match > peer->match)
+        peer->unacked_size = peer->unacked_size / (sent - peer->match) * (sent - match);
+    if (match > peer->match) peer->match = match;
+}
+
 /* Record the follower's progress. Its `received` decreases if it restarted and lost blocks
  * that were not durable. */
 static void on_acceptance(struct raft *raft, struct raft_progress *peer,
@@ -258,10 +295,11 @@ static void on_acceptance(struct raft *raft, struct raft_progress *peer,
 {
     const bool forgot = m->received < peer->received && peer->feed == RAFT_FEED_STREAM;
 
-    if (m->match > peer->match) peer->match = m->match;
+    advance_match(peer, m->match);
     if (m->received > peer->received) {
         peer->received = m->received;
         peer->progress_ms = raft->now_ms;
+        peer->stalls = 0;
         if (peer->feed == RAFT_FEED_STREAM) peer->flows = true;
     }
     if (peer->received < peer->match) peer->received = peer->match;
@@ -283,6 +321,7 @@ void raft_on_append_reply(struct raft *raft, const struct raft_message *m)
     peer->heard_ms = raft->now_ms;
     if (m->round > peer->round && m->round <= raft->round_sent) peer->round = m->round;
     if (m->match > raft->last || m->received > raft->last) return; /* beyond our log */
+    peer->lost = m->lost;
     if (m->lost && peer->match > 0) {
         /* Blocks that its acknowledgements helped to commit stay committed, but its match
          * index is reset. */

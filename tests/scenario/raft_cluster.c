@@ -21,6 +21,8 @@ bool cluster_crashes(struct cluster *cluster, uint32_t id)
 void cluster_wire_put(struct cluster *cluster, struct cluster_packet *packet)
 {
     packet->at_ms = cluster->now_ms;
+    cluster->blocks_sent[packet->message.to] += packet->message.entries_count;
+    if (cluster->nodes[packet->message.to].refuses) packet->message.entries_count = 0;
     if (cluster->wire_count == CLUSTER_WIRE_MAX ||
         cluster->cut[packet->message.from][packet->message.to]) {
         free(packet); /* lost */

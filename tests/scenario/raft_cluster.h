@@ -66,6 +66,7 @@ struct cluster_node {
     struct raft_lost lost;   /* its witness names a block that the disk lost; index 0: none */
     bool ask_peers;          /* the next start gives no vote before `remember` */
     bool unfit;
+    bool refuses; /* it takes no block of an APPEND, as when a Config is not expected yet */
 
     /* lost in a crash */
     struct cluster_write writes[CLUSTER_WRITES_MAX];
@@ -101,6 +102,7 @@ struct cluster {
     struct cluster_packet *wire[CLUSTER_WIRE_MAX];
     size_t wire_count;
     bool cut[CLUSTER_NODES_MAX + 1][CLUSTER_NODES_MAX + 1]; /* from, to */
+    uint64_t blocks_sent[CLUSTER_NODES_MAX + 1]; /* by receiver, lost ones included */
     uint32_t crash_in; /* effects of the running node until it crashes; CLUSTER_NO_CRASH */
 
     uint32_t leader_of[CLUSTER_TERMS_MAX];

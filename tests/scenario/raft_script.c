@@ -254,6 +254,16 @@ static void do_backfill(const struct script_line *line)
     times(line, cluster_backfill);
 }
 
+static void do_refuse(const struct script_line *line)
+{
+    script.cluster->nodes[script_node_id(script_word(line, 1))].refuses = true;
+}
+
+static void do_accept(const struct script_line *line)
+{
+    script.cluster->nodes[script_node_id(script_word(line, 1))].refuses = false;
+}
+
 static void do_stall(const struct script_line *line)
 {
     script.cluster->nodes[script_node_id(script_word(line, 1))].stalled = true;
@@ -360,40 +370,18 @@ static const struct {
     const char *name;
     void (*run)(const struct script_line *line);
 } commands[] = {
-    {"manual", do_manual},
-    {"automatic", do_automatic},
-    {"wait", do_wait},
-    {"tick", do_tick},
-    {"campaign", do_campaign},
-    {"elect", do_elect},
-    {"propose", do_propose},
-    {"forge", do_forge},
-    {"deliver", do_deliver},
-    {"lose", do_lose},
-    {"repeat", do_repeat},
-    {"aside", do_aside},
-    {"back", do_back},
-    {"reverse", do_reverse},
-    {"cut", do_cut},
-    {"heal", do_heal},
-    {"persist", do_persist},
-    {"verify", do_verify},
-    {"backfill", do_backfill},
-    {"crash", do_crash},
-    {"restart", do_restart},
-    {"settle", do_settle},
-    {"stall", do_stall},
-    {"resume", do_resume},
-    {"size", do_size},
-    {"send", do_send},
-    {"expect", script_expect},
-    {"change", do_change},
-    {"transfer", do_transfer},
-    {"read", do_read},
-    {"cut-short", do_cut_short},
-    {"ask", do_ask},
-    {"remember", do_remember},
-    {"unfit", do_unfit},
+    {"manual", do_manual},     {"automatic", do_automatic}, {"wait", do_wait},
+    {"tick", do_tick},         {"campaign", do_campaign},   {"elect", do_elect},
+    {"propose", do_propose},   {"forge", do_forge},         {"deliver", do_deliver},
+    {"lose", do_lose},         {"repeat", do_repeat},       {"aside", do_aside},
+    {"back", do_back},         {"reverse", do_reverse},     {"cut", do_cut},
+    {"heal", do_heal},         {"persist", do_persist},     {"verify", do_verify},
+    {"backfill", do_backfill}, {"crash", do_crash},         {"restart", do_restart},
+    {"settle", do_settle},     {"refuse", do_refuse},       {"accept", do_accept},
+    {"stall", do_stall},       {"resume", do_resume},       {"size", do_size},
+    {"send", do_send},         {"expect", script_expect},   {"change", do_change},
+    {"transfer", do_transfer}, {"read", do_read},           {"cut-short", do_cut_short},
+    {"ask", do_ask},           {"remember", do_remember},   {"unfit", do_unfit},
 };
 
 static void command(const struct script_line *line)

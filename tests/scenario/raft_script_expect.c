@@ -126,6 +126,8 @@ void script_expect(const struct script_line *line)
 
     if (node_number(id, what, &is)) {
         expect_number(is, script_number(script_word(line, 3)));
+    } else if (strcmp(what, "sent") == 0) {
+        expect_number(script.cluster->blocks_sent[id], script_number(script_word(line, 3)));
     } else if (strcmp(what, "leader") == 0) {
         script_expect_role(id, "leader");
     } else if (strcmp(what, "role") == 0) {

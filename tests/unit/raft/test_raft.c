@@ -348,6 +348,29 @@ START_TEST(slow_votes_get_time)
 }
 END_TEST
 
+/* An older leader does not wait for acknowledgements, and none comes while the disk hangs. */
+START_TEST(a_follower_holds_no_more_than_its_ring)
+{
+    struct raft *raft = open_core(5, 0);
+    const struct raft_entry next = entry(5, 99);
+
+    for (int i = 0; i < RAFT_RING + 10; i++) {
+        const uint64_t last = raft_last_index(raft);
+
+        give(raft,
+             (struct raft_message){.type = RAFT_APPEND,
+                                   .term = 5,
+                                   .prev_index = last,
+                                   .prev_term = 5,
+                                   .prev_hash = raft_entry(raft, last)->hash,
+                                   .entries_count = 1},
+             &next);
+    }
+    ck_assert_uint_eq(raft_last_index(raft), COMMIT + RAFT_UNSETTLED_MAX);
+    raft_close(raft);
+}
+END_TEST
+
 START_TEST(notes_have_names)
 {
     for (int a = 0; a <= RAFT_NOTE_PEER_BEHIND; a++) {
@@ -372,6 +395,7 @@ static Suite *make_suite(void)
     tcase_add_test(tcase, strangers);
     tcase_add_test(tcase, first_step_asks_to_verify_again);
     tcase_add_test(tcase, slow_votes_get_time);
+    tcase_add_test(tcase, a_follower_holds_no_more_than_its_ring);
     tcase_add_test(tcase, notes_have_names);
     suite_add_tcase(suite, tcase);
     return suite;
