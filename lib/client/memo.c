@@ -66,6 +66,11 @@ void memo_rehearse(struct memo *memo, bool on)
     if (on) memo->has_error = false;
 }
 
+bool memo_pipelines(const struct tally_client *client)
+{
+    return client->memo != NULL && !client->is_serial;
+}
+
 bool memo_rehearses(const struct tally_client *client)
 {
     return client->memo != NULL && client->memo->rehearses;

@@ -32,6 +32,8 @@ void memo_prime(struct memo *memo);
  * feature level decides which other reads are needed. Outside a rehearsal, a lacking read is
  * sent as usual. */
 void memo_rehearse(struct memo *memo, bool on);
+/* Returns true if the client has a memo, and its node accepts several requests at once. */
+bool memo_pipelines(const struct tally_client *client);
 bool memo_rehearses(const struct tally_client *client);
 /* Records that the current rehearsal has met an error, and tells whether the last one has. */
 void memo_note_error(struct tally_client *client);

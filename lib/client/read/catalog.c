@@ -3,6 +3,7 @@
 #include "client/read/catalog.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/count.h"
@@ -306,15 +307,51 @@ static enum tally_err take_item(const struct reading *reading, const struct tall
     return ARENA_APPEND(reading->arena, state->serving, state->serving_count, serving);
 }
 
-static enum tally_err read_items(const struct reading *reading,
-                                 struct tally_serving_query query)
+/* Reads the pages of a list until one has reached the position `until`, which may be NULL. */
+static enum tally_err read_until(const struct reading *reading,
+                                 struct tally_serving_query query, const char *until)
 {
     struct pages pages = {reading->cluster, .diag = reading->diag};
 
-    while (pages_serving(&pages, query))
+    while (pages_serving(&pages, query)) {
         for (size_t i = 0; i < pages.serving->items_count && pages.err == TALLY_OK; i++)
             pages.err = take_item(reading, &pages.serving->items[i]);
+        if (until != NULL && strcmp(pages.next, until) >= 0) pages.next[0] = '\0';
+    }
     return pages.err;
+}
+
+static enum tally_err read_items(const struct reading *reading,
+                                 struct tally_serving_query query)
+{
+    return read_until(reading, query, NULL);
+}
+
+/* Reads a list that is ordered by version, whose positions are `prefix` and a version. Even
+ * ended versions fill its pages, so it grows with the ledger's age. It is therefore read in
+ * parts that do not depend on each other, and an item that two parts have is taken twice. */
+static enum tally_err read_by_version(const struct reading *reading,
+                                      struct tally_serving_query query, const char *prefix)
+{
+    enum { PART = 200 }; /* versions; a node's page has about 256 */
+    const size_t count = reading->catalog->versions.map.count;
+    enum tally_err err = TALLY_OK;
+    size_t sorted = 0;
+
+    if (count <= PART || !cluster_pipelines(reading->cluster))
+        return read_items(reading, query);
+    const char **versions = arena_zalloc(reading->scratch, count, sizeof *versions);
+
+    if (versions == NULL) return TALLY_E_NO_MEMORY;
+    MAP_EACH (&reading->catalog->versions, version) versions[sorted++] = version->subject;
+    qsort((void *)versions, count, sizeof *versions, text_compare);
+    for (size_t i = PART; i < count && err == TALLY_OK; i += PART) {
+        const char *until = arena_printf(reading->scratch, "%s%s", prefix, versions[i]);
+
+        err = until == NULL ? TALLY_E_NO_MEMORY : read_until(reading, query, until);
+        query.after = until;
+    }
+    return err == TALLY_OK ? read_items(reading, query) : err;
 }
 
 /* Where the artifact of the catalog's only version is in use. */
@@ -398,8 +435,9 @@ static enum tally_err read_answers(const struct reading *reading, size_t environ
     if (reading->subject != NULL)
         (void)snprintf(first, sizeof first, TALLY_SERVING_VERSIONS "%s/version/",
                        reading->subject);
-    enum tally_err err =
-        read_items(reading, (struct tally_serving_query){environment, .after = first});
+    enum tally_err err = read_by_version(
+        reading, (struct tally_serving_query){environment, .after = first},
+        reading->subject == NULL ? SERVING_CURRENT_APPROVALS : TALLY_SERVING_VERSIONS);
 
     /* A node of an earlier release has only the list of all approvals, or no list. */
     if (err == TALLY_E_INVALID && reading->subject == NULL)

@@ -106,6 +106,11 @@ void cluster_scope_renew(struct cluster cluster)
     if (cluster.client != NULL && cluster.calls->is_real) client_scope_renew(cluster.client);
 }
 
+bool cluster_pipelines(struct cluster cluster)
+{
+    return cluster.calls->is_real && memo_pipelines(cluster.client);
+}
+
 bool cluster_rehearses(struct cluster cluster)
 {
     return cluster.calls->is_real && memo_rehearses(cluster.client);

@@ -62,6 +62,9 @@ void cluster_scope_begin(struct cluster cluster);
 void cluster_scope_end(struct cluster cluster);
 void cluster_scope_renew(struct cluster cluster);
 
+/* Return true if independent reads share a round trip, so that several of them are faster than
+ * the pages of one. A rehearsal and the real run get the same result. */
+bool cluster_pipelines(struct cluster cluster);
 /* Return true during a rehearsal (client/memo.h). */
 bool cluster_rehearses(struct cluster cluster);
 /* Return TALLY_OK during a rehearsal, where a lacking read may be the cause of `err`, and

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "client/read/cursor.h"
 #include "client/read/search.h"
@@ -17,7 +18,7 @@
 
 /* ---- reading and searching ---- */
 
-enum { PAGE = 500 };
+enum { PAGE = 500, RANGES_MAX = 64 };
 
 struct reading {
     struct arena *arena;
@@ -67,26 +68,58 @@ enum tally_err history_read(struct cluster cluster, const char *subject, uint32_
     return history_query(cluster, &query, arena, ret_history, diag);
 }
 
-static enum tally_err read_pages(struct cluster cluster, struct tally_log_query query,
+/* Reads one page and advances query->from. *ret_left is the number of records after it that the
+ * query may still match. */
+static enum tally_err read_page(struct cluster cluster, struct tally_log_query *query,
+                                struct reading *reading, uint64_t *ret_left,
+                                struct tally_diag *diag)
+{
+    const struct tally_log_result *result = NULL;
+    enum tally_err err = cluster.calls->log(cluster.client, query, &result, diag);
+
+    if (err != TALLY_OK) return err;
+    for (size_t i = 0; i < result->records_count && err == TALLY_OK; i++)
+        err = take_record(reading, query->type, &result->records[i], diag);
+    const uint64_t end = query->to == 0 ? result->size : min_u64(query->to, result->size);
+
+    *ret_left = result->next > query->from && result->next < end ? end - result->next : 0;
+    query->from = result->next;
+    cluster.calls->free_result(result);
+    return err;
+}
+
+static enum tally_err read_range(struct cluster cluster, struct tally_log_query query,
                                  struct reading *reading, struct tally_diag *diag)
 {
     enum tally_err err = TALLY_OK;
-    bool is_end = false;
+
+    for (uint64_t left = 1; err == TALLY_OK && left > 0;)
+        err = read_page(cluster, &query, reading, &left, diag);
+    return err;
+}
+
+/* Each page depends on the one before it, but ranges of the log do not depend on each other.
+ * The first page shows how long a range may be if it is to fit into a page. */
+static enum tally_err read_pages(struct cluster cluster, struct tally_log_query query,
+                                 struct reading *reading, struct tally_diag *diag)
+{
+    const uint64_t from = query.from;
+    uint64_t left = 0;
 
     query.limit = PAGE;
-    while (err == TALLY_OK && !is_end) {
-        const struct tally_log_result *result = NULL;
+    enum tally_err err = read_page(cluster, &query, reading, &left, diag);
 
-        err = cluster.calls->log(cluster.client, &query, &result, diag);
-        if (err != TALLY_OK) break;
-        for (size_t i = 0; i < result->records_count && err == TALLY_OK; i++)
-            err = take_record(reading, query.type, &result->records[i], diag);
-        is_end = result->next >= result->size || result->next <= query.from ||
-                 (query.to != 0 && result->next >= query.to);
-        query.from = result->next;
-        cluster.calls->free_result(result);
+    if (err != TALLY_OK || left == 0) return err;
+    const uint64_t length = max_u64((query.from - from) / 2, left / RANGES_MAX) + 1;
+
+    for (; err == TALLY_OK && left > length && cluster_pipelines(cluster); left -= length) {
+        struct tally_log_query range = query;
+
+        query.from += length;
+        range.to = query.from;
+        err = read_range(cluster, range, reading, diag);
     }
-    return err;
+    return err == TALLY_OK ? read_range(cluster, query, reading, diag) : err;
 }
 
 static int compare_indexes(const void *a, const void *b)
