@@ -202,6 +202,7 @@ tally_test(explorer/searches 3600 CAMPAIGN FIRST RELEASE COMMAND explorer --jobs
 tally_test(explorer/itself 600 THOROUGH RELEASE COMMAND ${here}/explorer/test_explorer.py)
 
 tally_test(ageing/one_year 300 ONCE COMMAND ageing --years=1 --train-every=30 --test-every=13 --replay)
+tally_test(ageing/round_trips 600 THOROUGH RELEASE COMMAND ${here}/ageing/round_trips)
 tally_test(ageing/ten_years 1800 CAMPAIGN FIRST RELEASE COMMAND ageing --train-every=30 --test-every=13)
 tally_test(ageing/upgrade 900 THOROUGH FIRST RELEASE COMMAND ageing --years=2 --upgrade-after=1 --train-every=2 --test-every=7)
 
@@ -245,7 +246,7 @@ set(main
   behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted mistakes
   policy_report prompts root signers silent_server stops workflow
   # gates and libraries
-  enforcement exec known_links library observer python refused_stops static store store_distance
+  enforcement exec known_links library observer python refused_stops round_trips static store store_distance
   # the server, the console and the notifier
   console_files curl_example gateway gateway_keys notify officer_week serve serve_barriers sign_in_tokens
   # audits, witnesses and releases

@@ -54,7 +54,8 @@ tally_area(rules
   PROGRAMS ageing eligibility_driver replica)
 
 tally_area(ageing
-  TESTS "ageing/.*")
+  TESTS "ageing/.*"
+  PROGRAMS ageing)
 
 tally_area(consensus
   TESTS unit/raft/ unit/core/ unit/net/ "scenario/.*" "sim/(sample|more_seeds|test_.*)" "fuzz/(peer|raft)"

@@ -25,7 +25,7 @@ const (
 //   - Index is the acknowledged index of an event, or null. An event's line also has its event_id, and the number of
 //     times that it was sent as sends.
 //   - Answer, of a check, is yes, no (not registered or not approved), revoked, another reason, or null.
-//   - Via, of a check, is any, follower, verified, verified follower, server or watcher.
+//   - Via, of a check, is any, follower, verified, verified follower, list, list follower, server or watcher.
 type operation struct {
 	Client  int    `json:"client"`
 	Kind    string `json:"kind"`

@@ -54,7 +54,7 @@ class VersionClients(Clients):
             raise Failure(f"the first version was not approved: {self.history.problems}")
         self.server = Server(world) if attach else None
         self.watches = Watches(world) if attach else None
-        self.ways = ["any", "follower", "verified", "verified follower"] + ["server"] * attach
+        self.ways = ["any", "follower", "verified", "verified follower", "list", "list follower"] + ["server"] * attach
         for _ in range(LASTING_WATCHES if self.watches else 0):
             world.until(lambda: self.watch(self.number, self.lasting), "a watch opens")
 
@@ -107,14 +107,29 @@ class VersionClients(Clients):
         """Start a watcher, and return whether its watch opened."""
         return self.watches is not None and self.watches.open(number, version.subject, version.root)
 
-    def ask_nodes(self, way: str, draw: random.Random, version: Version) -> Any:
-        """Return the JSON of `tally check`, or None if it had no answer."""
+    def urls_for(self, way: str, draw: random.Random) -> str:
+        """Return the URLs of all nodes in a random order, or that of one follower."""
         names = draw.sample(self.world.names, len(self.world.names))
         if "follower" in way:
             names = [name for name in names if name != self.leader][:1]
+        return ",".join(self.world.urls[name] for name in names)
+
+    def ask_list(self, way: str, draw: random.Random, version: Version) -> Any:
+        """Return the version's reason in `tally list`, which is read behind a barrier, or None without a list."""
+        result = self.world.tally("list", "low", "--json", "--timeout=2", urls=self.urls_for(way, draw))
+        if result.status < 0 or result.status == 64:
+            self.history.problem(f"a list with {version.subject}: exit {result.status}: {result.text}")
+        if result.status != 0:
+            return None
+        states = {row["version"]: row["environments"]["production"].get("state") for row in result.json()["versions"]}
+        state = states.get(version.subject) or "unknown"
+        return {"reason": {"approved": "", "requested": "not_approved"}.get(state, state)}
+
+    def ask_nodes(self, way: str, draw: random.Random, version: Version) -> Any:
+        """Return the JSON of `tally check`, or None if it had no answer."""
         trust = ["--trust=" + self.world.path("ledger.trust")] if "verified" in way else []
         result = self.world.tally("check", "--environment=production", "--root=" + version.root, "--json",
-                                  "--timeout=2", *trust, urls=",".join(self.world.urls[name] for name in names))
+                                  "--timeout=2", *trust, urls=self.urls_for(way, draw))
         if result.status < 0 or result.status == 64:
             self.history.problem(f"a check of {version.subject}: exit {result.status}: {result.text}")
         if result.status not in (0, *NO_STATUSES):
@@ -129,11 +144,13 @@ class VersionClients(Clients):
         started = time.monotonic()
         if self.server and way == "server":
             reply = self.server.check(version.root)
+        elif "list" in way:
+            reply = self.ask_list(way, draw, version)
         else:
             reply = self.ask_nodes(way, draw, version)
         answer = answer_of(reply["reason"]) if reply else None
         self.history.checked(Check(number, version.subject, way, started, time.monotonic(), answer))
-        if answer == "yes" and way not in ("any", "follower") and not reply["verified"]:
+        if answer == "yes" and (way == "server" or "verified" in way) and not reply["verified"]:
             self.history.problem(f"a check of {version.subject} ({way}) gave a yes that it had not verified")
         return answer
 

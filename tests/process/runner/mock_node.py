@@ -15,7 +15,7 @@ Message = dict[int, Value | list[Value]]
 
 # The numbers of fields in proto/rpc.proto.
 CHECK, FRESH, ASK, EFFECTS = 10, 9, 13, 16  # Request
-CODE, TEXT, PROVEN, CHECKED, CHAIN = 1, 2, 7, 12, 30  # Response
+CODE, TEXT, PROVEN, CHECKED, CHAIN, PIPELINE_MAX = 1, 2, 7, 12, 30, 33  # Response
 MORE = 2  # ProveResponse
 
 

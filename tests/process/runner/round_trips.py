@@ -17,6 +17,9 @@ from typing import Self
 
 Address = tuple[str, int]
 
+# The most round trips that a command may take on a ledger of any age, with its handshakes and its documents.
+LIMITS = {"check": 4, "register": 21, "pending": 20, "approve": 22, "promote": 22, "show": 14, "status": 11, "list": 10}
+
 
 @dataclasses.dataclass
 class Counts:
@@ -93,7 +96,12 @@ class Relay:
         return self
 
     def __exit__(self, *_: object) -> None:
-        for listener in self.listeners:
+        self.close()
+
+    def close(self) -> None:
+        """Close all ports and connections. Ports can be added again."""
+        while self.listeners:
+            listener = self.listeners.pop()
             listener.shutdown(socket.SHUT_RDWR)
             listener.close()
         self.cut()

@@ -84,6 +84,27 @@ START_TEST(too_many_requests_at_once)
 }
 END_TEST
 
+/* Goal: one connection cannot exceed the limit with pipelined requests whose responses it does
+ * not read, and small readers do not pay for it. */
+START_TEST(a_pipeline_of_unread_answers_closes_its_connection)
+{
+    const size_t fit = CONNECTIONS_UNREAD_SIZE_MAX / MIB;
+
+    add(1);
+    exchange(1, 100);
+    add(7);
+    for (int i = 0; i < CONNECTIONS_REQUESTS_MAX; i++) ask(7);
+    for (size_t i = 1; i <= fit; i++) {
+        ck_assert_ptr_null(connections_crowded(table));
+        connections_answer(table, name(7), MIB);
+    }
+    ck_assert_ptr_eq(connections_crowded(table), name(7));
+    connections_answer(table, name(7), MIB); /* its other requests are still in progress */
+    ck_assert_ptr_null(connections_crowded(table));
+    exchange(1, 100);
+}
+END_TEST
+
 START_TEST(one_at_a_time_goes_on_for_ever)
 {
     add(7);
@@ -136,6 +157,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, full_table_closes_the_oldest);
     tcase_add_test(tc, a_flood_of_connections_replaces_its_own);
     tcase_add_test(tc, too_many_requests_at_once);
+    tcase_add_test(tc, a_pipeline_of_unread_answers_closes_its_connection);
     tcase_add_test(tc, one_at_a_time_goes_on_for_ever);
     tcase_add_test(tc, unread_answers_close_the_oldest_reader);
     tcase_add_test(tc, waiting_answers_count);
