@@ -91,7 +91,8 @@ def three_sites():
         check("tally_node_failure_tolerated 0\n" in page and 'site="a",service="events"} 0\n' in page, page)
         check('tally_network_member_round_trip_seconds{member="n3"} ' in page, page)
         moved = machines.ask("n1", "tally cluster move n1 --address=10.0.7.1 --key=alice --dry-run")
-        check("this move costs the quorum" in moved.stderr and "if b is lost (1 voter): events stop" in moved.stdout, moved)
+        check("this move costs the quorum" in moved.stderr, moved)
+        check("if b is lost (1 voter): events stop" in moved.stdout, moved)
 
         start(machines, 2)
         check(status(machines, set(), dict.fromkeys("abc", GO))["failures_tolerated"] == 1, "no failure is tolerated")

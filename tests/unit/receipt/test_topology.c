@@ -182,7 +182,7 @@ START_TEST(outcomes_match_the_oracle)
     for (int round = 0; round < ROUNDS; round++) {
         do draw_sample(&sample);
         while (sample.doubts_count > DOUBTS_MAX);
-        const uint32_t lost = draw(1U << MEMBERS) & draw(1U << MEMBERS);
+        const uint32_t half = draw(1U << MEMBERS), lost = half & draw(1U << MEMBERS);
         const struct topology_need need = {has_cosigners, &sample.world.cosigners};
 
         for (int proofs = 0; proofs < 2; proofs++) {
