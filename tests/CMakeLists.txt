@@ -241,7 +241,8 @@ set(main
   # the demo and the guides
   demo gateway_guide guides path site_layout witness_guide
   # consensus, disks and the operation of a cluster
-  disk_fault five_voters follower halt health kill9 local_cluster log_key_change readers recover setup single snapshot trust unit watch
+  disk_fault five_voters follower halt health kill9 links local_cluster log_key_change readers recover setup single snapshot
+  trust unit watch
   # approvals, stops, documents and keys
   behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted mistakes
   policy_report prompts root signers silent_server stops workflow
