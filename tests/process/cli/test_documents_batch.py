@@ -22,7 +22,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import Client, sandbox, serve, token
 from support import check, good
 
-BATCH, JSON, MIB = "/v1/documents/batch", "application/json", 1024 * 1024
+BATCH, MIB = "/v1/documents/batch", 1024 * 1024
 
 
 def tally(line):
@@ -40,7 +40,7 @@ def note(name, size=20, subject="model/scorer", more=""):
 
 
 def batch(client, hashes):
-    items = client.ask(BATCH, {"hashes": hashes}, Content_Type=JSON).json()["items"]
+    items = client.ask(BATCH, {"hashes": hashes}).json()["items"]
     check([item["hash"] for item in items] == hashes, items)
     return items
 
@@ -77,7 +77,7 @@ def batches_agree_with_single_downloads(address):
         check(items == [single(client, digest) for digest in hashes], f"{name}: {items}")
         states |= {item["state"] for item in items}
     check(states == {"present", "missing", "erased", "damaged", "out_of_scope", "omitted"}, states)
-    Client(address).ask(BATCH, {"hashes": hashes}, 401, Content_Type=JSON)
+    Client(address).ask(BATCH, {"hashes": hashes}, 401)
 
 
 def batches_are_limited(client):
@@ -86,7 +86,7 @@ def batches_are_limited(client):
     check(states == ["present", "postponed", "postponed"], states)
     check(batch(client, hashes)[0]["state"] == "omitted", "a document above the limit")
     for count, status in (0, 400), (256, 200), (257, 400):
-        client.ask(BATCH, {"hashes": ["0" * 64] * count}, status, Content_Type=JSON)
+        client.ask(BATCH, {"hashes": ["0" * 64] * count}, status)
 
 
 @contextlib.contextmanager
@@ -104,7 +104,7 @@ def proxy(address, edit):
                 reply = connection.getresponse()
                 status, body = reply.status, reply.read()
             if self.path.startswith("/v1/documents"):
-                seen.append((self.command, self.client_address))
+                seen.append(self.command)
             if self.path == BATCH:
                 status, body = edit(status, body)
             self.send_response_only(status)
@@ -135,7 +135,7 @@ def commands_use_batches(address):
     def request(edit):
         with proxy(address, edit) as (url, seen):
             line = f"request --key=alice --version=scorer/1 --environment=production --dry-run --documents={url}"
-            return tally(line).err, [method for method, _ in seen]
+            return tally(line).err, seen
 
     before = set(stored())
     Path("adapter/README.md").write_text("The card of version 1.\n")
@@ -149,6 +149,33 @@ def commands_use_batches(address):
     check("damaged in" in request(alter_contents)[0], "an altered content was accepted")
 
 
+def postpone_all_but_one(status, body):
+    first, *rest = json.loads(body)["items"]
+    items = [first, *({"hash": item["hash"], "state": "postponed"} for item in rest)]
+    return status, json.dumps({"items": items}).encode()
+
+
+def omit_all(status, body):
+    items = [{"hash": item["hash"], "state": "omitted"} for item in json.loads(body)["items"]]
+    return status, json.dumps({"items": items}).encode()
+
+
+def reviews_do_not_depend_on_batches(address):
+    def review(edit, scope):
+        with proxy(address, edit) as (url, seen):
+            pending = good("env", f"TALLY_TOKEN={scope}", "tally", "pending", "--json", f"--documents={url}")
+            return pending.json()["requests"], seen
+
+    tally("request --key=alice --version=scorer/1 --environment=production --reason=Because")
+    other = tally("gateway token --tokens=tokens --name=other --access=full --scope=model/assistant").out.strip()
+    for scope, text in (os.environ["TALLY_TOKEN"], "Because"), (other, "out_of_scope"):
+        expected, singly = review(lambda *_: (405, b""), scope)
+        found, together = review(lambda *reply: reply, scope)
+        check(text in str(found) and found == expected and len(together) < len(singly) - 2, (together, singly, found))
+        for edit in postpone_all_but_one, omit_all:
+            check(review(edit, scope)[0] == expected, edit)
+
+
 def main():
     with sandbox():
         os.environ["TALLY_TOKEN"] = token("ci", "full")
@@ -156,6 +183,7 @@ def main():
             batches_agree_with_single_downloads(address)
             batches_are_limited(Client(address, os.environ["TALLY_TOKEN"]))
             commands_use_batches(address)
+            reviews_do_not_depend_on_batches(address)
 
 
 main()

@@ -39,7 +39,7 @@ def cost(client, path, body=None):
     costs = []
     for _ in range(TRIES):
         requests.clear()
-        client.ask(path, body, Content_Type="application/json")
+        client.ask(path, body)
         costs.append((sum(FRESH in request for request in requests), len(requests)))
     return min(costs)
 

@@ -70,7 +70,7 @@ class Caller:
 
     def ask(self, path, body=None, method=None):
         method = method or ("GET" if body is None else "POST")
-        kind = "octet-stream" if "/documents" in path else "json"
+        kind = "octet-stream" if "/documents" in path and "/batch" not in path else "json"
         data = json.dumps(body).encode() if isinstance(body, dict) else body
         with contextlib.closing(http.client.HTTPConnection(self.address, timeout=60)) as connection:
             connection.request(method, path, data, {"Content-Type": f"application/{kind}", **self.headers})
@@ -223,8 +223,7 @@ def sweep(caller, packs):
                 response = caller.ask(target, body, method)
                 found |= planted(response.body + str(response.headers).encode())
                 check(response.status == OK or "Tally-Salt" not in response.headers, f"{target} has a salt")
-    in_json = Caller(caller.address, caller.headers | {"Content-Type": "application/json"})
-    found |= planted(in_json.ask("/v1/documents/batch", {"hashes": hashes}).body)
+    found |= planted(caller.ask("/v1/documents/batch", {"hashes": hashes}).body)
     return found | planted(caller.ask("/v1/diff?from=scorer/1&to=scorer/2").body)
 
 

@@ -144,7 +144,7 @@ class Client:
 
     def send(self, method: str, path: str, body: Any = None, **headers: str) -> None:
         """Send a request. A body that is not bytes is encoded as JSON."""
-        kind = "octet-stream" if "/documents" in path else "json"
+        kind = "octet-stream" if "/documents" in path and "/batch" not in path else "json"
         given = {name.replace("_", "-"): value for name, value in headers.items()}
         data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         usual = {"Content-Type": f"application/{kind}", **self.headers}
