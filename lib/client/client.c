@@ -205,11 +205,9 @@ const char *client_receive(struct tally_client *client, const struct sending *se
     if (same_connection && sending->fresh)
         barrier_note(&client->barrier, sending->request, &result->response, sending->connection,
                      sending->sent_ms);
-    if (result->response.code == TALLY_OK)
-        client->is_serial = result->response.pipeline_max <= 1;
-    if (same_connection && result->response.pipeline_max > 0) {
+    if (same_connection && result->response.code == TALLY_OK) {
         client->pipeline_connection = sending->connection;
-        client->pipeline_max = result->response.pipeline_max;
+        client->pipeline_max = (uint32_t)max_u64(result->response.pipeline_max, 1);
     }
     *ret_result = result;
     return NULL;

@@ -31,7 +31,10 @@ struct memo {
     bool fresh;    /* the client's option, when the memo was opened */
     bool rehearses;
     bool has_error;  /* in the current or last rehearsal */
-    bool has_failed; /* no node completed a read */
+    /* The error of a read that no node completed within `failed_after_ms`, if that is not 0. */
+    uint32_t failed_after_ms;
+    enum tally_err failure;
+    struct tally_diag why;
 };
 
 struct memo *memo_open(struct tally_client *client)
@@ -68,7 +71,7 @@ void memo_rehearse(struct memo *memo, bool on)
 
 bool memo_pipelines(const struct tally_client *client)
 {
-    return client->memo != NULL && !client->is_serial;
+    return client->memo != NULL && client->pipeline_max != 1;
 }
 
 bool memo_rehearses(const struct tally_client *client)
@@ -88,12 +91,12 @@ bool memo_has_error(const struct memo *memo)
 
 bool memo_can_grow(struct memo *memo)
 {
-    return !memo->has_failed && memo->size < MEMO_SIZE_MAX && !memo->client->is_serial;
+    return memo->failed_after_ms == 0 && memo->size < MEMO_SIZE_MAX && memo->client->pipeline_max != 1;
 }
 
 void memo_forget(struct memo *memo)
 {
-    MAP_EACH (&memo->entries, entry) entry->is_known &= tally_err_retry(entry->err);
+    MAP_EACH (&memo->entries, entry) entry->is_known = false;
 }
 
 /* ---- fetching ---- */
@@ -101,8 +104,13 @@ void memo_forget(struct memo *memo)
 /* Takes over the outcome of a read. If it cannot be kept, the entry stays unknown. */
 static void keep(struct memo *memo, struct entry *entry, const struct client_read *read)
 {
-    memo->has_failed |= tally_err_retry(read->err);
     if (read->skipped) return;
+    if (tally_err_retry(read->err)) {
+        memo->failed_after_ms = read->timeout_ms;
+        memo->failure = read->err;
+        memo->why = read->diag;
+        return;
+    }
     entry->err = read->err;
     if (read->err == TALLY_OK) {
         entry->response = buffer_hold(read->result->encoded);
@@ -248,6 +256,8 @@ bool memo_answer(struct memo *memo, const struct rpc_request *request,
         *ret_err = recall(entry, ret_result, diag);
     else if (memo->rehearses)
         *ret_err = pretend(request, ret_result, diag);
+    else if (memo->client->timeout_ms <= memo->failed_after_ms && is_cacheable(memo, request))
+        *ret_err = fail(diag, memo->failure, "%s", memo->why.text);
     else
         return false;
     return true;
@@ -255,7 +265,7 @@ bool memo_answer(struct memo *memo, const struct rpc_request *request,
 
 void memo_prime(struct memo *memo)
 {
-    if (memo->client->pipeline_connection != 0 || memo->client->is_serial) return;
+    if (memo->client->pipeline_max != 0) return;
     memo->rehearses = true;
     (void)entry_of(memo, &(struct rpc_request){.kind = RPC_STATUS});
     memo->rehearses = false;

@@ -1,8 +1,8 @@
 /* tally/client.h - A blocking client for a running ledger.
  *
- * The client finds the leader among the nodes that it is given. It retries when a node is busy,
- * is unreachable or has lost leadership, and it gives up at a deadline. TLS is provided by
- * OpenSSL.
+ * The client reads from a near node among those that it is given, and finds the leader for
+ * appends. It retries when a node is busy, is unreachable or has lost leadership, and it gives
+ * up at a deadline. TLS is provided by OpenSSL.
  *
  * Appending is idempotent. The ledger records an event id once, however often the event
  * arrives, and returns the first outcome again. TALLY_E_TIMEOUT from an append means that the

@@ -92,7 +92,7 @@ void serve_answer(struct served_request *request, const struct rpc_response *res
     struct tally_diag diag = {{0}};
     enum tally_err err = TALLY_OK;
 
-    sent.pipeline_max = RPC_PIPELINE_MAX;
+    sent.pipeline_max = response->code == TALLY_OK ? RPC_PIPELINE_MAX : 0;
     if (response->code == TALLY_OK)
         err = access_check_answer(request->run->access, request->client, request->rpc.kind,
                                   &diag);

@@ -316,6 +316,7 @@ struct walk {
     unsigned depth, width;
     unsigned rehearsals, visited;
     bool needs_append; /* the walk fails unless the nodes know one */
+    bool ends_outage;  /* at the start of its real run */
     unsigned requests_before_real;
 };
 
@@ -343,6 +344,8 @@ static enum tally_err walk_tree(void *context, bool is_rehearsal)
     walk->visited = 0;
     if (!is_rehearsal) walk->requests_before_real = count_requests(false);
     if (!is_rehearsal && walk->needs_append) LOCKED(mocks[0].known = acknowledged = 1);
+    if (!is_rehearsal && walk->ends_outage)
+        LOCKED(mocks[0].busy_percent = mocks[1].busy_percent = 0);
     return visit(walk, 0, walk->depth);
 }
 
@@ -388,6 +391,22 @@ START_TEST(responses_that_caused_an_error_are_read_again)
 }
 END_TEST
 
+/* The outage ends before the real run, which therefore fails only if it asks no node again. */
+START_TEST(an_outage_is_waited_for_once)
+{
+    const struct cluster cluster = {&cluster_client_calls, client};
+    struct walk walk = {.depth = 2, .width = 2};
+
+    LOCKED(mocks[0].busy_percent = mocks[1].busy_percent = 100);
+    walk.ends_outage = true;
+    client_set_terms(client, (struct client_terms){400, true});
+    ck_assert(tally_err_retry(rehearse_and_read(cluster, NULL, walk_tree, &walk)));
+    ck_assert_uint_eq(walk.visited, 0);
+    client_set_terms(client, (struct client_terms){TIMEOUT_MS, true});
+    rehearse_walk(&walk);
+}
+END_TEST
+
 START_TEST(nothing_is_rehearsed_with_an_older_node)
 {
     struct walk walk = {.depth = 3, .width = 3};
@@ -414,6 +433,7 @@ int main(void)
     tcase_add_test(tc, a_rehearsal_takes_one_pass_for_each_level);
     tcase_add_test(tc, the_real_run_reads_what_the_rehearsals_did_not_reach);
     tcase_add_test(tc, responses_that_caused_an_error_are_read_again);
+    tcase_add_test(tc, an_outage_is_waited_for_once);
     tcase_add_test(tc, nothing_is_rehearsed_with_an_older_node);
     suite_add_tcase(suite, tc);
     return check_main(suite);
