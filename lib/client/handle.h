@@ -29,7 +29,7 @@ struct tally_client {
     uint64_t redialled_ms;        /* the time of the last one */
     uint64_t own_writes_until_ms; /* until then, plain reads do not move to a nearer node */
     uint64_t pipeline_connection; /* the connection whose node advertised `pipeline_max` */
-    uint32_t pipeline_max; /* 1 for an older node; 0 before the first success */
+    uint32_t pipeline_max;        /* 1 for an older node; 0 before the first success */
     bool fresh, demands_newest;
     struct objections objections;
     char leader_url[LIMIT_URL_SIZE + 1]; /* from the last response, if it was forwarded */

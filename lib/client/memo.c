@@ -30,7 +30,7 @@ struct memo {
     size_t size;   /* in bytes */
     bool fresh;    /* the client's option, when the memo was opened */
     bool rehearses;
-    bool has_error;  /* in the current or last rehearsal */
+    bool has_error; /* in the current or last rehearsal */
     /* The error of a read that no node completed within `failed_after_ms`, if that is not 0. */
     uint32_t failed_after_ms;
     enum tally_err failure;
@@ -91,7 +91,8 @@ bool memo_has_error(const struct memo *memo)
 
 bool memo_can_grow(struct memo *memo)
 {
-    return memo->failed_after_ms == 0 && memo->size < MEMO_SIZE_MAX && memo->client->pipeline_max != 1;
+    return memo->failed_after_ms == 0 && memo->size < MEMO_SIZE_MAX &&
+           memo->client->pipeline_max != 1;
 }
 
 void memo_forget(struct memo *memo)

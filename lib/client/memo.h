@@ -38,9 +38,12 @@ bool memo_rehearses(const struct tally_client *client);
 /* Records that the current rehearsal has met an error, and tells whether the last one has. */
 void memo_note_error(struct tally_client *client);
 bool memo_has_error(const struct memo *memo);
-/* Performs the noted reads, together, and returns their number. If one fails with an error for which tally_err_retry() holds, the reads that the memo lacks get that error at once, unless their timeout is longer. An outage is therefore waited for only once. */
+/* Performs the noted reads, together, and returns their number. If one fails with an error for
+ * which tally_err_retry() holds, the reads that the memo lacks get that error at once, unless
+ * their timeout is longer. An outage is therefore waited for only once. */
 size_t memo_fetch(struct memo *memo);
-/* Returns false if a further rehearsal is pointless: the memo is full, a read has failed in that way, or the node accepts only one request at a time. */
+/* Returns false if a further rehearsal is pointless: the memo is full, a read has failed in
+ * that way, or the node accepts only one request at a time. */
 bool memo_can_grow(struct memo *memo);
 /* Forgets all responses. */
 void memo_forget(struct memo *memo);
