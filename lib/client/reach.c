@@ -543,7 +543,9 @@ enum tally_err reach_connect(struct reach *reach, uint64_t until_ms, bool *ret_c
             wait_connected(reach, count, more && start_ms < left_ms ? start_ms : left_ms);
         if (reach_interrupted(reach)) return TALLY_E_TIMEOUT;
         if (*ret_connected || left_ms == 0) return TALLY_OK;
-        if (more && head_start_left_ms(last, clock_monotonic_ms()) == 0) count++;
+        if (!more || head_start_left_ms(last, clock_monotonic_ms()) > 0) continue;
+        last->had_start = true;
+        count++;
     }
 }
 

@@ -113,6 +113,7 @@ static enum tally_err status(struct tally_client *client,
 
     (void)client;
     result->ledger = FIXTURE_LEDGER_NAME;
+    result->trouble = "";
     result->feature_level = ledger_level(ledger_cluster.run.ledger);
     result->time_ms = ledger_time_ms(ledger_cluster.run.ledger);
     if (ledger_read_policy(ledger_cluster.run.store, result->time_ms, &result->policy_version,
