@@ -452,13 +452,14 @@ static void advise_election(const struct health *health, const struct voters *vo
             slow_network, "");
 }
 
-/* Names the missing and the slow links, except those of members that have another remedy. */
+/* Names the missing and the slow links among these voters and the working learners. The other
+ * members have remedies of their own. */
 static void advise_links(const struct nodes *nodes, const struct health *health,
-                         const struct voters *voters, struct text *todo)
+                         uint32_t voters, struct text *todo)
 {
     const struct topology *topology = &health->topology;
     const uint32_t learners = ~topology->voters & ~topology->down & ~unreached(nodes, health);
-    const uint32_t members = voters->available | learners;
+    const uint32_t members = voters | learners;
     char pairs[NAMES_SIZE];
     struct text list = text_begin(pairs, sizeof pairs);
     uint32_t count = 0;
@@ -508,13 +509,29 @@ static void put_tolerance(const struct health *health, const struct voters *vote
                  names_of(health, critical, names));
 }
 
-/* Returns whether the voters that nobody reaches could have a leader among themselves. */
+/* Returns whether the voters that did not respond could have a leader among themselves. */
 static bool may_work_elsewhere(const struct nodes *nodes, const struct health *health,
                                const struct voters *voters)
 {
-    const uint32_t gone = unreached(nodes, health) & health->topology.voters;
+    const struct topology *topology = &health->topology;
+    uint32_t others = topology->voters & ~topology->down;
 
-    return health->topology.leader == 0 && (uint32_t)__builtin_popcount(gone) >= voters->needed;
+    if (topology->leader != 0) return false;
+    for (uint32_t i = 0; i < topology->count; i++)
+        if (nodes_answer(nodes, topology->ids[i]) != NULL) others &= ~(1U << i);
+    for (uint32_t i = 0; i < topology->count; i++)
+        if ((others >> i & 1) != 0 &&
+            (uint32_t)__builtin_popcount(others & ~topology->missing[i]) >= voters->needed)
+            return true;
+    return false;
+}
+
+/* Returns whether any node that the client lists knows a leader. */
+static bool is_led(const struct nodes *nodes)
+{
+    for (size_t i = 0; i < nodes->count; i++)
+        if (nodes->list[i].status != NULL && nodes->list[i].status->leader_id != 0) return true;
+    return false;
 }
 
 static void describe_unknown(const struct nodes *nodes, const struct voters *voters,
@@ -531,7 +548,7 @@ static void describe_unknown(const struct nodes *nodes, const struct voters *vot
         put_advice(&text, "the state of ", names_of(health, gone, names),
                    ", which neither this client nor any reporting member reaches");
     if (may_work_elsewhere(nodes, health, voters))
-        put_advice(&text, "whether those voters accept events among themselves", "", "");
+        put_advice(&text, "whether the voters that did not respond accept events", "", "");
 }
 
 static void put_count(const struct health *health, const struct voters *voters,
@@ -541,6 +558,26 @@ static void put_count(const struct health *health, const struct voters *voters,
              (voters->available & health->topology.unsure) != 0 ? "up to " : "",
              (unsigned)voters->working, (unsigned)voters->count,
              voters->working == 1 && voters->count > 1 ? "is" : "are");
+}
+
+/* Enough voters are available, but no response names a leader. */
+static void judge_without_leader(const struct nodes *nodes, const struct health *health,
+                                 const struct voters *voters, struct text *why,
+                                 struct text *todo)
+{
+    const bool is_unknown = may_work_elsewhere(nodes, health, voters);
+
+    text_put(why, "%s: ", is_unknown ? "unknown" : "not accepted");
+    put_count(health, voters, why);
+    text_put(why, ", but %s",
+             is_unknown || (voters->available & health->topology.unsure) != 0
+                 ? "no node that responded knows a leader"
+                 : "there is no leader");
+    if (is_unknown)
+        put_advice(todo, "run this command where it reaches the other members", "", "");
+    else
+        advise_election(health, voters, todo);
+    advise_links(nodes, health, voters->available, todo);
 }
 
 static void judge_health(const struct nodes *nodes, struct health *health, struct text *why,
@@ -585,17 +622,18 @@ static void judge_health(const struct nodes *nodes, struct health *health, struc
         if (may_work_elsewhere(nodes, health, &voters))
             text_put(why, ", unless the others are running and only cut off from here");
     } else if (newest == NULL) {
-        text_put(why, "not accepted: ");
-        put_count(health, &voters, why);
-        text_put(why, ", but %s",
-                 (voters.available & health->topology.unsure) != 0
-                     ? "no node that responded knows a leader"
-                     : "there is no leader");
-        advise_election(health, &voters, todo);
+        judge_without_leader(nodes, health, &voters, why, todo);
     } else if (is_leader_unconfirmed(nodes)) {
         text_put(why, "not accepted: the leader is changing, and no quorum follows %s",
                  nodes_name(newest, newest->leader_id));
         put_advice(todo, "try again; ", slow_network, "");
+    } else if (!is_led(nodes)) {
+        text_put(why,
+                 "not accepted from this client: %s is the leader, but none of the client's "
+                 "nodes has contact with it",
+                 nodes_name(newest, newest->leader_id));
+        put_advice(todo, "list all members in --cluster", "", "");
+        advise_links(nodes, health, ~unreached(nodes, health), todo);
     } else {
         health->err = TALLY_OK;
         text_put(why, "accepted: %s is the leader, ", nodes_name(newest, newest->leader_id));
@@ -603,7 +641,7 @@ static void judge_health(const struct nodes *nodes, struct health *health, struc
         text_put(why, ", ");
         put_tolerance(health, &voters, why);
         if (delayed) text_put(why, "; receipts are delayed until more voters are available");
-        advise_links(nodes, health, &voters, todo);
+        advise_links(nodes, health, voters.available, todo);
     }
 }
 
@@ -832,10 +870,7 @@ static bool is_settling(const struct nodes *nodes, const struct health *health)
 {
     enum { CONNECTING_MS = 2000 };
     const struct topology *topology = &health->topology;
-    bool led = false;
 
-    for (size_t i = 0; i < nodes->count; i++)
-        led |= nodes->list[i].status != NULL && nodes->list[i].status->leader_id != 0;
     for (uint32_t i = 0; i < topology->count; i++) {
         const struct tally_status_result *status = nodes_answer(nodes, topology->ids[i]);
 
@@ -843,7 +878,7 @@ static bool is_settling(const struct nodes *nodes, const struct health *health)
             (topology->missing[i] & ~topology->unsure) != 0)
             return true;
     }
-    return !led || is_leader_unconfirmed(nodes);
+    return !is_led(nodes) || is_leader_unconfirmed(nodes);
 }
 
 enum tally_err cluster_view_read(const struct cluster_options *cluster, uint32_t timeout_ms,

@@ -54,7 +54,8 @@ const char *nodes_name(const struct tally_status_result *status, uint32_t id);
 /* ---- the judgement ----------------------------------------------------------------------- */
 
 struct health {
-    /* TALLY_OK: the ledger accepts events. TALLY_E_QUORUM: there is no quorum or no leader.
+    /* TALLY_OK: the ledger accepts events. TALLY_E_QUORUM: there is no quorum, or no node of
+     * --cluster knows a leader.
      * TALLY_E_BUSY: the leader has a problem, such as a full disk. Any other value: no node
      * responded, and this is the first node's error. */
     enum tally_err err;

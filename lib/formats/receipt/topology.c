@@ -37,13 +37,13 @@ static void observe_member(struct topology *topology, uint32_t member,
         return;
     }
     switch (report->trouble_kind) {
-    case TALLY_TROUBLE_DISK_LOW:
+    case TALLY_TROUBLE_DISK_LOW: /* these four keep a voter from campaigning */
+    case TALLY_TROUBLE_CLOCK_WRONG:
+    case TALLY_TROUBLE_BLOCK_EARLY:
+    case TALLY_TROUBLE_READS:
         topology->unfit |= member;
         return;
     case TALLY_TROUBLE_NONE:
-    case TALLY_TROUBLE_CLOCK_WRONG: /* these four end without an operator */
-    case TALLY_TROUBLE_BLOCK_EARLY:
-    case TALLY_TROUBLE_READS:
     case TALLY_TROUBLE_ASKS:
         return;
     default:

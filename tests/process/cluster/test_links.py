@@ -29,13 +29,13 @@ def start(machines, number, cannot_dial=()):
     machines.type(name, f"tallyd run --config={name}.yaml")
 
 
-def set_up(machines, sites):
-    """Only n1 listens on the client address that the ledger records, so no command can ask the others."""
+def set_up(machines, sites, listening=(1,)):
+    """Only some nodes listen on the client address that the ledger records, so no command can ask the others."""
     for number, site in enumerate(sites, 1):
         name = f"n{number}"
         machines.type(name, f"tallyd setup --name={name} --site={site} --address=10.0.{number - 1}.1")
         path = Path(machines.path(name, f"{name}.yaml"))
-        text = path.read_text(encoding="utf-8").replace(":7500", ":7500" if number == 1 else ":7501")
+        text = path.read_text(encoding="utf-8").replace(":7500", ":7500" if number in listening else ":7501")
         text += f"watch: {machines.net}.{number}:7600\nleader_priority: {100 if number == 1 else 50}\n"
         path.write_text(text, encoding="utf-8")
     lines = " ".join(f"LINE{number}" for number in range(1, len(sites) + 1))
@@ -99,6 +99,33 @@ def three_sites():
         until(lambda: "tally_node_failure_tolerated 1\n" in metrics(machines), "the metric recovers")
 
 
+def a_client_at_a_node_without_the_leader():
+    """The link between the leader n1 and n3 is down. The client lists only n3, and may also reach the others."""
+    for others_respond in False, True:
+        with Machines() as machines:
+            set_up(machines, "abc", listening={1, 2, 3} if others_respond else {3})
+            start(machines, 1, [3])
+            start(machines, 2)
+            on_n1 = f"--cluster=tls+tcp://{machines.net}.1:{7500 if others_respond else 7501}"
+            machines.type("n1", f"tally cluster transfer n1 --key=alice {on_n1}")
+            start(machines, 3, [1])
+            machines.environment["TALLY_CLUSTER"] = f"tls+tcp://{machines.net}.3:7500"
+
+            def answer_with_remedy(machines=machines):
+                result = machines.ask("n1", "tally cluster status --timeout=1s --json")
+                answer = json.loads(result.stdout or "null")
+                if answer and "repair the link between n1 and n3" in answer["do"]:
+                    return result.returncode, answer
+                return None
+
+            code, answer = until(answer_with_remedy, "the status names the missing link as the remedy")
+            check(code == 14 and "profile: wan" not in answer["do"], answer)
+            if others_respond:
+                check("n1 is the leader, but" in answer["why"], answer)
+            else:
+                check(answer["why"].startswith("unknown: ") and "accept events" in answer["unknown"], answer)
+
+
 def five_voters_at_three_sites():
     """Without site a, only n3 reaches a majority, and it cannot win if n4 or n5 has a newer log."""
     with Machines() as machines:
@@ -112,4 +139,5 @@ def five_voters_at_three_sites():
 
 
 three_sites()
+a_client_at_a_node_without_the_leader()
 five_voters_at_three_sites()

@@ -78,7 +78,7 @@ async function nodes() {
   ]);
   return [
     dataTable(['Node', 'Status', 'Records', 'Signed', 'Disk checked'], rows),
-    h.p(`Events are ${why}.`),
+    h.p(`Events: ${why}.`),
     unknown && h.p({ class: 'note' }, `Unknown: ${unknown}.`),
     links.length > 0 && dataTable(['Link', 'Status', 'Round trip'], links.map(linkRow)),
     h.p({ class: 'note' }, "The ledger's name in signed checkpoints is ", h.code({ class: 'whole' }, origin)),
