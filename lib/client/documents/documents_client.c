@@ -657,9 +657,11 @@ static struct download download_one(struct documents_server *server,
 }
 
 /* Returns false unless an item of a batch has the result for this document. */
-static bool take_item(const struct documents_server *server, const struct tally_hash *hash,
-                      const json_t *item, struct download *result)
+static bool take_item(const struct documents_server *server,
+                      const struct cached_download *entry, const json_t *item,
+                      struct download *result)
 {
+    const struct tally_hash *hash = &entry->hash;
     const char *text = json_string_value(json_object_get(item, "content"));
 
     if (!out_is(item, "hash", OUT_HEX(hash->bytes))) return false;
@@ -667,6 +669,7 @@ static bool take_item(const struct documents_server *server, const struct tally_
         if (result->out_of_scope) copy_detail(item, OUT_OF_SCOPE_TEXT, &result->diag);
         return true;
     }
+    if (entry->wanted == DOWNLOAD_STATE) return out_is(item, "state", "present");
     if (text == NULL) return false;
     const size_t size = base64_decoded_size(text, strlen(text));
     uint8_t *data = malloc(size + 1);
@@ -681,7 +684,8 @@ static bool take_item(const struct documents_server *server, const struct tally_
 
 static char *batch_body(struct cached_download *const *entries, size_t count)
 {
-    const size_t size = sizeof "{\"hashes\":[]}" + count * (OUT_HEX_SIZE + 2);
+    const size_t size =
+        sizeof "{\"hashes\":[],\"without_content\":true}" + count * (OUT_HEX_SIZE + 2);
     char *body = malloc(size);
 
     if (body == NULL) return NULL;
@@ -690,13 +694,15 @@ static char *batch_body(struct cached_download *const *entries, size_t count)
     for (size_t i = 0; i < count; i++)
         text_put(&text, "%s\"%s\"", i == 0 ? "{\"hashes\":[" : ",",
                  OUT_HEX(entries[i]->hash.bytes));
-    text_put(&text, "]}");
+    text_put(&text, "]%s}",
+             entries[0]->wanted == DOWNLOAD_STATE ? ",\"without_content\":true" : "");
     return body;
 }
 
-/* Asks for these documents in one request. Returns how many of the first ones the server has
- * not postponed, which is at least one. Those of them that stay unknown need a single download.
- * An older server, or a proxy that allows no POST, leaves all unknown. */
+/* Asks for these documents, which are wanted at one level, in one request. Returns how many of
+ * the first ones the server has not postponed, which is at least one. Those of them that stay
+ * unknown need a single download. An older server, or a proxy that allows no POST, leaves all
+ * unknown. */
 static size_t download_batch(struct documents_server *server,
                              struct cached_download *const *entries, size_t count)
 {
@@ -724,8 +730,8 @@ static size_t download_batch(struct documents_server *server,
         struct download result = failure;
 
         if (done > 0 && out_is(item, "state", "postponed")) break;
-        if (failure.err != TALLY_OK || take_item(server, &entries[done]->hash, item, &result))
-            download_cache_set(&server->cache, entries[done], DOWNLOAD_CONTENT, &result);
+        if (failure.err != TALLY_OK || take_item(server, entries[done], item, &result))
+            download_cache_set(&server->cache, entries[done], entries[done]->wanted, &result);
     }
     json_decref(reply);
     drop_reply(server);
@@ -750,14 +756,16 @@ void documents_client_fetch_missed(struct documents_client *client)
     struct documents_server *server = client->server;
     struct download_cache *cache = &server->cache;
 
-    for (;;) {
+    while (!cache->is_full) {
         size_t count = 0;
 
         MAP_EACH (&cache->entries, entry)
-            if (count < COUNT(batch) && download_cache_lacks(entry)) batch[count++] = entry;
+            if (count < COUNT(batch) && download_cache_lacks(entry) &&
+                (count == 0 || entry->wanted == batch[0]->wanted))
+                batch[count++] = entry;
         if (count == 0) break;
         if (count > 1 && !server->lacks_batches) count = download_batch(server, batch, count);
-        for (size_t i = 0; i < count; i++) {
+        for (size_t i = 0; i < count && !cache->is_full; i++) {
             if (!download_cache_lacks(batch[i])) continue;
             struct download result = download_one(server, &batch[i]->hash, batch[i]->wanted);
 

@@ -90,12 +90,11 @@ TALLY_NODISCARD enum tally_err documents_client_failure(const struct documents_c
  * needs no network, so its reads fail as usual. documents_ask_server() and the store of
  * documents_open_named() are not affected. */
 void documents_client_rehearse(struct documents_client *client, bool on);
-/* Returns how many documents were noted since the last documents_client_fetch_missed(). Unless
- * that is 0, discard the results of the rehearsal. */
+/* Returns how many documents were noted since the last documents_client_fetch_missed(). */
 size_t documents_client_missed(const struct documents_client *client);
 /* Downloads the noted documents, also during a rehearsal, and keeps each result or error until
  * the client is closed or changes that document. Later reads get these without the network.
- * What exceeds the limits of download_cache.h is missed again, so limit the rehearsals. */
+ * What exceeds the limits of download_cache.h is neither noted nor kept. */
 void documents_client_fetch_missed(struct documents_client *client);
 
 /* ---- other routes ---------------------------------------------------------------------- */

@@ -17,18 +17,19 @@ void download_cache_note(struct download_cache *cache, const struct tally_hash *
 {
     struct cached_download *entry = MAP_GET(&cache->entries, OUT_HEX(hash->bytes));
 
+    if (cache->is_full) return;
     if (entry == NULL && cache->entries.map.count < DOWNLOAD_CACHE_COUNT &&
         (cache->arena != NULL || arena_open(0, &cache->arena) == TALLY_OK))
         entry = MAP_PUT(cache->arena, &cache->entries, OUT_HEX(hash->bytes));
-    if (entry == NULL || entry->wanted == DOWNLOAD_NOTHING) cache->missed++;
     if (entry == NULL) return;
+    if (entry->wanted == DOWNLOAD_NOTHING) cache->missed++;
     entry->hash = *hash;
     if (level > entry->wanted) entry->wanted = level;
 }
 
 bool download_cache_lacks(const struct cached_download *entry)
 {
-    return entry->wanted > entry->known && !entry->too_large;
+    return entry->wanted > entry->known;
 }
 
 static void drop_result(struct download_cache *cache, struct cached_download *entry)
@@ -37,16 +38,17 @@ static void drop_result(struct download_cache *cache, struct cached_download *en
     document_free(&entry->result.document);
     entry->result = (struct download){0};
     entry->known = DOWNLOAD_NOTHING;
-    entry->too_large = false;
 }
 
 void download_cache_set(struct download_cache *cache, struct cached_download *entry,
                         enum download_level level, struct download *result)
 {
     drop_result(cache, entry);
-    entry->too_large = result->document.size > DOWNLOAD_CACHE_BYTES - cache->bytes;
-    entry->known = entry->too_large ? DOWNLOAD_STATE : level;
-    if (entry->too_large) document_free(&result->document);
+    const bool fits = result->document.size <= DOWNLOAD_CACHE_BYTES - cache->bytes;
+
+    cache->is_full |= !fits;
+    entry->known = fits ? level : DOWNLOAD_STATE;
+    if (!fits) document_free(&result->document);
     entry->result = *result;
     cache->bytes += result->document.size;
 }

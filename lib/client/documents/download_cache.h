@@ -25,7 +25,6 @@ struct download {
 struct cached_download {
     struct tally_hash hash;
     enum download_level wanted, known;
-    bool too_large; /* the cache had no space for the content */
     struct download result;
 };
 
@@ -33,6 +32,7 @@ struct download_cache {
     MAP_OF(struct cached_download) entries;
     size_t missed; /* the caller resets it, together with `wanted` of each entry */
     uint64_t bytes;
+    bool is_full; /* a content did not fit, so nothing more is noted */
     struct arena *arena;
 };
 
@@ -40,7 +40,7 @@ struct download_cache {
 const struct download *download_cache_find(const struct download_cache *cache,
                                            const struct tally_hash *hash,
                                            enum download_level level);
-/* Notes that a document is wanted. It counts as missed even if the cache is full. */
+/* Notes that a document is wanted, unless the cache is full. */
 void download_cache_note(struct download_cache *cache, const struct tally_hash *hash,
                          enum download_level level);
 /* Returns whether a download can supply what is wanted of an entry. */

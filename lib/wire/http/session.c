@@ -9,12 +9,16 @@
 
 #include "base/count.h"
 #include "base/fail.h"
+#include "base/os/clock.h"
 #include "wire/http/url.h"
+
+enum { SILENT_MS = 30 * 1000 }; /* after which a silent server is tried again */
 
 struct server {
     struct http_url url;
     struct http_client_connection *connection;
     bool silent;
+    uint64_t called_ms;    /* when the last call that was sent to it ended (monotonic) */
     struct tally_diag why; /* it is silent */
 
     bool preparing;
@@ -38,6 +42,7 @@ static struct server *joined(struct server *server)
 {
     if (server->preparing) (void)pthread_join(server->thread, NULL);
     server->preparing = false;
+    if (clock_monotonic_ms() >= server->called_ms + SILENT_MS) server->silent = false;
     return server;
 }
 
@@ -82,10 +87,12 @@ static enum tally_err call_server(struct server *server, struct http_call call,
 
     call.kept = &server->connection;
     call.liveness.ret_silent = &server->silent;
-    if (!server->silent)
+    if (!server->silent) {
         err = http_call(&call, ret_reply, &server->why);
-    else if (call.ret_unreachable != NULL)
+        server->called_ms = clock_monotonic_ms();
+    } else if (call.ret_unreachable != NULL) {
         *call.ret_unreachable = true;
+    }
     if (err == TALLY_OK || err == TALLY_E_NO_MEMORY) return err;
     return fail(diag, err, "%s", server->why.text);
 }
@@ -139,6 +146,7 @@ void http_session_give_up(struct http_session *session, const char *url,
 
     if (server == NULL || server->silent) return;
     server->silent = true;
+    server->called_ms = clock_monotonic_ms();
     server->why = *why;
 }
 

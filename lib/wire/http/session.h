@@ -2,7 +2,7 @@
  * about servers that do not respond.
  *
  * A session has one connection for each origin. Once a server has proved silent, every further
- * call to it fails at once, so do not use a session for longer than a command. All its calls
+ * call to it fails at once for 30 seconds, which outlasts most commands. All its calls
  * must be idempotent and have the same `ca_file`. One thread at a time. */
 #ifndef HTTP_SESSION_H
 #define HTTP_SESSION_H

@@ -75,6 +75,9 @@ def batches_agree_with_single_downloads(address):
         while rest := hashes[len(items) :]:
             items += [item for item in batch(client, rest) if item["state"] != "postponed"]
         check(items == [single(client, digest) for digest in hashes], f"{name}: {items}")
+        brief = client.ask(BATCH, {"hashes": hashes, "without_content": True}).json()["items"]
+        check(all("content" not in item for item in brief), brief)
+        check([item["state"] for item in brief] == [item["state"] for item in items], f"{name}: {brief}")
         states |= {item["state"] for item in items}
     check(states == {"present", "missing", "erased", "damaged", "out_of_scope", "omitted"}, states)
     Client(address).ask(BATCH, {"hashes": hashes}, 401)
@@ -85,6 +88,8 @@ def batches_are_limited(client):
     states = [item["state"] for item in batch(client, hashes[1:])]
     check(states == ["present", "postponed", "postponed"], states)
     check(batch(client, hashes)[0]["state"] == "omitted", "a document above the limit")
+    brief = client.ask(BATCH, {"hashes": hashes, "without_content": True}).json()["items"]
+    check([item["state"] for item in brief] == ["present"] * 3 + ["missing"], brief)
     for count, status in (0, 400), (256, 200), (257, 400):
         client.ask(BATCH, {"hashes": ["0" * 64] * count}, status)
 
@@ -131,6 +136,10 @@ def alter_contents(status, body):
     return status, json.dumps({"items": altered}).encode()
 
 
+def require_no_contents(status, body):
+    return (500, b"") if any("content" in item for item in json.loads(body)["items"]) else (status, body)
+
+
 def commands_use_batches(address):
     def request(edit):
         with proxy(address, edit) as (url, seen):
@@ -146,7 +155,7 @@ def commands_use_batches(address):
     for status in 404, 405:
         singly, methods = request(lambda *_, status=status: (status, b""))
         check(singly == said and methods.count("POST") == 1 < methods.count("HEAD"), f"{methods}\n{singly}")
-    check("damaged in" in request(alter_contents)[0], "an altered content was accepted")
+    check(request(require_no_contents)[0] == said, "a request downloaded the documents")
 
 
 def postpone_all_but_one(status, body):
@@ -174,6 +183,7 @@ def reviews_do_not_depend_on_batches(address):
         check(text in str(found) and found == expected and len(together) < len(singly) - 2, (together, singly, found))
         for edit in postpone_all_but_one, omit_all:
             check(review(edit, scope)[0] == expected, edit)
+    check("damaged" in str(review(alter_contents, os.environ["TALLY_TOKEN"])[0]), "an altered content was accepted")
 
 
 def main():

@@ -268,9 +268,11 @@ static enum tally_err fill_item(struct call *call, json_t *item, uint64_t *space
     struct document document = {0};
 
     (void)out_hash_in(item, "hash", &id.hash);
+    const bool with_content = !json_is_true(json_object_get(call->body, "without_content"));
     enum tally_err err = locate(call, &id, finding);
 
-    if (err == TALLY_OK && *finding == PRESENT && exceeds_batch(call->api->documents, &id))
+    if (err == TALLY_OK && *finding == PRESENT && with_content &&
+        exceeds_batch(call->api->documents, &id))
         *finding = OMITTED;
     if (err == TALLY_OK && *finding == PRESENT)
         err = read_located(call, &id, &document, finding);
@@ -283,9 +285,9 @@ static enum tally_err fill_item(struct call *call, json_t *item, uint64_t *space
 
         (void)inert_copy(text_bytes(text), false, text);
         out_put(item, "detail", json_string(text));
-    } else if (*finding == PRESENT && document.size > *space) {
+    } else if (*finding == PRESENT && with_content && document.size > *space) {
         *finding = document.size > DOCUMENTS_BATCH_BYTES ? OMITTED : POSTPONED;
-    } else if (*finding == PRESENT) {
+    } else if (*finding == PRESENT && with_content) {
         char *text = alloc_or_stop(BASE64_TEXT_SIZE(document.size) + 1);
 
         *space -= document.size;
@@ -333,7 +335,8 @@ static enum tally_err post_batch(struct call *call)
 
 SCHEMA(batch_request, "DocumentBatchRequest", "The documents to download.",
        HASH("hashes", "The SHA-256 or the commitment of each document.", .list = true, .min = 1,
-            .max = DOCUMENTS_BATCH_COUNT));
+            .max = DOCUMENTS_BATCH_COUNT),
+       FLAG("without_content", "Return only the states, as `HEAD` does.", MAYBE));
 SCHEMA(
     batch_item, "DocumentBatchItem", "The result for one document.",
     HASH("hash", "The hash from the request."),
@@ -352,9 +355,8 @@ const struct route route_document_batch = {
     "/v1/documents/batch",
     "getDocuments",
     "Download several documents",
-    "Each document passes the same checks as in a single download. A response has at most 2 "
-    "MiB "
-    "of content, and less than 3 MiB in all. Repeating the request is safe.",
+    "Each document passes the same checks as in a single download. A response has at most "
+    "2 MiB of content, and less than 3 MiB in all. Repeating the request is safe.",
     .access = ACCESS_GATE,
     .takes_keys = true,
     .request = &batch_request,
