@@ -8,6 +8,7 @@
 #include <time.h>
 
 #define PTHREAD_MUTEX_INITIALIZER {0}
+#define PTHREAD_COND_INITIALIZER  {0}
 
 static inline int pthread_nothing(const void *object, ...)
 {
@@ -24,6 +25,7 @@ static inline int pthread_nothing(const void *object, ...)
 #define pthread_cond_init           pthread_nothing
 #define pthread_cond_destroy        pthread_nothing
 #define pthread_cond_signal         pthread_nothing
+#define pthread_cond_broadcast      pthread_nothing
 #define pthread_cond_wait           pthread_nothing
 #define pthread_condattr_init       pthread_nothing
 #define pthread_condattr_setclock   pthread_nothing
