@@ -42,8 +42,7 @@ enum {
     REDIAL_MS = 250,        /* the interval of reconnections while nodes cannot serve a call */
     REDIALS_QUICK = 8,      /* after this many in vain, the interval doubles with each */
     REDIAL_DOUBLINGS = 5,
-    PAUSED_CHECKS = 100,   /* an older node then gets 1% more requests */
-    OWN_WRITES_MS = 10000, /* how long plain reads stay at the node that took an append */
+    PAUSED_CHECKS = 100, /* an older node then gets 1% more requests */
     LARGE_REQUEST_SIZE = 256 * 1024,
 };
 
@@ -146,29 +145,27 @@ void tally_client_close(struct tally_client *client)
 
 /* ---- one request and its response ---- */
 
+static bool is_write(const struct rpc_request *request)
+{
+    return request->kind == RPC_APPEND || request->kind == RPC_TRANSFER;
+}
+
 /* Returns true if the request must see all acknowledged appends, although nodes may lag. */
 static bool is_fresh(const struct tally_client *client, const struct rpc_request *request)
 {
-    if (request->kind == RPC_APPEND || request->kind == RPC_TRANSFER) return false;
+    if (is_write(request)) return false;
     if (request->kind == RPC_PROVE) return client->fresh && request->fresh;
     return client->fresh || request->fresh;
 }
 
-/* A near node may lag behind the one that acknowledged the client's own append, so only a fresh
- * read leaves that node at once. */
 void client_choose_node(struct tally_client *client, const struct rpc_request *request)
 {
-    const bool writes = request->kind == RPC_APPEND || request->kind == RPC_TRANSFER;
-    const uint64_t now_ms = clock_monotonic_ms();
-
     if (client->leader_url[0] != '\0') reach_prefer(client->reach, client->leader_url);
     client->leader_url[0] = '\0';
-    if (writes) {
-        client->own_writes_until_ms = now_ms + OWN_WRITES_MS;
+    if (is_write(request))
         barrier_end(&client->barrier);
-    } else if (is_fresh(client, request) || now_ms >= client->own_writes_until_ms) {
-        reach_approach(client->reach);
-    }
+    else
+        client->has_approached |= reach_approach(client->reach);
 }
 
 struct sending client_sending(struct tally_client *client, const struct rpc_request *request)
@@ -177,7 +174,10 @@ struct sending client_sending(struct tally_client *client, const struct rpc_requ
                               .connection = reach_connection(client->reach),
                               .sent_ms = clock_boot_ms()};
 
-    if (!is_fresh(client, request)) return sending;
+    /* A nearer node may lag or be cut off, which only a linearizable read reveals. */
+    sending.fresh = client->has_approached && !is_write(request);
+    client->has_approached = false;
+    if (sending.fresh || !is_fresh(client, request)) return sending;
     sending.behind_barrier =
         barrier_covers(&client->barrier, request, sending.connection, sending.sent_ms);
     sending.fresh = !sending.behind_barrier;

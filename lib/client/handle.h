@@ -27,9 +27,9 @@ struct tally_client {
     uint32_t checks_with_all_links; /* and how many omit `known_config` */
     uint32_t redials; /* reconnections since the nodes last served a call that needs a leader */
     uint64_t redialled_ms;        /* the time of the last one */
-    uint64_t own_writes_until_ms; /* until then, plain reads do not move to a nearer node */
     uint64_t pipeline_connection; /* the connection whose node advertised `pipeline_max` */
     uint32_t pipeline_max;        /* 1 for an older node; 0 before the first success */
+    bool has_approached;          /* it has moved to a nearer node, and sent nothing since */
     bool fresh, demands_newest;
     struct objections objections;
     char leader_url[LIMIT_URL_SIZE + 1]; /* from the last response, if it was forwarded */

@@ -30,11 +30,8 @@ struct memo {
     size_t size;   /* in bytes */
     bool fresh;    /* the client's option, when the memo was opened */
     bool rehearses;
-    bool has_error; /* in the current or last rehearsal */
-    /* The error of a read that no node completed within `failed_after_ms`, if that is not 0. */
-    uint32_t failed_after_ms;
-    enum tally_err failure;
-    struct tally_diag why;
+    bool has_error;  /* in the current or last rehearsal */
+    bool has_failed; /* no node completed a read */
 };
 
 struct memo *memo_open(struct tally_client *client)
@@ -91,8 +88,7 @@ bool memo_has_error(const struct memo *memo)
 
 bool memo_can_grow(struct memo *memo)
 {
-    return memo->failed_after_ms == 0 && memo->size < MEMO_SIZE_MAX &&
-           memo->client->pipeline_max != 1;
+    return !memo->has_failed && memo->size < MEMO_SIZE_MAX && memo->client->pipeline_max != 1;
 }
 
 void memo_forget(struct memo *memo)
@@ -106,12 +102,7 @@ void memo_forget(struct memo *memo)
 static void keep(struct memo *memo, struct entry *entry, const struct client_read *read)
 {
     if (read->skipped) return;
-    if (tally_err_retry(read->err)) {
-        memo->failed_after_ms = read->timeout_ms;
-        memo->failure = read->err;
-        memo->why = read->diag;
-        return;
-    }
+    memo->has_failed |= tally_err_retry(read->err);
     entry->err = read->err;
     if (read->err == TALLY_OK) {
         entry->response = buffer_hold(read->result->encoded);
@@ -257,18 +248,7 @@ bool memo_answer(struct memo *memo, const struct rpc_request *request,
         *ret_err = recall(entry, ret_result, diag);
     else if (memo->rehearses)
         *ret_err = pretend(request, ret_result, diag);
-    else if (memo->client->timeout_ms <= memo->failed_after_ms && is_cacheable(memo, request))
-        *ret_err = fail(diag, memo->failure, "%s", memo->why.text);
     else
         return false;
     return true;
-}
-
-void memo_prime(struct memo *memo)
-{
-    if (memo->client->pipeline_max != 0) return;
-    memo->rehearses = true;
-    (void)entry_of(memo, &(struct rpc_request){.kind = RPC_STATUS});
-    memo->rehearses = false;
-    (void)memo_fetch(memo);
 }

@@ -22,10 +22,6 @@ enum { MEMO_SIZE_MAX = 64 * 1024 * 1024 }; /* bytes of requests and responses */
 struct memo *memo_open(struct tally_client *client);
 void memo_close(struct memo *memo); /* NULL is accepted */
 
-/* The first request on a connection is sent alone. If there has been none, this reads the
- * status, which nearly every rehearsal needs. */
-void memo_prime(struct memo *memo);
-
 /* During a rehearsal nothing is sent. A read that the memo lacks is noted, and gets an empty
  * list, TALLY_E_NOT_FOUND if it is not a list, or TALLY_E_BUSY if it is a check. Any other
  * request gets TALLY_E_BUSY. The status is an exception, and is fetched at once, because the
@@ -38,9 +34,9 @@ bool memo_rehearses(const struct tally_client *client);
 /* Records that the current rehearsal has met an error, and tells whether the last one has. */
 void memo_note_error(struct tally_client *client);
 bool memo_has_error(const struct memo *memo);
-/* Performs the noted reads, together, and returns their number. If one fails with an error for
- * which tally_err_retry() holds, the reads that the memo lacks get that error at once, unless
- * their timeout is longer. An outage is therefore waited for only once. */
+/* Performs the noted reads together, and returns their number. If one fails with an error for
+ * which tally_err_retry() holds, it keeps that error, and the unanswered ones stay lacking. In
+ * an outage the failed read is the first, which is therefore waited for only once. */
 size_t memo_fetch(struct memo *memo);
 /* Returns false if a further rehearsal is pointless: the memo is full, a read has failed in
  * that way, or the node accepts only one request at a time. */

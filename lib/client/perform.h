@@ -38,7 +38,7 @@ TALLY_NODISCARD enum tally_err client_perform(struct tally_client *client,
 
 /* One of several reads that do not depend on each other. */
 struct client_read {
-    const struct rpc_request *request; /* neither a write, nor one that waits at the node */
+    const struct rpc_request *request; /* a lookup, or a check without a proof or a wait */
     uint32_t timeout_ms;               /* 0: the client's */
     /* The outcome, as client_perform() would give it. Free `result`, which is NULL after an
      * error, with client_result_free(). */

@@ -596,28 +596,29 @@ static struct node *nearest_named(struct reach *reach)
     return nearest;
 }
 
-void reach_approach(struct reach *reach)
+bool reach_approach(struct reach *reach)
 {
     struct node *selected = &reach->nodes[reach->wanted];
     const uint64_t now_ms = clock_monotonic_ms();
 
     if (reach->ordered || reach->count == 1 || selected->timed == 0 || !is_connected(selected))
-        return;
-    if (reach->left_ms != 0 && now_ms < reach->left_ms + reach->stay_ms) return;
+        return false;
+    if (reach->left_ms != 0 && now_ms < reach->left_ms + reach->stay_ms) return false;
     const uint64_t selected_ms = round_trip_ms(selected);
 
-    if (selected_ms < NEARER_MS) return;
+    if (selected_ms < NEARER_MS) return false;
     struct node *nearest = nearest_named(reach);
 
     if (nearest == NULL ||
         round_trip_ms(nearest) + max_u64(NEARER_MS, selected_ms / 3) > selected_ms)
-        return;
+        return false;
     reach->wanted = (size_t)(nearest - reach->nodes);
     if (reach->approached_ms == 0 || now_ms > reach->approached_ms + 2 * STAY_MS_MAX)
         reach->stay_ms = STAY_MS_MIN;
     else if (reach->left_ms >= reach->approached_ms)
         reach->stay_ms = min_u64(2 * reach->stay_ms, STAY_MS_MAX);
     reach->approached_ms = now_ms;
+    return true;
 }
 
 /* ---- requests ---- */

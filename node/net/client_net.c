@@ -149,6 +149,15 @@ bool connections_request(struct connections *connections, struct link *link)
     return good;
 }
 
+uint32_t connections_pending(struct connections *connections, struct link *link)
+{
+    pthread_mutex_lock(&connections->lock);
+    const struct connection *connection = find_connection(connections, link);
+    const uint32_t pending = connection == NULL ? 0 : connection->requests;
+    pthread_mutex_unlock(&connections->lock);
+    return pending;
+}
+
 void connections_answer(struct connections *connections, struct link *link, size_t size)
 {
     pthread_mutex_lock(&connections->lock);
@@ -419,6 +428,13 @@ struct reader *client_request_reader(const struct client_request *request)
 uint64_t client_request_source(const struct client_request *request)
 {
     return request->link == NULL ? 0 : link_source(request->link);
+}
+
+uint32_t client_request_pending(const struct client_request *request)
+{
+    return request->link == NULL
+               ? 0
+               : connections_pending(request->net->connections, request->link);
 }
 
 size_t client_request_held_size(const struct client_request *request)

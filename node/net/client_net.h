@@ -59,6 +59,8 @@ struct bytes client_request_bytes(const struct client_request *request);
 struct reader *client_request_reader(const struct client_request *request);
 /* Return a hash of the client's IP address, or 0 if the request has no connection. */
 uint64_t client_request_source(const struct client_request *request);
+/* Return how many requests of its connection are unanswered now, or 0 if it has none. */
+uint32_t client_request_pending(const struct client_request *request);
 /* Return the total size of all unanswered requests, including this one. Thread-safe. */
 size_t client_request_held_size(const struct client_request *request);
 
@@ -111,6 +113,8 @@ struct link *connections_add(struct connections *connections, struct link *link,
 bool connections_remove(struct connections *connections, struct link *link);
 /* Count a request. Returns false if the connection has too many pending and must be closed. */
 TALLY_NODISCARD bool connections_request(struct connections *connections, struct link *link);
+/* Return how many requests of the connection have no response yet. */
+uint32_t connections_pending(struct connections *connections, struct link *link);
 /* Count a response of `size` bytes. */
 void connections_answer(struct connections *connections, struct link *link, size_t size);
 /* Record that all responses of the connection were sent. */

@@ -182,7 +182,8 @@ def write_interval_packs(out):
                f"endpoint register --endpoint=at-{number} --environment=field --kind=online")
         tally(f"promote --key=carol {version} --environment=field")
         if number < 4:
-            record(f"deploy start --endpoint=at-{number} {version}", f"deploy activate --endpoint=at-{number} --root={folder}")
+            record(f"deploy start --endpoint=at-{number} {version}")
+            record(f"deploy activate --endpoint=at-{number} --root={folder}")
     record("alias set --model=served --alias=live --version=served/4 --environment=field")
     pack("interval-quiet", "--version=served/1")
     record("quarantine --version=served/1 --cause=safety")
@@ -190,7 +191,8 @@ def write_interval_packs(out):
     pack("interval-released", "--version=served/1")
     tally("evaluate --key=carol --version=served/2 --category=safety --suite=harm --tests=new --result=failed")
     record("dataset withdraw --dataset=rows --scope=all", "withdraw --version=served/4 --environment=field --approval",
-           "revoke --version=served/5 --cause=safety --with=bob", "observe --endpoint=at-4 --method=files --root=served-4")
+           "revoke --version=served/5 --cause=safety --with=bob",
+           "observe --endpoint=at-4 --method=files --root=served-4")
     pack("interval-environment", "--environment=field")
     page = (out / "interval-environment/evidence.html").read_text(encoding="utf-8")
     check("ran while stopped" in page, "the pack of the environment has no account of its stops")

@@ -33,7 +33,6 @@ static bool rehearse_once(const struct rehearsal *rehearsal)
 
 static void rehearse(const struct rehearsal *rehearsal)
 {
-    memo_prime(rehearsal->memo);
     for (int i = 0; i < REHEARSALS_MAX && memo_can_grow(rehearsal->memo); i++) {
         if (rehearse_once(rehearsal)) continue;
         /* The cause may be an event that one response has, and an earlier one lacks. */

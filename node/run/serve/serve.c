@@ -17,6 +17,7 @@
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
 #include "base/trap.h"
+#include "client/barrier.h"
 #include "crypto/hash.h"
 #include "governance/state/subject.h"
 #include "ledger/read/search.h"
@@ -694,6 +695,23 @@ static void dispatch(struct run *run, struct served_request *request)
     if (!serve_if_error(run, request, err, &diag)) serve_answer(request, &response);
 }
 
+/* The node has few places for requests that wait, so one connection must not fill them. */
+static enum tally_err check_pipelining(const struct served_request *request,
+                                       struct tally_diag *diag)
+{
+    enum { PENDING_MAX = 2 };
+    const struct rpc_request *rpc = &request->rpc;
+    const bool is_plain_check =
+        rpc->kind == RPC_CHECK && rpc->hold_ms == 0 && !rpc->question.check.proof;
+
+    if (is_plain_check || request_is_lookup(rpc) ||
+        client_request_pending(request->client) <= PENDING_MAX)
+        return TALLY_OK;
+    return fail(diag, TALLY_E_BUSY,
+                "this request cannot be pipelined; send it when the connection has at most one "
+                "other in progress");
+}
+
 void serve_request(struct run *run, struct client_request *client)
 {
     struct served_request *request = allocated(calloc(1, sizeof *request));
@@ -713,6 +731,7 @@ void serve_request(struct run *run, struct client_request *client)
     const enum tally_err refusal = access_check(run->access, client, kind, &diag);
 
     if (refusal != TALLY_OK) err = refusal;
+    if (err == TALLY_OK) err = check_pipelining(request, &diag);
     if (serve_if_error(run, request, err, &diag)) return;
     if (stuck_refuses(run, request))
         stuck_refuse(run, request);

@@ -8,6 +8,8 @@ at a time, with which commands read plainly. tests/ageing/round_trips counts on 
 import json
 import os
 import shutil
+import socket
+import ssl
 import sys
 from pathlib import Path
 from unittest import mock
@@ -15,10 +17,25 @@ from unittest import mock
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import Client, sandbox, serve
 from runner.installation import certificate
-from runner.mock_node import CHECK, FRESH, PIPELINE_MAX, Message, forward, responder, without
+from runner.mock_node import (
+    CHECK,
+    CODE,
+    FRESH,
+    PIPELINE_MAX,
+    Message,
+    decode,
+    encode,
+    forward,
+    frame,
+    receive,
+    responder,
+    without,
+)
 from runner.round_trips import LIMITS, Relay
 from support import check, good, run, until
 
+LOG, LOGGED, SIZE = 3, 6, 3  # fields of Request, Response and LogResponse
+NOT_LEADER, BUSY = 8, 9  # error codes
 STOPPED, ANCESTORS, REQUESTS = 4, 6, 3
 
 
@@ -43,8 +60,8 @@ def build_history() -> None:
         tally(f"quarantine scorer/stopped{number} --cause=safety --key=bob --ack=committed")
     for number in range(ANCESTORS):
         tally(register(f"scorer/{number}", "--ack=committed", *[f"--merges=scorer/{number - 1}"] * (number > 0)))
-    for line in "request scorer/0 --environment=production", "approve scorer/0 --key=bob", "promote scorer/0 --key=carol":
-        tally(line + " --ack=committed")
+    for line in "request --environment=production", "approve --key=bob", "promote --key=carol":
+        tally(line + " scorer/0 --ack=committed")
 
 
 def within_limit(relay: Relay, far: dict[str, str], line: str) -> str:
@@ -113,6 +130,33 @@ def a_near_node_is_used() -> None:
             until(lambda: is_served_by(near, far), "the near node is used after the outage", 120)
 
 
+def a_near_node_that_is_cut_off_is_left() -> None:
+    """Such a node answers plain reads from its old state, and refuses only linearizable ones."""
+    url = os.environ["TALLY_CLUSTER"]
+
+    def respond_cut_off(request: Message) -> Message:
+        if FRESH in request:
+            return {CODE: NOT_LEADER}
+        return {LOGGED: encode({SIZE: 1})} if LOG in request else forward(url, request)
+
+    with responder(lambda each: forward(url, each)) as far, responder(respond_cut_off) as near, Relay(60) as relay:
+        for urls in f"{relay.add_node(far)},{near}", f"{near},{relay.add_node(far)}":
+            good("env", "--unset=TALLY_CA", "tally", "audit", f"--from-log={urls}", "--timeout=20")
+
+
+def only_reads_are_pipelined() -> None:
+    """Of ten requests that would wait for a minute, at least eight are refused at once."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    host, port = os.environ["TALLY_CLUSTER"].split("//")[1].split(":")
+    waiting = encode({LOG: encode({1: 1_000_000, 5: 1, 6: 60_000})})  # from, limit and wait_ms
+    frames = [frame(bytes([128, 0, 0, number]), waiting) for number in range(10)]
+    with context.wrap_socket(socket.create_connection((host, int(port)))) as tls, tls.makefile("rb") as file:
+        tls.sendall(b"\0SP\0\0\x30\0\0" + b"".join(frames))
+        file.read(8)
+        check([decode(receive(file)[1]).get(CODE) for _ in range(8)] == [BUSY] * 8, "the node kept them waiting")
+
+
 def main() -> None:
     with sandbox():
         os.environ["TALLY_KEY"] = "alice"
@@ -126,7 +170,9 @@ def main() -> None:
             relay.add((host, 7801), (address.split(":")[0], int(address.split(":")[1])))
             far = {"TALLY_CLUSTER": relay.add_node(node), "TALLY_DOCUMENTS": server, "TALLY_LOG_CA": "https.crt"}
             commands_are_quick(relay, far)
+        only_reads_are_pipelined()
         a_near_node_is_used()
+        a_near_node_that_is_cut_off_is_left()
 
 
 if __name__ == "__main__":

@@ -17,7 +17,11 @@
 #include "support/check_main.h"
 #include "support/net/endpoints.h"
 
-enum { TIMEOUT_MS = 120 * 1000, ABSENT = 1000000 /* and later records do not exist */ };
+enum {
+    TIMEOUT_MS = 120 * 1000,
+    REFUSED = 999999, /* the nodes are too busy for this record */
+    ABSENT = 1000000, /* this record and later ones do not exist */
+};
 
 struct mock {
     struct client_net *net;
@@ -49,7 +53,8 @@ static struct rpc_response response_to(struct mock *mock, const struct rpc_reque
     static const struct tally_outcome outcome = {.allowed = true};
     struct rpc_response response = {.kind = asked->kind};
 
-    if ((unsigned)rand_r(&mock->seed) % 100 < mock->busy_percent)
+    if ((unsigned)rand_r(&mock->seed) % 100 < mock->busy_percent ||
+        (asked->kind == RPC_GET && asked->get.index == REFUSED))
         return (struct rpc_response){.code = TALLY_E_BUSY};
     mock->fresh_requests += asked->fresh;
     if (asked->fresh && asked->kind != RPC_CHECK) mock->known = acknowledged;
@@ -367,7 +372,7 @@ START_TEST(a_rehearsal_takes_one_pass_for_each_level)
 
     /* Nothing is kept for the next command. */
     rehearse_walk(&walk);
-    ck_assert_uint_gt(count_requests(false), 2 * walk.visited);
+    ck_assert_uint_ge(count_requests(false), 2 * (uintmax_t)walk.visited);
 }
 END_TEST
 
@@ -407,14 +412,37 @@ START_TEST(an_outage_is_waited_for_once)
 }
 END_TEST
 
-START_TEST(nothing_is_rehearsed_with_an_older_node)
+/* Reads one record that the nodes refuse, which it can do without, and then the tree. */
+static enum tally_err walk_after_optional_read(void *context, bool is_rehearsal)
+{
+    const struct tally_get_result *result = NULL;
+
+    ck_assert_int_ne(tally_client_get(client, REFUSED, &result, NULL), TALLY_OK);
+    return walk_tree(context, is_rehearsal);
+}
+
+START_TEST(a_read_that_fails_alone_fails_no_other)
+{
+    const struct cluster cluster = {&cluster_client_calls, client};
+    struct walk walk = {.depth = 3, .width = 2};
+
+    (void)read_known();
+    client_set_terms(client, (struct client_terms){2000, true});
+    ck_assert_int_eq(rehearse_and_read(cluster, NULL, walk_after_optional_read, &walk),
+                     TALLY_OK);
+    ck_assert_uint_eq(walk.visited, 1 + 2 + 4);
+}
+END_TEST
+
+START_TEST(an_older_node_ends_the_rehearsals)
 {
     struct walk walk = {.depth = 3, .width = 3};
 
     LOCKED(mocks[0].pipeline_max = 0);
     rehearse_walk(&walk);
     ck_assert_uint_eq(walk.visited, 1 + 3 + 9);
-    ck_assert_uint_eq(walk.rehearsals, 0);
+    ck_assert_uint_eq(walk.rehearsals, 1);
+    ck_assert_uint_eq(count_requests(false), walk.visited);
 }
 END_TEST
 
@@ -434,7 +462,8 @@ int main(void)
     tcase_add_test(tc, the_real_run_reads_what_the_rehearsals_did_not_reach);
     tcase_add_test(tc, responses_that_caused_an_error_are_read_again);
     tcase_add_test(tc, an_outage_is_waited_for_once);
-    tcase_add_test(tc, nothing_is_rehearsed_with_an_older_node);
+    tcase_add_test(tc, a_read_that_fails_alone_fails_no_other);
+    tcase_add_test(tc, an_older_node_ends_the_rehearsals);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }

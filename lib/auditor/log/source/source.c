@@ -92,7 +92,8 @@ static enum tally_err page_of_nodes(const struct source *source, struct tally_cl
         if (!none) err = append_records(result, query.from, query.limit, page, diag);
         tally_client_result_free(result);
         if (err != TALLY_OK) return err;
-        if (!none || clock_monotonic_ms() < deadline_ms) continue; /* a node may be behind */
+        if (none) client_next_node(client); /* this one is behind, and may be cut off */
+        if (!none || clock_monotonic_ms() < deadline_ms) continue;
         return fail(diag, TALLY_E_TIMEOUT,
                     "the node has applied only %llu of the %llu records that its checkpoint "
                     "covers; try again, or use another node",
