@@ -11,16 +11,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "auditor/review/concerns.h"
 #include "auditor/status/denial.h"
 #include "auditor/status/effects.h"
 #include "auditor/status/identity.h"
-#include "auditor/status/policy_outlook.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
-#include "client/read/units.h"
 #include "client/stops.h"
 #include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
@@ -33,118 +30,12 @@
 #include "submit/confirm.h"
 #include "submit/declaration.h"
 #include "submit/leftover.h"
+#include "submit/preview.h"
 #include "submit/still_running.h"
 #include "submit/submit_receipt.h"
 #include "submit/summary.h"
 
 enum { TEXT_SIZE = 2048, ARENA_SIZE_MAX = 64 * 1024 * 1024 };
-
-/* ---- printing a dry run ---- */
-
-/* Returns an object of effects_json(). The effects that an event had when it was recorded
- * earlier are unknown. NULL: out of memory. */
-static json_t *preview_effects(const struct tally_ask_result *result)
-{
-    return effects_json(result->outcome.repeated ? NULL : result->effects);
-}
-
-/* NULL if there are no remarks. */
-static json_t *notes_of(const struct tally_ask_result *result)
-{
-    if (result->remarks_count == 0) return NULL;
-    return out_json_texts(result->remarks, result->remarks_count);
-}
-
-static void print_warnings(struct output *output, json_t *warnings)
-{
-    JSON_EACH (warnings, each) output_note(output, "warning: %s", json_string_value(each));
-}
-
-static json_t *read_warnings(struct tally_client *client, const struct event *event,
-                             const struct tally_ask_result *foreseen, const char *documents,
-                             struct documents_client *remote, const char *failure)
-{
-    if (event->type == EVENT_POLICY_PUBLISHED)
-        return policy_outlook_warnings(cluster_of(client), event, failure == NULL);
-    if (!concerns_apply(event)) return units_warnings(cluster_of(client), event, foreseen);
-    struct region *region = region_open();
-    struct dossier_texts warnings;
-
-    if (failure != NULL)
-        warnings = concerns_unknown(failure, region);
-    else
-        warnings = concerns_now(client, event, documents, remote, region);
-    json_t *list = out_json_texts(warnings.items, warnings.count);
-
-    region_close(region);
-    return list;
-}
-
-struct json_t *submit_warn(struct output *output, struct tally_client *client,
-                           const struct event *event, const char *documents,
-                           struct documents_client *remote, const char *failure)
-{
-    json_t *warnings = read_warnings(client, event, NULL, documents, remote, failure);
-
-    print_warnings(output, warnings);
-    return warnings;
-}
-
-json_t *preview_json(const struct preview *preview)
-{
-    const struct tally_ask_result *result = preview->result;
-    const struct tally_outcome *outcome = &result->outcome;
-
-    return json_pack("{s:s, s:b, s:s*, s:o, s:o, s:o*}", "verdict",
-                     outcome->allowed ? "allow" : "deny", "repeated", outcome->repeated, "why",
-                     text_or_null(result->why), "failed_rules",
-                     denial_json(preview->client, preview->arena, preview->event, outcome),
-                     "effects", preview_effects(result), "notes", notes_of(result));
-}
-
-static void explain_preview(struct output *output, const struct preview *preview)
-{
-    const struct denial denial = {.event = preview->event,
-                                  .outcome = &preview->result->outcome,
-                                  .why = preview->result->why};
-
-    denial_tell(output, preview->client, &denial);
-}
-
-enum tally_err preview_print(struct output *output, const struct preview *preview)
-{
-    const struct tally_outcome *outcome = &preview->result->outcome;
-    char decision[TEXT_SIZE];
-
-    (void)denial_decision(preview->client, preview->arena, preview->event, outcome, decision,
-                          sizeof decision);
-    if (outcome->repeated)
-        out_line(output, "dry run", "the event is already record %llu, and was %s",
-                 (unsigned long long)outcome->index, decision);
-    else
-        out_line(output, "dry run", "the event would be %s", decision);
-    if (outcome->allowed && text_or_null(preview->result->why) != NULL)
-        out_line(output, "", "%s", preview->result->why);
-    for (size_t i = 0; i < preview->result->remarks_count; i++)
-        output_note(output, "%s", preview->result->remarks[i]);
-    if (outcome->repeated || !outcome->allowed) return TALLY_OK;
-    json_t *effects = preview_effects(preview->result);
-
-    if (effects == NULL) return TALLY_E_NO_MEMORY;
-    effects_print(output, effects);
-    json_decref(effects);
-    return TALLY_OK;
-}
-
-enum tally_err preview_status(struct output *output, const struct preview *preview)
-{
-    const struct tally_outcome *outcome = &preview->result->outcome;
-
-    if (outcome->allowed) return (enum tally_err)OUTPUT_DONE;
-    (void)fflush(output->out);
-    output_note(output, "this was a dry run, so nothing was recorded");
-    return TALLY_E_DENIED;
-}
 
 /* ---- the dry run before signing ---- */
 
@@ -207,7 +98,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
     const char *type = event_type_name(event->type);
     enum tally_err err = TALLY_E_NO_MEMORY;
 
-    if (!result->outcome.allowed) explain_preview(output, &preview);
+    if (!result->outcome.allowed) preview_explain(output, &preview);
     if (output->json) {
         json_t *object =
             json_pack("{s:b, s:b, s:s, s:s, s:O*}", "sent", 0, "dry_run", 1, "event", type,
@@ -252,11 +143,11 @@ static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask
     for (size_t i = 0; i < result->remarks_count; i++)
         output_note(submit->output, "%s", result->remarks[i]);
     json_decref(submit->notes);
-    submit->notes = notes_of(result);
+    submit->notes = preview_notes(result);
     if (result->slip && !submit->options.record_denial)
         return refuse_precondition(submit, &result->outcome);
     if (submit->expects_denial && awaits_signers(submit))
-        explain_preview(submit->output, &(struct preview){submit->client, submit->arena,
+        preview_explain(submit->output, &(struct preview){submit->client, submit->arena,
                                                           &submit->pending.event, result});
     if (!submit->has_key || submit->resumed) return TALLY_OK;
     if (result->changes_approved) cluster_scope_renew(cluster_of(submit->client));
@@ -312,14 +203,14 @@ static enum tally_err run_dry(struct submit *submit)
     submit->unheard = asked == TALLY_E_TIMEOUT && !event_is_stop(&submit->pending.event);
     submit->why = diag;
     json_decref(submit->warnings);
-    submit->warnings =
-        read_warnings(submit->client, &submit->pending.event, asked == TALLY_OK ? result : NULL,
-                      submit->options.documents, submit->options.workflow->documents,
-                      asked == TALLY_E_TIMEOUT ? diag.text : NULL);
+    submit->warnings = preview_warnings(
+        submit->client, &submit->pending.event, asked == TALLY_OK ? result : NULL,
+        submit->options.documents, submit->options.workflow->documents,
+        asked == TALLY_E_TIMEOUT ? diag.text : NULL);
     submit->expects_denial = asked == TALLY_OK && result->outcome.failed_rules_count > 0;
     const bool is_last = asked == TALLY_OK && warns_last(submit, result);
 
-    if (!is_last) print_warnings(submit->output, submit->warnings);
+    if (!is_last) preview_print_warnings(submit->output, submit->warnings);
     json_decref(submit->effects);
     submit->effects = asked == TALLY_OK ? preview_effects(result) : effects_json(NULL);
     if (submit->effects == NULL)
@@ -330,7 +221,7 @@ static enum tally_err run_dry(struct submit *submit)
     else if (asked == TALLY_OK)
         err = take_dry_run(submit, result);
     if (asked == TALLY_OK) cluster_calls->free_result(result);
-    if (is_last) print_warnings(submit->output, submit->warnings);
+    if (is_last) preview_print_warnings(submit->output, submit->warnings);
     submit->unasked = asked != TALLY_OK;
     return err;
 }

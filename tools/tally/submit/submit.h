@@ -140,34 +140,6 @@ void submit_print_details(struct submit *submit);
 void submit_print_missing(struct output *output, const struct pending *pending);
 struct json_t *submit_json_missing(const struct pending *pending);
 
-/* ---- printing the result of a dry run ---- */
-
-/* Prints the texts of concerns_now() for a vote or a promotion, and otherwise those of
- * units_warnings(), as notes. Returns their list, which the caller releases. NULL: another
- * event without warnings, or out of memory. If `failure` says why no node responds, none is
- * asked. */
-struct json_t *submit_warn(struct output *output, struct tally_client *client,
-                           const struct event *event, const char *documents,
-                           struct documents_client *remote, const char *failure);
-
-/* All members are borrowed. */
-struct preview {
-    struct tally_client *client; /* from which the names of a policy's rules are fetched */
-    struct arena *arena;
-    const struct event *event;
-    const struct tally_ask_result *result;
-};
-
-/* Returns the members of a command's JSON that describe the dry run. NULL: out of memory. */
-struct json_t *preview_json(const struct preview *preview);
-/* Prints the same as text. Errors, not reported: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err preview_print(struct output *output,
-                                             const struct preview *preview);
-/* Returns the result of a command with --dry-run, which is OUTPUT_DONE or else TALLY_E_DENIED.
- * The caller has explained a denial with denial_tell(). */
-TALLY_NODISCARD enum tally_err preview_status(struct output *output,
-                                              const struct preview *preview);
-
 /* ---- further signers --------------------------------------------------------------------- */
 
 /* Handles an event's additional signers, which the --with option names. Load them before

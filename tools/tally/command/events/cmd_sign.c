@@ -16,6 +16,7 @@
 #include "submit/confirm.h"
 #include "submit/declaration.h"
 #include "submit/members.h"
+#include "submit/preview.h"
 #include "submit/recovery_build.h"
 
 enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, TIMEOUT_S = 10 };

@@ -1,0 +1,116 @@
+#include "submit/preview.h"
+
+#include <jansson.h>
+
+#include "auditor/log/cluster.h"
+#include "auditor/review/concerns.h"
+#include "auditor/status/denial.h"
+#include "auditor/status/effects.h"
+#include "auditor/status/policy_outlook.h"
+#include "base/text/text.h"
+#include "client/read/units.h"
+#include "output/out.h"
+
+enum { TEXT_SIZE = 2048 };
+
+json_t *preview_effects(const struct tally_ask_result *result)
+{
+    return effects_json(result->outcome.repeated ? NULL : result->effects);
+}
+
+json_t *preview_notes(const struct tally_ask_result *result)
+{
+    if (result->remarks_count == 0) return NULL;
+    return out_json_texts(result->remarks, result->remarks_count);
+}
+
+void preview_print_warnings(struct output *output, json_t *warnings)
+{
+    JSON_EACH (warnings, each) output_note(output, "warning: %s", json_string_value(each));
+}
+
+json_t *preview_warnings(struct tally_client *client, const struct event *event,
+                         const struct tally_ask_result *foreseen, const char *documents,
+                         struct documents_client *remote, const char *failure)
+{
+    if (event->type == EVENT_POLICY_PUBLISHED)
+        return policy_outlook_warnings(cluster_of(client), event, failure == NULL);
+    if (!concerns_apply(event)) return units_warnings(cluster_of(client), event, foreseen);
+    struct region *region = region_open();
+    struct dossier_texts warnings;
+
+    if (failure != NULL)
+        warnings = concerns_unknown(failure, region);
+    else
+        warnings = concerns_now(client, event, documents, remote, region);
+    json_t *list = out_json_texts(warnings.items, warnings.count);
+
+    region_close(region);
+    return list;
+}
+
+struct json_t *submit_warn(struct output *output, struct tally_client *client,
+                           const struct event *event, const char *documents,
+                           struct documents_client *remote, const char *failure)
+{
+    json_t *warnings = preview_warnings(client, event, NULL, documents, remote, failure);
+
+    preview_print_warnings(output, warnings);
+    return warnings;
+}
+
+json_t *preview_json(const struct preview *preview)
+{
+    const struct tally_ask_result *result = preview->result;
+    const struct tally_outcome *outcome = &result->outcome;
+
+    return json_pack("{s:s, s:b, s:s*, s:o, s:o, s:o*}", "verdict",
+                     outcome->allowed ? "allow" : "deny", "repeated", outcome->repeated, "why",
+                     text_or_null(result->why), "failed_rules",
+                     denial_json(preview->client, preview->arena, preview->event, outcome),
+                     "effects", preview_effects(result), "notes", preview_notes(result));
+}
+
+void preview_explain(struct output *output, const struct preview *preview)
+{
+    const struct denial denial = {.event = preview->event,
+                                  .outcome = &preview->result->outcome,
+                                  .why = preview->result->why};
+
+    denial_tell(output, preview->client, &denial);
+}
+
+enum tally_err preview_print(struct output *output, const struct preview *preview)
+{
+    const struct tally_outcome *outcome = &preview->result->outcome;
+    char decision[TEXT_SIZE];
+
+    (void)denial_decision(preview->client, preview->arena, preview->event, outcome, decision,
+                          sizeof decision);
+    if (outcome->repeated)
+        out_line(output, "dry run", "the event is already record %llu, and was %s",
+                 (unsigned long long)outcome->index, decision);
+    else
+        out_line(output, "dry run", "the event would be %s", decision);
+    if (outcome->allowed && text_or_null(preview->result->why) != NULL)
+        out_line(output, "", "%s", preview->result->why);
+    for (size_t i = 0; i < preview->result->remarks_count; i++)
+        output_note(output, "%s", preview->result->remarks[i]);
+    if (outcome->repeated || !outcome->allowed) return TALLY_OK;
+    json_t *effects = preview_effects(preview->result);
+
+    if (effects == NULL) return TALLY_E_NO_MEMORY;
+    effects_print(output, effects);
+    json_decref(effects);
+    return TALLY_OK;
+}
+
+enum tally_err preview_status(struct output *output, const struct preview *preview)
+{
+    const struct tally_outcome *outcome = &preview->result->outcome;
+
+    if (outcome->allowed) return (enum tally_err)OUTPUT_DONE;
+    (void)fflush(output->out);
+    output_note(output, "this was a dry run, so nothing was recorded");
+    return TALLY_E_DENIED;
+}
