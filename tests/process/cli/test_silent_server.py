@@ -136,6 +136,11 @@ def review_without_server(proxy):
     check(proxy.connections == 2, f"{proxy.connections} connections, and not one and its probe")
 
 
+def a_voter_is_told_before_signing(transport):
+    with Proxy(transport, shakes_hands=False) as proxy:
+        proxy.tally("approve scorer/1 --key=bob --dry-run", says="the warnings about this version may therefore be")
+
+
 def no_handshake(transport):
     with Proxy(transport, shakes_hands=False) as proxy:
         review_without_server(proxy)
@@ -210,6 +215,7 @@ NOTE = hashlib.sha256()
 COUNTED = uploads_share_a_connection, a_review_shares_a_connection, a_closed_connection_is_replaced
 WAITING = a_dead_connection_is_replaced, no_handshake, no_reply, no_second_reply, no_connection, a_stop_is_recorded
 WAITING += no_witness_is_awaited, the_log_is_silent, a_slow_reply_is_awaited, a_slow_transfer_goes_on
+WAITING += (a_voter_is_told_before_signing,)
 
 
 def main():

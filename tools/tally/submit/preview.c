@@ -8,6 +8,7 @@
 #include "auditor/status/effects.h"
 #include "auditor/status/policy_outlook.h"
 #include "base/text/text.h"
+#include "client/documents/documents_client.h"
 #include "client/read/units.h"
 #include "output/out.h"
 
@@ -49,6 +50,22 @@ json_t *preview_warnings(struct tally_client *client, const struct event *event,
     return list;
 }
 
+void preview_warn_of_documents(struct output *output, const struct event *event,
+                               struct documents_client *remote)
+{
+    struct tally_diag why = {""};
+
+    if (!concerns_apply(event) || documents_client_failure(remote, &why) == TALLY_OK ||
+        remote->warned)
+        return;
+    remote->warned = true;
+    output_note(
+        output,
+        "warning: documents and names are left out: %s; the warnings about this version "
+        "may therefore be incomplete",
+        why.text);
+}
+
 struct json_t *submit_warn(struct output *output, struct tally_client *client,
                            const struct event *event, const char *documents,
                            struct documents_client *remote, const char *failure)
@@ -56,6 +73,7 @@ struct json_t *submit_warn(struct output *output, struct tally_client *client,
     json_t *warnings = preview_warnings(client, event, NULL, documents, remote, failure);
 
     preview_print_warnings(output, warnings);
+    preview_warn_of_documents(output, event, remote);
     return warnings;
 }
 

@@ -23,6 +23,10 @@ struct json_t *preview_warnings(struct tally_client *client, const struct event 
                                 const struct tally_ask_result *foreseen, const char *documents,
                                 struct documents_client *remote, const char *failure);
 void preview_print_warnings(struct output *output, struct json_t *warnings);
+/* Tells a voter before signing if the server's documents could not be read. `remote` may be
+ * NULL. */
+void preview_warn_of_documents(struct output *output, const struct event *event,
+                               struct documents_client *remote);
 
 /* Returns a new object of effects_json(). The effects that an event had when it was recorded
  * earlier are unknown. NULL: out of memory. */

@@ -211,6 +211,8 @@ static enum tally_err run_dry(struct submit *submit)
     const bool is_last = asked == TALLY_OK && warns_last(submit, result);
 
     if (!is_last) preview_print_warnings(submit->output, submit->warnings);
+    preview_warn_of_documents(submit->output, &submit->pending.event,
+                              submit->options.workflow->documents);
     json_decref(submit->effects);
     submit->effects = asked == TALLY_OK ? preview_effects(result) : effects_json(NULL);
     if (submit->effects == NULL)
