@@ -76,6 +76,11 @@ bool memo_rehearses(const struct tally_client *client)
     return client->memo != NULL && client->memo->rehearses;
 }
 
+bool memo_is_partial(const struct tally_client *client)
+{
+    return memo_rehearses(client) && (client->memo->missed > 0 || client->memo->has_error);
+}
+
 void memo_note_error(struct tally_client *client)
 {
     client->memo->has_error = true;

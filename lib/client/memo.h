@@ -31,6 +31,8 @@ void memo_rehearse(struct memo *memo, bool on);
 /* Returns true if the client has a memo, and its node accepts several requests at once. */
 bool memo_pipelines(const struct tally_client *client);
 bool memo_rehearses(const struct tally_client *client);
+/* Returns true during a rehearsal that has lacked a read, or has met an error. */
+bool memo_is_partial(const struct tally_client *client);
 /* Records that the current rehearsal has met an error, and tells whether the last one has. */
 void memo_note_error(struct tally_client *client);
 bool memo_has_error(const struct memo *memo);

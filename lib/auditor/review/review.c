@@ -102,6 +102,7 @@ static enum tally_err read_passes(struct review_work work, struct review **ret_r
         err = for_each_request(&work, review, review_add_documents);
     if (work.known != NULL) work.records.cluster.calls->free_result(work.known);
     arena_close(work.records.arena);
+    err = cluster_refuse_partial(work.records.cluster, err);
     if (err != TALLY_OK) {
         review_close(review);
         return err;

@@ -123,6 +123,11 @@ enum tally_err cluster_tolerate(struct cluster cluster, enum tally_err err)
     return TALLY_OK;
 }
 
+enum tally_err cluster_refuse_partial(struct cluster cluster, enum tally_err err)
+{
+    return cluster.calls->is_real && memo_is_partial(cluster.client) ? TALLY_E_BUSY : err;
+}
+
 enum tally_err cluster_search(struct cluster cluster, const struct tally_log_query *query,
                               const struct log_filter *filter,
                               const struct tally_log_result **ret_result,

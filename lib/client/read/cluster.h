@@ -72,6 +72,10 @@ bool cluster_rehearses(struct cluster cluster);
  * finds the reads of them all. The next step must not use what the failed one should have
  * set. */
 TALLY_NODISCARD enum tally_err cluster_tolerate(struct cluster cluster, enum tally_err err);
+/* Return TALLY_E_BUSY if a rehearsal has lacked a read or tolerated an error, and otherwise
+ * `err`. It keeps a partial result from code that relies on a whole one. */
+TALLY_NODISCARD enum tally_err cluster_refuse_partial(struct cluster cluster,
+                                                      enum tally_err err);
 
 /* Read a page of records with a filter. Errors: those of tally_client_log(), and TALLY_E_LEVEL
  * without a message if the node is too old for that. */

@@ -166,7 +166,7 @@ def main() -> None:
         server = f"https://{host}:7801/"
         certificate("https", f"IP:{host}")
         options = "--tls-cert=https.crt --tls-key=https.key --anonymous=gate --documents=documents --enrolled-keys"
-        with Relay() as relay, serve(*options.split(), "--upload-quota=10", f"--public-url={server}") as address:
+        with Relay(25) as relay, serve(*options.split(), "--upload-quota=10", f"--public-url={server}") as address:
             relay.add((host, 7801), (address.split(":")[0], int(address.split(":")[1])))
             far = {"TALLY_CLUSTER": relay.add_node(node), "TALLY_DOCUMENTS": server, "TALLY_LOG_CA": "https.crt"}
             commands_are_quick(relay, far)

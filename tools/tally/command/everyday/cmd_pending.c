@@ -100,6 +100,7 @@ static void mention_decided(struct cli *cli, const struct review_query *query)
              review_decision_word(decisions.chosen->kind));
 }
 
+/* A rehearsal prints too once it has the whole review, because that looks up the names. */
 static enum tally_err print_pending(struct cli *cli, const void *context, bool is_rehearsal)
 {
     const struct review_query *query = context;

@@ -57,6 +57,10 @@ static enum tally_err show(struct cli *cli, const void *context, bool is_rehears
     if (err != TALLY_OK) return err;
     overview_read_notices(cli->output, client, asked->me, cli->region, &notices);
     notices.outlook = policy_outlook_read(cluster_of(client), OUTLOOK_EVENTS_MAX, cli->region);
+    if (is_rehearsal) {
+        overview_close_notices(&notices);
+        return TALLY_OK;
+    }
     if (cli_flag(cli, "json"))
         err = out_json(cli->output, overview_json(&serving, &notices));
     else if (summarise)
@@ -67,7 +71,7 @@ static enum tally_err show(struct cli *cli, const void *context, bool is_rehears
     if (err == TALLY_OK && !summarise) overview_print_remedies(cli->output, &serving);
     overview_close_notices(&notices);
 
-    if (err != TALLY_OK || is_rehearsal) return err;
+    if (err != TALLY_OK) return err;
     return serving.refused_count == 0 ? TALLY_OK : serving.entries[0].item.answer->check.answer;
 }
 
