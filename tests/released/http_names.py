@@ -67,6 +67,7 @@ def posts(services, facts, note):
     yield "gateway", "/v1/dry-runs/commands/model-create", facts["command"]
     yield "gateway", "/v1/documents", b"a document"
     yield "gateway", "/v1/documents/{upload}", b"a document"
+    yield "gateway", "/v1/documents/batch", {"hashes": ["0" * 64]}
     yield "gateway", "/v1/purges/{nothing}", b""
     yield "gateway", "/v1/commands/model-create", facts["command"]
     yield "witness", "/add-checkpoint", f"old {note.splitlines()[1]}\n\n{note}".encode()

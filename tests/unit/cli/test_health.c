@@ -40,7 +40,9 @@ static const struct {
      "accepted: n1 is the leader, 3 of 3 voters are available, but the failure of n1 can stop "
      "the ledger",
      "free disk space on n3"},
-    {"LFr", TALLY_OK, "accepted: n1 is the leader, 3 of 3 voters are available, so 1 may fail",
+    {"LFr", TALLY_OK,
+     "accepted: n1 is the leader, 3 of 3 voters are available, but the failure of n1 can stop "
+     "the ledger",
      "wait for the ledger to be loaded on n3"},
     {"Lfx", TALLY_E_QUORUM, "not accepted: 1 of 3 voters is available, but a quorum needs 2",
      "start n3; free disk space on n2"},
@@ -64,7 +66,7 @@ static const struct {
      "start n2, n3"},
     {"CCx", TALLY_E_QUORUM, "not accepted: 2 of 3 voters are available, but there is no leader",
      "start n3; too few other voters are reachable from n1, n2 (check the addresses and "
-     "firewalls)"},
+     "firewalls); repair the link between n1 and n2 (check the peer addresses and firewalls)"},
     {"xxx", TALLY_E_TIMEOUT, "probably not accepted: no node responds",
      "start the nodes; if they are running, check --cluster and any firewall in between"},
 };
