@@ -1,9 +1,9 @@
 /* client/memo - A cache of the responses that one command needs, and a list of those it lacks.
  *
- * auditor/log/rehearsal.h explains its purpose. While a memo is open,
- * client_perform() looks up lookups (barrier.h) and checks without a proof in it. A memo is
- * filled only from the nodes, after it was opened, so a cached response is as current as a
- * scope requires. Its responses can be from different moments, in any order. One thread. */
+ * auditor/log/rehearsal.h explains its purpose. While a memo is open, client_perform() first
+ * asks it for each lookup (barrier.h), and for each check without a proof. A memo is filled
+ * only from the nodes, after it was opened, so a cached response is as current as a scope
+ * requires. Its responses can be from different moments, in any order. One thread. */
 #ifndef CLIENT_MEMO_H
 #define CLIENT_MEMO_H
 

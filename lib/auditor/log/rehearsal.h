@@ -7,8 +7,6 @@
  * round trip for each level of dependency. Finally the function runs for real, and finds its
  * responses in the memo.
  *
- * cluster_tolerate() lets a rehearsal go on after a step that lacked a read.
- *
  * Only that last run counts, and it never gets an invented result: it sends whatever the memo
  * lacks. A rehearsal therefore affects only speed. The reads are in a scope (client/terms.h),
  * but their order is arbitrary, so code that drafts an event must not be rehearsed. One
@@ -20,7 +18,8 @@
 
 struct documents;
 
-/* A rehearsal must not print, store or sign anything, and must free what it has read. */
+/* A rehearsal must not print, store or sign anything, and must free what it has read.
+ * cluster_tolerate() lets it go on after a step that lacked a read. */
 typedef enum tally_err rehearsed_read(void *context, bool is_rehearsal);
 
 /* Rehearses `read`, runs it for real, and returns the result of that run. `documents` may be
