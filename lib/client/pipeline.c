@@ -8,9 +8,8 @@
 #include "base/fail.h"
 #include "client/handle.h"
 
-enum {
-    ROUND_SIZE_MAX = 256 * 1024
-}; /* bytes of requests, which must be sent within a timeout */
+/* The bytes of requests in one round, which must be sent within a timeout. */
+enum { ROUND_SIZE_MAX = 256 * 1024 };
 
 /* The reads that share one round trip. */
 struct round {
