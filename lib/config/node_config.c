@@ -433,10 +433,13 @@ void node_config_print(const struct node_config *config, FILE *out)
         (void)fputs("tls:\n", out);
     print_tls(out, "peers", &config->tls_peers);
     print_tls(out, "clients", &config->tls_clients);
-    (void)fprintf(out,
-                  "# If the file has no leader_priority, a node at the leader site uses %d.\n",
-                  NODE_PRIORITY_LEADER_SITE);
-    (void)fprintf(out, "leader_priority: %u\n", (unsigned)config->leader_priority);
+    if (config->sets_priority)
+        (void)fprintf(out, "leader_priority: %u\n", (unsigned)config->leader_priority);
+    else /* a printed value would override the leader site */
+        (void)fprintf(out,
+                      "# A node at the leader site uses priority %d. The others use:\n"
+                      "# leader_priority: %d\n",
+                      NODE_PRIORITY_LEADER_SITE, NODE_PRIORITY_DEFAULT);
     (void)fprintf(out, "memory_mib: %u\n", (unsigned)config->memory_mib);
     (void)fprintf(out, "profile: %s\nfuture_ms: %u\nlog: %s\n", profiles[config->profile],
                   (unsigned)config->future_ms, log_levels[config->log_level]);

@@ -142,6 +142,7 @@ START_TEST(node_printed)
     char *again = print_node();
     config_close(config);
     ck_assert_str_eq(text, again);
+    ck_assert(!node.sets_priority); /* a value would override the leader site */
     ck_assert_ptr_nonnull(strstr(text, "leader_priority: 50\nmemory_mib: 512\n"
                                        "profile: lan\nfuture_ms: 5000\nlog: info\n"
                                        "watch: \"[::1]:7600\"\n"));
