@@ -231,6 +231,36 @@ target_include_directories(tallyd_faults PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(tallyd_faults PRIVATE tally_build_id tally_node ${POPT})
 target_link_options(tallyd_faults PRIVATE -rdynamic -Wl,--wrap=govern_gather,--wrap=govern_change,--wrap=eligibility_answer)
 
+# The target `scrambled` builds tally, tallyd and libtally.a with scrambled sentences (support/scramble/scramble.h). They have
+# the names and the layout of the real ones, below the folder `scrambled`.
+set(scrambled ${CMAKE_BINARY_DIR}/scrambled)
+set(wrap_libtally tally_diag_set eligibility_answer eligibility_review eligibility_obstacle proto_encode)
+set(wrap_server call_json call_result call_problem call_refuse ledger_approvals_replayed)
+foreach(part libtally server)
+  list(TRANSFORM wrap_${part} PREPEND --wrap=)
+  add_library(scramble_${part} OBJECT support/scramble/${part}.c)
+  target_include_directories(scramble_${part} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/tools)
+  target_link_libraries(scramble_${part} PRIVATE tally_objects)
+  list(TRANSFORM wrap_${part} PREPEND LINKER: OUTPUT_VARIABLE link_${part})
+  target_link_options(scramble_${part} INTERFACE ${link_${part}})
+endforeach()
+add_executable(tally_scrambled ${PROJECT_SOURCE_DIR}/tools/tally/main.c)
+target_link_libraries(tally_scrambled PRIVATE scramble_libtally scramble_server tally_build_id tally_cli tally_ledger
+  tally_http_server ${POPT})
+add_executable(tallyd_scrambled $<TARGET_OBJECTS:tallyd_main>)
+target_link_libraries(tallyd_scrambled PRIVATE scramble_libtally tally_build_id tally_node ${POPT})
+foreach(program tally tallyd)
+  set_target_properties(${program}_scrambled PROPERTIES OUTPUT_NAME ${program} RUNTIME_OUTPUT_DIRECTORY ${scrambled}/bin)
+endforeach()
+set(objects $<TARGET_OBJECTS:tally_objects> $<TARGET_OBJECTS:tally_proto> $<TARGET_OBJECTS:scramble_libtally>)
+add_custom_command(OUTPUT ${scrambled}/lib/libtally.a
+  COMMAND ${CMAKE_LINKER} -r ${wrap_libtally} -o scrambled.o ${objects}
+  COMMAND ${CMAKE_OBJCOPY} --localize-hidden scrambled.o
+  COMMAND ${CMAKE_AR} rcs ${scrambled}/lib/libtally.a scrambled.o
+  DEPENDS tally_objects tally_proto scramble_libtally ${objects}
+  COMMAND_EXPAND_LISTS VERBATIM)
+add_custom_target(scrambled ALL DEPENDS tally_scrambled tallyd_scrambled ${scrambled}/lib/libtally.a)
+
 # network_faults is the network of tests/process/chaos.
 add_executable(network_faults support/program/network_faults.c support/program/network_faults_line.c)
 target_include_directories(network_faults PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
