@@ -26,6 +26,10 @@ type Evaluation struct {
 	TestedOn []string // the names of registered data sets
 	Tool     string   // the measuring tool and its version
 	Report   []byte   // goes to the document store; no values are read from it
+
+	// MeasuredModel is the model that was measured, as the report names it, such as
+	// "acme/scorer-v2". Approvers see it. It is recorded unchanged, and needs feature level 5.
+	MeasuredModel string
 }
 
 // A Metric is a measured value. It is recorded as the shortest decimal that identifies Value.
@@ -45,13 +49,14 @@ func (w *Writer) Evaluate(ctx context.Context, e Evaluation, opts ...WriteOption
 		return Result{}, err
 	}
 	payload := &tallypb.EvaluationRecorded{
-		Category:     e.Category,
-		Suite:        e.Suite,
-		SuiteDigest:  e.Tests[:],
-		Result:       cmp.Or(e.Result, tallypb.Result_RESULT_MEASURED),
-		ManifestRoot: artifact.ManifestRoot,
-		Tool:         e.Tool,
-		Samples:      e.Samples,
+		Category:      e.Category,
+		Suite:         e.Suite,
+		SuiteDigest:   e.Tests[:],
+		Result:        cmp.Or(e.Result, tallypb.Result_RESULT_MEASURED),
+		ManifestRoot:  artifact.ManifestRoot,
+		Tool:          e.Tool,
+		Samples:       e.Samples,
+		MeasuredModel: e.MeasuredModel,
 	}
 	d := &draft{event: &tallypb.Event{
 		Subject: version.Event.Subject,

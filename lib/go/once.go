@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -46,9 +45,6 @@ var onceTypes = map[string]string{
 	"version_registered":    "version.registered",
 }
 
-// missFails is the protocol's mark of a missed threshold (lib/formats/event/miss_phrases.h).
-const missFails = "as a failed evaluation"
-
 const (
 	maxRaces     = 16
 	maxSharedIDs = 1 << 24
@@ -72,7 +68,7 @@ func (w *Writer) sendOnce(ctx context.Context, d *draft) (Result, error) {
 			if err != nil || expected.Verdict == "unknown" {
 				return w.sendUnpredicted(ctx, d)
 			}
-			if strings.Contains(expected.Why, missFails) {
+			if saysMissFails(expected.Why) {
 				return w.send(ctx, d, w.stamp(d.event))
 			}
 		}
@@ -126,7 +122,7 @@ func (w *Writer) checkNotReplaced(ctx context.Context, same Record) error {
 	probe := proto.CloneOf(same.Event)
 	probe.EventId, probe.ClaimedTimeMs, probe.RequiredSigners = nil, 0, nil
 	probe.Payload = newest.Event.Payload
-	if expected, err := w.client.dryRun(ctx, w.stamp(probe), true); err == nil && strings.Contains(expected.Why, missFails) {
+	if expected, err := w.client.dryRun(ctx, w.stamp(probe), true); err == nil && saysMissFails(expected.Why) {
 		return nil
 	}
 	return errorf(ErrConflict, "record %d has the same result, but record %d has a newer result of the suite; "+

@@ -82,6 +82,25 @@ func TestOnce(t *testing.T) {
 		}
 	})
 
+	t.Run("the measured model", func(t *testing.T) {
+		f.Run(t, "evaluate", "--version=scorer/2", "--category=quality", "--suite=named", "--tests=policy.yaml",
+			"--result=passed", "--measured-model=acme/scorer-v2", "--once")
+		e := newEvaluation("scorer/2")
+		e.Suite, e.Result, e.Tests = "named", tallypb.Result_RESULT_PASSED, sha256.Sum256(need(os.ReadFile(f.Path("policy.yaml"))))
+		e.Report, e.Metrics, e.MeasuredModel = nil, nil, "acme/scorer-v2"
+		if !need(f.alice.Evaluate(ctx, e, Once())).Repeated {
+			t.Error("the command's result was recorded again")
+		}
+		e.MeasuredModel = "acme/scorer-v3"
+		other := need(f.alice.Evaluate(ctx, e, Once()))
+		if got := other.Event.GetEvaluationRecorded().GetMeasuredModel(); other.Repeated || got != e.MeasuredModel {
+			t.Errorf("repeated: %v, measured model: %q", other.Repeated, got)
+		}
+		if need(f.alice.Evaluate(ctx, e, Once())).Index != other.Index {
+			t.Error("the second result was recorded again")
+		}
+	})
+
 	t.Run("an evaluation whose test data the command has named", func(t *testing.T) {
 		wantError(t, os.Mkdir(f.Path("held"), 0o700), nil)
 		wantError(t, os.WriteFile(f.Path("held/rows.csv"), []byte("held"), 0o600), nil)

@@ -47,7 +47,7 @@ func (w *Writer) suggestAt(ctx context.Context, route, command string, options m
 	}
 	ask := func() error { return w.client.call(ctx, http.MethodPost, route, request, &response) }
 	err := retry(ctx, ask)
-	if httpStatus(err) == http.StatusBadRequest && strings.Contains(err.Error(), "accept") { // an earlier release
+	if saysAcceptIsUnknown(err) {
 		delete(request, "accept")
 		err = retry(ctx, ask)
 	}
