@@ -115,3 +115,19 @@ enum tally_err context_failf(const struct command_context *context, enum tally_e
     if (context->say != NULL) context->say(context->context, err, line);
     return err;
 }
+
+void context_tell(const struct command_context *context, enum note_level level,
+                  const char *format, ...)
+{
+    char line[LINE_SIZE];
+    va_list arguments;
+
+    if (context->say == NULL) return;
+    va_start(arguments, format);
+    (void)vsnprintf(line, sizeof line, OPTION_WORDS(context, format), arguments);
+    va_end(arguments);
+    if (level == NOTE_ROUTINE && context->say_routine != NULL)
+        context->say_routine(context->context, line);
+    else
+        context->say(context->context, TALLY_OK, line);
+}

@@ -24,8 +24,10 @@ struct command_context {
     /* Receives one line for the user: an error message, or a note if `err` is TALLY_OK.
      * NULL discards the lines. */
     void (*say)(void *context, enum tally_err err, const char *text);
+    /* Receives the routine notes in place of `say`, unless either is NULL. */
+    tally_note *say_routine;
     tally_manifest_progress *progress; /* of hashing, 0 of 0 at the end; or NULL */
-    void *context;                     /* passed to both callbacks */
+    void *context;                     /* passed to these callbacks */
     /* Set if the options come from another machine and must not name files; see remote.h. */
     const struct command_remote *remote;
     struct documents_client *documents; /* NULL: the document store must be a folder */
@@ -47,8 +49,17 @@ enum tally_err context_fail(const struct command_context *context, enum tally_er
 /* Like context_fail(), with a printf format. */
 enum tally_err context_failf(const struct command_context *context, enum tally_err err,
                              const char *format, ...) __attribute__((format(printf, 3, 4)));
-/* Report a note or a warning. */
-#define context_note(context, ...) ((void)context_failf(context, TALLY_OK, __VA_ARGS__))
+
+enum note_level {
+    NOTE_ATTENTION, /* the user should read it, whether or not it begins with "warning:" */
+    NOTE_ROUTINE,   /* it only confirms what was done */
+};
+
+/* Report a note. */
+void context_tell(const struct command_context *context, enum note_level level,
+                  const char *format, ...) __attribute__((format(printf, 3, 4)));
+#define context_note(context, ...)    context_tell(context, NOTE_ATTENTION, __VA_ARGS__)
+#define context_routine(context, ...) context_tell(context, NOTE_ROUTINE, __VA_ARGS__)
 
 /* ---- option words ---------------------------------------------------------------------- */
 

@@ -15,6 +15,7 @@ MORE = """
 extern "Python" {
     void on_progress(void *context, uint64_t done, uint64_t total);
     void on_note(void *context, const char *text);
+    void on_routine_note(void *context, const char *text);
     void on_done(void *context, const struct tally_recorded *recorded);
     void on_left_over(void *context, const struct tally_recorded *recorded);
     enum tally_err on_sign(void *context, const uint8_t *message, size_t size,

@@ -31,6 +31,7 @@ enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
 struct listener {
     const struct tally_workflow *workflow;
     struct tally_diag *diag;
+    tally_note *routine; /* or NULL */
 };
 
 static void say(void *context, enum tally_err err, const char *text)
@@ -42,6 +43,13 @@ static void say(void *context, enum tally_err err, const char *text)
     if (err != TALLY_OK) tally_diag_set(listener->diag, "%s", text);
     if (workflow->note != NULL && (err == TALLY_OK || !fits))
         workflow->note(workflow->context, text);
+}
+
+static void say_routine(void *context, const char *text)
+{
+    const struct listener *listener = context;
+
+    listener->routine(listener->workflow->context, text);
 }
 
 static void show(void *context, uint64_t done, uint64_t total)
@@ -196,16 +204,17 @@ struct tally_staged {
 
 /* Moves the documents and their arena into `staged`, or stores them if it is NULL. */
 static enum tally_err make(struct tally_client *client, const struct tally_workflow *workflow,
-                           char **ret_event, struct tally_staged *staged,
+                           tally_note *routine, char **ret_event, struct tally_staged *staged,
                            struct tally_diag *diag)
 {
-    struct listener listener = {.workflow = workflow, .diag = diag};
+    struct listener listener = {.workflow = workflow, .diag = diag, .routine = routine};
     struct documents_client documents = {.signer = workflow->signers,
                                          .nodes_ca_file = client_ca_file(client)};
     struct command_context context = {.options = workflow->options,
                                       .options_count = workflow->options_count,
                                       .directory = workflow->directory,
                                       .say = say,
+                                      .say_routine = routine == NULL ? NULL : say_routine,
                                       .progress = workflow->progress == NULL ? NULL : show,
                                       .context = &listener,
                                       .documents = &documents};
@@ -252,23 +261,32 @@ enum tally_err tally_workflow_make(struct tally_client *client,
                                    const struct tally_workflow *workflow, char **ret_event,
                                    struct tally_diag *diag)
 {
-    return make(client, workflow, ret_event, NULL, diag);
+    return make(client, workflow, NULL, ret_event, NULL, diag);
+}
+
+enum tally_err tally_workflow_stage_with(struct tally_client *client,
+                                         const struct tally_workflow *workflow,
+                                         tally_note *routine, char **ret_event,
+                                         struct tally_staged **ret_staged,
+                                         struct tally_diag *diag)
+{
+    struct tally_staged *staged = calloc(1, sizeof *staged);
+
+    *ret_staged = NULL;
+    if (staged == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = make(client, workflow, routine, ret_event, staged, diag);
+    if (staged->list != NULL)
+        *ret_staged = staged;
+    else
+        tally_staged_free(staged);
+    return err;
 }
 
 enum tally_err tally_workflow_stage(struct tally_client *client,
                                     const struct tally_workflow *workflow, char **ret_event,
                                     struct tally_staged **ret_staged, struct tally_diag *diag)
 {
-    struct tally_staged *staged = calloc(1, sizeof *staged);
-
-    *ret_staged = NULL;
-    if (staged == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = make(client, workflow, ret_event, staged, diag);
-    if (staged->list != NULL)
-        *ret_staged = staged;
-    else
-        tally_staged_free(staged);
-    return err;
+    return tally_workflow_stage_with(client, workflow, NULL, ret_event, ret_staged, diag);
 }
 
 void tally_staged_free(struct tally_staged *staged)
@@ -303,7 +321,7 @@ static struct workflow_run *run_for(const struct tally_documents *store,
     *to = (struct store_run){
         .workflow = {.note = store->note, .context = store->context},
         .folder = {"documents", store->folder},
-        .listener = {&to->workflow, diag},
+        .listener = {.workflow = &to->workflow, .diag = diag},
         .context = {.options = &to->folder,
                     .options_count = 1,
                     .say = say,

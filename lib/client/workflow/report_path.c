@@ -31,7 +31,7 @@ enum tally_err report_path_resolve(const struct command_context *context, const 
     }
     if (found->count == 1) {
         *ret_path = found->paths[0];
-        context_note(context, "the report is %s", *ret_path);
+        context_routine(context, "the report is %s", *ret_path);
         return TALLY_OK;
     }
     for (uint32_t i = 0; i < found->count && i < OUTPUT_FOLDER_SHOWN; i++)

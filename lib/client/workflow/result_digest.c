@@ -180,8 +180,9 @@ static void explain_digest(const struct search *search)
                      "the questions; check that they are the same, or give them with --tests",
                      (unsigned long long)same->index);
     else if (is_alias)
-        context_note(context, "the test digest is the one that record %llu has for this test",
-                     (unsigned long long)same->index);
+        context_routine(context,
+                        "the test digest is the one that record %llu has for this test",
+                        (unsigned long long)same->index);
     else if (search->task->samples_not_found)
         context_note(context,
                      "the test digest does not cover the questions, because this run's "

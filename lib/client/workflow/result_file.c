@@ -513,14 +513,26 @@ enum tally_err take_evaluation(struct workflow_run *run)
     return err;
 }
 
+static bool is_meant_as_results(const struct report *report)
+{
+    return report->file.results.certain || report->file.results.incomplete != NULL;
+}
+
 /* Reports the faults of a file that is certainly meant as results, and ignores all others. */
 static void say_as_note(void *context, enum tally_err err, const char *text)
 {
     const struct report *report = context;
 
-    if (report->file.results.certain || report->file.results.incomplete != NULL)
+    if (is_meant_as_results(report))
         context_note(report->run->context, "%s%s",
                      err == TALLY_OK ? "" : "no metrics are recorded: ", text);
+}
+
+static void say_as_routine(void *context, const char *text)
+{
+    const struct report *report = context;
+
+    if (is_meant_as_results(report)) context_routine(report->run->context, "%s", text);
 }
 
 /* With a typed outcome the report may be any file. It must then neither cause an error, nor
@@ -533,7 +545,8 @@ static enum tally_err take_monitoring_file(struct report *report)
                        (report->file.derive != NULL && !report->file.is_failure);
     const bool typed =
         !reads && outcome != NULL && strcmp(outcome, "MONITORING_OUTCOME_MEASURED") != 0;
-    const struct command_context notes = {.say = say_as_note, .context = report};
+    const struct command_context notes = {
+        .say = say_as_note, .say_routine = say_as_routine, .context = report};
     enum tally_err err = find_level(run, &report->file.level);
 
     if (err != TALLY_OK ||

@@ -240,10 +240,11 @@ enum tally_err result_values_suite(const struct result_values *values, const cha
                              shown(name, written), values->path, usual_suite(name, usual),
                              ret_suite);
     if (has_own_prefix(name))
-        context_note(values->context,
-                     "the task '%s' is recorded as the suite %s; if another package has a task "
-                     "of that name, choose a suite with --suite",
-                     shown(name, written), ret_suite);
+        context_routine(
+            values->context,
+            "the task '%s' is recorded as the suite %s; if another package has a task "
+            "of that name, choose a suite with --suite",
+            shown(name, written), ret_suite);
     return TALLY_OK;
 }
 
@@ -351,7 +352,8 @@ static void note_ignored(const struct result_values *values)
     if (results->ignored_count > RESULTS_IGNORED_MAX)
         text_put(&text, " and %u more", results->ignored_count - RESULTS_IGNORED_MAX);
     if (text.at > 0)
-        context_note(values->context, "%s: these parts are ignored: %s", values->path, names);
+        context_routine(values->context, "%s: these parts are ignored: %s", values->path,
+                        names);
     text = text_begin(names, sizeof names);
     for (uint32_t i = 0; i < task->metrics_count; i++) {
         const char *name = task->metrics[i].name;
@@ -363,9 +365,10 @@ static void note_ignored(const struct result_values *values)
             text_put(&text, "%s%s", text.at == 0 ? "" : ", ", encoded);
     }
     if (text.at > 0)
-        context_note(values->context,
-                     "%s: these settings are ignored: %s; --select=. records them as metrics",
-                     values->path, names);
+        context_routine(
+            values->context,
+            "%s: these settings are ignored: %s; --select=. records them as metrics",
+            values->path, names);
 }
 
 /* ---- free text --------------------------------------------------------------------------- */

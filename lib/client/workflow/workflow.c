@@ -439,8 +439,9 @@ static enum tally_err hash_path(struct workflow_run *run, const struct event_fie
         return hash_directory(run, path, ret_hash);
     if (stat(path, &info) == 0 && S_ISDIR(info.st_mode)) {
         if (field->document)
-            context_note(run->context,
-                         "'%s' is a directory, so it is not put into the document store", path);
+            context_routine(run->context,
+                            "'%s' is a directory, so it is not put into the document store",
+                            path);
         return hash_directory(run, path, ret_hash);
     }
     return field->document ? workflow_stage_file(run, path, ret_hash)
@@ -795,6 +796,11 @@ static void say_unless_absent(void *context, enum tally_err err, const char *tex
     if (err != TALLY_E_NOT_FOUND && outer->say != NULL) outer->say(outer->context, err, text);
 }
 
+static void say_routine_outside(void *outer, const char *text)
+{
+    context_routine(outer, "%s", text);
+}
+
 /* Looks up what a retried stop ends now. The earlier attempt's values are used only if that
  * attempt is recorded and has left nothing to stop, so that the command gets its receipt. */
 static enum tally_err find_stop_again(struct workflow_run *run)
@@ -809,6 +815,7 @@ static enum tally_err find_stop_again(struct workflow_run *run)
         (run->row->type == EVENT_VERSION_REVOKED || run->row->type == EVENT_VERSION_RETIRED))
         return find_again(run);
     quiet.say = say_unless_absent;
+    quiet.say_routine = say_routine_outside;
     quiet.progress = NULL;
     quiet.context = (void *)context;
     run->context = &quiet;

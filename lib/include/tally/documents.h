@@ -86,6 +86,13 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_workflow_stage(
     struct tally_client *client, const struct tally_workflow *workflow, char **ret_event,
     struct tally_staged **ret_staged, struct tally_diag *diag);
 
+/* Works like tally_workflow_stage(), but passes the routine notes to `routine`, with the
+ * workflow's `context`. They only confirm what was done, such as which base was chosen. The
+ * workflow's `note` then receives only the notes that need attention. `routine` may be NULL. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_workflow_stage_with(
+    struct tally_client *client, const struct tally_workflow *workflow, tally_note *routine,
+    char **ret_event, struct tally_staged **ret_staged, struct tally_diag *diag);
+
 /* Puts staged documents into a store; call it before the event is sent. A file that is too
  * large, a default store that cannot be written, and any failure for the documents of a stop
  * cause only a warning. So do the contents of a registration, if the default store can keep

@@ -14,12 +14,13 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
-from support import good, run
+from support import SOURCE, good, run
 
 import tally_ledger
 from tally_ledger._import import choice
 from tally_ledger._import.plan import Row
 from tally_ledger._import.tree import Search
+from tally_ledger.errors import InvalidError
 from tally_ledger.importer import main
 
 REAL = Path(__file__).with_name("real_models")
@@ -287,6 +288,21 @@ def test_a_widened_row_names_the_column_take(site, take):
     assert "enter top in the column take" in site.rows["m"]["note"]
     site.edit("m", take="top")
     assert site.run() == {"m": "recorded"}
+
+
+def test_a_refused_folder_gets_the_remedy_that_helps(tmp_path):
+    top = tmp_path / ("long" * 60)  # so that the library's message ends before its remedy
+    put(top, "text/notes.txt")
+    with pytest.raises(InvalidError, match="enter all in the column take"):
+        choice.register_options(top / "text", "base/tiny-llama", "")
+    assert choice.register_options(top / "text", "base/tiny-llama", "all")["any_files"]
+    good(Path(SOURCE, "cluster/sample-adapter"), top / "adapter")
+    with pytest.raises(InvalidError, match=r"the base none is for whole models.*enter the base$"):
+        choice.register_options(top / "adapter", "none", "")
+    put(top, "adapter/adapter_model.safetensors.incomplete")
+    with pytest.raises(InvalidError) as incomplete:
+        choice.register_options(top / "adapter", "base/tiny-llama", "")
+    assert "column take" not in str(incomplete.value)
 
 
 def test_what_is_added_to_a_left_out_row_is_proposed_or_printed(site):

@@ -41,6 +41,13 @@ def test_a_certificate_decides_what_a_ledger_object_may_do(tmp_path, monkeypatch
             pytest.raises(errors.AccessError, match="TALLY_CERT"),
         ):
             ledger.check(tmp_path / "adapter", environment="production")
+        with monkeypatch.context() as untrusting:  # a node must then name the ledger
+            untrusting.delenv("TALLY_TRUST")
+            with (
+                tally_ledger.connect() as ledger,
+                pytest.raises(errors.AccessError, match=r"connect\(cert=FILE\)"),
+            ):
+                ledger.document("0" * 64)
         monkeypatch.setenv("TALLY_CERT", str(gate))
         with tally_ledger.connect(key=node.key("author")) as ledger:
             with pytest.raises(errors.AccessError, match="'gate'"):

@@ -58,7 +58,7 @@ enum tally_err find_base_by_files(struct workflow_run *run, const char *director
     tally_manifest_free(&whole);
     tally_manifest_free(&manifest);
     if (ret_base[0] != '\0' && err == TALLY_OK)
-        context_note(run->context, "%s has the files of %s", directory, ret_base);
+        context_routine(run->context, "%s has the files of %s", directory, ret_base);
     return err;
 }
 
@@ -194,6 +194,6 @@ enum tally_err find_base(struct workflow_run *run, const char *text, enum tally_
     if (ret_base[0] == '\0')
         return context_failf(run->context, absent, "%s does not identify a registered base: %s",
                              text, why);
-    context_note(run->context, "%s is registered as %s", text, ret_base);
+    context_routine(run->context, "%s is registered as %s", text, ret_base);
     return TALLY_OK;
 }

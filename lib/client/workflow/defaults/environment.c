@@ -13,7 +13,8 @@
 void environment_tell(const struct workflow_run *run, const char *environment)
 {
     if (run->context->remote == NULL && !context_flag(run->context, "environment"))
-        context_note(run->context, "using the only open request, which is for %s", environment);
+        context_routine(run->context, "using the only open request, which is for %s",
+                        environment);
 }
 
 static enum tally_err fail_missing(const struct workflow_run *run, const char *why)
@@ -52,8 +53,8 @@ static enum tally_err take_promoted(struct workflow_run *run)
     if (err != TALLY_OK || query.environment == NULL) return err;
     err = find_may_run(run, &query, &may_run);
     if (err != TALLY_OK || !may_run) return err;
-    context_note(run->context, "using the environment %s, the only one with an approval",
-                 query.environment);
+    context_routine(run->context, "using the environment %s, the only one with an approval",
+                    query.environment);
     return workflow_set(run, "environment", json_string(query.environment));
 }
 

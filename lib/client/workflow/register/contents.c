@@ -532,14 +532,14 @@ static void add_name(struct names *names, const char *path)
 }
 
 static void note_names(const struct taking *taking, const struct names *names,
-                       const char *before, const char *after)
+                       enum note_level level, const char *before, const char *after)
 {
     char more[32] = "";
 
     if (names->count > NAMES_SHOWN)
         (void)snprintf(more, sizeof more, " and %zu more", names->count - NAMES_SHOWN);
     if (names->count > 0)
-        context_note(taking->run->context, "%s: %s%s%s", before, names->text, more,
+        context_tell(taking->run->context, level, "%s: %s%s%s", before, names->text, more,
                      OPTION_WORDS(taking->run->context, after));
 }
 
@@ -918,20 +918,26 @@ static enum tally_err take_all(struct taking *taking, struct tensors *tensors)
         workflow_may_commit(run, CONTENTS_TENSORS))
         err = take_tensors(taking, tensors);
     if (err != TALLY_OK) return err;
-    note_names(taking, &taking->stored, "text for reviewers, which goes to the document store",
+    note_names(taking, &taking->stored, NOTE_ROUTINE,
+               "text for reviewers, which goes to the document store",
                "; --withhold keeps a file's text out of the store");
-    note_names(taking, &taking->kept_out, "withheld, so a review cannot show their text", "");
-    note_names(taking, &taking->too_large, "warning: too large for a review to show their text",
+    note_names(taking, &taking->kept_out, NOTE_ROUTINE,
+               "withheld, so a review cannot show their text", "");
+    note_names(taking, &taking->too_large, NOTE_ATTENTION,
+               "warning: too large for a review to show their text", "");
+    note_names(taking, &taking->not_text, NOTE_ATTENTION,
+               "not text, so a review cannot show them", "");
+    note_names(taking, &taking->weights, NOTE_ATTENTION, "weights, so their text is not stored",
                "");
-    note_names(taking, &taking->not_text, "not text, so a review cannot show them", "");
-    note_names(taking, &taking->weights, "weights, so their text is not stored", "");
-    note_names(taking, &taking->guessed, "not UTF-8, so a review reads them as Windows-1252",
+    note_names(taking, &taking->guessed, NOTE_ATTENTION,
+               "not UTF-8, so a review reads them as Windows-1252",
                "; if that is wrong, save them as UTF-8");
-    note_names(taking, &taking->left_out,
+    note_names(taking, &taking->left_out, NOTE_ROUTINE,
                "part of the artifact and covered by every check, but a review does not show "
                "their text",
                "; they look like vocabularies, data, hidden files or traces of training");
-    note_names(taking, &taking->absent, "not uploaded, so a review cannot show their text", "");
+    note_names(taking, &taking->absent, NOTE_ATTENTION,
+               "not uploaded, so a review cannot show their text", "");
     return TALLY_OK;
 }
 

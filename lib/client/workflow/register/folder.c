@@ -74,7 +74,7 @@ void folder_tell(const struct command_context *context, const struct tally_manif
     char list[LIST_SIZE];
 
     if (list_leftovers(manifest, list) == 0) return;
-    context_note(context, "ignoring files that other programs left in the folder: %s", list);
+    context_routine(context, "ignoring files that other programs left in the folder: %s", list);
     for (size_t i = 0; i < manifest->ignored_count; i++) {
         if (!leftover_runs(manifest->ignored[i])) continue;
         context_note(
@@ -409,7 +409,7 @@ enum tally_err workflow_base_folder(struct workflow_run *run, const char *role)
 
     if (err == TALLY_E_INVALID) return workflow_folder(run, role, NULL);
     if (err != TALLY_OK) return context_fail(given, err, &diag);
-    context_note(given, "reading %s from %s", id, path);
+    context_routine(given, "reading %s from %s", id, path);
     cached.directory = path;
     run->context = &cached;
     err = workflow_folder(run, role, NULL);

@@ -136,8 +136,8 @@ enum tally_err register_hosted(struct workflow_run *run, const char *role)
         err = workflow_put(run, run->event, "artifacts",
                            artifacts_of(&run->manifest, role, &hosted));
     if (err != TALLY_OK) return err;
-    context_note(context, "the model is %s; its identity rests on the provider's word",
-                 hosted.identifier);
+    context_routine(context, "the model is %s; its identity rests on the provider's word",
+                    hosted.identifier);
     if (hosted.movable != NULL)
         context_note(context, "warning: the model behind %s can change without a record: %s",
                      hosted.identifier, hosted.movable);
@@ -422,7 +422,7 @@ static enum tally_err choose_base(struct workflow_run *run,
         if (err == TALLY_OK) err = base_from_sources(run, "converts", ret_base);
         if (err != TALLY_OK) return err;
         if (ret_base[0] == '\0') return fail_unidentified_base(run);
-        context_note(context, "using %s, the base of every source version", ret_base);
+        context_routine(context, "using %s, the base of every source version", ret_base);
         return TALLY_OK;
     }
     const char *name = workflow_bare_name(SUBJECT_BASE, text);
@@ -690,15 +690,15 @@ static enum tally_err choose_kind(struct workflow_run *run, const struct kind_vi
     else if (shown == KIND_UNKNOWN)
         *ret_kind = KIND_ADAPTER;
     if (*ret_kind != KIND_ADAPTER)
-        context_note(context, "using kind %s, as %s indicates%s", kind_word(*ret_kind),
-                     shown == KIND_QUANTISED ? view->quantised
-                     : shown == KIND_MERGE   ? view->merged
-                                             : view->whole,
-                     *ret_kind == KIND_FULL
-                         ? OPTION_WORDS(context,
-                                        "; if an adapter or another version was merged into "
-                                        "it, give --merges=MODEL/VERSION")
-                         : "");
+        context_routine(context, "using kind %s, as %s indicates%s", kind_word(*ret_kind),
+                        shown == KIND_QUANTISED ? view->quantised
+                        : shown == KIND_MERGE   ? view->merged
+                                                : view->whole,
+                        *ret_kind == KIND_FULL
+                            ? OPTION_WORDS(context,
+                                           "; if an adapter or another version was merged into "
+                                           "it, give --merges=MODEL/VERSION")
+                            : "");
     else if (shown == KIND_UNKNOWN)
         context_note(context, "no file indicates the kind, so the version is registered as an "
                               "adapter; use --kind to choose another kind");
@@ -718,8 +718,8 @@ void register_tell_config(const struct command_context *context, const char *bas
             "warning: %s calls the base '%s', but --base=%s looks like a different model", file,
             base_name, base);
     else if (base_name[0] != '\0' && !same_name)
-        context_note(context, "the base is %s; %s calls it '%s'", base, file, base_name);
-    if (strchr(file, '/') != NULL) context_note(context, "the configuration is %s", file);
+        context_routine(context, "the base is %s; %s calls it '%s'", base, file, base_name);
+    if (strchr(file, '/') != NULL) context_routine(context, "the configuration is %s", file);
 }
 
 static void note_of_modules(const struct command_context *context,

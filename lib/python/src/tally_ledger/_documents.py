@@ -8,13 +8,17 @@ from typing import TYPE_CHECKING, Any
 from ._calls import call, chars, setting
 from ._receipt import ledger_id
 from ._tally import ffi, lib
-from .errors import AccessError, InvalidError
+from .errors import AccessError, InvalidError, TallyError
 
 if TYPE_CHECKING:
     import os
     from collections.abc import Sequence
 
     from ._signers import Signers
+
+SERVER_REMEDY = (
+    "in Python, the document server gets the first key of connect(key=...), or TALLY_KEY"
+)
 
 
 def _hash(digits: str) -> bytes:
@@ -23,17 +27,9 @@ def _hash(digits: str) -> bytes:
     return bytes.fromhex(digits)
 
 
-def _call(function: Any, *arguments: Any) -> None:
-    """A server's refusal does not have the remedy of a node's, which is a reader certificate."""
-    try:
-        call(function, *arguments)
-    except AccessError as refusal:
-        if not re.search(r" answered 40[13]: ", refusal.why):
-            raise
-        remedy = (
-            "in Python, the document server gets the first key of connect(key=...), or TALLY_KEY"
-        )
-        raise AccessError(refusal.why, remedy) from None
+def is_store_failure(problem: TallyError) -> bool:
+    """Tell whether an error arose while the documents of an event were being stored."""
+    return "_from_store" in vars(problem)
 
 
 class Store:
@@ -57,17 +53,31 @@ class Store:
             self._keep.append(ffi.new("uint8_t[]", _hash(found)))
             self._struct.ledger_id = self._keep[-1]
 
+    def _call(self, function: Any, *arguments: Any, reads_log: bool = False) -> None:
+        """The remedy for a server's refusal is a key, and that for a node's is a certificate."""
+        try:
+            call(function, self._struct, self._user, *arguments)
+        except AccessError as refusal:
+            remedy = SERVER_REMEDY
+            if reads_log or not self._struct.ledger_id:  # a node may have refused instead
+                remedy += f"; for a node, {refusal.remedy}"
+            raise AccessError(refusal.why, remedy) from None
+
     def read(self, digest: str) -> bytes:
         data, size = ffi.new("uint8_t **"), ffi.new("size_t *")
-        _call(lib.tally_document_read_as, self._struct, self._user, _hash(digest), data, size)
+        self._call(lib.tally_document_read_as, _hash(digest), data, size)
         try:
             return bytes(ffi.buffer(data[0], size[0]))
         finally:
             lib.tally_document_free(data[0])
 
     def put(self, staged: Any) -> None:
-        _call(lib.tally_staged_store_as, self._struct, self._user, staged)
+        try:
+            self._call(lib.tally_staged_store_as, staged)
+        except TallyError as problem:
+            vars(problem)["_from_store"] = True
+            raise
 
     def erase(self, digests: Sequence[str]) -> None:
         hashes = b"".join(map(_hash, digests))
-        _call(lib.tally_documents_erase_as, self._struct, self._user, hashes, len(digests))
+        self._call(lib.tally_documents_erase_as, hashes, len(digests), reads_log=True)

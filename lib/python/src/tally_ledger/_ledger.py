@@ -720,7 +720,7 @@ class Ledger:
         workflow.note, workflow.progress = lib.on_note, lib.on_progress
         made, staged = ffi.new("char **"), ffi.new("struct tally_staged **")
         with self._client() as client, Progress() as workflow.context:
-            call(lib.tally_workflow_stage, client, workflow, made, staged)
+            call(lib.tally_workflow_stage_with, client, workflow, lib.on_routine_note, made, staged)
         try:
             event: dict[str, Any] = json.loads(text(made[0]))
         finally:

@@ -97,11 +97,19 @@ def failed(count: int, numbers: Any) -> tuple[int, ...]:
     return tuple(numbers[i] for i in range(count))
 
 
+_SUBJECT_STATES = {
+    "subject_exists": "is already registered",
+    "subject_absent": "is not registered",
+    "subject_ended": "has ended (it is archived, closed, completed, failed, retired or revoked, "
+    "or is a released hold or a withdrawn recipe)",
+}
+
+
 def _rule_text(info: Any, subject: str) -> str:
     """Describe a failed rule. A rule about the state of the event's subject names it."""
     name, description = text(info.name), text(info.text)
-    if subject and name in ("subject_exists", "subject_absent", "subject_ended"):
-        description = description.replace("the subject", subject, 1)
+    if subject and name in _SUBJECT_STATES:
+        description = f"{subject} {_SUBJECT_STATES[name]}"
     return f"{description} ({name})"
 
 

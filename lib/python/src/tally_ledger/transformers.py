@@ -21,8 +21,9 @@ from typing import TYPE_CHECKING, Any
 from transformers import TrainerCallback
 
 from . import _loaded, _runs
+from ._documents import is_store_failure
 from ._recording import Attempts
-from ._settings import FILE_NAME, settings_text
+from ._settings import settings_text
 from .errors import DeniedError, InvalidError, TallyError
 
 if TYPE_CHECKING:
@@ -146,7 +147,7 @@ class Run(TrainerCallback):  # type: ignore[misc]
         try:
             self._ledger.command("run start", run=self.name, **options)
         except TallyError as problem:
-            if "hyper_parameters" in self._start or f"/{FILE_NAME}'" not in problem.why:
+            if "hyper_parameters" in self._start or not is_store_failure(problem):
                 raise
             digest = hashlib.sha256(settings).hexdigest()
             self._ledger.command(
@@ -154,10 +155,10 @@ class Run(TrainerCallback):  # type: ignore[misc]
             )
             log.warning(
                 "run %s is recorded, but a review cannot show its settings until you run "
-                "`tally documents add %s`; storing them failed with: %s",
+                "`tally documents add %s`; an attempt that included them failed with: %s",
                 self.name,
                 path,
-                problem.why.removeprefix("nothing was recorded, because "),
+                problem.why,
             )
 
     def _inherit(

@@ -18,7 +18,7 @@ from . import layout
 from .scan import Entry
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
 ASK = "?"  # the search has proposed the row; the review clears the cell unless it has a question
@@ -140,8 +140,30 @@ def register_options(folder: Path, base: str, take: str) -> dict[str, Any]:
         options["any_files"] = True
     try:
         return _accepted(folder, options)
-    except InvalidError:
+    except InvalidError as refusal:
         if "kind" in options:  # a whole model may also be a quantised one
             with contextlib.suppress(InvalidError):
                 return _accepted(folder, options | {"kind": "quantised"})
-        raise
+        raise _for_plan(refusal, folder, options) from None
+
+
+def _for_plan(refusal: InvalidError, folder: Path, options: dict[str, Any]) -> InvalidError:
+    """Add the change to the plan that helps, which is found by trying the check with it."""
+    if "kind" in options and _succeeds(_accepted, folder, options | {"kind": None}):
+        return InvalidError(
+            f"the base none is for whole models, but this is not one ({refusal}); enter the base"
+        )
+    if _succeeds(check_files, folder) and _succeeds(_accepted, folder, {"any_files": True}):
+        return InvalidError(
+            f"{refusal} (with `tally register`, under the name in the plan); if the files are "
+            "one model, enter all in the column take"
+        )
+    return refusal
+
+
+def _succeeds(check: Callable[..., object], *arguments: object) -> bool:
+    try:
+        check(*arguments)
+    except InvalidError:
+        return False
+    return True

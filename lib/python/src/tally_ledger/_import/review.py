@@ -39,13 +39,7 @@ def attempt(row: Row, status: str) -> Iterator[None]:
     except (TallyError, OSError) as error:
         if getattr(error, "retry", False) or isinstance(error, FATAL):
             raise
-        text = str(error)
-        if "--any-files" in text or "--prompts-for" in text:
-            text += " (with `tally register`, under the name in the plan)"
-            text += "; if the files are one model, enter all in the column take"
-        elif evidence := text.partition("--kind=full contradicts the files: ")[2]:
-            text = f"the base none is for whole models, but {evidence}; enter the base"
-        row.remark(text, status)
+        row.remark(str(error), status)
 
 
 def _top_root(folder: Path) -> str:

@@ -9,7 +9,7 @@ Every answer that lets a name resolve is verified like a yes, even if it is a no
 from __future__ import annotations
 
 import time
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from mlflow.exceptions import MlflowException
 from mlflow.prompt.constants import _PROMPT_SOURCE_PLACEHOLDERS
@@ -53,6 +53,7 @@ if TYPE_CHECKING:
     from .files import Files
     from .memory import Memory
 
+T = TypeVar("T")
 PROMPT_SOURCES = _PROMPT_SOURCE_PLACEHOLDERS
 TIMEOUT_S = 5  # of one question
 PAUSE_S = 2  # after a failure, questions fail at once, so that a search does not wait for each
@@ -279,11 +280,25 @@ class Gate:
         """Return None for an unregistered version, and raise for an unregistered environment."""
         try:
             return self._decide(environment, version, files, permits)
-        except NotFoundError as error:
+        except NotFoundError:
             self._demand_ledger()
-            if f"{subject_of('version', version)} is not registered" in error.why:
+            if version and files is None and not self._is_registered(version):
                 return None
             raise
+
+    def _is_registered(self, version: str) -> bool:
+        """A version stays registered, so a no also holds for any earlier question."""
+        try:
+            self._ask_approvals(version, lambda _: None)
+        except NotFoundError:
+            return False
+        return True
+
+    def _ask_approvals(self, version: str, then: Callable[[Any], T]) -> T:
+        keep: list[Any] = []
+        query = ffi.new("struct tally_approvals_query *")
+        query.version = chars(subject_of("version", version), keep)
+        return self._ledger._ask(then, lib.tally_client_approvals, query)
 
     def _decide(
         self,
@@ -334,10 +349,7 @@ class Gate:
 
     def _input_ban(self, version: str) -> str:
         """The rule input_withdrawn means a quarantine, which is a ban, or only a withdrawal."""
-        keep: list[Any] = []
-        query = ffi.new("struct tally_approvals_query *")
-        query.version = chars(subject_of("version", version), keep)
-        reasons = self._ledger._ask(_input_reasons, lib.tally_client_approvals, query)
+        reasons = self._ask_approvals(version, _input_reasons)
         # The list can omit inputs, so a denial that it does not explain counts as a ban.
         otherwise = "" if "data_withdrawn" in reasons else "input_quarantined"
         return next((ban for ban in BANS if ban in reasons), otherwise)
