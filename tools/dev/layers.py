@@ -63,12 +63,12 @@ MAY = {
     "lib/wire": MERKLE | {"lib/formats/note"},
     "lib/http_server": CRYPTO | {"lib/wire"},
     "lib/client": CLIENT,
-    "lib/client/read": FORMATS | below("lib", "governance/policy client"),
+    "lib/client/read": FORMATS | below("lib", "governance/policy governance/eligibility client"),
     "lib/client/documents": FORMATS | below("lib", "wire client/read"),
     "lib/client/older": FORMATS | below("lib", "governance/policy client client/read"),
     "lib/client/recorder": FORMATS | below("lib", "client client/read"),
     "lib/client/workflow": FORMATS | below("lib", "artifact governance/policy client client/documents client/read client/recorder"),
-    "lib/gate/enforcement": set(),
+    "lib/gate/enforcement": {"lib/governance/eligibility"},
     "lib/gate/replica": EVENT,
     "lib/gate/check": CLIENT | below("lib", "artifact governance/state client/read client/workflow gate/enforcement"),
     "lib/gate/watch": FORMATS | below("lib", "wire client gate/check gate/enforcement"),
@@ -125,7 +125,8 @@ MAY["tools/verifier"] = LIB | below("lib", "cli output auditor/status auditor/ve
 MAY["tests"] = set(MAY)
 
 # The files that belong to another layer than their folder.
-PART_OF = {"lib/client/older/eligibility": "lib/client", "lib/client/older/validity": "lib/client/read"}
+PART_OF = {"lib/client/older/eligibility": "lib/client", "lib/client/older/validity": "lib/client/read",
+           "lib/client/older/wording": "lib/client"}
 
 # The ledger's core knows nothing of models. Whatever MAY allows, it includes only itself and the headers of CORE_USES.
 CORE = below("lib", "base program crypto store wire http_server") | below("lib/formats", "merkle state_tree note")

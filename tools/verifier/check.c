@@ -16,12 +16,14 @@
 #include "base/text/decimal.h"
 #include "base/text/duration.h"
 #include "base/text/text.h"
+#include "client/older/wording.h"
 #include "client/workflow/register/folder.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
 #include "formats/receipt/receipt.h"
 #include "gate/check/gate_internal.h"
 #include "gate/check/known_stops.h"
+#include "governance/eligibility/cause.h"
 
 enum { ROUNDS_STALE = 3 }; /* another node or server may have a newer proof */
 
@@ -85,7 +87,8 @@ static json_t *exchange(json_t *request)
 /* The server's unverified answer. The answer comes first, so that a pointer can be cast. */
 struct response {
     struct tally_answer answer;
-    json_t *json; /* owns the texts */
+    json_t *json;        /* owns the texts */
+    struct arena *arena; /* owns those of a cause that an older server gave only as text */
 };
 
 static void free_response(const void *answer)
@@ -93,6 +96,7 @@ static void free_response(const void *answer)
     struct response *response = (struct response *)answer;
 
     json_decref(response->json);
+    arena_close(response->arena);
     free(response);
 }
 
@@ -100,6 +104,24 @@ static bool is_answer(long long status)
 {
     return status == TALLY_OK || (status >= TALLY_E_NOT_APPROVED && status <= TALLY_E_ABSENT) ||
            (status >= TALLY_E_WITHDRAWN && status <= TALLY_E_WARNING);
+}
+
+static enum tally_err read_cause(const json_t *answer, struct response *response)
+{
+    const json_t *cause = json_object_get(answer, "cause");
+    struct tally_cause *to = &response->answer.cause;
+
+    if (cause == NULL) {
+        const enum tally_err err = arena_open(0, &response->arena);
+
+        return err == TALLY_OK ? wording_read_causes(response->arena, &response->answer) : err;
+    }
+    *to = cause_of_kind(out_text_in(cause, "kind"));
+    to->record = (uint64_t)out_number_in(cause, "record");
+    to->subject = out_text_in(cause, "subject");
+    to->deadline_ms = (uint64_t)out_number_in(cause, "deadline_ms");
+    to->suite = out_text_in(cause, "suite");
+    return TALLY_OK;
 }
 
 /* The caller frees *ret_reply even after an error. */
@@ -131,7 +153,7 @@ static enum tally_err ask_host(const struct check *check, const struct tally_que
         .base.subject = "",
     };
     memcpy(response->answer.check.manifest_root, root.bytes, sizeof root.bytes);
-    return TALLY_OK;
+    return read_cause(answer, response);
 }
 
 /* ---- one question ------------------------------------------------------------------------ */
@@ -154,6 +176,7 @@ static void make_unregistered(const struct tally_question *question, struct gate
     struct tally_answer *answer = &((struct response *)reply->answer)->answer;
 
     answer->reason = "unknown";
+    answer->cause = cause_of_kind(answer->reason);
     answer->check.answer = TALLY_E_ABSENT;
     answer->check.why = "this artifact was never registered as a version";
     answer->check.version = "";

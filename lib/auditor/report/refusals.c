@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "auditor/status/answer.h"
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -49,7 +50,8 @@ static void note_answer(struct refusals *refusals, const char *key,
     const struct row_refusal refusal = {.from_ms = change->time_ms,
                                         .until_ms = UINT64_MAX,
                                         .reason = region_strdup(region, answer->reason),
-                                        .why = region_strdup(region, answer->check.why)};
+                                        .why = region_strdup(region, answer->check.why),
+                                        .cause = answer_keep_cause(region, &answer->cause)};
 
     REGION_APPEND(region, history->items, history->count, refusal);
 }

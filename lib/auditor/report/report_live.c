@@ -56,6 +56,7 @@ struct live_row {
         const char *serving;    /* how it serves: tally_serving_how_name() */
         enum may_run may_run;
         const char *reason, *why, *warning; /* as in struct tally_answer */
+        struct tally_cause cause;
         struct row_warnings warnings;
         uint64_t valid_until_ms; /* 0: the answer has no known end */
     } answer;
@@ -84,6 +85,7 @@ static const struct row_column columns[] = {
     {"valid_until", TIME_AT(struct live_row, answer.valid_until_ms)},
     {"warnings", WARNINGS_AT(struct live_row, answer.warnings)},
     {"replicas", TEXT_AT(struct live_row, observed.replicas)},
+    {"cause", CAUSE_AT(struct live_row, answer.cause)},
 };
 static const struct row_layout layout = {ROW_LAYOUT(struct live_row, columns), .head_count = 6};
 
@@ -214,7 +216,8 @@ static struct live_answer answer_of(const struct served *item,
         .reason = answer->reason,
         .why = answer->check.why,
         .warning = answer->check.warning,
-        .warnings = {answer->warnings_count, answer->warnings},
+        .warnings = {answer->warnings_count, answer->warnings, answer->warning_causes},
+        .cause = answer->cause,
         .valid_until_ms = answer->valid_until_ms,
     };
 }

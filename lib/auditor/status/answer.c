@@ -12,11 +12,13 @@
 #include "base/os/clock.h"
 #include "base/text/duration.h"
 #include "base/text/text.h"
+#include "client/read/cause_json.h"
 #include "crypto/hash.h"
 #include "formats/event/hosted.h"
 #include "gate/check/result.h"
 #include "governance/proof/status_members.h"
 #include "output/out.h"
+#include "program/region.h"
 
 static const struct answer_extras no_extras;
 
@@ -40,6 +42,18 @@ static bool asks_any_prompt(const struct tally_question *question)
     return asks_hosted(question) && hash_equal(&question->weights[HOSTED_ASKS_FILES], &any);
 }
 
+struct tally_cause answer_keep_cause(struct region *region, const struct tally_cause *cause)
+{
+    struct tally_cause kept = *cause;
+
+    kept.kind = region_strdup(region, cause->kind);
+    kept.subject = region_strdup(region, cause->subject);
+    kept.suite = region_strdup(region, cause->suite);
+    kept.runs_on = region_strdup(region, cause->runs_on);
+    kept.unmet = region_strdup(region, cause->unmet);
+    return kept;
+}
+
 /* ---- JSON ---- */
 
 static json_t *input_json(const struct tally_input *input)
@@ -53,13 +67,9 @@ json_t *answer_warnings_json(const struct tally_answer *answer)
 {
     json_t *warnings = json_array();
 
-    for (size_t i = 0; i < answer->warnings_count; i++) {
-        const struct tally_warning *warning = &answer->warnings[i];
-
-        warnings = out_extended(warnings, json_pack("{s:s, s:s, s:o}", "type", warning->type,
-                                                    "text", warning->text, "index",
-                                                    out_json_number(warning->index)));
-    }
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        warnings = out_extended(
+            warnings, cause_warning_json(&answer->warnings[i], &answer->warning_causes[i]));
     return warnings;
 }
 
@@ -72,11 +82,11 @@ json_t *answer_add_json(json_t *object, const struct tally_answer *answer)
     for (size_t i = 0; i < answer->inputs_count; i++)
         inputs = out_extended(inputs, input_json(&answer->inputs[i]));
     json_t *members = json_pack(
-        "{s:i, s:s, s:s, s:s, s:o, s:s, s:o, s:o, s:o, s:o, s:b, s:s, s:s*}", "status",
-        (int)answer->check.answer, "reason", answer->reason, "why", answer->check.why,
-        "warning", answer->check.warning, "warnings", warnings, "model", answer->model, "base",
-        input_json(&answer->base), "inputs", inputs, "valid_until",
-        out_json_time_or_null(end_ms), "valid_until_ms",
+        "{s:i, s:s, s:o, s:s, s:s, s:o, s:s, s:o, s:o, s:o, s:o, s:b, s:s, s:s*}", "status",
+        (int)answer->check.answer, "reason", answer->reason, "cause",
+        cause_json(&answer->cause), "why", answer->check.why, "warning", answer->check.warning,
+        "warnings", warnings, "model", answer->model, "base", input_json(&answer->base),
+        "inputs", inputs, "valid_until", out_json_time_or_null(end_ms), "valid_until_ms",
         end_ms == 0 ? json_null() : out_json_number(end_ms), "automatic", automatic, "recipe",
         automatic ? answer->recipe : "", "hosted", text_or_null(answer->hosted));
 

@@ -10,6 +10,7 @@
 #include "output/output.h"
 
 struct json_t;
+struct region;
 
 /* What a command knows about an answer beyond the gate's result. */
 struct answer_extras {
@@ -42,6 +43,8 @@ struct json_t *answer_json(const struct tally_gate_result *found,
 struct json_t *answer_add_json(struct json_t *object, const struct tally_answer *answer);
 /* Returns only the warnings, as a new array; NULL if memory runs out. */
 struct json_t *answer_warnings_json(const struct tally_answer *answer);
+/* Copies a cause and its strings into the region. */
+struct tally_cause answer_keep_cause(struct region *region, const struct tally_cause *cause);
 /* Prints one warning on a line, with `prefix` before its text. */
 void answer_print_warning(struct output *output, const char *label, const char *prefix,
                           const char *type, const char *text);

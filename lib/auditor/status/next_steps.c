@@ -11,6 +11,7 @@
 #include "auditor/status/nearness.h"
 #include "auditor/status/remedies.h"
 #include "base/text/text.h"
+#include "client/older/wording.h"
 #include "client/read/catalog.h"
 #include "client/read/demands.h"
 #include "client/read/search.h"
@@ -198,20 +199,6 @@ static enum tally_err set_record(const struct next_steps_query *query, uint64_t 
     return set_payload(values, event, query->arena);
 }
 
-/* A no names its record only in its text. Users' text, such as the name of a metric, comes
- * before the last mention. Returns 0 if there is none, as below feature level 4. */
-static uint64_t record_in(const char *text)
-{
-    static const char mention[] = " (record ";
-    uint64_t index = 0;
-
-    while ((text = strstr(text, mention)) != NULL) {
-        text += strlen(mention);
-        index = strtoull(text, NULL, 10);
-    }
-    return index;
-}
-
 /* ---- the stage of a new approval ---- */
 
 static void set_needed_result(json_t *values, const struct policy_evidence_need *need)
@@ -256,7 +243,7 @@ static enum tally_err choose_stage(struct plan *plan, const struct demands *dema
     if (err != TALLY_OK) return err;
     if (renewable && demands->finding != NULL) {
         plan->stage = "outside_finding";
-        return set_record(query, record_in(demands->finding), plan->stage_values);
+        return set_record(query, wording_record(demands->finding), plan->stage_values);
     }
     if (renewable && demands->evidence != NULL) {
         plan->stage = "needs_result";
@@ -378,7 +365,7 @@ static enum tally_err add_cause(struct plan *plan, struct cause cause)
 static enum tally_err add_refusal(struct plan *plan)
 {
     const struct tally_answer *answer = plan->answer;
-    const struct cause reason = {answer->reason, .index = record_in(answer->check.why)};
+    const struct cause reason = {answer->reason, .index = answer->cause.record};
     const bool approvable = answer->check.answer == TALLY_E_NOT_APPROVED &&
                             ends_by_approval(reason.word) && !plan->query->is_archived;
     enum tally_err err = approvable ? add_cause(plan, reason) : TALLY_OK;
@@ -424,13 +411,10 @@ static enum tally_err add_yes(struct plan *plan)
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; i < answer->warnings_count && err == TALLY_OK; i++) {
-        const struct tally_warning *warning = &answer->warnings[i];
-        const char *last_word = strrchr(warning->text, ' ');
-        struct cause cause = {warning->type, .index = warning->index};
+        const struct tally_cause *warning = &answer->warning_causes[i];
 
-        if (last_word != NULL && strstr(warning->text, "; this version runs on ") != NULL)
-            cause.runs_on = last_word + 1;
-        err = add_cause(plan, cause);
+        err = add_cause(plan, (struct cause){warning->kind, .index = warning->record,
+                                             .runs_on = text_or_null(warning->runs_on)});
     }
     if (err == TALLY_OK) err = add_expiry(plan);
     if (err != TALLY_OK || plan->stage != NULL || plan->query->is_archived) return err;

@@ -13,6 +13,7 @@
 #include "client/read/history.h"
 #include "client/read/search.h"
 #include "formats/event/event_types.h"
+#include "governance/eligibility/cause.h"
 #include "governance/eligibility/mismatch.h"
 #include "ledger/views/serving.h"
 
@@ -94,17 +95,22 @@ static enum tally_err mark_mismatch(const struct listing *listing, const struct 
     struct tally_answer *answer = region_alloc(region, sizeof *answer);
 
     *answer = *entry->item.answer;
+    const enum tally_err err =
+        mismatch_warn(entry->item.subject, served, region_arena(region), answer);
+
+    if (err != TALLY_OK) return err;
     if (listing->strict && overview_may_run(entry)) {
         answer->check.answer = TALLY_E_WARNING;
         answer->check.why = region_printf(
             region, "%s is approved, but it has a warning, which fails a strict check",
             serving_version(&entry->item));
         answer->reason = "warning";
+        answer->cause = cause_of_strict(&answer->warning_causes[0]);
         answer->valid_until_ms = 0;
     }
     entry->item.answer = answer;
     entry->differs = true;
-    return mismatch_warn(entry->item.subject, served, region_arena(region), answer);
+    return TALLY_OK;
 }
 
 static enum tally_err mark_mismatches(struct tally_client *client,

@@ -137,15 +137,6 @@ static void section_add(struct section *section, struct mention mention, struct 
     REGION_APPEND(region, section->mentions, section->mentions_count, mention);
 }
 
-/* An answer names the record that causes a no only in its explanation. */
-static uint64_t record_in(const char *why)
-{
-    static const char prefix[] = "(record ";
-    const char *at = strstr(why, prefix);
-
-    return at == NULL ? 0 : strtoull(at + strlen(prefix), NULL, 10);
-}
-
 static const char *record_key(const struct mention *mention, struct region *region)
 {
     return region_printf(region, "%s %llu", mention->type, (unsigned long long)mention->index);
@@ -292,7 +283,7 @@ static void sort_entry(const struct overview_entry *entry, uint64_t now_ms,
 
     if (is_stopped)
         section_add(&sections[STOPPED],
-                    (struct mention){item, answer->reason, why, record_in(why)}, region);
+                    (struct mention){item, answer->reason, why, answer->cause.record}, region);
     for (size_t i = 0; i < answer->warnings_count; i++) {
         const struct tally_warning *warning = &answer->warnings[i];
         const bool differs = strcmp(warning->type, "not_deployed") == 0;

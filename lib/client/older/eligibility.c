@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "client/older/wording.h"
 #include "client/perform.h"
 
 enum tally_err older_answer(struct tally_check_result check, struct arena *arena,
@@ -20,7 +21,7 @@ enum tally_err older_answer(struct tally_check_result check, struct arena *arena
                                         .same_weights = "",
                                         .recipe = "",
                                         .hosted = ""};
-    return TALLY_OK;
+    return wording_read_causes(arena, ret_answer);
 }
 
 static enum tally_err answer_of_live(const struct tally_live_endpoint *from, uint64_t size,

@@ -13,6 +13,7 @@
 #include "client/read/search.h"
 #include "formats/event/event_values.h"
 #include "formats/record/serving_position.h"
+#include "governance/eligibility/cause.h"
 #include "governance/policy/policy_words.h"
 
 struct reading {
@@ -280,6 +281,7 @@ enum tally_err catalog_put_answer(struct catalog_state *state,
     enum tally_err err = keep(arena, word_of(state, answer), &state->word);
 
     if (err == TALLY_OK) err = keep(arena, answer->check.why, &state->why);
+    if (err == TALLY_OK) err = cause_copy(arena, answer->cause, &state->cause);
     state->may_run = answer->check.answer == TALLY_OK;
     return err;
 }

@@ -42,6 +42,7 @@ struct catalog_state {
     const char *word;
     bool may_run;    /* the answer is a yes */
     const char *why; /* the text of the answer */
+    struct tally_cause cause;
     struct catalog_serving *serving;
     size_t serving_count;
     bool has_request, has_rejection;

@@ -6,6 +6,7 @@
 #include "base/fail.h"
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
+#include "client/read/cause_json.h"
 #include "formats/event/event.h"
 
 /* These two add a value and release it. If memory runs out, they release the container and set
@@ -81,6 +82,7 @@ json_t *catalog_state_json(const struct catalog_state *state)
     if (state->word != NULL) {
         put(&object, "state", json_string(state->word));
         put(&object, "may_run", json_boolean(state->may_run));
+        put(&object, "cause", cause_json(&state->cause));
         put(&object, "why", json_string(state->why));
     }
     return object;

@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "base/text/text.h"
 #include "client/older/eligibility.h"
+#include "client/older/wording.h"
 #include "client/rpc/binding.h"
 #include "client/rpc/proto.h"
 #include "client/rpc/rpc.h"
@@ -274,6 +275,14 @@ static const struct binding_row answer_warning_rows[] = {
     U64(WARNING, index, index),
 };
 
+#define ORIGIN Tally__Cause, struct tally_cause
+static const struct binding_row cause_rows[] = {
+    TEXT(ORIGIN, kind, kind),       U64(ORIGIN, record, record),
+    TEXT(ORIGIN, subject, subject), U64(ORIGIN, deadline_ms, deadline_ms),
+    TEXT(ORIGIN, suite, suite),     TEXT(ORIGIN, runs_on, runs_on),
+    TEXT(ORIGIN, unmet, unmet),
+};
+
 static ProtobufCBinaryData data_of(struct tally_contents contents)
 {
     return (ProtobufCBinaryData){contents.count * TALLY_HASH_BYTES, (uint8_t *)contents.keys};
@@ -309,6 +318,9 @@ static enum tally_err take_answer(const void *message, void *value,
     to->contents = contents_of(from->contents);
     to->base_contents = contents_of(from->base_contents);
     if (from->base_model == NULL) to->base.subject = "";
+    if (from->cause == NULL) return wording_read_causes(reader->arena, to);
+    if (from->n_warning_causes != from->n_warnings)
+        return binding_invalid(reader, "the answer does not have one cause for each warning");
     return TALLY_OK;
 }
 
@@ -332,11 +344,14 @@ static const struct binding_row check_response_rows[] = {
     TEXT(ANSWER, model, model),
     NESTED(ANSWER, base_model, base, INPUT, answer_input),
     NESTED_LIST(ANSWER, inputs, inputs, inputs_count, INPUT, answer_input),
+    /* The two lists share their count, which the row of `warnings` sets last. */
+    NESTED_LIST(ANSWER, warning_causes, warning_causes, warnings_count, ORIGIN, cause),
     NESTED_LIST(ANSWER, warnings, warnings, warnings_count, WARNING, answer_warning),
     TEXT(ANSWER, same_weights, same_weights),
     TEXT(ANSWER, recipe, recipe),
     HASH_OR_ZEROS(ANSWER, behaviour, behaviour.bytes, "a behaviour key"),
     TEXT(ANSWER, hosted, hosted),
+    NESTED(ANSWER, cause, cause, ORIGIN, cause),
     {BINDING_CUSTOM, .fill = fill_answer, .take = take_answer},
 };
 

@@ -24,6 +24,7 @@
 #include "gate/check/gate.h"
 #include "gate/check/gate_internal.h"
 #include "gate/check/kept.h"
+#include "governance/eligibility/cause.h"
 
 /* ---- comparing a folder with its registration ------------------------------------------ */
 
@@ -435,10 +436,11 @@ static const char from_files[] = "this no follows from the files, and not from t
 /* Turns the ledger's yes into a no. Its proof is dropped, because it still verifies as a
  * yes. */
 static void overrule(struct gate_result *result, enum tally_err no, const char *reason,
-                     const char *unverified)
+                     struct tally_cause cause, const char *unverified)
 {
     result->answer.check.answer = no;
     result->answer.reason = reason;
+    result->answer.cause = cause;
     result->answer.valid_until_ms = 0;
     result->public.proof = (struct tally_bytes){0};
     gate_result_doubt(result, no, unverified);
@@ -465,7 +467,8 @@ static enum tally_err judge_behaviour(struct gate_result *result,
                    "artifact's results",
                    answer->check.version);
     answer->check.why = arena_strdup(result->arena, text.text);
-    overrule(result, TALLY_E_NOT_APPROVED, "wrong_behaviour", from_files);
+    overrule(result, TALLY_E_NOT_APPROVED, "wrong_behaviour",
+             cause_of_version(answer, "wrong_behaviour"), from_files);
     return answer->check.why == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
@@ -477,26 +480,24 @@ static void judge_hosted(struct gate_result *result, const struct tally_hash *di
     if (!gate_is_yes(result) || hosted_is_answered(digests, answer->hosted)) return;
     answer->check.why = "the approved version was not registered as this hosted model";
     overrule(result, TALLY_E_NOT_APPROVED, "not_approved",
+             cause_of_version(answer, CAUSE_OTHER_VERSION),
              "the node's yes was for another artifact");
 }
 
 /* ---- a strict check -------------------------------------------------------------------- */
 
-static enum tally_err add_warning(struct gate_result *result, const char *type,
+static enum tally_err add_warning(struct gate_result *result, struct tally_cause cause,
                                   const char *text)
 {
     struct tally_answer *answer = &result->answer;
-    struct tally_warning *warnings =
-        arena_zalloc(result->arena, answer->warnings_count + 1, sizeof *warnings);
     const char *kept = arena_strdup(result->arena, text);
 
-    if (warnings == NULL || kept == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < answer->warnings_count; i++) warnings[i] = answer->warnings[i];
-    warnings[answer->warnings_count++] = (struct tally_warning){.type = type, .text = kept};
-    answer->warnings = warnings;
+    if (kept == NULL || cause_add_warning(result->arena, cause, kept, answer) != TALLY_OK)
+        return TALLY_E_NO_MEMORY;
     answer->check.why = "the artifact is approved, but its files fail a strict check";
-    answer->check.warning = warnings[0].text;
-    overrule(result, TALLY_E_WARNING, "warning", from_files);
+    answer->check.warning = answer->warnings[0].text;
+    overrule(result, TALLY_E_WARNING, "warning", cause_of_strict(&answer->warning_causes[0]),
+             from_files);
     return TALLY_OK;
 }
 
@@ -513,10 +514,11 @@ static enum tally_err judge_folder(struct gate_result *result, const struct gate
                        "'tally adapter root'",
                        subject, folder->omitted, folder->omitted == 1 ? "" : "s",
                        folder->invented);
-        err = add_warning(result, "wrong_weight_digests", text.text);
+        err = add_warning(result, CAUSE("wrong_weight_digests", 0, .subject = subject),
+                          text.text);
     }
     if (err != TALLY_OK || gate_require_covered(folder->files, &text) == TALLY_OK) return err;
-    return add_warning(result, "unchecked_file", text.text);
+    return add_warning(result, CAUSE("unchecked_file", 0, .subject = subject), text.text);
 }
 
 /* ---- the call -------------------------------------------------------------------------- */

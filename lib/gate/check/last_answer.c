@@ -19,10 +19,12 @@
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/older/wording.h"
 #include "crypto/hash.h"
 #include "formats/receipt/receipt.h"
 #include "gate/check/layers.h"
 #include "gate/enforcement/assessment.h"
+#include "governance/eligibility/cause.h"
 
 enum { RECORD_SIZE_MAX = 8192, NAME_SIZE = 32 };
 
@@ -51,6 +53,7 @@ struct last_answer last_answer_of(const struct tally_gate *gate,
                              .scope = scope_of(answer),
                              .size = min_u64(answer->check.size, INT64_MAX),
                              .time_ms = clock_wall_ms(),
+                             .withdrawn = cause_is_withdrawal(answer),
                              .with_files = result->question->weights_count > 0};
 
     copy_text(to.reason, sizeof to.reason, answer->reason);
@@ -78,11 +81,12 @@ struct last_answer last_answer_of_error(enum tally_err err, const char *why)
 static char *encode(const struct last_answer *answer)
 {
     json_t *json = json_pack(
-        "{si si ss ss ss sI sI sI sI sb}", "code", (int)answer->code, "scope",
+        "{si si ss ss ss sI sI sI sI sb sb}", "code", (int)answer->code, "scope",
         (int)answer->scope, "reason", answer->reason, "environment", answer->environment, "why",
         answer->why.text, "size", (json_int_t)answer->size, "recovered_ms",
         (json_int_t)answer->recovered_ms, "time_ms", (json_int_t)answer->time_ms,
-        "valid_until_ms", (json_int_t)answer->valid_until_ms, "with_files", answer->with_files);
+        "valid_until_ms", (json_int_t)answer->valid_until_ms, "with_files", answer->with_files,
+        "withdrawn", answer->withdrawn);
     char *text = json_tree_text(json, JSON_INDENT(2));
 
     json_decref(json);
@@ -107,6 +111,9 @@ static bool decode(const json_t *json, struct last_answer *to)
     copy_text(to->reason, sizeof to->reason, out_text_in(json, "reason"));
     copy_text(to->environment, sizeof to->environment, out_text_in(json, "environment"));
     copy_text(to->why.text, sizeof to->why.text, out_text_in(json, "why"));
+    to->withdrawn = json_object_get(json, "withdrawn") != NULL
+                        ? out_true_in(json, "withdrawn")
+                        : wording_is_withdrawal(to->code, to->why.text);
     return true;
 }
 
@@ -329,8 +336,11 @@ static struct tally_assessment assess_stop(const struct last_answer *stop)
     if (stop->code == TALLY_OK) return assessment_of_expiry(stop->valid_until_ms);
     tally_diag_set(&why, "the cache has a no of %s: %s", OUT_TIME_S(stop->time_ms / 1000),
                    stop->why.text);
-    return assessment_of_no(stop->code, stop->reason, why.text,
-                            stop->size == INT64_MAX ? 0 : stop->size);
+    struct tally_assessment no = assessment_of_no(stop->code, stop->reason, why.text,
+                                                  stop->size == INT64_MAX ? 0 : stop->size);
+
+    no.withdrawn = stop->withdrawn;
+    return no;
 }
 
 static struct tally_assessment assess_records(const struct records *records)

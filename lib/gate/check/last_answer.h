@@ -34,6 +34,7 @@ struct last_answer {
     uint64_t size, recovered_ms; /* its place in the ledger's history, as far as it is known */
     uint64_t time_ms;            /* of the proof of a yes, or when a no was seen */
     uint64_t valid_until_ms;     /* of a yes, or 0 */
+    bool withdrawn;              /* as in struct tally_assessment */
     bool with_files;             /* the files, or their digests, took part in the answer */
 };
 

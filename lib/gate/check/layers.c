@@ -9,7 +9,7 @@
 #include "crypto/hash.h"
 #include "formats/event/content_key.h"
 #include "formats/event/prompts.h"
-#include "governance/eligibility/withdrawal_text.h"
+#include "governance/eligibility/cause.h"
 
 static bool is_weights(const struct tally_manifest_file *file)
 {
@@ -111,23 +111,13 @@ bool layers_is_stop(enum tally_err code, const char *reason)
            text_same(reason, "wrong_behaviour");
 }
 
-/* For a verified answer, this library computes the text from the proof. The second text is that
- * of a withdrawal that only the weight digests of the question reveal. */
-static bool is_withdrawal(enum tally_err code, const char *why)
-{
-    return code == TALLY_E_NOT_APPROVED && (strstr(why, WITHDRAWAL_TEXT) != NULL ||
-                                            strstr(why, " was withdrawn (record ") != NULL);
-}
-
 bool layers_answer_stops(const struct tally_answer *answer)
 {
-    return layers_is_stop(answer->check.answer, answer->reason) ||
-           is_withdrawal(answer->check.answer, answer->check.why);
+    return layers_is_stop(answer->check.answer, answer->reason) || cause_is_withdrawal(answer);
 }
 
 bool layers_assessment_stops(const struct tally_assessment *assessment)
 {
     return assessment->outcome == TALLY_OUTCOME_NO &&
-           (layers_is_stop(assessment->code, assessment->reason) ||
-            is_withdrawal(assessment->code, assessment->why.text));
+           (layers_is_stop(assessment->code, assessment->reason) || assessment->withdrawn);
 }

@@ -227,52 +227,62 @@ bool gate_predates_trust_file(const struct trust_chain *chain, const struct gate
            receipt_recovered_ms(receipt) == trust_chain_recovered_ms(chain);
 }
 
+/* The node may be of another release, so its text for a proven warning can differ. One that
+ * predates the types of warnings is recognised by its text alone. */
 static bool has_warning(const struct tally_answer *answer, const struct tally_warning *warning)
 {
-    for (size_t i = 0; i < answer->warnings_count; i++)
-        if (strcmp(answer->warnings[i].type, warning->type) == 0 &&
-            strcmp(answer->warnings[i].text, warning->text) == 0)
+    for (size_t i = 0; i < answer->warnings_count; i++) {
+        const struct tally_warning *known = &answer->warnings[i];
+
+        if (strcmp(known->type, warning->type) == 0 && known->index == warning->index)
             return true;
+        if (strcmp(known->text, warning->text) == 0) return true;
+    }
     return false;
 }
 
-/* A node may add warnings, but not replace a proven one. */
-static bool keeps_warnings(const struct tally_answer *reply, const struct tally_answer *proven)
+/* A node may add warnings, but it replaces neither a proven one nor its cause. The text that
+ * joins the node's warnings is not used, because it may be cut. */
+static enum tally_err add_warnings(struct arena *arena, const struct tally_answer *reply,
+                                   struct tally_answer *proven)
 {
-    for (size_t i = 0; i < proven->warnings_count; i++)
-        if (!has_warning(reply, &proven->warnings[i])) return false;
-    return true;
-}
+    const size_t proven_count = proven->warnings_count,
+                 most = proven_count + reply->warnings_count;
+    struct tally_warning *warnings = arena_zalloc(arena, most, sizeof *warnings);
+    struct tally_cause *causes = arena_zalloc(arena, most, sizeof *causes);
+    size_t count = 0, size = 1;
 
-/* The node's own text is not used, because it may be cut, or omit a proven warning. Returns
- * NULL without memory. */
-static const char *join_warnings(const struct tally_answer *reply, struct arena *arena)
-{
-    size_t size = 1;
+    if (warnings == NULL || causes == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < most; i++) {
+        const bool is_proven = i < proven_count;
+        const struct tally_answer *from = is_proven ? proven : reply;
+        const size_t at = is_proven ? i : i - proven_count;
 
-    for (size_t i = 0; i < reply->warnings_count; i++)
-        size += strlen("; ") + strlen(reply->warnings[i].text);
+        if (!is_proven && has_warning(proven, &from->warnings[at])) continue;
+        warnings[count] = from->warnings[at];
+        causes[count++] = from->warning_causes[at];
+        size += strlen("; ") + strlen(from->warnings[at].text);
+    }
     char *joined = arena_alloc(arena, size);
 
-    if (joined == NULL) return NULL;
+    if (joined == NULL) return TALLY_E_NO_MEMORY;
     struct text text = text_begin(joined, size);
 
-    for (size_t i = 0; i < reply->warnings_count; i++)
-        text_put(&text, "%s%s", i == 0 ? "" : "; ", reply->warnings[i].text);
-    return joined;
+    for (size_t i = 0; i < count; i++)
+        text_put(&text, "%s%s", i == 0 ? "" : "; ", warnings[i].text);
+    proven->warnings = warnings;
+    proven->warning_causes = causes;
+    proven->warnings_count = count;
+    proven->check.warning = joined;
+    return TALLY_OK;
 }
 
 void gate_result_add_details(struct gate_result *result, struct gate_reply *reply)
 {
     const struct tally_answer *from = reply->answer;
     struct tally_answer *to = &result->answer;
-    const char *joined = keeps_warnings(from, to) ? join_warnings(from, result->arena) : NULL;
 
-    if (joined != NULL) {
-        to->warnings = from->warnings;
-        to->warnings_count = from->warnings_count;
-        to->check.warning = joined;
-    }
+    (void)add_warnings(result->arena, from, to); /* without memory, the proven ones remain */
     if (from->valid_until_ms != 0 &&
         (to->valid_until_ms == 0 || from->valid_until_ms < to->valid_until_ms))
         to->valid_until_ms = from->valid_until_ms;

@@ -6,6 +6,7 @@
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
+#include "governance/eligibility/cause.h"
 
 enum {
     OUTAGE_VALID_MS = 10 * 60 * 1000,
@@ -83,9 +84,13 @@ struct tally_assessment assessment_of_result(const struct tally_gate_result *res
 {
     const struct tally_answer *answer = result->answer;
 
-    if (answer->check.answer != TALLY_OK)
-        return assessment_of_no(answer->check.answer, answer->reason, answer->check.why,
-                                answer->check.size);
+    if (answer->check.answer != TALLY_OK) {
+        struct tally_assessment no = assessment_of_no(answer->check.answer, answer->reason,
+                                                      answer->check.why, answer->check.size);
+
+        no.withdrawn = cause_is_withdrawal(answer);
+        return no;
+    }
     return (struct tally_assessment){.outcome = TALLY_OUTCOME_YES,
                                      .size = answer->check.size,
                                      .confirmed_ms = clock_wall_ms() -

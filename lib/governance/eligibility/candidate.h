@@ -11,6 +11,7 @@ struct candidate {
     struct verdict verdict; /* its version is NULL if no version has the artifact */
     bool fits;              /* the version matches the question */
     enum reason reason;
+    struct tally_cause cause; /* its strings may be NULL */
     const char *why;
     struct warnings warnings;
     struct tally_check_result check; /* only the fields that describe the approval are set */

@@ -383,6 +383,14 @@ uint32_t concerns_reasons(const struct concerns *concerns, uint64_t time_ms, boo
     return reasons;
 }
 
+struct tally_cause concern_cause(const struct concern *concern, const char *kind)
+{
+    const struct finding *finding = concern->finding;
+
+    return CAUSE(kind, finding->index, .subject = finding->subject,
+                 .suite = finding->kind == FINDING_FAILURE ? finding->label : NULL);
+}
+
 /* ---- texts ----------------------------------------------------------------------------- */
 
 /* What happened to the item, as the predicate of a sentence. */

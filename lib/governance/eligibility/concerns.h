@@ -4,6 +4,7 @@
 #ifndef ELIGIBILITY_CONCERNS_H
 #define ELIGIBILITY_CONCERNS_H
 
+#include "governance/eligibility/cause.h"
 #include "governance/eligibility/current_findings.h"
 #include "governance/eligibility/inquiry.h"
 #include "governance/eligibility/provenance.h"
@@ -209,6 +210,8 @@ uint32_t concern_effect(const struct inquiry *inquiry, const struct terms *terms
 bool concerns_bind(const struct concerns *concerns, const struct finding *finding);
 /* The reasons of all concerns that are in effect, or only of the binding ones. */
 uint32_t concerns_reasons(const struct concerns *concerns, uint64_t time_ms, bool binding_only);
+/* The record of the concern, as a cause of this kind. It borrows from the finding. */
+struct tally_cause concern_cause(const struct concern *concern, const char *kind);
 /* Describe the concern, as in "base/llama, which it is built from, is revoked (record 12)". */
 const char *concern_text(struct inquiry *inquiry, const struct concerns *concerns,
                          const struct concern *concern);

@@ -34,9 +34,10 @@
  * the inquiry's arena; errors are those of the entries. */
 
 struct unlisted {
-    enum reason reason;      /* REASON_NONE: the version may still run */
-    const char *why;         /* set with any other reason */
-    uint64_t valid_until_ms; /* 0: no end is known */
+    enum reason reason;       /* REASON_NONE: the version may still run */
+    struct tally_cause cause; /* set with any other reason */
+    const char *why;          /* likewise */
+    uint64_t valid_until_ms;  /* 0: no end is known */
 };
 
 static enum tally_err find_keys(struct arena *arena,
@@ -93,12 +94,14 @@ static void find_reason(struct inquiry *inquiry, const struct verdict *listed,
     const enum reason reason = reason_first(verdict->reasons & ~listed->reasons);
 
     if (reason < unlisted->reason)
-        *unlisted = (struct unlisted){reason, verdict_text(inquiry, verdict, reason), 0};
+        *unlisted = (struct unlisted){reason, verdict_cause(verdict, reason),
+                                      verdict_text(inquiry, verdict, reason), 0};
     for (uint32_t i = 0; i < verdict->concerns.count; i++) {
         const struct concern *concern = &verdict->concerns.items[i];
 
         if (concern->reason >= unlisted->reason || !was_escaped(listed, concern)) continue;
         unlisted->reason = concern->reason;
+        unlisted->cause = concern_cause(concern, reason_word(concern->reason));
         unlisted->why = concern_text(inquiry, &verdict->concerns, concern);
     }
     if (unlisted->reason != REASON_NONE)
@@ -148,6 +151,9 @@ static enum tally_err find_withdrawal(struct inquiry *inquiry, const struct verd
         if (registration_behaves_differently(&other, &listed->registration)) continue;
         inquiry_note(inquiry, finding->index);
         unlisted->reason = REASON_NOT_APPROVED;
+        unlisted->cause =
+            CAUSE(CAUSE_APPROVAL_WITHDRAWN, finding->index, .subject = finding->subject);
+        /* Released gates recognise a withdrawal by this text, so it must not change. */
         unlisted->why = inquiry_text(
             inquiry, "the approval of %s was withdrawn (record %llu), and %s has its weights",
             finding->subject, (unsigned long long)finding->index, listed->version);
@@ -252,10 +258,12 @@ static const struct provenance_item *base_of(const struct verdict *verdict)
 }
 
 /* Turn a yes into a no, which has no warnings. */
-static void turn_down(struct candidate *candidate, enum reason reason, const char *why)
+static void turn_down(struct candidate *candidate, enum reason reason, struct tally_cause cause,
+                      const char *why)
 {
     ASSERT(reason != REASON_NONE);
     candidate->reason = reason;
+    candidate->cause = cause;
     candidate->why = why;
     candidate->warnings.count = 0;
 }
@@ -266,26 +274,29 @@ static void apply_conditions(struct inquiry *inquiry,
                              struct candidate *candidate)
 {
     const struct provenance_item *base = base_of(&candidate->verdict);
+    const char *version = candidate->verdict.version;
     char given[2 * TALLY_HASH_BYTES + 1];
 
     if (candidate->reason != REASON_NONE) return;
     if (question->hosted != NULL &&
         !hosted_is_answered(question->hosted, candidate->verdict.registration.hosted)) {
         turn_down(candidate, REASON_NOT_APPROVED,
-                  inquiry_text(inquiry, "%s was not registered as this hosted model",
-                               candidate->verdict.version));
+                  CAUSE(CAUSE_OTHER_VERSION, 0, .subject = version),
+                  inquiry_text(inquiry, "%s was not registered as this hosted model", version));
     } else if (question->base_root != NULL &&
                (base == NULL || !hash_equal(question->base_root, &base->registration.root))) {
         bytes_hex(question->base_root->bytes, TALLY_HASH_BYTES, given);
-        turn_down(
-            candidate, REASON_OTHER_BASE,
-            inquiry_text(inquiry, "%s is approved on %s, which differs from the given base %s",
-                         candidate->verdict.version, base == NULL ? "" : base->subject, given));
+        turn_down(candidate, REASON_OTHER_BASE,
+                  CAUSE(reason_word(REASON_OTHER_BASE), 0, .subject = version),
+                  inquiry_text(inquiry,
+                               "%s is approved on %s, which differs from the given base %s",
+                               version, base == NULL ? "" : base->subject, given));
     } else if (question->strict && candidate->warnings.count > 0) {
         candidate->reason = REASON_WARNING;
+        candidate->cause = cause_of_strict(&candidate->warnings.causes[0]);
         candidate->why = inquiry_text(
             inquiry, "%s is approved, but it has a warning, which fails a strict check",
-            candidate->verdict.version);
+            version);
     }
 }
 
@@ -328,7 +339,8 @@ enum tally_err candidate_qualify(struct inquiry *inquiry,
         err = judge_unlisted(inquiry, question, verdict, &candidate->warnings, &unlisted);
     if (err != TALLY_OK) return err;
     verdict->valid_until_ms = time_earlier(verdict->valid_until_ms, unlisted.valid_until_ms);
-    if (unlisted.reason != REASON_NONE) turn_down(candidate, unlisted.reason, unlisted.why);
+    if (unlisted.reason != REASON_NONE)
+        turn_down(candidate, unlisted.reason, unlisted.cause, unlisted.why);
     apply_conditions(inquiry, question, candidate);
     return TALLY_OK;
 }
@@ -343,12 +355,15 @@ static enum tally_err complete_candidate(struct inquiry *inquiry,
 
     if (err != TALLY_OK) return err;
     candidate->reason = reason_first(verdict->reasons);
+    candidate->cause = verdict_cause(verdict, candidate->reason);
     candidate->why = verdict_text(inquiry, verdict, candidate->reason);
-    if (!candidate->fits && candidate->reason == REASON_NOT_APPROVED)
+    if (!candidate->fits && candidate->reason == REASON_NOT_APPROVED) {
+        candidate->cause = CAUSE(CAUSE_OTHER_VERSION, 0, .subject = verdict->version);
         candidate->why = inquiry_text(
             inquiry,
             "not approved for this environment as %s; the artifact is registered as %s",
             question->version != NULL ? question->version : question->model, verdict->version);
+    }
     if (candidate->reason != REASON_NONE) return TALLY_OK;
     ASSERT(verdict->reasons == 0 && candidate->fits);
     warnings_of_recovery(inquiry, &candidate->warnings);
@@ -430,6 +445,7 @@ static enum tally_err judge_other(struct inquiry *inquiry, const char *first,
     }
     if (cause == NULL) return TALLY_OK;
     candidate->reason = cause->reason;
+    candidate->cause = concern_cause(cause, reason_word(cause->reason));
     candidate->why = concern_text(inquiry, &concerns, cause);
     return TALLY_OK;
 }
@@ -597,6 +613,7 @@ enum tally_err candidate_choose(struct inquiry *inquiry,
     enum tally_err err = content_get_current(inquiry->entries, &question->root, &artifact);
 
     *ret_best = (struct candidate){.reason = REASON_UNKNOWN,
+                                   .cause = cause_of_kind(reason_word(REASON_UNKNOWN)),
                                    .why = "this artifact was never registered as a version"};
     if (err != TALLY_OK) return err;
     const bool by_identifier = question->any_prompt || artifact.versions.count == 0;
@@ -658,7 +675,11 @@ static enum tally_err put_answer(struct inquiry *inquiry,
 {
     const struct verdict *verdict = &candidate->verdict;
     struct tally_check_result *check = &answer->check;
+    const enum tally_err err =
+        cause_copy(inquiry->entries->arena, candidate->cause, &answer->cause);
 
+    if (err != TALLY_OK) return err;
+    ASSERT((answer->cause.kind[0] == '\0') == (candidate->reason == REASON_NONE));
     *check = candidate->check;
     check->answer = outcomes[candidate->reason].code;
     check->why = candidate->why;
@@ -685,6 +706,7 @@ static enum tally_err put_answer(struct inquiry *inquiry,
     if (candidate->fits && verdict->registration.hosted != NULL)
         answer->hosted = verdict->registration.hosted;
     answer->warnings = candidate->warnings.items;
+    answer->warning_causes = candidate->warnings.causes;
     answer->warnings_count = candidate->warnings.count;
     if (candidate->reason == REASON_UNKNOWN && !question->provable && question->hosted == NULL)
         return find_same_weights(inquiry->entries, question, &answer->same_weights);
@@ -751,7 +773,8 @@ enum tally_err eligibility_environment(const struct entries *entries, struct byt
 
 enum tally_err eligibility_review(const struct entries *entries, const char *version,
                                   struct bytes environment, uint64_t time_ms,
-                                  const struct tally_warning **ret_warnings, size_t *ret_count)
+                                  const struct tally_warning **ret_warnings,
+                                  const struct tally_cause **ret_causes, size_t *ret_count)
 {
     struct warnings warnings = {.count = 0};
     struct inquiry inquiry;
@@ -762,12 +785,14 @@ enum tally_err eligibility_review(const struct entries *entries, const char *ver
     if (err == TALLY_OK) err = warnings_of_history(&inquiry, &verdict, &warnings);
     if (err == TALLY_OK) warnings_of_relatives(&inquiry, &verdict, &warnings);
     if (err == TALLY_OK && lists_no_digest(&verdict.registration))
-        warnings_add(&inquiry, &warnings, "no_weight_digests", verdict.registration.index,
+        warnings_add(&inquiry, &warnings,
+                     CAUSE("no_weight_digests", verdict.registration.index, .subject = version),
                      "the registration lists no weight digests, so findings against the same "
                      "weights under another name do not appear here; only a check of the files "
                      "can find them");
-    if (err == TALLY_OK) hosted_warn_approvers(&inquiry, &verdict.registration, &warnings);
+    if (err == TALLY_OK) hosted_warn_approvers(&inquiry, &verdict, &warnings);
     *ret_warnings = warnings.items;
+    if (ret_causes != NULL) *ret_causes = warnings.causes;
     *ret_count = warnings.count;
     return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : err;
 }

@@ -73,11 +73,12 @@ TALLY_NODISCARD enum tally_err eligibility_environment(const struct entries *ent
 
 /* The typed warnings for the approvers of a version: rejections, incidents, breaches and
  * rollbacks that concern its weights, and the lack of weight digests. They are the same at
- * every feature level. */
+ * every feature level. *ret_causes has one cause for each; `ret_causes` may be NULL. */
 TALLY_NODISCARD enum tally_err eligibility_review(const struct entries *entries,
                                                   const char *version, struct bytes environment,
                                                   uint64_t time_ms,
                                                   const struct tally_warning **ret_warnings,
+                                                  const struct tally_cause **ret_causes,
                                                   size_t *ret_count);
 
 /* The finding that blocks a new approval of a registered version, as a sentence; *ret_text is

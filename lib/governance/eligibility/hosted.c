@@ -262,7 +262,9 @@ void hosted_warn_stopped(struct inquiry *inquiry, const struct hosted_relatives 
             reasons &= ~(REASON(RETIRED) | REASON(APPROVAL_EXPIRED) | REASON(MODEL_ARCHIVED));
         }
         if (reasons == 0 || verdict->stage.index == 0) continue;
-        WARNINGS_PRINTF(inquiry, warnings, "stopped_application", verdict->registration.index,
+        WARNINGS_PRINTF(inquiry, warnings,
+                        CAUSE("stopped_application", verdict->registration.index,
+                              .subject = verdict->version),
                         "the prompts were not compared, so the caller may be %s, which may not "
                         "run: %s",
                         verdict->version,
@@ -270,18 +272,22 @@ void hosted_warn_stopped(struct inquiry *inquiry, const struct hosted_relatives 
     }
 }
 
-void hosted_warn_approvers(struct inquiry *inquiry, const struct registration *version,
+void hosted_warn_approvers(struct inquiry *inquiry, const struct verdict *verdict,
                            struct warnings *warnings)
 {
+    const struct registration *version = &verdict->registration;
     struct hosted hosted;
 
     if (version->hosted == NULL) return;
-    WARNINGS_PRINTF(inquiry, warnings, "hosted", version->index,
+    WARNINGS_PRINTF(inquiry, warnings,
+                    CAUSE("hosted", version->index, .subject = verdict->version),
                     "the model is %s; nobody has hashed its weights, so its identity "
                     "rests on the provider's word",
                     version->hosted);
     if (hosted_parse(version->hosted, &hosted, NULL) == TALLY_OK && hosted.movable != NULL)
-        WARNINGS_PRINTF(inquiry, warnings, "movable_identifier", version->index,
-                        "the model behind %s can change without a new approval: %s",
-                        version->hosted, hosted.movable);
+        WARNINGS_PRINTF(
+            inquiry, warnings,
+            CAUSE("movable_identifier", version->index, .subject = verdict->version),
+            "the model behind %s can change without a new approval: %s", version->hosted,
+            hosted.movable);
 }

@@ -36,7 +36,7 @@ void hosted_warn_stopped(struct inquiry *inquiry, const struct hosted_relatives 
                          struct warnings *warnings);
 
 /* Tells the approvers of a hosted version what its identity rests on. */
-void hosted_warn_approvers(struct inquiry *inquiry, const struct registration *version,
+void hosted_warn_approvers(struct inquiry *inquiry, const struct verdict *verdict,
                            struct warnings *warnings);
 
 #endif

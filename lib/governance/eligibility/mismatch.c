@@ -89,18 +89,14 @@ enum tally_err mismatch_warn(const char *endpoint, const struct served *item,
                                     : " has no deployment of this artifact; check the "
                                       "artifact, or run 'tally deploy start'";
     const char *earlier = answer->check.warning, *separator = earlier[0] == '\0' ? "" : "; ";
-    const size_t at = strlen(earlier) + strlen(separator), count = answer->warnings_count;
-    struct tally_warning *warnings = arena_zalloc(arena, count + 1, sizeof *warnings);
+    const size_t at = strlen(earlier) + strlen(separator);
+    const struct tally_cause cause =
+        CAUSE(MISMATCH_WARNING, item == NULL ? 0 : item->index, .subject = endpoint);
     char *joined = arena_printf(arena, "%s%s%s%s", earlier, separator, endpoint, text);
 
-    if (warnings == NULL || joined == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < count; i++) warnings[i] = answer->warnings[i];
-    warnings[count] =
-        (struct tally_warning){MISMATCH_WARNING, joined + at, item == NULL ? 0 : item->index};
-    answer->warnings = warnings;
-    answer->warnings_count = count + 1;
+    if (joined == NULL) return TALLY_E_NO_MEMORY;
     answer->check.warning = joined;
-    return TALLY_OK;
+    return cause_add_warning(arena, cause, joined + at, answer);
 }
 
 bool mismatch_is_warned(const struct tally_answer *answer)
@@ -117,5 +113,6 @@ void mismatch_refuse(struct tally_answer *answer)
     answer->check.why = "the artifact is approved, but it is not deployed at this endpoint, "
                         "which fails a strict check";
     answer->reason = "warning";
+    answer->cause = cause_of_strict(&answer->warning_causes[0]);
     answer->valid_until_ms = 0;
 }

@@ -445,10 +445,13 @@ static enum tally_err warn(const struct retrial *retrial, struct warnings *warni
         change = inquiry_text(inquiry, " now that the risk tier is %s and not %s",
                               policy_word_text(POLICY_WORD_TIER, retrial->view.tier),
                               policy_word_text(POLICY_WORD_TIER, verdict->terms.tier));
-    WARNINGS_PRINTF(
-        inquiry, warnings, riskier ? "stricter_tier" : "stricter_policy", note.index,
-        "the policy in force (version %" PRIu64 ") would not give this approval%s: %s%s",
-        retrial->version, change, retrial->why, class_text(retrial));
+    const char *unmet = inquiry_text(inquiry, "would not give this approval%s: %s%s", change,
+                                     retrial->why, class_text(retrial));
+
+    WARNINGS_PRINTF(inquiry, warnings,
+                    CAUSE(riskier ? "stricter_tier" : "stricter_policy", note.index,
+                          .unmet = inquiry_text(inquiry, "the policy in force %s", unmet)),
+                    "the policy in force (version %" PRIu64 ") %s", retrial->version, unmet);
     return err;
 }
 

@@ -18,7 +18,6 @@
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/eligibility/legacy/terms.h"
 #include "governance/eligibility/premises.h"
-#include "governance/eligibility/withdrawal_text.h"
 #include "governance/state/application.h"
 #include "governance/state/shortlist.h"
 
@@ -135,11 +134,8 @@ static enum tally_err judge_archived(struct inquiry *inquiry, struct verdict *ve
     struct setting model = {.archived_index = 0};
     enum tally_err err = TALLY_OK;
 
-    if (verdict->service.index != 0 && inquiry_has(inquiry, FEATURE_ARCHIVE_TIME)) {
-        const char *path = subject_top(entries->arena, verdict->version);
-
-        err = path == NULL ? TALLY_E_NO_MEMORY : setting_get(entries, path, &model);
-    }
+    if (verdict->service.index != 0 && inquiry_has(inquiry, FEATURE_ARCHIVE_TIME))
+        err = setting_get(entries, verdict->model, &model);
     const bool began_later =
         model.archived_index != 0 && model.archived_index < verdict->service.index;
 
@@ -193,16 +189,14 @@ static enum tally_err read_state(struct inquiry *inquiry, struct verdict *verdic
 {
     const struct entries *entries = inquiry->entries;
     const struct bytes environment = verdict->environment;
-    uint64_t retired_index = 0;
     enum tally_err err = registration_get(entries, verdict->version, &verdict->registration);
 
-    if (err == TALLY_OK) err = find_end(inquiry, verdict->version, &retired_index);
-    if (retired_index != 0) verdict->reasons |= REASON(RETIRED);
+    verdict->model = subject_top(entries->arena, verdict->version);
+    if (err == TALLY_OK) err = find_end(inquiry, verdict->version, &verdict->retired_index);
+    if (verdict->retired_index != 0) verdict->reasons |= REASON(RETIRED);
     /* A rollback ignores a retirement, but must not restore a retracted version. */
     if (verdict->registration.retracted_index != 0) verdict->reasons |= REASON(NOT_APPROVED);
-    if (err == TALLY_OK)
-        err = find_end(inquiry, subject_top(entries->arena, verdict->version),
-                       &verdict->archived_index);
+    if (err == TALLY_OK) err = find_end(inquiry, verdict->model, &verdict->archived_index);
     if (err != TALLY_OK || environment.size == 0) return err;
     err = stage_get(entries, verdict->version, environment, &verdict->stage);
     if (err == TALLY_OK)
@@ -306,6 +300,64 @@ uint32_t verdict_against_rollback(const struct verdict *verdict)
     return verdict->reasons & ~ignored;
 }
 
+/* ---- causes ---------------------------------------------------------------------------- */
+
+/* The withdrawal of another version's approval can cover this one. Returns the version that
+ * the withdrawal names. */
+static const char *withdrawn_version(const struct verdict *verdict)
+{
+    const struct provenance_item *item = verdict->concerns.provenance.items;
+
+    for (uint32_t i = 0; i < item->registration.keys.count; i++) {
+        const struct finding *finding =
+            findings_at(&item->contents[i].findings, verdict->terms.changed_index);
+
+        if (finding != NULL && strcmp(finding->subject, verdict->version) != 0)
+            return finding->subject;
+    }
+    return verdict->version;
+}
+
+static struct tally_cause finding_cause(const struct verdict *verdict,
+                                        const struct concern *concern)
+{
+    struct tally_cause cause = concern_cause(concern, reason_word(concern->reason));
+
+    cause.deadline_ms = verdict->deadlines_ms[concern - verdict->concerns.items];
+    return cause;
+}
+
+struct tally_cause verdict_cause(const struct verdict *verdict, enum reason reason)
+{
+    const char *kind = reason_word(reason), *version = verdict->version;
+    const uint64_t retracted_index = verdict->registration.retracted_index;
+
+    if (reason == REASON_NONE) return cause_of_kind(kind);
+    if (verdict->causes[reason] != NULL) return finding_cause(verdict, verdict->causes[reason]);
+    switch (reason) {
+    case REASON_RETIRED:
+        if (retracted_index != 0)
+            return CAUSE(CAUSE_REGISTRATION_RETRACTED, retracted_index, .subject = version);
+        return CAUSE(kind, verdict->retired_index, .subject = version);
+    case REASON_APPROVAL_EXPIRED:
+        return CAUSE(kind, verdict->stage.index, .subject = version,
+                     .deadline_ms = verdict->terms.expires_ms);
+    case REASON_KEY_COMPROMISED:
+        return CAUSE(kind, verdict->stage.index, .subject = version);
+    case REASON_EVIDENCE_RETRACTED:
+        /* The terms do not keep the subject of the result, which can be a copy. */
+        return CAUSE(kind, verdict->lost_ground->index, .suite = verdict->lost_ground->suite);
+    case REASON_MODEL_ARCHIVED:
+        return CAUSE(kind, verdict->archived_index, .subject = verdict->model);
+    default:
+        break;
+    }
+    if (verdict->terms.changed_index == 0)
+        return CAUSE(CAUSE_NEVER_APPROVED, 0, .subject = version);
+    return CAUSE(CAUSE_APPROVAL_WITHDRAWN, verdict->terms.changed_index,
+                 .subject = withdrawn_version(verdict));
+}
+
 /* ---- texts ----------------------------------------------------------------------------- */
 
 static const char *cause_text(struct inquiry *inquiry, const struct verdict *verdict,
@@ -324,20 +376,17 @@ static const char *cause_text(struct inquiry *inquiry, const struct verdict *ver
                         inquiry_date(inquiry, deadline_ms));
 }
 
-/* The withdrawal of another version's approval can cover this one. */
-static const char *withdrawn_with(struct inquiry *inquiry, const struct verdict *verdict)
+/* Released gates recognise a withdrawal by this text, so it must not change. */
+static const char *withdrawal_text(struct inquiry *inquiry, const struct verdict *verdict)
 {
-    const struct provenance_item *item = verdict->concerns.provenance.items;
+    const char *named = withdrawn_version(verdict), *with = "";
 
-    for (uint32_t i = 0; i < item->registration.keys.count; i++) {
-        const struct finding *finding =
-            findings_at(&item->contents[i].findings, verdict->terms.changed_index);
-
-        if (finding != NULL && strcmp(finding->subject, verdict->version) != 0)
-            return inquiry_text(inquiry, " with that of %s, which has the same behaviour",
-                                finding->subject);
-    }
-    return "";
+    if (strcmp(named, verdict->version) != 0)
+        with = inquiry_text(inquiry, " with that of %s, which has the same behaviour", named);
+    return inquiry_text(inquiry,
+                        "not approved for this environment: the approval of %s was withdrawn%s "
+                        "(record %" PRIu64 ")",
+                        verdict->version, with, verdict->terms.changed_index);
 }
 
 const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
@@ -380,9 +429,7 @@ const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
     }
     if (verdict->terms.changed_index == 0)
         return inquiry_text(inquiry, "not approved for this environment as %s", version);
-    return inquiry_text(inquiry, WITHDRAWAL_TEXT "%s was withdrawn%s (record %" PRIu64 ")",
-                        version, withdrawn_with(inquiry, verdict),
-                        verdict->terms.changed_index);
+    return withdrawal_text(inquiry, verdict);
 }
 
 /* ---- comparing answers ----------------------------------------------------------------- */

@@ -22,7 +22,11 @@ struct verdict {
     struct stage stage;
     struct terms terms;
     struct service service;
-    uint64_t archived_index; /* record that archived its model; 0: none did */
+    uint64_t retired_index; /* record that ended the version; 0: none did */
+    const char *model;      /* model/<name> */
+    /* The last change of its model if that is archived, or 0. The removal of an alias can
+     * follow the archiving. */
+    uint64_t archived_index;
 
     uint32_t reasons;                          /* REASON(); 0: it may run */
     const struct concern *causes[REASON_NONE]; /* the first concern that gives each reason */
@@ -55,6 +59,8 @@ uint32_t verdict_against_rollback(const struct verdict *verdict);
 /* A sentence for people about one of its reasons, or about a yes for REASON_NONE. */
 const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
                          enum reason reason);
+/* The facts of that sentence. The cause borrows from the verdict. */
+struct tally_cause verdict_cause(const struct verdict *verdict, enum reason reason);
 
 /* ---- same ------------------------------------------------------------------------------ */
 

@@ -22,16 +22,24 @@
 #include "governance/eligibility/stopped_data.h"
 #include "governance/eligibility/training_data.h"
 
-void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char *type,
-                  uint64_t index, const char *text)
+void warnings_add(struct inquiry *inquiry, struct warnings *warnings, struct tally_cause cause,
+                  const char *text)
 {
+    struct arena *arena = inquiry->entries->arena;
+    uint32_t causes_count = warnings->count;
+
     for (uint32_t i = 0; i < warnings->count; i++)
-        if (warnings->items[i].index == index && strcmp(warnings->items[i].type, type) == 0)
+        if (warnings->items[i].index == cause.record &&
+            strcmp(warnings->items[i].type, cause.kind) == 0)
             return;
-    if (ARENA_APPEND(inquiry->entries->arena, warnings->items, warnings->count,
-                     (struct tally_warning){type, text, index}) != TALLY_OK)
-        inquiry->out_of_memory = true;
-    inquiry_note(inquiry, index);
+    enum tally_err err = cause_copy(arena, cause, &cause);
+
+    if (err == TALLY_OK) err = ARENA_APPEND(arena, warnings->causes, causes_count, cause);
+    if (err == TALLY_OK)
+        err = ARENA_APPEND(arena, warnings->items, warnings->count,
+                           (struct tally_warning){cause.kind, text, cause.record});
+    if (err != TALLY_OK) inquiry->out_of_memory = true;
+    inquiry_note(inquiry, cause.record);
 }
 
 /* ---- results --------------------------------------------------------------------------- */
@@ -69,10 +77,19 @@ static enum tally_err is_current(struct inquiry *inquiry, const struct result *r
     return err;
 }
 
+/* The state does not keep the subject of a result, which can be a copy of the version. */
+static struct tally_cause result_cause(struct inquiry *inquiry, const struct result *result,
+                                       const char *type)
+{
+    return CAUSE(type, result->index,
+                 .suite = inquiry_text(inquiry, "%.*s", (int)result->suite.size,
+                                       (const char *)result->suite.data));
+}
+
 static void add_about_result(struct inquiry *inquiry, const struct result *result,
                              const char *type, const char *predicate, struct warnings *warnings)
 {
-    WARNINGS_PRINTF(inquiry, warnings, type, result->index,
+    WARNINGS_PRINTF(inquiry, warnings, result_cause(inquiry, result, type),
                     "the %s evaluation %.*s %s (record %" PRIu64 ")",
                     policy_word_text(POLICY_WORD_EVIDENCE, result->kind),
                     (int)result->suite.size, (const char *)result->suite.data, predicate,
@@ -375,7 +392,7 @@ static enum tally_err add_stale(struct inquiry *inquiry, const struct verdict *v
         inquiry_expect(inquiry, stale_ms);
         return TALLY_OK;
     }
-    WARNINGS_PRINTF(inquiry, warnings, "stale_evaluation", pass->index,
+    WARNINGS_PRINTF(inquiry, warnings, result_cause(inquiry, pass, "stale_evaluation"),
                     "the newest passing %s test%s is from %s, but the policy requires "
                     "one that is at most %s old",
                     policy_word_text(POLICY_WORD_EVIDENCE, pass->kind),
@@ -394,7 +411,7 @@ void warnings_of_recovery(struct inquiry *inquiry, struct warnings *warnings)
     const unsigned long long index = inquiry->governance.recovery.index;
 
     if (index == 0) return;
-    WARNINGS_PRINTF(inquiry, warnings, "unacknowledged_recovery", index,
+    WARNINGS_PRINTF(inquiry, warnings, CAUSE("unacknowledged_recovery", index),
                     "the ledger was recovered in record %llu from a snapshot of %llu "
                     "records, so later revocations may be lost; an administrator must "
                     "record them again, then run 'tally cluster acknowledge'",
@@ -410,7 +427,8 @@ void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict
 
     for (uint32_t i = 0; i < verdict->concerns.count; i++) {
         const struct concern *concern = &verdict->concerns.items[i];
-        const uint64_t deadline_ms = verdict->deadlines_ms[i], index = concern->finding->index;
+        const uint64_t deadline_ms = verdict->deadlines_ms[i];
+        struct tally_cause withdrawal = concern_cause(concern, "data_withdrawal");
         const char *text;
 
         if (concern->reason == REASON_NONE || (concern->binding && deadline_ms == 0)) continue;
@@ -423,14 +441,15 @@ void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict
             (concern->spares_served || concerns_bind(&verdict->concerns, concern->finding)))
             continue;
         text = concern_text(inquiry, &verdict->concerns, concern);
+        withdrawal.deadline_ms = deadline_ms;
         if (concern->binding)
-            WARNINGS_PRINTF(inquiry, warnings, "data_withdrawal", index,
+            WARNINGS_PRINTF(inquiry, warnings, withdrawal,
                             "the artifact may run only until %s: %s",
                             inquiry_date(inquiry, deadline_ms), text);
         else if (!concern_in_effect(concern, inquiry->time_ms))
-            warnings_add(inquiry, warnings, "data_withdrawal", index, text);
+            warnings_add(inquiry, warnings, withdrawal, text);
         else
-            WARNINGS_PRINTF(inquiry, warnings, "outside_finding", index,
+            WARNINGS_PRINTF(inquiry, warnings, concern_cause(concern, "outside_finding"),
                             "%s; that finding is not binding for this version, so it "
                             "only blocks a new approval%s%s",
                             text,
@@ -488,7 +507,9 @@ static const char *report_text(struct inquiry *inquiry, const struct finding *fi
 static void add_report(struct inquiry *inquiry, const struct finding *finding,
                        const char *runs_on, struct warnings *warnings)
 {
-    WARNINGS_PRINTF(inquiry, warnings, adverse_table[finding->kind].warning, finding->index,
+    WARNINGS_PRINTF(inquiry, warnings,
+                    CAUSE(adverse_table[finding->kind].warning, finding->index,
+                          .subject = finding->subject, .runs_on = runs_on),
                     "%s (record %" PRIu64 ")%s%s", report_text(inquiry, finding),
                     finding->index, runs_on[0] == '\0' ? "" : "; this version runs on ",
                     runs_on);
@@ -509,7 +530,7 @@ static enum tally_err add_concern(struct inquiry *inquiry, const struct verdict 
 
     if (err != TALLY_OK || answered) return err;
     if (row->reach == REACH_BASES)
-        warnings_add(inquiry, warnings, row->warning, finding->index,
+        warnings_add(inquiry, warnings, concern_cause(concern, row->warning),
                      concern_text(inquiry, concerns, concern));
     else
         add_report(inquiry, finding, runs_on ? concern->item->subject : "", warnings);
@@ -532,9 +553,10 @@ static enum tally_err add_archived(struct inquiry *inquiry, const struct provena
         if (model == NULL) return TALLY_E_NO_MEMORY;
         err = subject_state_of(inquiry->entries, model, &state);
         if (err == TALLY_OK && state.ended)
-            WARNINGS_PRINTF(inquiry, warnings, adverse_table[ADVERSE_ARCHIVING].warning,
-                            state.head_index, "%s is archived; this version runs on %s", model,
-                            item->subject);
+            WARNINGS_PRINTF(inquiry, warnings,
+                            CAUSE(adverse_table[ADVERSE_ARCHIVING].warning, state.head_index,
+                                  .subject = model, .runs_on = item->subject),
+                            "%s is archived; this version runs on %s", model, item->subject);
     }
     return err;
 }
@@ -563,7 +585,8 @@ static void add_untraced(struct inquiry *inquiry, const struct provenance *prove
     const struct provenance_item *item = ancestry_untraced(inquiry, provenance);
 
     if (item == NULL) return;
-    WARNINGS_PRINTF(inquiry, warnings, "untraced", item->registration.index,
+    WARNINGS_PRINTF(inquiry, warnings,
+                    CAUSE("untraced", item->registration.index, .subject = item->subject),
                     "%s is a merge or a quantised copy that names no source version, "
                     "so findings against its sources cannot be traced to it",
                     item == provenance->items ? "the version" : item->subject);
@@ -585,8 +608,10 @@ enum tally_err warnings_of_history(struct inquiry *inquiry, const struct verdict
     for (uint32_t i = 0; i < count; i++) add_incidents(inquiry, &settings[i], warnings);
     add_incidents(inquiry, &environment, warnings);
     if (verdict->archived_index != 0)
-        warnings_add(inquiry, warnings, "model_archived", verdict->archived_index,
-                     "the model is archived, so no new deployment of it is allowed");
+        warnings_add(
+            inquiry, warnings,
+            CAUSE("model_archived", verdict->archived_index, .subject = verdict->model),
+            "the model is archived, so no new deployment of it is allowed");
     add_untraced(inquiry, &verdict->concerns.provenance, warnings);
     err = add_archived(inquiry, &verdict->concerns.provenance, warnings);
     if (err == TALLY_OK) err = add_trained(inquiry, verdict, warnings);
@@ -605,7 +630,8 @@ static enum tally_err add_recipe(struct inquiry *inquiry, const char *recipe,
         return entry_damaged(inquiry->entries, "name of a recipe");
     err = subject_state_of(inquiry->entries, recipe, &state);
     if (err == TALLY_OK && state.ended)
-        WARNINGS_PRINTF(inquiry, warnings, "recipe_withdrawn", state.head_index,
+        WARNINGS_PRINTF(inquiry, warnings,
+                        CAUSE("recipe_withdrawn", state.head_index, .subject = recipe),
                         "%s, by which the version was approved, has since been "
                         "withdrawn (record %" PRIu64 ")",
                         recipe, state.head_index);

@@ -11,16 +11,17 @@
 struct warnings {
     uint32_t count;
     struct tally_warning *items;
+    struct tally_cause *causes; /* one for each item */
     uint64_t stale_ms; /* the next time at which an evaluation becomes stale; 0: never */
 };
 
-/* Add a warning, unless there is one of this type for the same record. The texts are borrowed.
- */
-void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char *type,
-                  uint64_t index, const char *text);
+/* Add a warning whose type is the kind of the cause, unless there is one of this type for the
+ * same record. The text is borrowed, and the cause is copied. */
+void warnings_add(struct inquiry *inquiry, struct warnings *warnings, struct tally_cause cause,
+                  const char *text);
 /* warnings_add() with the arguments of inquiry_text(). */
-#define WARNINGS_PRINTF(inquiry, warnings, type, index, ...)                                   \
-    warnings_add(inquiry, warnings, type, index, inquiry_text(inquiry, __VA_ARGS__))
+#define WARNINGS_PRINTF(inquiry, warnings, cause, ...)                                         \
+    warnings_add(inquiry, warnings, cause, inquiry_text(inquiry, __VA_ARGS__))
 /* Add unacknowledged_recovery, which applies to every version of the ledger. */
 void warnings_of_recovery(struct inquiry *inquiry, struct warnings *warnings);
 /* Add the findings that do not end the approval: outside_finding and data_withdrawal. */

@@ -52,6 +52,26 @@ struct tally_warning {
     uint64_t index;   /* The index of the record that causes it; 0 if no single record does. */
 };
 
+/* What causes a no or a warning. Read these members, and never the text, which can change. A
+ * member that is unknown or does not apply is "" or 0. */
+struct tally_cause {
+    /* For a no, its reason, or a kind that says more, such as "approval_withdrawn" or
+     * "never_approved". For a warning, its type. Later releases may add kinds. */
+    const char *kind;
+    /* The index of the record that causes it, such as a revocation. */
+    uint64_t record;
+    /* The subject of that record. Without a record, the version that the cause is about. */
+    const char *subject;
+    /* The time at which the approval ends or has ended because of it. */
+    uint64_t deadline_ms;
+    /* The suite of the result that causes it. */
+    const char *suite;
+    /* The weights through which a warning reaches an application. */
+    const char *runs_on;
+    /* For "stricter_policy" and "stricter_tier": what the approval lacks, for people. */
+    const char *unmet;
+};
+
 /* A base model, data set or source version that a version is built from. */
 struct tally_input {
     /* base/<name>, dataset/<name> or model/<name>/version/<version>. */
@@ -105,6 +125,10 @@ struct tally_answer {
     /* The identifier of the version's hosted model (tally/hosted.h), or "". The identity of
      * such a model rests on the provider's word. */
     const char *hosted;
+    /* The cause of a no. Its kind is "" for a yes. */
+    struct tally_cause cause;
+    /* The cause of each of `warnings`, in the same order. */
+    const struct tally_cause *warning_causes;
 };
 
 /* As the `after` of a first page, it lists the approvals instead of what is serving: each

@@ -60,6 +60,9 @@ struct tally_assessment {
      * true with a no that the gate remembers. A caller that accepts such a no, such as
      * "unknown" for a base model, may then change `outcome` to TALLY_OUTCOME_OUTAGE. */
     bool may_fail_open;
+    /* True for a no because an approval was withdrawn, which has the same code and reason as
+     * one for a version that was never approved. A result has the whole cause. */
+    bool withdrawn;
     /* The number of records that the answer reflects, or 0. */
     uint64_t size;
     /* When the last yes was confirmed, and when it expires, since 1970; 0 if unknown. */

@@ -476,7 +476,7 @@ enum tally_err approval_check_add_notices(struct approval_check *checker,
     size_t count = 0;
     enum tally_err err = eligibility_review(&checker->govern.entries, approval->version,
                                             text_bytes(approval->environment),
-                                            checker->govern.time_ms, &warnings, &count);
+                                            checker->govern.time_ms, &warnings, NULL, &count);
 
     if (err == TALLY_OK) err = approval_check_lapse(checker, approval, &lapse);
     if (err == TALLY_OK && governed->policy != NULL && !governed->too_many && tier != 0) {

@@ -54,19 +54,12 @@ static void tell_approved(struct search *search, bool stops, const char *what, c
                     later ? "when the policy takes effect" : "after this event", what, why);
 }
 
-/* What a warning says, apart from the version of the policy that it may begin with. */
-static const char *substance_of(const struct tally_warning *warning)
-{
-    if (!text_begins(warning->text, "the policy in force (version ")) return warning->text;
-    return warning->text + strcspn(warning->text, ")");
-}
-
 /* A new policy or risk assessment gives a warning another index, even if its cause stays. */
-static bool is_same_warning(const struct tally_warning *a, const struct tally_warning *b)
+static bool is_same_warning(const struct tally_cause *a, const struct tally_cause *b)
 {
-    if (strcmp(a->type, b->type) != 0) return false;
-    if (a->index == b->index) return true;
-    return text_begins(a->type, "stricter_") && strcmp(substance_of(a), substance_of(b)) == 0;
+    if (strcmp(a->kind, b->kind) != 0) return false;
+    if (a->record == b->record) return true;
+    return a->unmet[0] != '\0' && strcmp(a->unmet, b->unmet) == 0;
 }
 
 /* Tell the warnings of `answer` that `other` lacks. */
@@ -78,7 +71,7 @@ static void tell_warnings(struct search *search, const struct tally_answer *answ
         bool shared = false;
 
         for (size_t k = 0; k < other->warnings_count && !shared; k++)
-            shared = is_same_warning(&other->warnings[k], warning);
+            shared = is_same_warning(&other->warning_causes[k], &answer->warning_causes[i]);
         if (!shared) tell_approved(search, false, what, warning->text);
     }
 }

@@ -271,8 +271,9 @@ static enum tally_err judge_history(struct remarks *remarks)
                     is_coming ? "a finding will later block the request: " : NO_PROMOTION,
                     obstacle);
     if (err == TALLY_OK)
-        err = eligibility_review(&remarks->after, event->subject,
-                                 text_bytes(event->environment), time_ms, &warnings, &count);
+        err =
+            eligibility_review(&remarks->after, event->subject, text_bytes(event->environment),
+                               time_ms, &warnings, NULL, &count);
     for (size_t i = 0; i < count && err == TALLY_OK; i++)
         if (strcmp(warnings[i].type, "rejected") == 0)
             remarks_add(remarks,

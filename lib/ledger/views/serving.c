@@ -25,6 +25,7 @@
 #include "base/text/text.h"
 #include "formats/event/feature.h"
 #include "formats/record/serving_position.h"
+#include "governance/eligibility/cause.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/state/entry.h"
 #include "governance/state/governance.h"
@@ -40,7 +41,7 @@
 
 /* ---- copies of answers ----------------------------------------------------------------- */
 
-_Static_assert(sizeof(struct tally_answer) - offsetof(struct tally_answer, hosted) <=
+_Static_assert(sizeof(struct tally_answer) - offsetof(struct tally_answer, warning_causes) <=
                    sizeof(uint64_t), /* a 32-bit pointer is padded */
                "answer_copy() must copy whatever a new member of an answer points to");
 
@@ -50,6 +51,15 @@ const char *answer_copy_text(struct answer_copier *copier, const char *text)
 
     copier->no_memory |= copy == NULL;
     return copy == NULL ? "" : copy;
+}
+
+static struct tally_cause answer_copy_cause(struct answer_copier *copier,
+                                            struct tally_cause from)
+{
+    struct tally_cause to = cause_of_kind("");
+
+    copier->no_memory |= cause_copy(copier->arena, from, &to) != TALLY_OK;
+    return to;
 }
 
 const struct tally_answer *answer_copy(struct answer_copier *copier,
@@ -62,8 +72,10 @@ const struct tally_answer *answer_copy(struct answer_copier *copier,
     struct tally_input *inputs = arena_zalloc(arena, from->inputs_count, sizeof *inputs);
     struct tally_warning *warnings =
         arena_zalloc(arena, from->warnings_count, sizeof *warnings);
+    struct tally_cause *causes = arena_zalloc(arena, from->warnings_count, sizeof *causes);
 
-    if (to == NULL || approvers == NULL || inputs == NULL || warnings == NULL) {
+    if (to == NULL || approvers == NULL || inputs == NULL || warnings == NULL ||
+        causes == NULL) {
         copier->no_memory = true;
         return NULL;
     }
@@ -73,11 +85,15 @@ const struct tally_answer *answer_copy(struct answer_copier *copier,
         inputs[i] = from->inputs[i];
         inputs[i].subject = answer_copy_text(copier, inputs[i].subject);
     }
-    for (size_t i = 0; i < from->warnings_count; i++)
-        warnings[i] = (struct tally_warning){answer_copy_text(copier, from->warnings[i].type),
+    for (size_t i = 0; i < from->warnings_count; i++) {
+        causes[i] = answer_copy_cause(copier, from->warning_causes[i]);
+        warnings[i] = (struct tally_warning){causes[i].kind,
                                              answer_copy_text(copier, from->warnings[i].text),
                                              from->warnings[i].index};
+    }
     *to = *from;
+    to->cause = answer_copy_cause(copier, from->cause);
+    to->warning_causes = causes;
     to->check.approvers = approvers;
     to->check.proof = (struct tally_bytes){0};
     to->inputs = inputs;

@@ -54,6 +54,7 @@ SCHEMA(use_schema, "InventoryUse", "A version in one place, with the answer of a
        FLAG("differs", "The endpoint serves an artifact that is not deployed there."),
        FLAG("may_run", "The answer; null if the version is only registered.", OR_NULL),
        TEXT("reason", "The identifier of the reason for a no."),
+       PART("cause", &cause_schema, "The cause of a no.", OR_NULL),
        TEXT("why", "The answer for people."), TIME("valid_until", "The end of a yes.", OR_NULL),
        LIST("warnings", &warning_schema, "The warnings of a yes."),
        TEXT("checked_version", "The version with this artifact that the answer is about."),

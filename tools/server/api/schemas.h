@@ -29,7 +29,8 @@
 
 /* status_schemas.c */
 extern const struct api_schema answer_schema, brief_answer_schema, environment_answer_schema,
-    check_warning_schema, task_schema, live_schema, status_schema, effects_schema, rule_schema;
+    check_warning_schema, cause_schema, task_schema, live_schema, status_schema, effects_schema,
+    rule_schema;
 /* review_schemas.c, and routes_diff.c for the last one */
 extern const struct api_schema pending_schema, decided_schema, document_view_schema,
     facts_schema, version_in_use_schema, diff_inputs_schema, diff_training_schema, diff_schema;

@@ -13,13 +13,32 @@ SHARED_SCHEMA(
     TEXT("type", "The kind of warning, such as incident, reused_report or missed_other_tests. "
                  "Later releases may add kinds."),
     TEXT("text", "The warning, for people."),
-    NUMBER("index", "The record that caused it, or 0.", MAYBE));
+    NUMBER("index", "The record that caused it, or 0.", MAYBE),
+    TEXT("subject", "The subject of that record, such as the incident.", MAYBE),
+    TEXT("suite", "The suite of the result that caused it.", MAYBE),
+    TEXT("runs_on", "The weights through which it reaches an application.", MAYBE),
+    TEXT("unmet", "What the approval lacks under a stricter policy or tier, for people.",
+         MAYBE),
+    TIME("deadline", "When it ends the approval.", MAYBE),
+    NUMBER("deadline_ms", "The same in milliseconds since 1970.", MAYBE));
+
+SHARED_SCHEMA(cause_schema, "Cause", "What causes a no.",
+              TEXT("kind",
+                   "The reason, or a kind that says more, such as approval_withdrawn or "
+                   "never_approved. Later releases may add kinds."),
+              NUMBER("record", "The index of the record that causes it.", .nullable = true),
+              TEXT("subject", "The subject of that record, or else the version.",
+                   .nullable = true),
+              TIME("deadline", "When the approval ended, if time ended it.", .nullable = true),
+              NUMBER("deadline_ms", "The same in milliseconds since 1970.", .nullable = true),
+              TEXT("suite", "The suite of the result that causes it.", MAYBE));
 
 /* The members of answer_add_json(), and those that name the artifact and the environment. */
 #define ANSWER_FIELDS RESULT_FIELDS, ARTIFACT_FIELDS
 #define RESULT_FIELDS                                                                          \
     NUMBER("status", "The exit status of `tally check`: 0 for yes."),                          \
         TEXT("reason", "The name of the reason, such as not_approved."),                       \
+        PART("cause", &cause_schema, "The cause of a no.", .nullable = true),                  \
         TEXT("why", "The answer, for people."), TEXT("warning", "All warnings as one text."),  \
         LIST("warnings", &check_warning_schema, "The warnings."),                              \
         TEXT("model", "The subject of the model, or an empty string."),                        \

@@ -15,6 +15,7 @@
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/read/cause_json.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "governance/state/registration.h"
@@ -454,8 +455,9 @@ json_t *notify_message_change(const struct notify_log *log, const struct answer_
 
     return notify_message_new(
         log, &head,
-        json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o?}", "endpoint", item->endpoint,
+        json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:s, s:o?}", "endpoint", item->endpoint,
                   "alias", item->alias, "environment", item->environment, "manifest_root", root,
-                  "version", change->version, "reason", answer->reason, "why", why, "index",
+                  "version", change->version, "reason", answer->reason, "cause",
+                  cause_json(&answer->cause), "why", why, "index",
                   change->record != NULL ? out_json_number(change->size - 1) : NULL));
 }

@@ -9,6 +9,7 @@
 #include "auditor/evidence/pack/pack_terms.h"
 #include "base/count.h"
 #include "base/text/out_values.h"
+#include "client/read/cause_json.h"
 #include "output/out.h"
 #include "program/region.h"
 
@@ -62,15 +63,16 @@ static json_t *verdict_json(const struct pack *pack, const struct pack_verdict *
     }
     for (size_t i = 0; i < answer->check.approvers_count; i++)
         out_push(approvers, json_string(answer->check.approvers[i]));
-    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b}",
-                     "version", verdict->version, "environment", verdict->environment,
-                     "may_run", reason[0] == '\0', "reason", reason, "why", answer->check.why,
-                     "recipe", answer->recipe, "approvers", approvers, "warnings", warnings,
-                     "warning_texts", texts, "inputs", inputs, "as_of",
-                     out_json_time(pack->time_ms), "valid_until",
-                     out_json_time_or_null(answer->valid_until_ms), "votes_counted",
-                     verdict->terms != NULL && verdict->terms->votes_counted, "must_stop",
-                     pack_must_stop(verdict));
+    return json_pack(
+        "{s:s, s:s, s:b, s:s, s:o, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b}",
+        "version", verdict->version, "environment", verdict->environment, "may_run",
+        reason[0] == '\0', "reason", reason, "cause", cause_json(&answer->cause), "why",
+        answer->check.why, "recipe", answer->recipe, "approvers", approvers, "warnings",
+        warnings, "warning_texts", texts, "inputs", inputs, "as_of",
+        out_json_time(pack->time_ms), "valid_until",
+        out_json_time_or_null(answer->valid_until_ms), "votes_counted",
+        verdict->terms != NULL && verdict->terms->votes_counted, "must_stop",
+        pack_must_stop(verdict));
 }
 
 static json_t *documents_json(const struct pack *pack)

@@ -6,6 +6,7 @@
 
 #include "auditor/report/inventory/item.h"
 #include "auditor/status/answer.h"
+#include "client/read/cause_json.h"
 #include "governance/eligibility/input_classes.h"
 #include "ledger/views/version_inputs.h"
 #include "output/out.h"
@@ -108,6 +109,7 @@ static void put_answer(json_t **json, const struct model_use *use)
 
     put(json, "may_run", asked ? json_boolean(model_use_may_run(use)) : json_null());
     put_text(json, "reason", answer->reason);
+    put(json, "cause", cause_json(&answer->cause));
     put_text(json, "why", model_use_why(use));
     put(json, "valid_until", out_json_time_or_null(answer->valid_until_ms));
     put(json, "warnings", answer_warnings_json(answer));

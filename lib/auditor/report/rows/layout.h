@@ -14,12 +14,12 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <tally/eligibility.h>
 #include <tally/verify.h>
 
 #include "base/count.h"
 
 struct replay_item;
-struct tally_warning;
 
 struct optional_number {
     bool present;
@@ -34,12 +34,14 @@ struct row_texts {
 struct row_warnings {
     size_t count;
     const struct tally_warning *items;
+    const struct tally_cause *causes; /* one for each item */
 };
 
 /* A time in which a version was not allowed to run. */
 struct row_refusal {
     uint64_t from_ms, until_ms; /* from_ms <= time < until_ms; UINT64_MAX: it has not ended */
     const char *reason, *why;   /* as in struct tally_answer */
+    struct tally_cause cause;
 };
 
 struct row_refusals {
@@ -59,6 +61,7 @@ enum column_type {
     COLUMN_TEXTS,           /* an array in JSON, and otherwise separated by spaces */
     COLUMN_WARNINGS,        /* objects in JSON, and otherwise only their types */
     COLUMN_REFUSALS,        /* objects in JSON, and otherwise a line for each */
+    COLUMN_CAUSE,           /* an object or null in JSON, and otherwise absent */
     COLUMN_DETAILS,         /* an event's record, printed as in event_details.h */
 };
 
@@ -67,6 +70,7 @@ enum csv_group {
     CSV_FIRST,
     CSV_BEFORE_NAMES,    /* precedes the fields `names` and `documents` */
     CSV_AFTER_DOCUMENTS, /* follows them */
+    CSV_OMITTED,
 };
 
 struct row_column {
@@ -98,6 +102,8 @@ struct row_column {
 #define TEXTS_AT(row, member)    COLUMN_AT(row, member, COLUMN_TEXTS, struct row_texts)
 #define WARNINGS_AT(row, member) COLUMN_AT(row, member, COLUMN_WARNINGS, struct row_warnings)
 #define REFUSALS_AT(row, member) COLUMN_AT(row, member, COLUMN_REFUSALS, struct row_refusals)
+#define CAUSE_AT(row, member)                                                                  \
+    COLUMN_AT(row, member, COLUMN_CAUSE, struct tally_cause), .csv_group = CSV_OMITTED
 #define DETAILS_AT(row, member)                                                                \
     COLUMN_AT(row, member, COLUMN_DETAILS, const struct replay_item *)
 

@@ -171,6 +171,8 @@ const char *row_text(const struct row *row, const struct row_column *column)
         return warnings_text(value, region);
     case COLUMN_REFUSALS:
         return refusals_text(value, region);
+    case COLUMN_CAUSE:
+        return ""; /* the text of the answer says the same */
     case COLUMN_DETAILS:
         return details_text(event_details_list(row_record(row), region), region);
     }

@@ -7,16 +7,22 @@
 #include "auditor/report/rows/row.h"
 #include "base/assert.h"
 #include "base/text/inert.h"
+#include "client/read/cause_json.h"
 #include "output/out.h"
 
 /* A sentence that was truncated may end inside a character, which JSON cannot represent. */
-static json_t *text_json(const char *text, struct region *region)
+static const char *valid_text(const char *text, struct region *region)
 {
-    if (bytes_utf8(text, strlen(text))) return json_string(text);
+    if (bytes_utf8(text, strlen(text))) return text;
     char *repaired = region_strdup(region, text);
 
     (void)inert_copy(text_bytes(repaired), true, repaired);
-    return json_string(repaired);
+    return repaired;
+}
+
+static json_t *text_json(const char *text, struct region *region)
+{
+    return json_string(valid_text(text, region));
 }
 
 static json_t *optional_json(const struct optional_number *number)
@@ -34,11 +40,12 @@ static json_t *warnings_json(const struct row_warnings *warnings, struct region 
     json_t *list = json_array();
 
     for (size_t i = 0; i < warnings->count; i++) {
-        const struct tally_warning *warning = &warnings->items[i];
+        struct tally_warning warning = warnings->items[i];
+        struct tally_cause cause = warnings->causes[i];
 
-        list = out_extended(list, json_pack("{s:s, s:o, s:o}", "type", warning->type, "text",
-                                            text_json(warning->text, region), "index",
-                                            out_json_number(warning->index)));
+        warning.text = valid_text(warning.text, region);
+        cause.unmet = valid_text(cause.unmet, region);
+        list = out_extended(list, cause_warning_json(&warning, &cause));
     }
     return list;
 }
@@ -53,9 +60,10 @@ static json_t *refusals_json(const struct row_refusals *refusals, struct region 
                                                         : out_json_time(refusal->until_ms);
 
         list = out_extended(list,
-                            json_pack("{s:o, s:o, s:s, s:o}", "from",
+                            json_pack("{s:o, s:o, s:s, s:o, s:o}", "from",
                                       out_json_time(refusal->from_ms), "until", until, "reason",
-                                      refusal->reason, "why", text_json(refusal->why, region)));
+                                      refusal->reason, "cause", cause_json(&refusal->cause),
+                                      "why", text_json(refusal->why, region)));
     }
     return list;
 }
@@ -75,6 +83,8 @@ static json_t *value_json(const struct row *row, const struct row_column *column
         return warnings_json(value, row->region);
     case COLUMN_REFUSALS:
         return refusals_json(value, row->region);
+    case COLUMN_CAUSE:
+        return cause_json(value);
     case COLUMN_DETAILS:
         return event_details_json(row_record(row));
     case COLUMN_TEXT:

@@ -29,13 +29,23 @@ static void put_texts(FILE *to, const struct row_texts *texts)
     for (size_t i = 0; i < texts->count; i++) put_bytes(to, text_bytes(texts->items[i]));
 }
 
+static void put_cause(FILE *to, const struct tally_cause *cause)
+{
+    put_bytes(to, text_bytes(cause->kind));
+    put_number(to, cause->record);
+    put_bytes(to, text_bytes(cause->subject));
+    put_number(to, cause->deadline_ms);
+    put_bytes(to, text_bytes(cause->suite));
+    put_bytes(to, text_bytes(cause->runs_on));
+    put_bytes(to, text_bytes(cause->unmet));
+}
+
 static void put_warnings(FILE *to, const struct row_warnings *warnings)
 {
     put_number(to, warnings->count);
     for (size_t i = 0; i < warnings->count; i++) {
-        put_bytes(to, text_bytes(warnings->items[i].type));
+        put_cause(to, &warnings->causes[i]);
         put_bytes(to, text_bytes(warnings->items[i].text));
-        put_number(to, warnings->items[i].index);
     }
 }
 
@@ -47,6 +57,7 @@ static void put_refusals(FILE *to, const struct row_refusals *refusals)
         put_number(to, refusals->items[i].until_ms);
         put_bytes(to, text_bytes(refusals->items[i].reason));
         put_bytes(to, text_bytes(refusals->items[i].why));
+        put_cause(to, &refusals->items[i].cause);
     }
 }
 
@@ -70,6 +81,9 @@ static void put_value(FILE *to, const struct row_column *column, const void *val
         break;
     case COLUMN_REFUSALS:
         put_refusals(to, value);
+        break;
+    case COLUMN_CAUSE:
+        put_cause(to, value);
         break;
     case COLUMN_DETAILS:
         put_record(to, *(const struct replay_item *const *)value);
@@ -144,17 +158,32 @@ static struct row_texts get_texts(struct bytes_reader *from, struct region *regi
     return (struct row_texts){count, items};
 }
 
+static struct tally_cause get_cause(struct bytes_reader *from, struct region *region)
+{
+    struct tally_cause cause;
+
+    cause.kind = get_text(from, region);
+    cause.record = get_number(from);
+    cause.subject = get_text(from, region);
+    cause.deadline_ms = get_number(from);
+    cause.suite = get_text(from, region);
+    cause.runs_on = get_text(from, region);
+    cause.unmet = get_text(from, region);
+    return cause;
+}
+
 static struct row_warnings get_warnings(struct bytes_reader *from, struct region *region)
 {
     const size_t count = get_size(from);
     struct tally_warning *items = region_zalloc(region, count, sizeof *items);
+    struct tally_cause *causes = region_zalloc(region, count, sizeof *causes);
 
     for (size_t i = 0; i < count; i++) {
-        items[i].type = get_text(from, region);
-        items[i].text = get_text(from, region);
-        items[i].index = get_number(from);
+        causes[i] = get_cause(from, region);
+        items[i] =
+            (struct tally_warning){causes[i].kind, get_text(from, region), causes[i].record};
     }
-    return (struct row_warnings){count, items};
+    return (struct row_warnings){count, items, causes};
 }
 
 static struct row_refusals get_refusals(struct bytes_reader *from, struct region *region)
@@ -167,6 +196,7 @@ static struct row_refusals get_refusals(struct bytes_reader *from, struct region
         items[i].until_ms = get_number(from);
         items[i].reason = get_text(from, region);
         items[i].why = get_text(from, region);
+        items[i].cause = get_cause(from, region);
     }
     return (struct row_refusals){count, items};
 }
@@ -197,6 +227,9 @@ static void get_value(struct bytes_reader *from, const struct row_column *column
         break;
     case COLUMN_REFUSALS:
         *(struct row_refusals *)value = get_refusals(from, region);
+        break;
+    case COLUMN_CAUSE:
+        *(struct tally_cause *)value = get_cause(from, region);
         break;
     case COLUMN_DETAILS:
         *(const struct replay_item **)value = get_record(from, region);

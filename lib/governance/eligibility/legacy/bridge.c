@@ -5,24 +5,42 @@
 #include "formats/event/feature.h"
 #include "governance/state/legacy/weights.h"
 
+/* The state of these levels keeps the record of a result, but that of no other stop, and it does
+ * not tell a withdrawn approval from one that was never given. */
+static struct tally_cause cause_of(const struct legacy_result *result, const char *suite)
+{
+    const char *kind = reason_word(result->answer);
+
+    if (result->answer == REASON_EVALUATION_FAILED ||
+        result->answer == REASON_EVIDENCE_RETRACTED)
+        return CAUSE(kind, result->result.index, .suite = suite);
+    if (result->answer == REASON_RETIRED || result->answer == REASON_NOT_APPROVED)
+        return CAUSE(kind, 0, .subject = result->version);
+    if (result->answer == REASON_KEY_COMPROMISED)
+        return CAUSE(kind, result->stage.index, .subject = result->version);
+    return cause_of_kind(kind);
+}
+
 /* The candidate borrows the result's version. */
 static enum tally_err put_candidate(struct arena *arena, const struct legacy_result *result,
                                     struct candidate *to)
 {
     const char **approvers = arena_zalloc(arena, result->approvers_count, sizeof *approvers);
+    const char *suite = (const char *)arena_copy(arena, result->result.suite).data;
 
     *to = (struct candidate){
         .verdict = {.version = text_or_null(result->version),
                     .valid_until_ms = result->answer == REASON_NONE ? result->end_ms : 0},
         .fits = true,
         .reason = result->answer,
+        .cause = cause_of(result, suite),
         .why = legacy_text(arena, result),
         .check = {.approvers = approvers,
                   .approvers_count = result->approvers_count,
                   .index = result->stage.index,
                   .time_ms = result->stage.time_ms,
                   .policy_version = result->stage.policy}};
-    if (approvers == NULL || to->why == NULL) return TALLY_E_NO_MEMORY;
+    if (approvers == NULL || suite == NULL || to->why == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < result->approvers_count; i++) {
         approvers[i] = (const char *)arena_copy(arena, result->approvers[i]).data;
         if (approvers[i] == NULL) return TALLY_E_NO_MEMORY;
@@ -51,7 +69,7 @@ static enum tally_err enrich(struct inquiry *inquiry,
     verdict->valid_until_ms = valid_until_ms;
     if (err != TALLY_OK || candidate->reason != REASON_NONE) return err;
     if (next.reason != REASON_NONE)
-        WARNINGS_PRINTF(inquiry, &candidate->warnings, "next_level", 0,
+        WARNINGS_PRINTF(inquiry, &candidate->warnings, cause_of_kind("next_level"),
                         "after an upgrade to feature level %d the answer would be no: %s",
                         FEATURE_LEVEL(FEATURE_FINDING_AUTHORITY), next.why);
     return candidate_qualify(inquiry, question, candidate);
@@ -106,7 +124,9 @@ enum tally_err bridge_choose(struct inquiry *inquiry,
     inquiry_expect(inquiry, end_ms);
     if (result->warning[0] != '\0')
         warnings_add(inquiry, &ret_candidate->warnings,
-                     end_ms != 0 ? "data_withdrawal" : "outside_finding", 0, result->warning);
+                     CAUSE(end_ms != 0 ? "data_withdrawal" : "outside_finding", 0,
+                           .deadline_ms = end_ms),
+                     result->warning);
     return question->provable ? prove(inquiry, question, ret_candidate)
                               : enrich(inquiry, question, ret_candidate);
 }

@@ -109,10 +109,12 @@ static enum tally_err add_tier(struct inquiry *inquiry, const struct verdict *ve
         cause = "a risk assessment gives it the tier";
     }
     if (tier <= verdict->terms.tier) return err;
-    WARNINGS_PRINTF(inquiry, warnings, "stricter_tier", index,
-                    "the version was approved at the risk tier %s, but %s %s",
-                    policy_word_text(POLICY_WORD_TIER, verdict->terms.tier), cause,
-                    policy_word_text(POLICY_WORD_TIER, tier));
+    const char *text =
+        inquiry_text(inquiry, "the version was approved at the risk tier %s, but %s %s",
+                     policy_word_text(POLICY_WORD_TIER, verdict->terms.tier), cause,
+                     policy_word_text(POLICY_WORD_TIER, tier));
+
+    warnings_add(inquiry, warnings, CAUSE("stricter_tier", index, .unmet = text), text);
     return err;
 }
 
@@ -210,10 +212,13 @@ static enum tally_err add_kind(struct inquiry *inquiry, const struct verdict *ve
         if (correction->kind == *ret_kind) index = correction->index;
     }
     if (err != TALLY_OK || *ret_kind <= earlier) return err;
-    WARNINGS_PRINTF(inquiry, warnings, "stricter_policy", index,
-                    "the version was approved by the rules for an environment of the "
-                    "kind %s, but the kind was corrected to %s (record %" PRIu64 ")",
-                    environment_kind_word(earlier), environment_kind_word(*ret_kind), index);
+    const char *text =
+        inquiry_text(inquiry,
+                     "the version was approved by the rules for an environment of the "
+                     "kind %s, but the kind was corrected to %s (record %" PRIu64 ")",
+                     environment_kind_word(earlier), environment_kind_word(*ret_kind), index);
+
+    warnings_add(inquiry, warnings, CAUSE("stricter_policy", index, .unmet = text), text);
     return TALLY_OK;
 }
 
@@ -273,12 +278,13 @@ static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *
         err = read_requirements(inquiry, verdict, version, environment_kind, requirements);
     if (err != TALLY_OK) return err;
     unmet = requirements_unmet(inquiry, requirements, &verdict->terms.requirements);
-    if (unmet != NULL)
-        WARNINGS_PRINTF(inquiry, warnings, "stricter_policy", note.index,
-                        "the policy in force (version %" PRIu64
-                        ") is stricter than the terms of this approval: it requires %s",
-                        version,
-                        requirement_text(inquiry, unmet, &verdict->terms.requirements));
+    if (unmet == NULL) return TALLY_OK;
+    const char *text = requirement_text(inquiry, unmet, &verdict->terms.requirements);
+
+    WARNINGS_PRINTF(inquiry, warnings, CAUSE("stricter_policy", note.index, .unmet = text),
+                    "the policy in force (version %" PRIu64
+                    ") is stricter than the terms of this approval: it requires %s",
+                    version, text);
     return TALLY_OK;
 }
 

@@ -17,6 +17,7 @@
 #include "base/text/text.h"
 #include "client/documents/documents.h"
 #include "client/read/catalog_json.h"
+#include "client/read/cause_json.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
 #include "command/rehearsed.h"
@@ -41,6 +42,7 @@ struct show_refusal {
     struct tally_hash root;
     const char *version, *environment;
     const char *reason, *why; /* of the node's answer */
+    struct tally_cause cause;
 };
 
 struct show {
@@ -240,6 +242,7 @@ static void add_if_refused(struct show *show, const struct tally_serving *item)
         .environment = region_strdup(region, item->environment),
         .reason = region_strdup(region, item->answer->reason),
         .why = region_strdup(region, item->answer->check.why),
+        .cause = answer_keep_cause(region, &item->answer->cause),
     };
 
     REGION_APPEND(region, show->refusals, show->refusals_count, refusal);
@@ -353,10 +356,10 @@ static json_t *endpoint_json(const struct show *show)
     for (size_t i = 0; i < show->refusals_count; i++) {
         const struct show_refusal *each = &show->refusals[i];
 
-        out_push_pack(each->is_observed ? observed : live, "{s:s?, s:s, s:s, s:s, s:o}",
+        out_push_pack(each->is_observed ? observed : live, "{s:s?, s:s, s:s, s:o, s:s, s:o}",
                       "version", text_or_null(each->version), "environment", each->environment,
-                      "reason", each->reason, "why", each->why, "manifest_root",
-                      out_json_hash(each->root.bytes));
+                      "reason", each->reason, "cause", cause_json(&each->cause), "why",
+                      each->why, "manifest_root", out_json_hash(each->root.bytes));
     }
     return json_pack("{s:s, s:o, s:o}", "endpoint", show->endpoint, "must_stop", live,
                      "observed_must_stop", observed);

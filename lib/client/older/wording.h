@@ -1,0 +1,27 @@
+/* wording - Recovers fields from the sentences of older releases, which did not send or store
+ * those fields.
+ *
+ * This is the only C module that searches Tally's own sentences. It is called where a response
+ * or a file is decoded, and only if that lacks the fields, so all other code reads fields. The
+ * phrases are those of released programs, and do not follow today's texts.
+ *
+ * Results live in the arena, or borrow from the input. Thread-safe. */
+#ifndef OLDER_WORDING_H
+#define OLDER_WORDING_H
+
+#include <tally/eligibility.h>
+
+#include "base/arena.h"
+
+/* ---- answers up to release 0.7 ---- */
+
+/* Returns the index of the record that a text about a finding names, or 0. */
+uint64_t wording_record(const char *text);
+/* Is `why` the text of a no for a withdrawn approval? */
+bool wording_is_withdrawal(enum tally_err code, const char *why);
+/* Sets `cause` and `warning_causes` from the answer's other members, none of which may be NULL.
+ * Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err wording_read_causes(struct arena *arena,
+                                                   struct tally_answer *answer);
+
+#endif
