@@ -291,35 +291,45 @@ static json_t *files_of(const struct comparison *comparison)
 
 /* ---- what prompts run on ----------------------------------------------------------------- */
 
-static json_t *verdict_json(const char *state, json_t *text)
+/* Returns the phrase with which the text for a state of the weights begins. */
+static const char *phrase_of(const char *state)
 {
-    return json_pack("{s:s, s:o}", "state", state, "text", text);
+    if (strcmp(state, "same") == 0) return "same weights";
+    if (strcmp(state, "different") == 0) return "different weights";
+    if (strcmp(state, "added") == 0) return "new weights";
+    if (strcmp(state, "none") == 0) return "no weights";
+    return "cannot tell";
+}
+
+/* Releases `qualifier`, which is the string that follows that phrase. */
+static json_t *verdict_json(const char *state, json_t *qualifier)
+{
+    return json_pack("{s:s, s:s+, s:o}", "state", state, "text", phrase_of(state),
+                     json_string_value(qualifier), "qualifier", qualifier);
 }
 
 static json_t *weights_of_prompts(const struct version_side *from,
                                   const struct version_side *to)
 {
     if ((from->is_prompts && from->source == NULL) || to->source == NULL)
-        return verdict_json("unknown",
-                            json_string("cannot tell which weights the prompts are for"));
+        return verdict_json("unknown", json_string(" which weights the prompts are for"));
     if (from->source == NULL)
-        return verdict_json(
-            "none", json_sprintf("no weights of its own; it runs on %s", to->source->subject));
+        return verdict_json("none",
+                            json_sprintf(" of its own; it runs on %s", to->source->subject));
     const struct event_artifact *old = event_own_artifact(from->source),
                                 *new = event_own_artifact(to->source);
 
     if (hash_equal(&old->manifest_root, &new->manifest_root))
-        return verdict_json("same",
-                            json_sprintf("same weights, those of %s",
-                                         (to->is_prompts ? to : from)->source->subject));
+        return verdict_json(
+            "same",
+            json_sprintf(", those of %s", (to->is_prompts ? to : from)->source->subject));
     const bool differ =
         old->primary_count > 0 && new->primary_count > 0 && !compare_same_primaries(old, new);
 
-    return verdict_json(
-        differ ? "different" : "unknown",
-        json_sprintf("%s: those of %s replace those of %s",
-                     differ ? "different weights" : "cannot tell whether the weights differ",
-                     to->source->subject, from->source->subject));
+    return verdict_json(differ ? "different" : "unknown",
+                        json_sprintf("%s: those of %s replace those of %s",
+                                     differ ? "" : " whether the weights differ",
+                                     to->source->subject, from->source->subject));
 }
 
 static json_t *source_json(const struct event *source)
@@ -349,29 +359,24 @@ static json_t *runs_on_of(const struct version_side *from, const struct version_
 /* ---- the weights ------------------------------------------------------------------------- */
 
 static const struct verdict {
-    const char *state, *text;
+    const char *state, *qualifier;
 } verdicts[] = {
-    [WEIGHTS_FIRST] = {"added", "new weights"},
-    [WEIGHTS_REPLACE_HOSTED] = {"added", "new weights, in place of a hosted model"},
-    [WEIGHTS_SAME] = {"same", "same weights"},
-    [WEIGHTS_SAME_BY_DIGESTS] = {"same", "same weights, according to the registered digests"},
-    [WEIGHTS_SAME_BUT_AUXILIARY] = {"same",
-                                    "same weights, according to the registered digests, but "
-                                    "checkpoints or auxiliary files differ"},
+    [WEIGHTS_FIRST] = {"added", ""},
+    [WEIGHTS_REPLACE_HOSTED] = {"added", ", in place of a hosted model"},
+    [WEIGHTS_SAME] = {"same", ""},
+    [WEIGHTS_SAME_BY_DIGESTS] = {"same", ", according to the registered digests"},
+    [WEIGHTS_SAME_BUT_AUXILIARY] = {"same", ", according to the registered digests, but "
+                                            "checkpoints or auxiliary files differ"},
     [WEIGHTS_SAME_IN_OTHER_FILES] =
-        {"same", "same weights in different files, according to the registered digests"},
-    [WEIGHTS_REARRANGED] = {"different",
-                            "different weights: the tensors are arranged differently"},
-    [WEIGHTS_DIFFERENT] = {"different", "different weights"},
-    [WEIGHTS_OPAQUE] = {"unknown",
-                        "cannot tell whether the weights differ: their registered digests are "
-                        "equal, but their files are not"},
-    [WEIGHTS_NO_DIGEST] =
-        {"unknown",
-         "cannot tell whether the weights differ: a registration has no weight digest"},
+        {"same", " in different files, according to the registered digests"},
+    [WEIGHTS_REARRANGED] = {"different", ": the tensors are arranged differently"},
+    [WEIGHTS_DIFFERENT] = {"different", ""},
+    [WEIGHTS_OPAQUE] = {"unknown", " whether the weights differ: their registered digests are "
+                                   "equal, but their files are not"},
+    [WEIGHTS_NO_DIGEST] = {"unknown",
+                           " whether the weights differ: a registration has no weight digest"},
     [WEIGHTS_UNIDENTIFIED] =
-        {"unknown",
-         "cannot tell which files hold weights; every file that differs is shown as text"},
+        {"unknown", " which files hold weights; every file that differs is shown as text"},
 };
 
 static json_t *tensors_of(const struct comparison *comparison)
@@ -391,18 +396,19 @@ static json_t *weights_json(const struct comparison *comparison)
                               *to = &comparison->pair.sides[SIDE_TO];
 
     if (to->hosted != NULL)
-        return json_pack("{s:s, s:s}", "state", "none", "text",
-                         "no weights are registered, because a provider hosts the model");
+        return verdict_json("none",
+                            json_string(" are registered, because a provider hosts the model"));
     if (from->is_prompts || to->is_prompts) return weights_of_prompts(from, to);
     const struct verdict verdict = verdicts[versions_judge_weights(&comparison->pair)];
     const bool is_same = strcmp(verdict.state, "same") == 0;
+    const bool has_other_base = is_same && strcmp(from->registered->version_registered.base,
+                                                  to->registered->version_registered.base) != 0;
+    json_t *weights = verdict_json(
+        verdict.state,
+        json_sprintf("%s%s", verdict.qualifier, has_other_base ? ", on a different base" : ""));
 
-    return json_pack("{s:s, s:s+, s:o*}", "state", verdict.state, "text", verdict.text,
-                     is_same && strcmp(from->registered->version_registered.base,
-                                       to->registered->version_registered.base) != 0
-                         ? ", on a different base"
-                         : "",
-                     "tensors", is_same ? NULL : tensors_of(comparison));
+    if (!is_same) out_put(weights, "tensors", tensors_of(comparison));
+    return weights;
 }
 
 /* ---- the diff ---------------------------------------------------------------------------- */

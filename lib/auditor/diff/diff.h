@@ -47,10 +47,12 @@
  *   METADATA {state: "shown" | "unknown", reason?, side?, keys?: [KEY], compared_with?}
  *       It is that of a tensor file, and only the author's statement. If a version's only
  *       tensor file has a new path, `compared_with` is the old one.
- *   weights  {state: "same" | "different" | "added" | "none" | "unknown", text, tensors?}
+ *   weights  {state: "same" | "different" | "added" | "none" | "unknown", text, qualifier,
+ *             tensors?}
  *       `text` is a phrase for people that begins with "same weights", "different weights",
  *       "new weights", "no weights" or "cannot tell". Always show it, because it can qualify
- *       the state. "same" and "none" have no `tensors`.
+ *       the state. `qualifier` is the rest of `text` after those words, and may be empty.
+ *       "same" and "none" have no `tensors`.
  *   tensors  {state: "shown" | "unknown", reason?, side?, the members of compare_tensors()}
  *       The reason "incomplete" means that a version has weights in another format.
  *   hosted   {state: "same" | "different", from?, to?}, if either version has an identifier

@@ -81,6 +81,7 @@ SCHEMA(tensors, "DiffTensors", "How the tensors differ.", SHOWN,
 SCHEMA(weights, "DiffWeights", "How the weights differ.",
        TEXT("state", "This is same, different, added, none or unknown."),
        TEXT("text", "The same for people, with any qualification."),
+       TEXT("qualifier", "The end of `text` that qualifies the state. It can be empty.", MAYBE),
        PART("tensors", &tensors, "The tensors, unless the state is same or none.", MAYBE));
 SCHEMA(hosted, "DiffHosted", "The identifiers of hosted models.",
        TEXT("state", "This is same or different."), TEXT("from", "The old identifier.", MAYBE),
