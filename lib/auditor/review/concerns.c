@@ -5,13 +5,238 @@
 
 #include "auditor/diff/diff_print.h"
 #include "auditor/log/cluster.h"
+#include "auditor/review/dossier_print.h"
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/workflow/result_file.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 
 enum { REJECTION_TIMEOUT_MS = 2000 };
+
+static const struct {
+    const char *word;
+    enum review_severity severity;
+} kinds_table[] = {
+    [CONCERN_FINDING] = {"finding", REVIEW_DANGER},
+    [CONCERN_APPROVAL_STOPPED] = {"approval_stopped", REVIEW_DANGER},
+    [CONCERN_INPUT_FINDING] = {"input_finding", REVIEW_DANGER},
+    [CONCERN_BLOCKING_RESULT] = {"blocking_result", REVIEW_DANGER},
+    [CONCERN_FAILED_EVALUATION] = {"failed_evaluation", REVIEW_DANGER},
+    [CONCERN_MISSED_THRESHOLD] = {"missed_threshold", REVIEW_DANGER},
+    [CONCERN_UNMET_REQUIREMENT] = {"unmet_requirement", REVIEW_WARNING},
+    [CONCERN_NAMED_WARNING] = {"named_warning", REVIEW_WARNING},
+    [CONCERN_OTHER_MODEL] = {"other_model", REVIEW_WARNING},
+    [CONCERN_FILES_UNKNOWN] = {"files_unknown", REVIEW_WARNING},
+    [CONCERN_CONTENT_UNKNOWN] = {"content_unknown", REVIEW_WARNING},
+    [CONCERN_OLDER_NODE] = {"older_node", REVIEW_WARNING},
+    [CONCERN_PICKLE] = {"pickle", REVIEW_DANGER},
+    [CONCERN_SETBACKS] = {"setbacks", REVIEW_WARNING},
+    [CONCERN_OPEN_QUESTIONS] = {"open_questions", REVIEW_WARNING},
+    [CONCERN_PROMPTS_CHANGED] = {"prompts_changed", REVIEW_WARNING},
+    [CONCERN_RETRACTED_CLAIMS] = {"retracted_claims", REVIEW_WARNING},
+    [CONCERN_INCOMPLETE] = {"incomplete", REVIEW_NOTE},
+    [CONCERN_DIFFERENCE] = {"difference", REVIEW_NOTE},
+};
+_Static_assert(COUNT(kinds_table) <= 32, "a set of kinds has 32 bits");
+
+const char *concern_kind_word(enum review_concern_kind kind)
+{
+    return kinds_table[kind].word;
+}
+
+const char *concern_severity_word(enum review_severity severity)
+{
+    static const char *const words[] = {
+        [REVIEW_NOTE] = "note", [REVIEW_WARNING] = "warning", [REVIEW_DANGER] = "danger"};
+
+    return words[severity];
+}
+
+/* A list that is being assembled. */
+struct assembly {
+    const struct review_request *request;
+    struct region *region;
+    struct review_concerns list;
+};
+
+/* Appends a concern with a printf-style text. The result is valid until the next call. */
+#define ADD(assembly, kind, ...)                                                               \
+    add_concern(assembly, kind, region_printf((assembly)->region, __VA_ARGS__))
+
+static struct review_concern *add_concern(struct assembly *assembly,
+                                          enum review_concern_kind kind, const char *text)
+{
+    struct review_concerns *list = &assembly->list;
+    const struct review_concern concern = {
+        .kind = kind, .severity = kinds_table[kind].severity, .text = text};
+
+    REGION_APPEND(assembly->region, list->items, list->count, concern);
+    return &list->items[list->count - 1];
+}
+
+/* Copies a text into the list's region. Returns NULL for NULL and for "". */
+static const char *copy(const struct assembly *assembly, const char *text)
+{
+    return text_or_null(text) == NULL ? NULL : region_strdup(assembly->region, text);
+}
+
+static const char *plural(size_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
+/* ---- stops ---- */
+
+/* Returns the requirement that a finding against the version leaves unmet, or NULL. */
+static const struct review_demand *finding_of(const struct review_request *request)
+{
+    for (size_t i = 0; i < request->demands_count; i++)
+        if (review_demand_is_finding(&request->demands[i])) return &request->demands[i];
+    return NULL;
+}
+
+static void add_stopped_approval(struct assembly *assembly, const struct review_demand *finding)
+{
+    const struct review_request *request = assembly->request;
+    const struct renewal *last = request->last_approval;
+
+    if (last == NULL || last->stopped == NULL) return;
+    if (finding != NULL && text_same(last->stopped, finding->lacks)) return;
+    ADD(assembly, CONCERN_APPROVAL_STOPPED, "the version %s not run there: %s",
+        request->is_past ? "could" : "may", last->stopped);
+}
+
+/* The inputs with findings share one concern, unless `finding` is about the only one. */
+static void add_inputs(struct assembly *assembly, const struct review_demand *finding)
+{
+    const struct dossier *facts = assembly->request->facts;
+    const struct dossier_inputs *lists[] = {&facts->sources, &facts->data};
+    const bool has_base = facts->base != NULL && dossier_input_has_finding(facts->base);
+    const struct dossier_input *first = has_base ? facts->base : NULL;
+    struct region *region = assembly->region;
+    size_t count = has_base;
+
+    for (size_t i = 0; i < COUNT(lists); i++) {
+        for (size_t k = 0; k < lists[i]->count; k++) {
+            if (!dossier_input_has_finding(&lists[i]->items[k])) continue;
+            if (count++ == 0) first = &lists[i]->items[k];
+        }
+    }
+    if (first == NULL) return;
+    if (count == 1 && finding != NULL &&
+        text_begins(finding->lacks, region_printf(region, "%s,", first->subject)))
+        return;
+    const char *more = count == 1 ? ""
+                                  : region_printf(region, "; %zu more input%s findings",
+                                                  count - 1, count == 2 ? " has" : "s have");
+    struct review_concern *concern = ADD(assembly, CONCERN_INPUT_FINDING, "the input %s: %s%s",
+                                         first->subject, first->state, more);
+
+    concern->subject = copy(assembly, first->subject);
+    concern->count = count;
+}
+
+static void name_result(const struct assembly *assembly, struct review_concern *concern,
+                        const struct dossier_result *result)
+{
+    concern->subject = copy(assembly, result->version);
+    concern->suite = copy(assembly, result->suite);
+    concern->event = result->act.event;
+}
+
+static void add_blocking_results(struct assembly *assembly,
+                                 const struct dossier_results *results)
+{
+    for (size_t i = 0; i < results->count; i++) {
+        const struct dossier_result *result = &results->items[i];
+
+        if (!result->blocks) continue;
+        struct review_concern *concern =
+            ADD(assembly, CONCERN_BLOCKING_RESULT, "the %s result%s%s of %s blocks an approval",
+                result->kind, result->suite == NULL ? "" : " in ",
+                result->suite == NULL ? "" : result->suite, OUT_TIME_MS(result->act.time_ms));
+
+        name_result(assembly, concern, result);
+    }
+}
+
+static void add_stops(struct assembly *assembly)
+{
+    const struct dossier *facts = assembly->request->facts;
+    const struct review_demand *finding = finding_of(assembly->request);
+
+    if (finding != NULL) ADD(assembly, CONCERN_FINDING, "%s", finding->lacks);
+    if (facts == NULL) return;
+    add_stopped_approval(assembly, finding);
+    add_inputs(assembly, finding);
+    add_blocking_results(assembly, &facts->results);
+    add_blocking_results(assembly, &facts->other_results);
+}
+
+/* ---- results and requirements ---- */
+
+/* A failure can represent its suite without blocking, for example because of its recorder. */
+static void add_failed_evaluations(struct assembly *assembly)
+{
+    const struct dossier_results *results = &assembly->request->facts->results;
+
+    for (size_t i = 0; i < results->count; i++) {
+        const struct dossier_result *result = &results->items[i];
+        const bool has_failed =
+            text_same(result->recorded, "failed") || text_same(result->outcome, "failed");
+
+        if (result->suite == NULL || !has_failed || result->blocks) continue;
+        struct review_concern *concern =
+            ADD(assembly, CONCERN_FAILED_EVALUATION, "%s failed %s",
+                result->version == NULL ? "the version" : result->version, result->suite);
+
+        name_result(assembly, concern, result);
+    }
+}
+
+/* An outcome that is unknown here counts as a miss. */
+static bool is_missed(const struct tally_metric *metric)
+{
+    return metric->outcome[0] != '\0' && !text_same(metric->outcome, "met") &&
+           !text_same(metric->outcome, REVIEW_NOT_JUDGED);
+}
+
+static void add_missed_thresholds(struct assembly *assembly)
+{
+    const struct review_metrics *metrics = &assembly->request->metrics;
+
+    for (size_t i = 0; i < metrics->count; i++) {
+        const struct tally_metric *metric = &metrics->items[i];
+
+        if (!is_missed(metric)) continue;
+        struct review_concern *concern =
+            ADD(assembly, CONCERN_MISSED_THRESHOLD, "%s%s%s of %s does not meet its threshold",
+                metric->name, metric->group[0] == '\0' ? "" : " for ", metric->group,
+                metric->suite);
+
+        concern->suite = copy(assembly, metric->suite);
+        concern->metric = copy(assembly, metric->name);
+    }
+}
+
+/* Missing votes are the normal state of a request, and a finding is a stop. */
+static void add_unmet_requirements(struct assembly *assembly)
+{
+    const struct review_request *request = assembly->request;
+
+    for (size_t i = 0; i < request->demands_count; i++) {
+        const struct review_demand *demand = &request->demands[i];
+
+        if (demand->lacks == NULL) continue;
+        if (review_demand_is_of_votes(demand) || review_demand_is_finding(demand)) continue;
+        struct review_concern *concern =
+            ADD(assembly, CONCERN_UNMET_REQUIREMENT, "%s", demand->lacks);
+
+        concern->requirement = copy(assembly, demand->text);
+    }
+}
 
 /* ---- what the diff shows, and what it cannot (diff/diff.h) ---- */
 
@@ -43,32 +268,33 @@ static bool is_content_unseen(const json_t *file)
 }
 
 /* `part` is a diff or its `runs_on`, and may be NULL. */
-static void add_unseen_in(const json_t *part, const char *whose, struct dossier_texts *unlisted,
-                          struct dossier_texts *unshown, struct region *region)
+static void add_unseen_in(struct assembly *assembly, const json_t *part, const char *whose)
 {
     const json_t *files = json_object_get(part, "files");
     const char *replaced = replaced_tensor_file(files);
     size_t count = 0;
 
     if (out_is(files, "state", "unknown"))
-        dossier_texts_add(unlisted, region, "this review cannot show which files%s change",
-                          whose);
+        ADD(assembly, CONCERN_FILES_UNKNOWN, "this review cannot show which files%s change",
+            whose);
     JSON_EACH (json_object_get(files, "changes"), file)
         if (is_content_unseen(file) && !is_replaced(file, replaced)) count++;
-    if (count > 0)
-        dossier_texts_add(unshown, region,
-                          "this review cannot show what changes in %zu file%s%s", count,
-                          count == 1 ? "" : "s", whose);
+    if (count == 0) return;
+    struct review_concern *concern = ADD(assembly, CONCERN_CONTENT_UNKNOWN,
+                                         "this review cannot show what changes in %zu file%s%s",
+                                         count, plural(count), whose);
+
+    concern->count = count;
+    /* If no other version is in use, a binary or long file hides no change. */
+    if (assembly->request->active == NULL) concern->severity = REVIEW_NOTE;
 }
 
-/* Says in `unlisted` that the changed files are unknown, and in `unshown` that the content of
- * some is. */
-static void add_unseen(const json_t *diff, struct dossier_texts *unlisted,
-                       struct dossier_texts *unshown, struct region *region)
+static void add_unseen(struct assembly *assembly)
 {
-    add_unseen_in(diff, "", unlisted, unshown, region);
-    add_unseen_in(json_object_get(diff, "runs_on"), " of the source", unlisted, unshown,
-                  region);
+    const json_t *diff = assembly->request->diff;
+
+    add_unseen_in(assembly, diff, "");
+    add_unseen_in(assembly, json_object_get(diff, "runs_on"), " of the source");
 }
 
 /* Does a key such as "chat_template" change in this CONTENT or METADATA? */
@@ -95,102 +321,224 @@ static bool may_change_prompts(const json_t *file)
     return !out_is(file, "path", "README.md");
 }
 
-static void add_prompt_changes(const struct review_request *request, struct dossier_texts *list,
-                               struct region *region)
+static void add_prompt_changes(struct assembly *assembly)
 {
+    const struct review_request *request = assembly->request;
     const json_t *files = json_object_get(request->diff, "files");
     const char *replaced = replaced_tensor_file(files);
     const bool compares_prompts = json_object_get(request->diff, "runs_on") != NULL;
 
     if (compares_prompts && !out_is(files, "state", "same")) {
-        dossier_texts_add(list, region, "the prompts are new or have changed");
+        ADD(assembly, CONCERN_PROMPTS_CHANGED, "the prompts are new or have changed");
         return;
     }
     if (request->active == NULL) return;
-    JSON_EACH (json_object_get(files, "changes"), file)
-        if (may_change_prompts(file) && !is_replaced(file, replaced))
-            dossier_texts_add(list, region, "%s is %s, which may change the prompts",
-                              out_text_in(file, "path"), out_text_in(file, "change"));
+    JSON_EACH (json_object_get(files, "changes"), file) {
+        if (!may_change_prompts(file) || is_replaced(file, replaced)) continue;
+        const char *path = out_text_in(file, "path");
+        struct review_concern *concern =
+            ADD(assembly, CONCERN_PROMPTS_CHANGED, "%s is %s, which may change the prompts",
+                path, out_text_in(file, "change"));
+
+        concern->file = copy(assembly, path);
+    }
 }
 
-/* ---- a request ---- */
+/* ---- warnings and notes ---- */
 
-static bool may_measure_other_model(const struct dossier_result *result)
+static void add_named_warnings(struct assembly *assembly)
 {
-    return result->measured_model != NULL &&
-           strstr(result->measured_model, MEASURED_RUN_WARNING) != NULL;
-}
+    const struct review_request *request = assembly->request;
 
-static void add_findings(const struct review_request *request, struct dossier_texts *list,
-                         struct region *region)
-{
     for (size_t i = 0; i < request->warnings_count; i++) {
         const struct review_warning *warning = &request->warnings[i];
+        struct review_concern *concern =
+            ADD(assembly, CONCERN_NAMED_WARNING, "%s", warning->text);
 
-        dossier_texts_add(list, region, "%s: %s", warning->type, warning->text);
-    }
-    if (request->facts == NULL) return;
-    for (size_t i = 0; i < request->facts->results.count; i++) {
-        const struct dossier_result *result = &request->facts->results.items[i];
-
-        if (may_measure_other_model(result))
-            dossier_texts_add(list, region, "the result of %s may be about another model",
-                              result->suite);
+        concern->type = region_strdup(assembly->region, warning->type);
+        concern->suite = copy(assembly, warning->suite);
+        concern->has_record = warning->has_index;
+        concern->record = warning->index;
+        if (warning->cause == NULL) continue;
+        concern->subject = copy(assembly, warning->cause->subject);
+        concern->suite = copy(assembly, warning->cause->suite);
+        concern->has_record = warning->cause->record != 0;
+        concern->record = warning->cause->record;
     }
 }
 
-static void add_remarks(const struct dossier *facts, struct dossier_texts *list,
-                        struct region *region)
+static void add_other_models(struct assembly *assembly)
 {
-    if (facts->has_pickle)
-        dossier_texts_add(list, region, "a file can run code when it is loaded");
+    const struct dossier_results *results = &assembly->request->facts->results;
+
+    for (size_t i = 0; i < results->count; i++) {
+        const struct dossier_result *result = &results->items[i];
+
+        if (!result->may_be_other_model) continue;
+        struct review_concern *concern =
+            ADD(assembly, CONCERN_OTHER_MODEL, "the result of %s may be about another model",
+                result->suite);
+
+        name_result(assembly, concern, result);
+    }
+}
+
+static void add_older_node(struct assembly *assembly)
+{
+    const struct review_request *request = assembly->request;
+    const bool is_unrequested = request->heading.act.by[0] == '\0';
+
+    /* A node that sends warnings also sends the tier. A past review comes from no node. */
+    if (is_unrequested && request->tier == NULL && !request->is_past)
+        ADD(assembly, CONCERN_OLDER_NODE,
+            "a node of an earlier release warns only of an open request");
+}
+
+static void add_setbacks(struct assembly *assembly)
+{
+    const size_t count = assembly->request->facts->history.setbacks_count;
+
+    if (count == 0) return;
+    struct review_concern *concern =
+        ADD(assembly, CONCERN_SETBACKS, "the review lists %zu earlier decision%s against it",
+            count, plural(count));
+
+    concern->count = count;
+}
+
+static void add_open_questions(struct assembly *assembly)
+{
+    const size_t count = assembly->request->discussion.unanswered;
+
+    if (count == 0) return;
+    struct review_concern *concern =
+        ADD(assembly, CONCERN_OPEN_QUESTIONS, "%zu %s no answer yet", count,
+            count == 1 ? "question has" : "questions have");
+
+    concern->count = count;
+}
+
+static void add_retractions(struct assembly *assembly)
+{
+    const struct dossier *facts = assembly->request->facts;
+
     for (size_t i = 0; i < facts->retractions_count; i++) {
         const struct dossier_retraction *retraction = &facts->retractions[i];
 
         if (retraction->is_void) continue;
-        dossier_texts_add(
-            list, region, "the claims of %s about content of %s were retracted (record %llu)",
+        struct review_concern *concern = ADD(
+            assembly, CONCERN_RETRACTED_CLAIMS,
+            "the claims of %s about content of %s were retracted (record %llu)",
             retraction->subject, retraction->content_of, (unsigned long long)retraction->index);
+
+        concern->subject = copy(assembly, retraction->subject);
+        concern->has_record = true;
+        concern->record = retraction->index;
     }
-    for (size_t i = 0; i < facts->limits.count; i++)
-        dossier_texts_add(list, region, "%s", facts->limits.items[i]);
 }
 
-static void add_changes(const struct review_active *active, struct dossier_texts *list,
-                        struct region *region)
+static void add_notes(struct assembly *assembly)
 {
-    for (size_t i = 0; i < active->changes.count; i++)
-        dossier_texts_add(list, region, "compared with %s: %s", active->facts->version,
-                          active->changes.items[i]);
+    const struct dossier_texts *limits = &assembly->request->facts->limits;
+    const struct review_active *active = assembly->request->active;
+
+    for (size_t i = 0; i < limits->count; i++)
+        ADD(assembly, CONCERN_INCOMPLETE, "%s", limits->items[i]);
+    for (size_t i = 0; active != NULL && i < active->changes.count; i++) {
+        struct review_concern *concern =
+            ADD(assembly, CONCERN_DIFFERENCE, "compared with %s: %s", active->facts->version,
+                active->changes.items[i]);
+
+        concern->subject = copy(assembly, active->facts->version);
+    }
 }
 
-struct dossier_texts concerns_warnings(const struct review_request *request,
-                                       struct region *region)
+static void add_pickle(struct assembly *assembly)
 {
-    struct dossier_texts warnings = {0};
-
-    add_findings(request, &warnings, region);
-    add_unseen(request->diff, &warnings, &warnings, region);
-    return warnings;
+    if (assembly->request->facts->has_pickle)
+        ADD(assembly, CONCERN_PICKLE, "a file can run code when it is loaded");
 }
 
-struct concerns concerns_summary(const struct review_request *request, struct region *region)
+/* ---- the list ---- */
+
+struct review_concerns concerns_of(const struct review_request *request, struct region *region)
 {
-    const size_t unanswered = request->discussion.unanswered;
-    struct dossier_texts warnings = {0}, remarks = {0};
-    /* If no other version is in use, a binary or long file hides no change. */
-    struct dossier_texts *unshown = request->active == NULL ? &remarks : &warnings;
+    static const struct {
+        void (*add)(struct assembly *assembly);
+        bool needs_facts;
+    } steps[] = {
+        {add_stops, false},
+        {add_failed_evaluations, true},
+        {add_missed_thresholds, false},
+        {add_unmet_requirements, false},
+        {add_named_warnings, false},
+        {add_other_models, true},
+        {add_unseen, true},
+        {add_older_node, false},
+        {add_pickle, true},
+        {add_setbacks, true},
+        {add_open_questions, false},
+        {add_prompt_changes, true},
+        {add_retractions, true},
+        {add_notes, true},
+    };
+    struct assembly assembly = {.request = request, .region = region};
+
+    for (size_t i = 0; i < COUNT(steps); i++)
+        if (request->facts != NULL || !steps[i].needs_facts) steps[i].add(&assembly);
+    return assembly.list;
+}
+
+static void add_line(const struct review_concern *concern, struct dossier_texts *lines,
+                     struct region *region)
+{
+    if (concern->type == NULL)
+        dossier_texts_add(lines, region, "%s", concern->text);
+    else
+        dossier_texts_add(lines, region, "%s: %s", concern->type, concern->text);
+}
+
+static void add_lines(const struct review_concerns *concerns, uint32_t kinds,
+                      struct dossier_texts *lines, struct region *region)
+{
+    for (size_t i = 0; i < concerns->count; i++)
+        if ((kinds & CONCERN_BIT(concerns->items[i].kind)) != 0)
+            add_line(&concerns->items[i], lines, region);
+}
+
+struct dossier_texts concerns_lines(const struct review_concerns *concerns, uint32_t kinds,
+                                    struct region *region)
+{
+    struct dossier_texts lines = {0};
+
+    add_lines(concerns, kinds, &lines, region);
+    return lines;
+}
+
+struct concerns_summary concerns_summarise(const struct review_request *request,
+                                           struct region *region)
+{
+    /* These kinds decide for which versions of a list `tally approve` does not vote. */
+    const uint32_t holding = CONCERNS_WARNINGS | CONCERNS_UNSEEN |
+                             CONCERN_BIT(CONCERN_OPEN_QUESTIONS) |
+                             CONCERN_BIT(CONCERN_PROMPTS_CHANGED);
+    const uint32_t shown = holding | CONCERN_BIT(CONCERN_PICKLE) |
+                           CONCERN_BIT(CONCERN_RETRACTED_CLAIMS) |
+                           CONCERN_BIT(CONCERN_INCOMPLETE) | CONCERN_BIT(CONCERN_DIFFERENCE);
+    const struct review_concerns concerns = concerns_of(request, region);
+    struct concerns_summary summary = {0};
 
     ASSERT(request->facts != NULL);
-    add_findings(request, &warnings, region);
-    add_unseen(request->diff, &warnings, unshown, region);
-    if (unanswered > 0)
-        dossier_texts_add(&warnings, region, "%zu %s no answer yet", unanswered,
-                          unanswered == 1 ? "question has" : "questions have");
-    add_prompt_changes(request, &warnings, region);
-    add_remarks(request->facts, &remarks, region);
-    if (request->active != NULL) add_changes(request->active, &remarks, region);
-    return (struct concerns){.warnings = warnings, .remarks = remarks};
+    for (size_t i = 0; i < concerns.count; i++) {
+        const struct review_concern *concern = &concerns.items[i];
+        const uint32_t kind = CONCERN_BIT(concern->kind);
+
+        if ((kind & holding) != 0 && concern->severity != REVIEW_NOTE)
+            add_line(concern, &summary.warnings, region);
+        else if ((kind & shown) != 0)
+            add_line(concern, &summary.remarks, region);
+    }
+    return summary;
 }
 
 /* ---- at the moment of a vote or a promotion ---- */
@@ -213,14 +561,12 @@ static void add_request(const struct review_request *request, struct dossier_tex
                         struct region *region)
 {
     const struct review_discussion *discussion = &request->discussion;
-    const bool is_unrequested = request->heading.act.by[0] == '\0';
+    const struct review_concerns concerns = concerns_of(request, region);
+    const uint32_t kinds = CONCERNS_WARNINGS | CONCERN_BIT(CONCERN_OLDER_NODE) |
+                           CONCERN_BIT(CONCERN_PICKLE) | CONCERN_BIT(CONCERN_RETRACTED_CLAIMS) |
+                           CONCERN_BIT(CONCERN_INCOMPLETE);
 
-    add_findings(request, list, region);
-    /* A node that sends warnings also sends the tier. */
-    if (is_unrequested && request->tier == NULL)
-        dossier_texts_add(list, region,
-                          "a node of an earlier release warns only of an open request");
-    if (request->facts != NULL) add_remarks(request->facts, list, region);
+    add_lines(&concerns, kinds, list, region);
     for (size_t i = 0; i < discussion->count; i++)
         if (discussion->items[i].kind == REVIEW_OPEN_QUESTION)
             add_open_question(&discussion->items[i], list, region);

@@ -103,6 +103,7 @@ struct dossier_result {
     struct tally_hash suite_digest; /* of its tests */
     uint64_t samples;               /* that were scored; 0 if unknown */
     const char *measured_model;     /* as the result file names it, or NULL */
+    bool may_be_other_model;        /* the recorder's client doubted that it is this version */
     struct dossier_metric *metrics;
     size_t metrics_count;
 
@@ -221,6 +222,7 @@ struct dossier {
     struct dossier_history history;
 
     struct dossier_texts limits; /* sentences that say which lists may be incomplete, and why */
+    const char *limit_of_runs;   /* the one among them about old runs, or NULL */
 };
 
 /* Read the dossier of a version, with its results judged for `environment`, which may be NULL.

@@ -190,6 +190,7 @@ static json_t *result_json(const struct dossier_result *result)
     out_set_text(object, "suite", result->suite);
     if (result->samples > 0) out_put(object, "samples", out_json_number(result->samples));
     out_set_text(object, "measured_model", result->measured_model);
+    put_flag(object, "may_be_other_model", result->may_be_other_model);
     if (result->suite != NULL)
         out_put(object, "suite_digest", out_json_hash(result->suite_digest.bytes));
     out_set_text(object, "result", result->recorded);
@@ -307,5 +308,6 @@ json_t *dossier_json(const struct dossier *dossier)
     if (dossier->has_history) put_history(object, &dossier->history);
     out_put(object, "authors", texts_json(&dossier->authors));
     if (dossier->limits.count > 0) out_put(object, "limits", texts_json(&dossier->limits));
+    out_set_text(object, "limit_of_runs", dossier->limit_of_runs);
     return object;
 }

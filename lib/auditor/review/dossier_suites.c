@@ -417,10 +417,12 @@ enum tally_err dossier_suites_add(struct dossier_work *work, const struct dossie
         if (err != TALLY_OK) return err;
         cut |= runs.recent[i].cut;
     }
-    if (cut)
-        dossier_limit(work,
-                      "the history covers recent runs, and the newest failed or retracted "
-                      "ones; other old runs were not searched for misses; see 'tally log'");
+    if (cut) {
+        work->dossier->limit_of_runs = "the history covers recent runs, and the newest failed "
+                                       "or retracted ones; other old "
+                                       "runs were not searched for misses; see 'tally log'";
+        dossier_limit(work, "%s", work->dossier->limit_of_runs);
+    }
     if (runs.count == 0) return TALLY_OK;
     err = read_recipes(&runs);
     if (err == TALLY_OK) add_suites(&runs);

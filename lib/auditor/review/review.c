@@ -194,6 +194,16 @@ const char *review_turn_text(enum review_turn turn)
     return texts[turn];
 }
 
+bool review_demand_is_finding(const struct review_demand *demand)
+{
+    return demand->lacks != NULL && text_begins(demand->text, "no finding against");
+}
+
+bool review_demand_is_of_votes(const struct review_demand *demand)
+{
+    return text_begins(demand->text + strspn(demand->text, "0123456789"), " approval");
+}
+
 const struct review_vote *review_vote_of(const struct review_heading *heading,
                                          const char *person)
 {

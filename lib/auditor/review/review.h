@@ -9,6 +9,7 @@
 
 #include <stdbool.h>
 #include <tally/client.h>
+#include <tally/eligibility.h>
 #include <tally/err.h>
 
 #include "auditor/review/document_view.h"
@@ -36,7 +37,9 @@ struct review_warning {
     const char *type; /* such as "other_base"; a newer node may send unknown ones */
     const char *text; /* a sentence for people */
     bool has_index;
-    uint64_t index; /* of the record that causes the warning */
+    uint64_t index;                  /* of the record that causes the warning */
+    const struct tally_cause *cause; /* its further facts, if it comes from the node; or NULL */
+    const char *suite; /* of the results that one without `cause` is about; or NULL */
 };
 
 /* The outcome of a relative limit that had nothing to be compared with. */
@@ -235,6 +238,10 @@ void review_close(struct review *review);
 
 /* Return why a request does not wait for the person who asks, or NULL if it does. */
 const char *review_turn_text(enum review_turn turn);
+/* Is this the built-in requirement that a node lists only while a finding stops the version? */
+bool review_demand_is_finding(const struct review_demand *demand);
+/* Does the requirement ask for a number of approvals? */
+bool review_demand_is_of_votes(const struct review_demand *demand);
 /* Return the vote of principal/<id> on a request, or NULL. */
 const struct review_vote *review_vote_of(const struct review_heading *heading,
                                          const char *person);

@@ -30,12 +30,6 @@ static void print_some(struct output *output, const char *label,
 
 /* ---- what is missing ---- */
 
-/* A node lists this built-in requirement only while a finding stops the version. */
-static bool is_finding(const struct review_demand *demand)
-{
-    return demand->lacks != NULL && text_begins(demand->text, "no finding against");
-}
-
 /* A finding is listed as a stop instead. */
 static struct dossier_texts unmet_of(const struct review_request *request,
                                      struct region *region)
@@ -45,7 +39,7 @@ static struct dossier_texts unmet_of(const struct review_request *request,
     for (size_t i = 0; i < request->demands_count; i++) {
         const struct review_demand *demand = &request->demands[i];
 
-        if (demand->lacks != NULL && !is_finding(demand))
+        if (demand->lacks != NULL && !review_demand_is_finding(demand))
             dossier_texts_add(&unmet, region, "%s: %s", demand->text, demand->lacks);
     }
     return unmet;
@@ -57,10 +51,9 @@ static size_t count_shortfalls(const struct review_request *request)
     size_t count = 0;
 
     for (size_t i = 0; i < request->demands_count; i++) {
-        const char *text = request->demands[i].text;
+        const struct review_demand *demand = &request->demands[i];
 
-        count += request->demands[i].lacks != NULL &&
-                 !text_begins(text + strspn(text, "0123456789"), " approval");
+        count += demand->lacks != NULL && !review_demand_is_of_votes(demand);
     }
     return count;
 }
@@ -77,108 +70,35 @@ static const char *needs_text(const struct review_request *request, struct regio
                          plural(others));
 }
 
-/* ---- stops ---- */
+/* ---- stops and warnings ---- */
 
-static void add_failures(const struct dossier_results *results, struct dossier_texts *stops,
-                         struct region *region)
-{
-    for (size_t i = 0; i < results->count; i++) {
-        const struct dossier_result *result = &results->items[i];
-
-        if (!result->blocks) continue;
-        dossier_texts_add(stops, region, "the %s result%s%s of %s blocks an approval",
-                          result->kind, result->suite == NULL ? "" : " in ",
-                          result->suite == NULL ? "" : result->suite,
-                          OUT_TIME_MS(result->act.time_ms));
-    }
-}
-
-/* The inputs with findings share one line, unless the node's `finding` names the only one. */
-static void add_inputs(const struct dossier *facts, const char *finding,
-                       struct dossier_texts *stops, struct region *region)
-{
-    const struct dossier_inputs *lists[] = {&facts->sources, &facts->data};
-    const bool has_base = facts->base != NULL && dossier_input_has_finding(facts->base);
-    const struct dossier_input *first = has_base ? facts->base : NULL;
-    size_t count = has_base;
-
-    for (size_t i = 0; i < 2; i++) {
-        for (size_t k = 0; k < lists[i]->count; k++) {
-            if (!dossier_input_has_finding(&lists[i]->items[k])) continue;
-            if (count++ == 0) first = &lists[i]->items[k];
-        }
-    }
-    if (first == NULL) return;
-    if (count == 1 && text_begins(finding, region_printf(region, "%s,", first->subject)))
-        return;
-    const char *more = count == 1 ? ""
-                                  : region_printf(region, "; %zu more input%s findings",
-                                                  count - 1, count == 2 ? " has" : "s have");
-
-    dossier_texts_add(stops, region, "the input %s: %s%s", first->subject, first->state, more);
-}
-
-static struct dossier_texts stops_of(const struct review_request *request,
-                                     struct region *region)
-{
-    const struct renewal *last = request->last_approval;
-    struct dossier_texts stops = {0};
-    const char *finding = "";
-
-    for (size_t i = 0; i < request->demands_count; i++)
-        if (is_finding(&request->demands[i])) finding = request->demands[i].lacks;
-    if (finding[0] != '\0') dossier_texts_add(&stops, region, "%s", finding);
-    if (request->facts == NULL) return stops;
-    if (last != NULL && last->stopped != NULL && !text_same(last->stopped, finding))
-        dossier_texts_add(&stops, region, "the version %s not run there: %s",
-                          request->is_past ? "could" : "may", last->stopped);
-    add_inputs(request->facts, finding, &stops, region);
-    add_failures(&request->facts->results, &stops, region);
-    add_failures(&request->facts->other_results, &stops, region);
-    return stops;
-}
-
-/* ---- warnings ---- */
-
-static bool has_text(const struct dossier_texts *texts, const char *text)
-{
-    for (size_t i = 0; i < texts->count; i++)
-        if (strcmp(texts->items[i], text) == 0) return true;
-    return false;
-}
-
-struct warnings {
-    struct dossier_texts all; /* they begin with the request's `warnings` */
-    size_t foldable;          /* the index from which each file can have one */
+struct lines {
+    struct dossier_texts stops;
+    struct dossier_texts named;    /* one for each of the request's `warnings` */
+    struct dossier_texts others;   /* of which there are only a few */
+    struct dossier_texts foldable; /* of which each file can have one */
 };
 
-/* Returns the warnings of the review page, and then the other reasons to read that page. */
-static struct warnings warnings_of(const struct review_request *request, struct region *region)
+static struct lines lines_of(const struct review_request *request, struct region *region)
 {
-    struct dossier_texts list = concerns_warnings(request, region);
-    const struct dossier *facts = request->facts;
-    const size_t unanswered = request->discussion.unanswered;
+    const struct review_concerns concerns = concerns_of(request, region);
+    const uint32_t others = CONCERN_BIT(CONCERN_FAILED_EVALUATION) |
+                            CONCERN_BIT(CONCERN_OTHER_MODEL) | CONCERNS_UNSEEN |
+                            CONCERN_BIT(CONCERN_PICKLE) | CONCERN_BIT(CONCERN_SETBACKS);
+    const uint32_t foldable =
+        CONCERN_BIT(CONCERN_OPEN_QUESTIONS) | CONCERN_BIT(CONCERN_PROMPTS_CHANGED);
 
-    if (facts == NULL) {
-        if (unanswered > 0)
-            dossier_texts_add(&list, region, "%zu %s no answer yet", unanswered,
-                              unanswered == 1 ? "question has" : "questions have");
-        return (struct warnings){list, list.count};
-    }
-    const struct dossier_texts more = concerns_summary(request, region).warnings;
-    const size_t setbacks = facts->history.setbacks_count;
+    return (struct lines){
+        .stops = concerns_lines(&concerns, CONCERNS_STOPS, region),
+        .named = concerns_lines(&concerns, CONCERN_BIT(CONCERN_NAMED_WARNING), region),
+        .others = concerns_lines(&concerns, others, region),
+        .foldable = concerns_lines(&concerns, foldable, region),
+    };
+}
 
-    if (facts->has_pickle)
-        dossier_texts_add(&list, region, "a file can run code when it is loaded");
-    if (setbacks > 0)
-        dossier_texts_add(&list, region, "the review lists %zu earlier decision%s against it",
-                          setbacks, plural(setbacks));
-    const size_t foldable = list.count;
-
-    for (size_t i = request->warnings_count; i < more.count; i++)
-        if (!has_text(&list, more.items[i]))
-            dossier_texts_add(&list, region, "%s", more.items[i]);
-    return (struct warnings){list, foldable};
+static size_t count_warnings(const struct lines *lines)
+{
+    return lines->named.count + lines->others.count + lines->foldable.count;
 }
 
 /* Counts the warnings in [from, to) that have the type of the one at `at`. */
@@ -194,9 +114,8 @@ static size_t count_type(const struct review_request *request, size_t at, size_t
 
 /* If there are many warnings, the first of each type stands for the others. */
 static void print_warnings(struct output *output, const struct review_request *request,
-                           const struct warnings *warnings)
+                           const struct lines *lines)
 {
-    const struct dossier_texts *all = &warnings->all;
     const size_t typed = request->warnings_count;
     const bool folds = typed > SHOWN_MAX + 1;
 
@@ -204,16 +123,13 @@ static void print_warnings(struct output *output, const struct review_request *r
         if (folds && count_type(request, i, 0, i) > 0) continue;
         const size_t more = folds ? count_type(request, i, i + 1, typed) : 0;
 
-        out_line(output, "  warning", "%s", all->items[i]);
+        out_line(output, "  warning", "%s", lines->named.items[i]);
         if (more > 0)
             out_line(output, "", "and %zu more of this type; --full shows them", more);
     }
-    for (size_t i = typed; i < warnings->foldable; i++)
-        out_line(output, "  warning", "%s", all->items[i]);
-    if (all->count > warnings->foldable)
-        print_some(output, "  warning",
-                   &(struct dossier_texts){all->items + warnings->foldable,
-                                           all->count - warnings->foldable});
+    for (size_t i = 0; i < lines->others.count; i++)
+        out_line(output, "  warning", "%s", lines->others.items[i]);
+    print_some(output, "  warning", &lines->foldable);
 }
 
 /* ---- one request ---- */
@@ -222,16 +138,15 @@ void review_answer_print(struct output *output, const struct review_request *req
 {
     struct region *region = region_open();
     const struct dossier_texts unmet = unmet_of(request, region);
-    const struct dossier_texts stops = stops_of(request, region);
-    const struct warnings warnings = warnings_of(request, region);
+    const struct lines lines = lines_of(request, region);
 
     /* Several lines can describe one stop, so they are not counted. */
     out_line(output, "  summary", "%s; %s, %zu warning%s", needs_text(request, region),
-             stops.count > 0 ? "stopped" : "no stop", warnings.all.count,
-             plural(warnings.all.count));
-    print_some(output, "  stop", &stops);
+             lines.stops.count > 0 ? "stopped" : "no stop", count_warnings(&lines),
+             plural(count_warnings(&lines)));
+    print_some(output, "  stop", &lines.stops);
     print_some(output, "  missing", &unmet);
-    print_warnings(output, request, &warnings);
+    print_warnings(output, request, &lines);
     region_close(region);
 }
 
@@ -266,8 +181,8 @@ void review_answer_print_runs(struct output *output, const struct dossier *facts
 static bool has_concerns(const struct review_request *request)
 {
     struct region *region = region_open();
-    const bool found =
-        stops_of(request, region).count + warnings_of(request, region).all.count > 0;
+    const struct lines lines = lines_of(request, region);
+    const bool found = lines.stops.count + count_warnings(&lines) > 0;
 
     region_close(region);
     return found;
@@ -305,13 +220,12 @@ void review_answer_print_totals(struct output *output, const struct review *revi
 static void print_entry(struct output *output, const struct review_request *request)
 {
     struct region *region = region_open();
-    const struct dossier_texts stops = stops_of(request, region);
-    const struct warnings warnings = warnings_of(request, region);
+    const struct lines lines = lines_of(request, region);
 
     out_line(output, "request", "%s: %s", request->heading.arguments,
              needs_text(request, region));
-    print_some(output, "  stop", &stops);
-    print_warnings(output, request, &warnings);
+    print_some(output, "  stop", &lines.stops);
+    print_warnings(output, request, &lines);
     if (request->discussion.to_answer)
         out_line(output, "  waiting", "tally answer %s --comment=TEXT",
                  request->heading.arguments);

@@ -216,9 +216,14 @@ static void warn_of_misses(const struct review_work *work, struct review_request
     for (size_t i = 0; i < history->suites_count; i++) {
         const struct dossier_suite *suite = &history->suites[i];
 
-        if (suite->passed_after_misses)
-            warn(work, request, "passed_after_misses",
-                 dossier_suite_warning(suite, work->region));
+        if (!suite->passed_after_misses) continue;
+        const struct review_warning warning = {
+            .type = "passed_after_misses",
+            .text = dossier_suite_warning(suite, work->region),
+            .suite = suite->name,
+        };
+
+        review_warn(work, request, warning);
     }
 }
 

@@ -4,8 +4,10 @@
 
 #include <jansson.h>
 
+#include "auditor/review/concerns.h"
 #include "auditor/review/dossier_json.h"
 #include "auditor/review/review_names.h"
+#include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "output/out.h"
 
@@ -53,6 +55,7 @@ static json_t *warning_json(const struct review_warning *warning)
     json_t *object = json_pack("{s:s, s:s}", "type", warning->type, "text", warning->text);
 
     if (warning->has_index) out_put(object, "index", out_json_number(warning->index));
+    out_set_text(object, "suite", warning->suite);
     return object;
 }
 
@@ -106,6 +109,40 @@ static void put_metrics(json_t *object, const struct review_metrics *metrics)
     out_set_text(object, "version_in_use", metrics->version_in_use);
     if (metrics->omitted > 0)
         out_put(object, "metrics_omitted", out_json_number(metrics->omitted));
+}
+
+/* ---- concerns ---- */
+
+static json_t *concern_json(const struct review_concern *concern)
+{
+    json_t *object = json_object();
+
+    out_set_text(object, "kind", concern_kind_word(concern->kind));
+    out_set_text(object, "severity", concern_severity_word(concern->severity));
+    out_put(object, "text", json_string(concern->text));
+    out_set_text(object, "type", concern->type);
+    out_set_text(object, "subject", concern->subject);
+    out_set_text(object, "suite", concern->suite);
+    out_set_text(object, "metric", concern->metric);
+    out_set_text(object, "file", concern->file);
+    out_set_text(object, "requirement", concern->requirement);
+    if (!hash_is_zero(&concern->event))
+        out_put(object, "event", out_json_hash(concern->event.bytes));
+    if (concern->has_record) out_put(object, "record", out_json_number(concern->record));
+    if (concern->count > 0) out_put(object, "count", out_json_number(concern->count));
+    return object;
+}
+
+static void put_concerns(json_t *object, const struct review_request *request)
+{
+    struct region *region = region_open();
+    const struct review_concerns concerns = concerns_of(request, region);
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < concerns.count; i++)
+        out_push(list, concern_json(&concerns.items[i]));
+    out_put(object, "concerns", list);
+    region_close(region);
 }
 
 /* ---- questions and answers ---- */
@@ -252,6 +289,7 @@ static json_t *request_json(const struct review_request *request)
 
     put_discussion(object, &request->discussion);
     out_set_text(object, "not_for_you", review_turn_text(request->turn));
+    put_flag(object, "voted", request->turn == REVIEW_ALREADY_APPROVED);
     put_flag(object, "ready", request->votes_missing == 0);
     put_flag(object, "renewal", request->is_renewal);
     put_warnings(object, request->warnings, request->warnings_count);
@@ -262,6 +300,7 @@ static json_t *request_json(const struct review_request *request)
     if (request->facts != NULL) put_facts(object, request);
     out_put(object, "reason", document_view_json(request->reason));
     if (request->documents != NULL) put_documents(object, request->documents);
+    put_concerns(object, request);
     return object;
 }
 

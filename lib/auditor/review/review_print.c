@@ -50,7 +50,9 @@ static void print_heading(struct output *output, const struct review_heading *he
 static void print_warnings(struct output *output, const struct review_request *request)
 {
     struct region *region = region_open();
-    const struct dossier_texts warnings = concerns_warnings(request, region);
+    const struct review_concerns concerns = concerns_of(request, region);
+    const struct dossier_texts warnings =
+        concerns_lines(&concerns, CONCERNS_WARNINGS | CONCERNS_UNSEEN, region);
 
     for (size_t i = 0; i < warnings.count; i++)
         out_line(output, "  warning", "%s", warnings.items[i]);

@@ -8,9 +8,6 @@
 
 #include "client/workflow/workflow.h"
 
-/* What precedes the remark that an evaluation may be about another model. */
-#define MEASURED_RUN_WARNING " (warning: "
-
 /* The suite, test digest, metrics, tool and result of `tally evaluate`. */
 enum tally_err take_evaluation(struct workflow_run *run);
 /* The metrics, tool and outcome of `tally monitor`, after take_version(). */

@@ -262,6 +262,15 @@ static enum tally_err refuse_service(struct workflow_run *run, const char *path,
                          path, measured);
 }
 
+/* Signed records contain this phrase, and released clients search for it, so never reword it.
+ * tools/console/wording.js has it too. */
+#define MEASURED_RUN_WARNING " (warning: "
+
+bool measured_model_has_warning(const char *measured_model)
+{
+    return measured_model != NULL && strstr(measured_model, MEASURED_RUN_WARNING) != NULL;
+}
+
 enum tally_err take_measured_model(struct workflow_run *run, const struct result_values *file)
 {
     const struct results *results = &file->results;

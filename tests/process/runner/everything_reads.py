@@ -164,6 +164,7 @@ ROUTES = [
     Read("/api/lineage", f"?subject={CHAT_VERSION}", CHAT_VERSION),
     Read("/api/live-then", "?endpoint=endpoint/chat", CHAT_VERSION),
     Read("/api/log", f"?subject={CHAT_VERSION}", CHAT),
+    Read("/api/mirror", "", "copied verified"),
     Read("/api/names", "", "Example"),
     Read("/api/nodes", "", "n2"),
     Read("/api/overview", "", "refused", answers=30),

@@ -43,6 +43,16 @@ enum tally_err api_mirror(struct api *api, struct mirror_reader **ret_reader,
     return err != TALLY_OK && problem_status(err) < 500 ? TALLY_E_IO : err;
 }
 
+struct mirror_progress api_mirror_progress(void)
+{
+    struct mirror_progress progress = {0};
+
+    (void)pthread_mutex_lock(&lock);
+    if (the_mirror != NULL) progress = mirror_progress_of(the_mirror);
+    (void)pthread_mutex_unlock(&lock);
+    return progress;
+}
+
 /* A round also notices a new trust file, and reports the follower's failures. */
 static bool needs_round(struct api *api)
 {

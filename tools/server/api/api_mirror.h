@@ -23,6 +23,8 @@ TALLY_NODISCARD enum tally_err api_mirror_covering(struct call *call, uint64_t r
  * present, because the newest checkpoint can lack a revocation. Errors: those of both. */
 TALLY_NODISCARD enum tally_err api_mirror_current(struct call *call,
                                                   struct mirror_reader **ret_reader);
+/* Returns the progress of the mirror, or zeros if there is none yet. It does not wait. */
+struct mirror_progress api_mirror_progress(void);
 /* Stops the follower, and deletes a private folder. Call it just before the process exits. */
 void api_mirror_end(void);
 

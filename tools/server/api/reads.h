@@ -16,7 +16,7 @@ TALLY_NODISCARD enum tally_err reads_status(struct call *call);
 /* Responds with the result of `query`, restricted by `principal`, `version` and
  * `environment`. */
 TALLY_NODISCARD enum tally_err reads_review(struct call *call, struct review_query query);
-/* The same for `all`, with the documents of the server's store. */
+/* The same for `all` and `unrequested`, with the documents of the server's store. */
 TALLY_NODISCARD enum tally_err reads_pending(struct call *call);
 /* Responds with the diff from the version `from`, which may be absent, to `to`. */
 TALLY_NODISCARD enum tally_err reads_diff(struct call *call);

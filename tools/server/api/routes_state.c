@@ -124,9 +124,11 @@ static enum tally_err answer_pending(struct call *call)
 {
     const struct documents *store = call_documents(call);
 
-    return reads_review(call, (struct review_query){.all = call_flag(call, "all"),
-                                                    .with_documents = store != NULL,
-                                                    .store = store});
+    return reads_review(call,
+                        (struct review_query){.all = call_flag(call, "all"),
+                                              .unrequested = call_flag(call, "unrequested"),
+                                              .with_documents = store != NULL,
+                                              .store = store});
 }
 
 enum tally_err reads_pending(struct call *call)

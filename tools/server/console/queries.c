@@ -114,6 +114,15 @@ static enum tally_err answer_ledger(struct call *call)
                                      (int)call->ledger->feature_level));
 }
 
+/* Returns {copied, verified}, for the progress bar of a page that waits for the mirror. */
+static enum tally_err answer_mirror(struct call *call)
+{
+    const struct mirror_progress progress = api_mirror_progress();
+
+    return call_json(call, json_pack("{s:o, s:o}", "copied", out_json_number(progress.copied),
+                                     "verified", out_json_number(progress.verified)));
+}
+
 /* ---- records --------------------------------------------------------------------------- */
 
 static enum tally_err answer_record(struct call *call)
@@ -279,6 +288,7 @@ const struct route console_queries[] = {
     OF_NODES(
         "/api/log", answer_log,
         WITH(FILTERS, MAY("from", API_NUMBER), {"to", API_NUMBER, .optional = true, .min = 1})),
+    QUERY("/api/mirror", answer_mirror),
     OF_NODES("/api/names", names_of_people),
     QUERY("/api/nodes", answer_nodes),
     OF_NODES("/api/overview", console_overview),
@@ -296,7 +306,8 @@ const struct route console_queries[] = {
                   {"limit", API_NUMBER, .optional = true, .max = MODELS_PAGE_MAX},
                   MAY("to", API_NUMBER))),
     OF_NODES("/api/review", reads_pending,
-             WITH(MAY_TEXT("version"), MAY_TEXT("environment"), MAY_TEXT("principal"))),
+             WITH(MAY_TEXT("version"), MAY_TEXT("environment"), MAY_TEXT("principal"),
+                  MAY("unrequested", API_FLAG))),
     OF_NODES("/api/search", search_records,
              WITH(FILTERS, MAY_TEXT("text"), MAY_TEXT("person"), MAY("event", API_HASH),
                   MAY_TEXT("only"),

@@ -353,7 +353,7 @@ static void settle_without_vote(const struct list *list, struct row *row,
 static void take_request(const struct list *list, struct row *row,
                          const struct review_request *request)
 {
-    const struct concerns concerns = concerns_summary(request, list->cli->region);
+    const struct concerns_summary concerns = concerns_summarise(request, list->cli->region);
 
     row->facts.has_request = true;
     row->facts.request = request->heading.act.event;

@@ -508,6 +508,12 @@ uint64_t mirror_wait(struct mirror *mirror, uint64_t size, uint64_t timeout_ms)
     return now;
 }
 
+struct mirror_progress mirror_progress_of(struct mirror *mirror)
+{
+    return (struct mirror_progress){.copied = tile_folder_size(mirror->folder, TILE_LATEST),
+                                    .verified = mirror->replayed};
+}
+
 enum tally_err mirror_busy(struct mirror *mirror, struct tally_diag *diag)
 {
     const uint64_t copied = tile_folder_size(mirror->folder, TILE_LATEST);

@@ -54,6 +54,13 @@ uint64_t mirror_size(struct mirror *mirror);
 /* Likewise, but first waits until it differs from `size`, for at most `timeout_ms`. */
 uint64_t mirror_wait(struct mirror *mirror, uint64_t size, uint64_t timeout_ms);
 
+/* The numbers of records that a mirror has fetched, and has replayed. */
+struct mirror_progress {
+    uint64_t copied, verified;
+};
+/* Returns how far the mirror is, for a progress bar. Thread-safe. */
+struct mirror_progress mirror_progress_of(struct mirror *mirror);
+
 /* ---- readers ---- */
 
 /* A reader sees the log up to one verified checkpoint, however far the mirror advances. It
