@@ -300,6 +300,7 @@ endif()
 tally_test(process/routine_operations_all 1800 CAMPAIGN FIRST RELEASE COMMAND ${here}/process/operations/test_routine_operations.py)
 tally_test(process/test_everything_sanitized 1800 CAMPAIGN FIRST COMMAND ${here}/process/everything/test_everything.py)
 tally_test(process/python_rest 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/python/test_python.py rest)
+tally_test(peers/python_scrambled 1800 THOROUGH RELEASE COMMAND ${here}/process/python/test_python.py scrambled)
 tally_test(process/python_sdist 1800 CAMPAIGN FIRST RELEASE COMMAND ${here}/process/python/test_python.py sdist)
 tally_test(gate/python_lint 1800 THOROUGH RELEASE COMMAND ${here}/process/python/test_python.py lint)
 

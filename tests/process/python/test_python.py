@@ -6,6 +6,7 @@ registry nothing is tested, which is said.
 `test_python.py rest` runs the tests of the other parts, and `test_python.py lint` checks the types and the style.
 `test_python.py sdist` installs an sdist instead, which compiles libtally, and runs the tests of both groups of parts.
 `test_python.py mlflow` starts a server of MLflow, whose packages take minutes to install.
+`test_python.py scrambled` repeats the tests of typed fields with programs and a library that scramble their sentences. It needs MLflow too.
 `test_python.py litellm` starts a LiteLLM proxy, in a network namespace that has only loopback.
 A second argument to either, such as 3.19.0, selects another release than the pinned one.
 `test_python.py locations` starts MinIO and a Docker registry in such a namespace, and `test_python.py hub` reads the Hugging Face Hub.
@@ -22,12 +23,14 @@ from python_environments import BUILD, PACKAGE, TESTS, install, isolation, tools
 from support import SOURCE, check, good
 
 MAIN_PARTS = ["test_%s.py" % name for name in (
-    "files", "gate", "import_plan", "import_registry", "ledger", "litellm", "modes", "once", "transformers", "truth", "vllm", "watch")]
-WITH_OWN_PACKAGES = ["test_mlflow.py", "test_mlflow_modes.py", "test_reports.py", "test_trainer.py"]
+    "fields", "files", "gate", "import_plan", "import_registry", "ledger", "litellm", "modes", "once", "transformers", "truth", "vllm", "watch")]
+WITH_OWN_PACKAGES = ["test_mlflow.py", "test_mlflow_fields.py", "test_mlflow_modes.py", "test_reports.py", "test_trainer.py"]
 FILES = {"package": MAIN_PARTS, "litellm": ["real_litellm/check_proxy.py"]}
 FILES["rest"] = sorted({path.name for path in TESTS.glob("test_*.py")} - {*MAIN_PARTS, *WITH_OWN_PACKAGES})
 FILES["sdist"] = MAIN_PARTS + FILES["rest"]
-FILES["mlflow"] = ["test_modes.py", "test_mlflow_modes.py", "test_mlflow.py", "test_reports.py", "real_mlflow/check_registries.py"]
+FILES["mlflow"] = ["test_modes.py", "test_mlflow_modes.py", "test_mlflow_fields.py", "test_mlflow.py", "test_reports.py",
+                   "real_mlflow/check_registries.py"]
+FILES["scrambled"] = ["test_fields.py", "test_mlflow_fields.py"]
 LOCATIONS = {"locations": ["real_locations/check_servers.py"], "hub": ["real_locations/check_hub.py"]}
 
 
@@ -65,6 +68,9 @@ def main():
     if part == "locations":
         install_servers()
     requirements = "requirements.txt" if part in ("import", "package", "pipeline", "rest") else "requirements-%s.txt" % part
+    if part == "scrambled":
+        requirements = "requirements-mlflow.txt"
+        os.environ.update(TALLY_BIN_DIR=str(BUILD / "scrambled/bin"), TALLY_ARCHIVE=str(BUILD / "scrambled/lib/libtally.a"))
     programs = tools(TESTS / ("real_locations/requirements.txt" if part in LOCATIONS else requirements), *sys.argv[2:])
     folder = BUILD / "python" / part
     if part == "sdist":

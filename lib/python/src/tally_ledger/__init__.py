@@ -11,6 +11,7 @@ Example:
 """
 
 from . import errors
+from ._cause import Cause
 from ._command_types import Command
 from ._dry_run import DryRun
 from ._effects import Effect, Effects
@@ -31,6 +32,7 @@ from .errors import DeniedError, RefusedError, TallyError
 __all__ = [
     "Answer",
     "AnswerWarning",
+    "Cause",
     "Command",
     "Cursor",
     "DeniedError",

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any, TypeVar
 
 from ._calls import text
+from ._cause import Cause
 from ._tally import ffi, lib
 
 Problem = TypeVar("Problem", bound=BaseException)
@@ -59,6 +60,13 @@ class Assessment:
         return text(struct.reason)
 
     @property
+    def cause(self) -> Cause | None:
+        """The cause of the ledger's no, of which an assessment keeps only the kind."""
+        if not self.is_no or not self.reason:
+            return None
+        return Cause("approval_withdrawn" if self.struct().withdrawn else self.reason)
+
+    @property
     def why(self) -> str:
         struct = self.struct()
         return text(struct.why.text)
@@ -72,7 +80,9 @@ class Assessment:
     def accepted(self) -> Assessment:
         """Return what remains of a no that stops nothing, such as "unknown" for a base model."""
         outcome = lib.TALLY_OUTCOME_OUTAGE if self.may_fail_open else lib.TALLY_OUTCOME_FAILURE
-        return self.changed(outcome=outcome, code=lib.TALLY_E_TIMEOUT, reason=b"", why=[b""])
+        return self.changed(
+            outcome=outcome, code=lib.TALLY_E_TIMEOUT, reason=b"", why=[b""], withdrawn=False
+        )
 
 
 #: A gate's own refusal of a yes. Like the ledger's no, it outlasts an outage.

@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
 from ._calls import call, chars, digest, text, waits
+from ._cause import Cause, cause_of, deadline_of
 from ._files import read
 from ._folder import Files, Manifest, Resolved, base_folder, manifests
 from ._hosted import hosted_root, hosted_struct
@@ -55,16 +56,29 @@ class Input:
 class AnswerWarning:
     """A concern about an artifact that does not prevent it from running.
 
+    Two warnings are equal if they have the same `type`, `text` and `index`.
+
     Attributes:
         type: A stable identifier, such as "incident", "reused_report" or "missed_other_tests".
             Later releases may add types.
         text: A human-readable description.
         index: The index of the record that causes the warning, or 0 if no single record does.
+        subject: The subject of that record, such as "incident/17"; or "".
+        deadline: When the concern ends the approval, or None.
+        suite: The suite of the result that causes the warning, or "".
+        runs_on: The weights through which the warning reaches an application, or "".
+        unmet: For "stricter_policy" and "stricter_tier", what the approval lacks, as
+            human-readable text; otherwise "".
     """
 
     type: str
     text: str
     index: int
+    subject: str = field(default="", compare=False)
+    deadline: datetime | None = field(default=None, compare=False)
+    suite: str = field(default="", compare=False)
+    runs_on: str = field(default="", compare=False)
+    unmet: str = field(default="", compare=False)
 
 
 @dataclass(frozen=True)
@@ -104,6 +118,8 @@ class Answer:
         ignored: The paths in the folder that are not part of the artifact, and were not checked.
         hosted: The identifier of the version's hosted model, or "". The identity of such a model
             rests on the provider's word.
+        cause: The cause of a no, or None for a yes. It is computed from the proof if the answer is
+            verified. It has no effect on the equality of answers.
     """
 
     approved: bool
@@ -132,6 +148,7 @@ class Answer:
     unverified: str = ""
     ignored: tuple[str, ...] = ()
     hosted: str = ""
+    cause: Cause | None = field(default=None, compare=False)
 
     def __bool__(self) -> bool:
         return self.approved
@@ -146,6 +163,19 @@ def _input(found: Any) -> Input:
     return Input(text(found.subject), digest(found.manifest_root))
 
 
+def _warning(warning: Any, cause: Any) -> AnswerWarning:
+    return AnswerWarning(
+        type=text(warning.type),
+        text=text(warning.text),
+        index=warning.index,
+        subject=text(cause.subject),
+        deadline=deadline_of(cause),
+        suite=text(cause.suite),
+        runs_on=text(cause.runs_on),
+        unmet=text(cause.unmet),
+    )
+
+
 def answer_of(found: Any) -> Answer:
     """Convert a struct tally_gate_result."""
     answer, unverified = node_answer(found.answer), text(found.unverified)
@@ -155,7 +185,9 @@ def answer_of(found: Any) -> Answer:
 def node_answer(answer: Any) -> Answer:
     """Convert a struct tally_answer."""
     result = answer.check
-    warnings = [answer.warnings[i] for i in range(answer.warnings_count)]
+    warnings = (
+        _warning(answer.warnings[i], answer.warning_causes[i]) for i in range(answer.warnings_count)
+    )
     return Answer(
         approved=result.answer == lib.TALLY_OK,
         why=text(result.why),
@@ -170,12 +202,13 @@ def node_answer(answer: Any) -> Answer:
         reason=text(answer.reason),
         base=_input(answer.base) if text(answer.base.subject) else None,
         inputs=tuple(_input(answer.inputs[i]) for i in range(answer.inputs_count)),
-        warnings=tuple(AnswerWarning(text(w.type), text(w.text), w.index) for w in warnings),
+        warnings=tuple(warnings),
         valid_until=moment(answer.valid_until_ms) if answer.valid_until_ms else None,
         model=text(answer.model),
         recipe=text(answer.recipe),
         hosted=text(answer.hosted) if answer.hosted else "",
         unverified="it is the response of one node",
+        cause=cause_of(answer.cause),
     )
 
 
@@ -190,7 +223,7 @@ def refusal(folder: str | os.PathLike[str], answer: Answer) -> TallyError:
         why += f" ({answer.differences})"
     problem = BY_CODE.get(answer.code, RefusedError)(why, remedy)
     if isinstance(problem, RefusedError):
-        problem.answer = answer
+        problem.answer, problem.cause = answer, answer.cause
     return problem
 
 

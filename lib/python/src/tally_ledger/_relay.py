@@ -63,7 +63,8 @@ class Relay:
         try:
             answer = end.answer if isinstance(end, RefusedError) else None
             answer = None if answer is None else replace(answer, proof=b"")
-            self._reason.write(pickle.dumps((type(end), end.why, end.remedy, answer)))
+            cause = end.cause if isinstance(end, RefusedError) else None
+            self._reason.write(pickle.dumps((type(end), end.why, end.remedy, answer, cause)))
             if _is_open(self._writer, self._pipe):
                 os.write(self._writer, b"\0")
         finally:
@@ -77,10 +78,10 @@ class Relay:
         if not _is_open(self._reader, self._pipe):
             return orphaned(self._name, "this process has closed the inherited pipe")
         if events and events[0][1] & select.POLLIN:
-            kind, why, remedy, answer = pickle.loads(self._reason)
+            kind, why, remedy, answer, cause = pickle.loads(self._reason)
             end: TallyError = kind(why, remedy)
             if isinstance(end, RefusedError):
-                end.answer = answer
+                end.answer, end.cause = answer, cause
             return end
         if events:
             return orphaned(self._name, "the process that started it has ended")

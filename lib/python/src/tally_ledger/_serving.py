@@ -494,7 +494,9 @@ class Gate:
                 error, root = _as_error(problem), getattr(problem, "_root", "")
                 return Lease(Moment.now(), 0, error, root=root, assessment=latest), None
             if latest.is_no:
-                raise RefusedError(explained(folder, problem, latest)) from problem
+                raise RefusedError(explained(folder, problem, latest))._because(
+                    latest.cause
+                ) from problem
             raise
         if lease.refused is not None:
             if lease.root in self._adapters:
@@ -539,9 +541,9 @@ class Gate:
             self._update(self._model, replace(lease, refused=named if as_base else problem))
         refused, self._model.admitted = self._model.lease.refused, True
         if refused is not None and (why := self._model.refusal()) and not as_base:
-            raise (
-                RefusedError(why) if refused is unanswered and self._model.known.is_no else refused
-            )
+            if refused is unanswered and self._model.known.is_no:
+                raise RefusedError(why)._because(self._model.known.cause)
+            raise refused
         return self._model
 
     def _stopped_base(self) -> TallyError | None:

@@ -233,7 +233,7 @@ class Answers:
         if not answer.approved:
             entry.note_no(size)
             if model.hosted and answer.code == AbsentError.code:
-                raise AbsentError(answer.why, HOW_TO_REGISTER)
+                raise AbsentError(answer.why, HOW_TO_REGISTER)._because(answer.cause)
             raise refusal(str(model), answer)
         if not answer.verified:
             raise ProofError(

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, ClassVar
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ._cause import Cause
     from ._present import Answer
     from ._receipt import Receipt
 
@@ -205,9 +206,16 @@ class RefusedError(TallyError):
 
     Attributes:
         answer: The full `Answer`, if `Ledger.approved()` raised the error.
+        cause: The `Cause` of the ledger's no, or None if a gate refuses for a reason of its own. A
+            no that a gate only remembers during an outage has a cause with nothing but a kind.
     """
 
     answer: Answer | None = None
+    cause: Cause | None = None
+
+    def _because(self, cause: Cause | None) -> RefusedError:
+        self.cause = cause
+        return self
 
 
 class NotApprovedError(RefusedError):

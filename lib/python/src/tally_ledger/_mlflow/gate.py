@@ -17,6 +17,7 @@ from mlflow.protos.databricks_pb2 import PERMISSION_DENIED, TEMPORARILY_UNAVAILA
 
 from .._assessment import Assessment
 from .._calls import chars, digest, setting, text
+from .._cause import Cause
 from .._enforcement import Enforcement
 from .._folder import Files as Known
 from .._folder import manifests
@@ -27,6 +28,7 @@ from .._receipt import denied, failed, ledger_id, trusted
 from .._serving import cache_settings
 from .._signers import SharedKey
 from .._tally import ffi, lib
+from .._wording import says_number_is_taken
 from ..errors import (
     AbsentError,
     DeniedError,
@@ -40,7 +42,6 @@ from ..errors import (
     WrongLedgerError,
 )
 from .names import environments, stages
-from .tags import TAKEN
 
 if TYPE_CHECKING:
     import os
@@ -114,13 +115,14 @@ class Verdict(NamedTuple):
     ban: str = ""  # the key in BANS, if the reason is one of them
     undigested: bool = False  # the registration has no weight digests
     behaviour: bytes = b""  # the registration's behaviour key, if it has one
+    cause: Cause | None = None  # of the ledger's no
 
     def demand(self, title: str) -> None:
         """Raise the refusal, if there is one."""
         if self.ban:
-            raise BannedError(f"{title}: {self.refusal}", BANS[self.ban])
+            raise BannedError(f"{title}: {self.refusal}", BANS[self.ban])._because(self.cause)
         if self.refusal:
-            raise IneligibleError(f"{title}: {self.refusal}")
+            raise IneligibleError(f"{title}: {self.refusal}")._because(self.cause)
 
 
 UNREGISTERED = Verdict("", "")
@@ -150,8 +152,8 @@ class Gate:
         title = f"version {version.version} of {version.name}"
         if version.status != "READY":
             self.refuse_banned(title, None, self._files.last_root(uri))
-            cause = version.status_message or ""
-            how = cause if TAKEN in cause else HOW_TO_REGISTER
+            message = version.status_message or ""
+            how = message if says_number_is_taken(message) else HOW_TO_REGISTER
             raise NotApprovedError(f"{title} has the status {version.status}", how)
         subject = model and f"{model}/{version.version}"
         verdict = self._verdict(environment, subject, None) if subject else UNREGISTERED
@@ -168,7 +170,7 @@ class Gate:
             if verdict.undigested and self._weights.get(root) != b"":  # b"": it has no weights
                 verdict = self._with_weights(environment, subject, root, uri)
             if verdict.behaviour and verdict.behaviour != self._behaviour(root, uri):
-                verdict = Verdict(root, WRONG_BEHAVIOUR)
+                verdict = Verdict(root, WRONG_BEHAVIOUR, cause=Cause("wrong_behaviour"))
             self._keep(subject, environment, root, verdict.refusal)
         verdict.demand(title)
 
@@ -345,7 +347,7 @@ class Gate:
         if verdict := _ban_in(denial, root):
             return verdict
         ban = self._input_ban(version) if "input_withdrawn" in denial.rules else ""
-        return Verdict(root, denial.why, ban)
+        return Verdict(root, denial.why, ban, cause=Cause(ban) if ban else None)
 
     def _input_ban(self, version: str) -> str:
         """The rule input_withdrawn means a quarantine, which is a ban, or only a withdrawal."""
@@ -360,16 +362,16 @@ def _input_reasons(result: Any) -> set[str]:
 
 
 def _ban_in(denial: DeniedError, root: str = "") -> Verdict | None:
-    for rule, (ban, cause) in BANNING.items():
+    for rule, (ban, why) in BANNING.items():
         if rule in denial.rules:
-            return Verdict(root, f"{cause} ({rule})", ban)
+            return Verdict(root, f"{why} ({rule})", ban, cause=Cause(ban))
     return None
 
 
 def only_ban(error: Exception) -> Exception:
     """Reduce a denial to its ban, if any, because the remedies of its other rules cannot help."""
     ban = _ban_in(error) if isinstance(error, DeniedError) else None
-    return BannedError(ban.refusal, BANS[ban.ban]) if ban else error
+    return BannedError(ban.refusal, BANS[ban.ban])._because(ban.cause) if ban else error
 
 
 def _rules(result: Any) -> tuple[int, ...]:
@@ -391,7 +393,8 @@ def _yes(decision: Decision) -> Verdict:
 
 def _refusal(answer: Answer) -> Verdict:
     reason = "revoked" if answer.code == RevokedError.code else answer.reason  # for older nodes
-    return Verdict(answer.manifest_root, _why(answer), reason if reason in BANS else "")
+    ban = reason if reason in BANS else ""
+    return Verdict(answer.manifest_root, _why(answer), ban, cause=answer.cause)
 
 
 def _why(answer: Answer) -> str:

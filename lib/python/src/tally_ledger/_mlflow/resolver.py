@@ -121,7 +121,7 @@ def _raise_stored_no(title: str, error: TallyError) -> None:
     known = Assessment.of(error)
     if known.is_no and error.retry:
         ban = known.reason if known.reason in BANS else ""
-        Verdict("", f"{known.why} ({known.reason})", ban).demand(title)
+        Verdict("", f"{known.why} ({known.reason})", ban, cause=known.cause).demand(title)
 
 
 def _without_approval(known: Assessment) -> Assessment:

@@ -2,4 +2,4 @@
 
 BASE_TAG, TIER_TAG = "tally.base", "tally.risk-tier"  # written by users
 RECORD_TAG, ERROR_TAG = "tally.record", "tally.error"  # written only by the store
-TAKEN = "subject_exists"  # in a status message: the ledger has another version with this number
+TAKEN = "subject_exists"  # in a status message; see _wording.says_number_is_taken()
