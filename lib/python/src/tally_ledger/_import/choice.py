@@ -151,7 +151,7 @@ def _for_plan(refusal: InvalidError, folder: Path, options: dict[str, Any]) -> I
     """Add the change to the plan that helps, which is found by trying the check with it."""
     if "kind" in options and _succeeds(_accepted, folder, options | {"kind": None}):
         return InvalidError(
-            f"the base none is for whole models, but this is not one ({refusal}); enter the base"
+            "the base none is for whole models, but the files indicate an adapter; enter the base"
         )
     if _succeeds(check_files, folder) and _succeeds(_accepted, folder, {"any_files": True}):
         return InvalidError(
