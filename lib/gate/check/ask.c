@@ -15,6 +15,7 @@
 #include <string.h>
 #include <tally/status.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -303,9 +304,17 @@ static void await_cosignatures(struct asking *asking, struct round *round, uint3
     if (clock_monotonic_ms() < asking->cosign_until_ms) round->rounds_max = UINT32_MAX;
 }
 
+/* After a no, later rounds only look for its proof. */
+static bool has_no(const struct asking *asking)
+{
+    return asking->fallback != NULL && !gate_is_yes(asking->fallback);
+}
+
 static void keep_fallback(struct asking *asking, struct round *round,
                           struct gate_result *result)
 {
+    ASSERT(IMPLIES(gate_is_yes(result), asking->lenient));
+    ASSERT(IMPLIES(gate_is_yes(result), !has_no(asking))); /* a node's no is final */
     gate_result_free(asking->fallback);
     asking->fallback = result;
     round->tolerated = true;
@@ -317,6 +326,7 @@ static enum tally_err take_unproven_no(struct asking *asking, struct round *roun
     const enum tally_err err =
         gate_result_of_reply(asking->asked, &round->reply, round->defect, round->why.text, &no);
 
+    ASSERT(IMPLIES(err == TALLY_OK, !gate_is_yes(no)));
     if (err != TALLY_OK || round->defect != TALLY_E_QUORUM) {
         round->result = no;
         return err;
@@ -474,12 +484,6 @@ static enum tally_err take_yes(struct asking *asking, struct round *round)
     return round->result->defect;
 }
 
-/* After a no, later rounds only look for its proof. */
-static bool has_no(const struct asking *asking)
-{
-    return asking->fallback != NULL && !gate_is_yes(asking->fallback);
-}
-
 /* Returns true if the node's answer or its proof is a no. */
 static bool node_says_no(const struct round *round)
 {
@@ -544,6 +548,7 @@ static enum tally_err run_rounds(struct asking *asking, struct gate_result **ret
         (void)poll(NULL, 0, (int)pause_ms);
         pause_ms = 2 * pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : PAUSE_MS_MAX;
     }
+    ASSERT(reported != TALLY_OK); /* the caller would read a result that was never set */
     if (asking->fallback == NULL) return reported;
     *ret_result = asking->fallback;
     asking->fallback = NULL;
@@ -575,6 +580,15 @@ static enum tally_err ask_without_trust(const struct asking *asking,
     return gate_result_return(result, err, ret_result);
 }
 
+/* States the invariant at the top of this file, for a yes that is about to be returned. */
+static void assert_yes_is_acceptable(const struct asking *asking, const struct gate_result *yes)
+{
+    ASSERT(IMPLIES(asking->trust->needs_proofs, yes->public.verified));
+    if (asking->lenient) return;
+    ASSERT(yes->status != NULL);
+    ASSERT(IMPLIES(trust_needs_outsiders(asking->trust), !yes->status->receipt->unwitnessed));
+}
+
 static enum tally_err ask_with_trust(struct asking *asking, struct gate_result **ret_result,
                                      struct tally_diag *diag)
 {
@@ -598,6 +612,8 @@ static enum tally_err ask_with_trust(struct asking *asking, struct gate_result *
         asking->terms.known_recovery_ms = trust_chain_recovered_ms(asking->chain);
     }
     err = run_rounds(asking, ret_result, &why);
+    if (err == TALLY_OK && gate_is_yes(*ret_result))
+        assert_yes_is_acceptable(asking, *ret_result);
     if (err == TALLY_OK)
         (*ret_result)->public.lacks_required_proof =
             asking->trust->needs_proofs && !(*ret_result)->public.verified;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <tally/enforcement.h>
 
+#include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
@@ -347,6 +348,12 @@ enum tally_err gate_assess(struct cluster cluster, const struct tally_gate *gate
         *ret_assessment = assessment_of_no(err, "unspecified", why.text, 0);
     else
         *ret_assessment = assessment_of_error(err, objected ? trace.objection.text : why.text);
+    ASSERT(ret_assessment->outcome != TALLY_OUTCOME_YES); /* only a result gives a yes */
+    /* Fail-open runs the artifact on these two fields. */
+    if (ret_assessment->outcome == TALLY_OUTCOME_OUTAGE && ret_assessment->may_fail_open) {
+        ASSERT(gate->cache != NULL);
+        ASSERT(!trace.saw_no);
+    }
     return fail(diag, err, "%s", why.text);
 }
 

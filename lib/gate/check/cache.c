@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
@@ -218,6 +219,7 @@ static void slot_unlock(struct slot *slot)
 
 static enum tally_err remove_each_yes(const struct slot *slot, struct tally_diag *diag)
 {
+    ASSERT(slot->locked != NULL); /* otherwise another process could store a yes meanwhile */
     rewinddir(slot->locked);
     for (;;) {
         errno = 0;
@@ -367,6 +369,8 @@ static enum tally_err write_proof(const struct slot *slot, const struct gate_res
 {
     const struct bytes proof = bytes_of(live->public.proof.data, live->public.proof.size);
 
+    ASSERT(slot->locked != NULL); /* `outdated` was decided under this lock */
+    ASSERT(live->public.verified);
     if (!outdated) {
         const enum tally_err err = file_write(slot->newest, proof, 0644, diag);
 
@@ -421,6 +425,7 @@ enum tally_err cache_store(const struct cache *cache, struct gate_result *result
     const enum cache_scope scope = cache_scope_of(&result->answer);
     struct slot slot;
 
+    ASSERT(!result->public.cached); /* storing it could restore a yes that a no has removed */
     if (!result->public.verified && !gate_is_yes(result))
         return cache_forget(cache, environment, scope, diag);
     if (!result->public.verified)
@@ -530,8 +535,13 @@ enum tally_err cache_load(const struct cache *cache, const char *outage,
         slot_unlock(&slot);
     }
     if (err == TALLY_OK) {
-        (*ret_result)->public.cached = true;
-        tally_diag_set(&(*ret_result)->warning, "%s", outage);
+        struct gate_result *result = *ret_result;
+
+        ASSERT(result->status != NULL);
+        ASSERT(IMPLIES(gate_is_yes(result), result->public.verified));
+        ASSERT(IMPLIES(gate_is_yes(result), !result->status->receipt->unwitnessed));
+        result->public.cached = true;
+        tally_diag_set(&result->warning, "%s", outage);
         return TALLY_OK;
     }
     if (err == TALLY_E_NOT_FOUND) tally_diag_set(&why, "it has no proof for this question");

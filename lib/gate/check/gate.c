@@ -11,6 +11,7 @@
 #include <tally/hosted.h>
 
 #include "artifact/manifest.h"
+#include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
@@ -24,6 +25,7 @@
 #include "gate/check/known_stops.h"
 #include "gate/check/last_answer.h"
 #include "gate/check/result.h"
+#include "governance/eligibility/mismatch.h"
 
 /* ---- hosted models --------------------------------------------------------------------- */
 
@@ -134,6 +136,7 @@ enum tally_err tally_gate_verify(const struct tally_gate *gate, const void *proo
                     question, &result, diag);
 
     if (err != TALLY_OK) return err;
+    ASSERT(result->status != NULL); /* the proof is the only source */
     gate_result_refuse_mismatch(result);
     *ret_result = &result->public;
     return TALLY_OK;
@@ -259,6 +262,7 @@ void gate_remember(const struct tally_gate *gate, struct gate_result *result)
 void gate_remember_error(const struct cache *cache, enum tally_err err,
                          const struct gate_trace *trace, const char *why)
 {
+    ASSERT(err != TALLY_OK); /* the record would count as a verified yes */
     if (!trace->saw_no && err != TALLY_E_NOT_FOUND) return;
     const struct last_answer no = last_answer_of_error(err, why);
 
@@ -294,6 +298,20 @@ static enum tally_err decide_after_stops(struct gate_source source,
     }
 }
 
+/* States what callers rely on in a yes, whichever layers have produced it. */
+static void assert_yes_is_acceptable(const struct tally_gate *gate, bool watching,
+                                     const struct gate_result *yes)
+{
+    ASSERT(IMPLIES(yes->public.verified, gate->trust != NULL));
+    ASSERT(IMPLIES(yes->public.verified, yes->status != NULL));
+    /* Such a yes can still be unverified, if its proof covers only a part of the question. */
+    ASSERT(IMPLIES(gate->needs_proof, yes->status != NULL));
+    ASSERT(IMPLIES(gate->cache != NULL, yes->status != NULL));
+    /* A caller that confirms a yes asks online, so that the cache cannot renew its lease. */
+    ASSERT(IMPLIES(yes->public.cached, gate->source != TALLY_CACHE_ONLINE));
+    ASSERT(IMPLIES(yes->question.strict && !watching, !mismatch_is_warned(&yes->answer)));
+}
+
 enum tally_err gate_check_again(struct cluster cluster, const struct tally_gate *gate,
                                 const struct tally_question *question,
                                 struct gate_repeat repeat, struct gate_trace *ret_trace,
@@ -322,6 +340,7 @@ enum tally_err gate_check_again(struct cluster cluster, const struct tally_gate 
         return fail(diag, err, "%s", why.text);
     }
     if (!watching) gate_result_refuse_mismatch(result);
+    if (gate_is_yes(result)) assert_yes_is_acceptable(gate, watching, result);
     if (gate->cache != NULL) gate_remember(gate, result);
     result->public.max_proof_age_ms = gate_proof_age_ms(cluster);
     result->public.next_source = next_source(&nodes, gate, result->public.cached);

@@ -12,6 +12,7 @@
 
 #include "artifact/leftovers.h"
 #include "artifact/weights.h"
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "client/workflow/register/prompts.h"
@@ -125,6 +126,12 @@ static enum tally_err find_behaviour(struct gate_folder *folder, bool strict,
     return read_files(folder, strict, &weights, diag);
 }
 
+static bool has_digests_to_compare(const struct gate_folder *folder,
+                                   struct tally_contents listed)
+{
+    return folder->files->manifest != NULL && !folder->hosted && listed.count > 0;
+}
+
 /* Compares the folder with the contents in a yes, and sets *ret_unlisted if `weights` has a
  * digest that they lack. It reads the files once at most, and only if `strict` is set or the
  * registration has no digests. Errors: those of weights_read(). */
@@ -136,7 +143,7 @@ static enum tally_err compare_folder(struct gate_folder *folder, struct tally_co
     enum tally_err err = TALLY_OK;
 
     *ret_unlisted = false;
-    if (manifest == NULL || folder->hosted || listed.count == 0) return TALLY_OK;
+    if (!has_digests_to_compare(folder, listed)) return TALLY_OK;
     /* The digest of level 3 follows from the manifest alone. */
     const bool has_name = weights_name(manifest, &weights->name);
     const size_t names = has_name ? count_digest(listed, &weights->name) : 0;
@@ -198,6 +205,7 @@ struct checking {
 
 static void reset_digests(struct checking *checking)
 {
+    ASSERT(checking->given->weights_count <= COUNT(checking->weights));
     checking->question.weights = checking->weights;
     checking->question.weights_count = checking->given->weights_count;
     for (size_t i = 0; i < checking->given->weights_count; i++)
@@ -438,6 +446,7 @@ static const char from_files[] = "this no follows from the files, and not from t
 static void overrule(struct gate_result *result, enum tally_err no, const char *reason,
                      struct tally_cause cause, const char *unverified)
 {
+    ASSERT(no != TALLY_OK);
     result->answer.check.answer = no;
     result->answer.reason = reason;
     result->answer.cause = cause;
@@ -502,11 +511,13 @@ static enum tally_err add_warning(struct gate_result *result, struct tally_cause
 }
 
 static enum tally_err judge_folder(struct gate_result *result, const struct gate_folder *folder,
-                                   const char *subject)
+                                   struct tally_contents listed, const char *subject)
 {
     struct tally_diag text = {""};
     enum tally_err err = TALLY_OK;
 
+    /* The counts are also zero for files that were never compared with their registration. */
+    ASSERT(IMPLIES(has_digests_to_compare(folder, listed), folder->read));
     if (folder->omitted + folder->invented > 0) {
         tally_diag_set(&text,
                        "the registration of %.90s omits %zu weight digest%s of its files, and "
@@ -592,9 +603,11 @@ static enum tally_err decide_with_files(struct gate_source source,
     if (err == TALLY_OK && hosted) judge_hosted(result, question->weights);
     if (err == TALLY_OK) err = judge_behaviour(result, &checking.folders[ARTIFACT]);
     if (err == TALLY_OK && question->strict && gate_is_yes(result)) {
-        err = judge_folder(result, &checking.folders[ARTIFACT], result->answer.check.version);
+        err = judge_folder(result, &checking.folders[ARTIFACT], result->answer.contents,
+                           result->answer.check.version);
         if (err == TALLY_OK)
-            err = judge_folder(result, &checking.folders[BASE], result->answer.base.subject);
+            err = judge_folder(result, &checking.folders[BASE], result->answer.base_contents,
+                               result->answer.base.subject);
     }
     return gate_result_return(result, err, ret_result);
 }

@@ -3,6 +3,7 @@
  * Invariant: the cache gives no yes while a reachable node has a no in a later state. A node
  * without a quorum can neither confirm nor prove an answer, so its yes counts for nothing. It
  * may also lag, so its no counts only if it has more records than the cached proof. */
+#include "base/assert.h"
 #include "base/count.h"
 #include "gate/check/cache.h"
 #include "gate/check/gate_internal.h"
@@ -57,6 +58,8 @@ static bool hides_mismatch(const struct own_states *states, const struct gate_re
 static enum tally_err take_no(const struct cache *cache, struct gate_reply *no,
                               struct gate_result **ret_result, struct tally_diag *diag)
 {
+    ASSERT(no->answer->check.answer !=
+           TALLY_OK); /* a yes from this source counts for nothing */
     const enum tally_err err =
         cache_forget(cache, no->answer->check.environment, cache_scope_of(no->answer), diag);
 

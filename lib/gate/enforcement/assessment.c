@@ -14,6 +14,9 @@ enum {
     REPLAY_MS = 15 * 60 * 1000, /* a proof's maximum age, and the tolerated clock skew */
 };
 
+_Static_assert(TALLY_OUTCOME_FAILURE == 0, "an assessment whose outcome is not set is no yes");
+_Static_assert(TALLY_ENFORCE == 0, "a mode that is not set tolerates nothing");
+
 static bool has_expired(const struct tally_assessment *assessment)
 {
     return assessment->valid_until_ms != 0 && clock_wall_ms() >= assessment->valid_until_ms;

@@ -10,6 +10,9 @@ enum { LINE_SIZE = 128 }; /* without a comment */
 
 static const char blanks[] = " \t\r";
 
+_Static_assert(TALLY_ENFORCE < TALLY_FAIL_OPEN && TALLY_FAIL_OPEN < TALLY_REPORT,
+               "a stricter mode has a smaller number");
+
 static enum tally_enforcement stricter(enum tally_enforcement a, enum tally_enforcement b)
 {
     return a < b ? a : b;

@@ -13,6 +13,7 @@
 #include <tally/enforcement.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
@@ -168,6 +169,8 @@ void tally_switch_read(struct tally_switch *mode_switch, struct tally_switch_sta
         .mode = schedule_mode(&self->schedule, now_ms),
         .until_ms = now_ms < self->schedule.until_ms ? self->schedule.until_ms : 0,
         .file_unusable = self->err != TALLY_OK && self->err != TALLY_E_NOT_FOUND};
+    /* Only a file that is valid now can make the mode more lenient than that of the start. */
+    ASSERT(IMPLIES(self->err != TALLY_OK, ret_state->mode <= self->start));
     describe(self, ret_state, &note);
     if (strcmp(note.text, self->told.text) != 0) ret_state->note = self->told = note;
     pthread_mutex_unlock(&self->lock);

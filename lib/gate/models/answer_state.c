@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
@@ -94,6 +95,7 @@ static void take_no(struct answer_state *state, const struct tally_assessment *n
     if (answer_state_is_stop(no) && !answer_state_is_stop(&state->latest))
         state->latest.size = 0; /* no earlier no outweighs it */
     tally_assessment_update(&state->latest, no, 0);
+    ASSERT(state->latest.outcome == TALLY_OUTCOME_NO);
     state->leased = state->had_yes = false;
     state->size = state->latest.size;
     if (no->size >= state->offer_size) state->offer = (struct tally_hash){{0}};
@@ -242,5 +244,6 @@ const struct tally_assessment *answer_state_read(struct answer_state *state, str
     /* The last yes can expire between two checks. */
     if (state->latest.outcome == TALLY_OUTCOME_OUTAGE)
         tally_assessment_update(&state->latest, &state->latest, pace.max_age_ms);
+    ASSERT(state->latest.outcome != TALLY_OUTCOME_YES); /* no yes outlasts its lease */
     return &state->latest;
 }

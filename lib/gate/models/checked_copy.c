@@ -15,6 +15,7 @@
 
 #include "artifact/location.h"
 #include "artifact/manifest.h"
+#include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/os/scratch.h"
@@ -243,6 +244,7 @@ static bool has_space(const struct blob *blob)
 
 static enum tally_err copy_blob(const struct blob *blob, struct tally_diag *diag)
 {
+    ASSERT((blob->mode & 0222) == 0); /* a blob is hashed only once, so it must stay as it is */
     const int folder = blob->copy->fd;
     const int from = has_space(blob)
                          ? open(blob->source.text, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC)

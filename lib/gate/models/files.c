@@ -5,6 +5,7 @@
  * is being written, or remove a model that is being renamed into place. */
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
@@ -67,6 +68,7 @@ static struct model *read_model(struct files *files, const struct source_entry *
 
 static void free_model(const struct model_store *store, struct model *model)
 {
+    ASSERT(model->copy != MODEL_PUBLISHED); /* no later stop could remove it from the copy */
     for (size_t i = 0; i < model->identities_count; i++)
         tracker_drop(store->tracker, model->identities[i].followed);
     tally_manifest_free(&model->files.manifest);
@@ -253,6 +255,7 @@ static void assemble_if_wanted(struct model_store *store, struct model *model)
         &store->options.copy, model->number, model->entry.location, &model->files, &why);
 
     (void)pthread_mutex_lock(&store->lock);
+    ASSERT(model->copy == MODEL_ABSENT); /* no turn has published an incomplete model */
     set_fault(model, err, &why);
     if (err == TALLY_OK) model->copy = MODEL_ASSEMBLED;
     (void)pthread_mutex_unlock(&store->lock);

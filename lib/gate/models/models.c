@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/os/clock.h"
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
@@ -142,6 +143,8 @@ static struct known decide(const struct turn *turn, struct model *model)
     const bool wanted = !blocked && model->source != MODEL_DELETED;
     const bool refused = blocked && known.assessment.outcome == TALLY_OUTCOME_NO;
 
+    ASSERT(IMPLIES(wanted && turn->mode == TALLY_ENFORCE,
+                   known.assessment.outcome == TALLY_OUTCOME_YES));
     if (wanted != model->wanted || refused != model->refused) wake_files(turn->store);
     model->wanted = wanted;
     model->refused = refused;
@@ -171,6 +174,7 @@ static void mark_removed(struct turn *turn, struct model *model)
 
 static enum tally_err withdraw(struct turn *turn, struct model *model)
 {
+    ASSERT(model->copy == MODEL_PUBLISHED); /* otherwise its path may be another model's */
     const enum tally_err err = checked_copy_withdraw(&turn->store->options.copy, model->number,
                                                      model->entry.path, turn->diag);
 
@@ -182,6 +186,8 @@ static enum tally_err withdraw(struct turn *turn, struct model *model)
  * replaced in one step. */
 static enum tally_err publish(struct turn *turn, struct model *model, struct model *earlier)
 {
+    ASSERT(model->wanted);
+    ASSERT(model->copy == MODEL_ASSEMBLED); /* every file of it has been hashed in the copy */
     const struct checked_copy *copy = &turn->store->options.copy;
     const enum tally_err err =
         earlier == NULL || copy->is_ollama ? TALLY_OK : withdraw(turn, earlier);
@@ -272,6 +278,10 @@ enum tally_err models_turn(struct model_store *store, enum tally_enforcement mod
          model = model->next)
         if (model->source != MODEL_CURRENT && model->copy == MODEL_PUBLISHED)
             err = visit_published(&turn, model);
+    /* After an error, the caller stops the server instead. */
+    for (const struct model *model = store->models; model != NULL && err == TALLY_OK;
+         model = model->next)
+        ASSERT(IMPLIES(model->copy == MODEL_PUBLISHED, model->wanted));
     /* Ollama does not start if a blob disappears meanwhile. */
     if (store->has_work || store->is_tidying) turn.view.started = false;
     (void)pthread_mutex_unlock(&store->lock);

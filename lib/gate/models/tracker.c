@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
@@ -105,6 +106,7 @@ void tracker_renew(struct tracker *tracker, struct followed *followed, const cha
 
 void followed_release(struct followed *followed)
 {
+    ASSERT(followed->holders > 0);
     if (--followed->holders == 0) region_close(followed->region);
 }
 
@@ -396,6 +398,7 @@ static struct followed *begin_check(const struct checker *checker, struct attemp
                                   .leased = followed->state.leased,
                                   .sent_ms = clock_boot_ms()};
     if (checker->confirms) {
+        ASSERT(followed->state.had_yes); /* a first yes must come from a check with the files */
         ret_check->question = asked_question(&ret_check->asked);
     } else {
         ret_check->question = &followed->given;
@@ -437,6 +440,7 @@ static bool end_check(const struct checker *checker, struct followed *followed,
     const bool is_yes = check->found.outcome == TALLY_OUTCOME_YES;
 
     (void)pthread_mutex_lock(&tracker->lock);
+    ASSERT(followed->in_check); /* the outcomes of two checks could arrive in either order */
     const bool taken = answer_state_take(&followed->state, pace_of(tracker), check->found,
                                          result, check->sent_ms);
     const bool is_ended = is_yes && !followed->state.had_yes;

@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/decimal.h"
@@ -119,6 +120,7 @@ struct list {
 
 void descendants_signal_one(struct descendants *descendants, pid_t pid, bool force)
 {
+    ASSERT(pid != 0); /* kill() would signal the caller's own process group */
     if (force) {
         (void)kill(pid, SIGKILL);
         return;
@@ -414,6 +416,7 @@ static void act_on_timers(struct keeper *keeper)
     }
     if (is_due(release_ms(keeper))) {
         keeper->held_ms = 0;
+        ASSERT(keeper->command != 0); /* its end began a stop, which dropped the held signal */
         (void)kill(keeper->command, SIGTERM);
     }
     if (is_due(keeper->search_ms)) {
@@ -467,11 +470,14 @@ static void keep_command(const struct keeper_setup *setup)
     report(&keeper, KEEPER_STARTED, error);
     if (error != 0) _exit(0);
     while (!reap(&keeper)) {
+        /* The command never runs without a deadline: it has a lease, or is being stopped. */
+        ASSERT(keeper.lease_end_ms != 0 || keeper.search_ms != 0);
         act_on_timers(&keeper);
         wait_for_event(&keeper);
         read_signals(&keeper);
         read_messages(&keeper);
     }
+    ASSERT(keeper.command == 0); /* the supervisor takes this message for its end */
     report(&keeper, keeper.end, keeper.status);
     close(keeper.signals);
     free(keeper.descendants);

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -212,9 +213,12 @@ int supervisor_start(struct supervisor *supervisor)
 {
     struct keeper_message message;
 
+    /* Otherwise supervisor_wait() would report the end of a command that runs. */
+    ASSERT(supervisor->end == SUPERVISOR_RUNNING);
     tell(supervisor, KEEPER_START, 0);
     forward_signals(supervisor);
     if (!receive(supervisor, &message)) return ECHILD;
+    ASSERT(message.kind == KEEPER_STARTED); /* the end of an earlier run has been read */
     if (message.value != 0) {
         supervisor->end = SUPERVISOR_ENDED;
         supervisor->status =
@@ -236,6 +240,7 @@ bool supervisor_wait(struct supervisor *supervisor, int wait_ms)
     reap(supervisor);
     if (poll(&readable, 1, wait_ms) <= 0) return false;
     if (receive(supervisor, &message)) {
+        ASSERT(message.kind != KEEPER_STARTED); /* any other message means that all are gone */
         supervisor->end =
             message.kind == KEEPER_EXPIRED ? SUPERVISOR_EXPIRED : SUPERVISOR_ENDED;
         supervisor->signal = WIFSIGNALED(message.value) ? WTERMSIG(message.value) : 0;

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
@@ -68,6 +69,7 @@ struct lease_yes lease_yes_of(const struct tally_gate_result *yes)
     struct lease_yes to = {.proven = yes->status != NULL,
                            .valid_until_ms = answer->valid_until_ms};
 
+    ASSERT(answer->check.answer == TALLY_OK); /* a lease never looks at the answer again */
     to.position.size = answer->check.size;
     if (to.proven)
         to.position = (struct lease_position){receipt_recovered_ms(yes->status->receipt),
@@ -132,6 +134,7 @@ void lease_fail(struct lease *lease, enum tally_err err, const char *why, uint64
     uint64_t *quiet_until_ms = &lease->quiet_until_ms[(size_t)err % LEASE_FAILURE_KINDS];
     const bool outage = err == TALLY_E_TIMEOUT || err == TALLY_E_BUSY;
 
+    ASSERT(err != TALLY_OK); /* a lapse without a failure counts as an outage */
     if (why[0] == '\0') why = tally_err_text(err);
     if (err == TALLY_E_ACCESS)
         lease->until_ms = min_u64(lease->until_ms, sent_ms + LEASE_REFUSED_MS);

@@ -213,6 +213,9 @@ static void end_watch(struct tally_watch *watch, struct tally_gate_result *no,
 {
     struct tally_gate_result *unused = no;
 
+    /* With neither a no nor an error, the watcher would take the end for a lack of news. */
+    ASSERT(IMPLIES(no == NULL, err != TALLY_OK));
+    ASSERT(IMPLIES(no != NULL, no->answer->check.answer != TALLY_OK));
     pthread_mutex_lock(&watch->lock);
     if (!watch->stopping) {
         unused = watch->news;
@@ -308,6 +311,7 @@ static bool report_yes(struct tally_watch *watch, struct tally_gate_result *yes,
 {
     const struct lease_yes facts = lease_yes_of(yes);
 
+    ASSERT(!yes->cached); /* only a node's answer renews the lease */
     pthread_mutex_lock(&watch->lock);
     const enum lease_news news = lease_confirm(&watch->lease, &facts, sent_ms);
 
@@ -748,6 +752,7 @@ static void assess_lapse(struct tally_watch *watch)
     else if (end.outcome == TALLY_OUTCOME_YES)
         end = assessment_of_outage(watch->end_why.text, watch->gate.cache != NULL);
     assess_failure(watch, end);
+    ASSERT(watch->latest.outcome != TALLY_OUTCOME_YES); /* tally_watch_assess() returns it */
 }
 
 /* Returns 0 if tally_watch_next() has something to return, and otherwise how long it may wait
@@ -789,6 +794,7 @@ enum tally_err tally_watch_next(struct tally_watch *watch, uint32_t wait_ms,
     if (err != TALLY_OK) {
         tally_diag_set(diag, "%s", watch->end_why.text);
     } else {
+        ASSERT(IMPLIES(watch->ended, watch->news != NULL)); /* the watcher must get the no */
         *ret_result = watch->news;
         watch->news = NULL;
         if (!watch->stopping) (void)lease_take_note(&watch->lease, diag);
