@@ -183,6 +183,27 @@ static void not_approved(struct world *w)
 {
     w->facts.deploy.approved = false;
 }
+static void no_environment(struct world *w)
+{
+    w->facts.deploy.no_environment = true;
+    w->facts.deploy.approved = false;
+}
+static void no_version(struct world *w)
+{
+    w->facts.deploy = (struct decide_deploy){.target_same = true};
+}
+static void only_observed(struct world *w)
+{
+    w->facts.deploy = (struct decide_deploy){.target_same = true, .only_observed = true};
+}
+static void no_earlier_version(struct world *w)
+{
+    w->facts.deploy = (struct decide_deploy){.target_same = true, .no_earlier_version = true};
+}
+static void another_version_ended(struct world *w)
+{
+    w->facts.deploy.version_ended = w->facts.deploy.chosen_by_verdict = true;
+}
 static void elsewhere(struct world *w)
 {
     w->facts.deploy = (struct decide_deploy){.endpoint_free = true};
@@ -330,6 +351,8 @@ static const struct {
     {"of no version", EVENT_ALIAS_SET, version_unknown, {RULE_VERSION_ABSENT}},
     {"of other bytes", EVENT_ALIAS_SET, deploys_other_bytes, {RULE_MANIFEST_MISMATCH}},
     {"of a retired version", EVENT_ALIAS_SET, version_ended, {RULE_VERSION_ENDED}},
+    {"without an environment", EVENT_ALIAS_SET, no_environment, {0}},
+    {"removal of an alias", EVENT_ALIAS_REMOVED, no_version, {0}},
     {"deployment", EVENT_DEPLOYMENT_STARTED, nothing, {0}},
     {"not approved", EVENT_DEPLOYMENT_STARTED, not_approved, {RULE_NOT_APPROVED}},
     {"beside another", EVENT_DEPLOYMENT_STARTED, busy, {RULE_DEPLOYMENT_OPEN}},
@@ -338,6 +361,18 @@ static const struct {
     {"of another one", EVENT_DEPLOYMENT_ACTIVATED, elsewhere, {RULE_DEPLOYMENT_OTHER}},
     {"quarantined since", EVENT_DEPLOYMENT_ACTIVATED, quarantined, {RULE_BYTES_QUARANTINED}},
     {"end of revoked bytes", EVENT_DEPLOYMENT_RETIRED, revoked, {0}},
+    {"end of a retired version", EVENT_DEPLOYMENT_RETIRED, version_ended, {0}},
+    {"end without an approval", EVENT_DEPLOYMENT_RETIRED, not_approved, {0}},
+    {"end of an observed artifact", EVENT_DEPLOYMENT_RETIRED, only_observed, {0}},
+    {"back to no version",
+     EVENT_DEPLOYMENT_ROLLED_BACK,
+     no_earlier_version,
+     {RULE_NOT_APPROVED}},
+    {"back to a retired version",
+     EVENT_DEPLOYMENT_ROLLED_BACK,
+     version_ended,
+     {RULE_VERSION_ENDED}},
+    {"back to the verdict's version", EVENT_DEPLOYMENT_ROLLED_BACK, another_version_ended, {0}},
     {"back to tainted bytes", EVENT_DEPLOYMENT_ROLLED_BACK, tainted, {RULE_BYTES_TAINTED}},
 
     {"version", EVENT_VERSION_REGISTERED, nothing, {0}},

@@ -388,7 +388,7 @@ enum tally_err deployed_gather(const struct event *event, struct facts *facts)
     if (result.answer != REASON_NONE) deploy->reasons = UINT32_C(1) << result.answer;
     if (!back) return TALLY_OK;
     facts->version = result.version;
-    deploy->version_ended = false;
+    deploy->chosen_by_verdict = true;
     deploy->approved = result.version != NULL;
     return TALLY_OK;
 }

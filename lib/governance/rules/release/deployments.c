@@ -8,6 +8,22 @@
 #include "governance/rules/govern.h"
 #include "governance/rules/legacy/assertions.h"
 
+/* ---- what an event does ---- */
+
+/* Every event but the start of a rollout names what it replaces or ends. */
+static bool names_target(enum event_type type)
+{
+    return type != EVENT_DEPLOYMENT_STARTED;
+}
+
+/* The other events take an artifact out of service. */
+static bool puts_into_service(enum event_type type)
+{
+    return type == EVENT_ALIAS_SET || deployments_judged(type);
+}
+
+/* ---- versions ---- */
+
 static bool is_approved_by(const struct stage *stage, const struct tally_hash *transition)
 {
     if (!stage->approved) return false;
@@ -15,8 +31,8 @@ static bool is_approved_by(const struct stage *stage, const struct tally_hash *t
     return hash_equal(transition, &stage->transition);
 }
 
-/* Is it a version with this artifact that this event may use in the environment? `transition`
- * is NULL or zeros if any approval will do. Without an environment, none is required. */
+/* Finds out whether the version has this artifact, and is approved in the environment.
+ * `transition` is NULL or zeros if any approval will do. */
 static enum tally_err gather_version(struct bytes version, const struct tally_hash *root,
                                      const struct tally_hash *transition, struct facts *facts)
 {
@@ -32,7 +48,6 @@ static enum tally_err gather_version(struct bytes version, const struct tally_ha
     deploy->version_known = subject_state.registered;
     deploy->version_ended = subject_state.ended;
     deploy->bytes_same = hash_equal(&subject_state.manifest_root, root);
-    deploy->approved = environment.size == 0;
     if (environment.size == 0) return TALLY_OK;
     err = stage_get(facts->entries, facts->version, environment, &facts->stage);
     deploy->approved = is_approved_by(&facts->stage, transition);
@@ -50,14 +65,9 @@ static enum tally_err gather_alias(const struct event *event, struct facts *fact
 
     if (err != TALLY_OK) return err;
     facts->facts.deploy.target_same = hash_equal(&pointed.manifest_root, &payload->old_root);
-    facts->facts.deploy.endpoint_free = true;
     facts->environment = text_bytes(event->environment);
-    if (event->type == EVENT_ALIAS_SET)
-        return gather_version(text_bytes(payload->version), &payload->new_root, NULL, facts);
-    /* Removing an alias places no requirements on its old target. */
-    facts->facts.deploy.version_known = facts->facts.deploy.bytes_same = true;
-    facts->facts.deploy.approved = true;
-    return TALLY_OK;
+    if (event->type == EVENT_ALIAS_REMOVED) return TALLY_OK;
+    return gather_version(text_bytes(payload->version), &payload->new_root, NULL, facts);
 }
 
 /* ---- deployments ---- */
@@ -113,8 +123,8 @@ static enum tally_err gather_earlier(const struct event *event, struct facts *fa
 
     if (err != TALLY_OK) return err;
     if (version.data != NULL) return gather_version(version, root, NULL, facts);
-    facts->facts.deploy.version_known = facts->facts.deploy.bytes_same = true;
-    return TALLY_OK; /* not approved */
+    facts->facts.deploy.no_earlier_version = true;
+    return TALLY_OK;
 }
 
 static enum tally_err gather_endpoint(const struct event *event, struct facts *facts)
@@ -132,32 +142,22 @@ static enum tally_err gather_deployment(const struct event *event, struct facts 
 {
     const struct event_deployment *payload = &event->deployment;
     struct decide_deploy *deploy = &facts->facts.deploy;
-    const struct served *named;
-    enum tally_err err;
 
-    deploy->endpoint_free = event->type != EVENT_DEPLOYMENT_STARTED ||
-                            endpoint_find(&facts->endpoint, SERVED_ROLLOUT, NULL) == NULL;
     if (event->type == EVENT_DEPLOYMENT_STARTED) {
-        deploy->target_same = true;
+        deploy->endpoint_free = endpoint_find(&facts->endpoint, SERVED_ROLLOUT, NULL) == NULL;
         return gather_version(text_bytes(payload->version), &payload->manifest_root,
                               &payload->transition, facts);
     }
-    named = find_named(event, facts);
+    const struct served *named = find_named(event, facts);
+
     deploy->target_same = named != NULL;
     if (named == NULL) return TALLY_OK;
     facts->deployed = *named;
     deploy->full = is_full(&facts->endpoint, SERVED_LIVE, named->version, payload);
     if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK) return gather_earlier(event, facts);
-    if (named->how == SERVED_OBSERVED) {
-        deploy->version_known = deploy->bytes_same = deploy->approved = true;
-        return TALLY_OK;
-    }
-    err = gather_version(text_bytes(named->version), &payload->manifest_root, NULL, facts);
-    if (event->type != EVENT_DEPLOYMENT_ACTIVATED) {
-        deploy->version_ended = false; /* a retired version must be removable */
-        deploy->approved = true;
-    }
-    return err;
+    deploy->only_observed = named->how == SERVED_OBSERVED;
+    if (deploy->only_observed) return TALLY_OK;
+    return gather_version(text_bytes(named->version), &payload->manifest_root, NULL, facts);
 }
 
 /* ---- the verdict ---- */
@@ -251,7 +251,7 @@ static enum tally_err gather_verdict(const struct event *event, struct facts *fa
         back ? verdict_against_rollback(&verdict) : verdict_against_deployment(&verdict);
     if (back) {
         facts->version = verdict.version;
-        deploy->version_ended = false;
+        deploy->chosen_by_verdict = true;
         deploy->approved = (verdict.reasons & REASON(NOT_APPROVED)) == 0;
     }
     err = usage_describe(&verdict.concerns, USAGE_SEES_NONE, facts);
@@ -286,31 +286,31 @@ static enum tally_err gather_monitored(const struct event *event, struct facts *
 
 enum tally_err deployments_gather(const struct event *event, struct facts *facts)
 {
-    const bool sets = event->type == EVENT_ALIAS_SET;
+    struct decide_deploy *deploy = &facts->facts.deploy;
     enum tally_err err;
 
     if (event->type == EVENT_DEPLOYMENT_OBSERVED) {
         err = gather_endpoint(event, facts);
-        facts->facts.deploy.full =
-            err == TALLY_OK &&
-            !level_has(facts->governance.level, FEATURE_OBSERVATIONS_DISPLACED) &&
-            is_full(&facts->endpoint, SERVED_OBSERVED, event->deployment.replica,
-                    &event->deployment);
+        deploy->full = err == TALLY_OK &&
+                       !level_has(facts->governance.level, FEATURE_OBSERVATIONS_DISPLACED) &&
+                       is_full(&facts->endpoint, SERVED_OBSERVED, event->deployment.replica,
+                               &event->deployment);
         return err;
     }
     if (event->type == EVENT_MONITORING_REPORTED &&
         level_has(facts->governance.level, FEATURE_MONITORING_THRESHOLDS))
         return gather_monitored(event, facts);
     if (!deployments_about(event->type)) return TALLY_OK;
-    if (sets || event->type == EVENT_ALIAS_REMOVED) {
+    if (event->type == EVENT_ALIAS_SET || event->type == EVENT_ALIAS_REMOVED) {
         err = gather_alias(event, facts);
     } else {
         err = gather_endpoint(event, facts);
         if (err == TALLY_OK) err = gather_deployment(event, facts);
     }
-    if (err != TALLY_OK || !facts->facts.deploy.target_same ||
-        !(sets || deployments_judged(event->type)))
-        return err;
+    if (err != TALLY_OK) return err;
+    deploy->no_environment = facts->environment.size == 0;
+    if (names_target(event->type) && !deploy->target_same) return TALLY_OK;
+    if (!puts_into_service(event->type)) return TALLY_OK;
     if (!level_has(facts->governance.level, FEATURE_FINDING_AUTHORITY))
         return deployed_gather(event, facts);
     return gather_verdict(event, facts);
@@ -339,20 +339,45 @@ static void check_reasons(uint32_t reasons, struct failures *failures)
         if (rules[reason] != 0) deny_if(failures, (reasons >> reason & 1) != 0, rules[reason]);
 }
 
+static bool concerns_version(const struct decide_deploy *deploy, enum event_type type)
+{
+    /* Removing an alias places no requirements on its old target. */
+    if (type == EVENT_ALIAS_REMOVED) return false;
+    return !deploy->only_observed && !deploy->no_earlier_version;
+}
+
+/* An approval is for an environment, so an event without one needs none. A rollback, however,
+ * can only return to an artifact that was approved. */
+static bool needs_approval(const struct decide_deploy *deploy, enum event_type type)
+{
+    return !deploy->no_environment || type == EVENT_DEPLOYMENT_ROLLED_BACK;
+}
+
 void deployments_decide(const struct decide_deploy *deploy, const struct event *event,
                         struct failures *failures)
 {
-    const bool alias = event->type == EVENT_ALIAS_SET || event->type == EVENT_ALIAS_REMOVED;
+    const enum event_type type = event->type;
+    const bool alias = type == EVENT_ALIAS_SET || type == EVENT_ALIAS_REMOVED;
 
     deny_if(failures, deploy->full, RULE_ENDPOINT_LIMIT);
-    if (!deployments_about(event->type)) return;
-    deny_if(failures, !deploy->target_same, alias ? RULE_ALIAS_OTHER : RULE_DEPLOYMENT_OTHER);
-    if (!deploy->target_same) return; /* the version is then unknown */
-    deny_if(failures, !deploy->endpoint_free, RULE_DEPLOYMENT_OPEN);
-    deny_if(failures, !deploy->version_known, RULE_VERSION_ABSENT);
-    if (!deploy->version_known) return;
-    deny_if(failures, !deploy->bytes_same, RULE_MANIFEST_MISMATCH);
-    deny_if(failures, deploy->version_ended, RULE_VERSION_ENDED);
-    deny_if(failures, !deploy->approved, RULE_NOT_APPROVED);
+    if (!deployments_about(type)) return;
+    if (names_target(type)) {
+        deny_if(failures, !deploy->target_same,
+                alias ? RULE_ALIAS_OTHER : RULE_DEPLOYMENT_OTHER);
+        if (!deploy->target_same) return; /* the version is then unknown */
+    } else {
+        deny_if(failures, !deploy->endpoint_free, RULE_DEPLOYMENT_OPEN);
+    }
+    if (concerns_version(deploy, type)) {
+        deny_if(failures, !deploy->version_known, RULE_VERSION_ABSENT);
+        if (!deploy->version_known) return;
+        deny_if(failures, !deploy->bytes_same, RULE_MANIFEST_MISMATCH);
+    }
+    /* A version that is retired, or no longer approved, must remain removable. */
+    if (!puts_into_service(type)) return;
+    /* A verdict decides by its reasons whether a rollback may return to an ended version. */
+    if (!deploy->chosen_by_verdict)
+        deny_if(failures, deploy->version_ended, RULE_VERSION_ENDED);
+    if (needs_approval(deploy, type)) deny_if(failures, !deploy->approved, RULE_NOT_APPROVED);
     check_reasons(deploy->reasons, failures);
 }
