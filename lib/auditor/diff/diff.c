@@ -542,3 +542,8 @@ enum tally_err diff_choose_store(struct tally_client *client, struct documents_c
     *ret_store = err == TALLY_OK ? space : NULL;
     return space->configured ? err : TALLY_OK;
 }
+
+const json_t *diff_shown_content(const json_t *file)
+{
+    return json_object_get(file, json_object_get(file, "view") == NULL ? "content" : "view");
+}

@@ -113,4 +113,7 @@ TALLY_NODISCARD enum tally_err diff_choose_store(struct tally_client *client,
                                                  const struct documents **ret_store,
                                                  struct tally_diag *diag);
 
+/* Returns the `view` of a FILE, or else its `content`. */
+const struct json_t *diff_shown_content(const struct json_t *file);
+
 #endif

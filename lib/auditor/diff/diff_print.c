@@ -1,4 +1,5 @@
-/* Prints a diff from its JSON alone, so the text never says more than `--json` does.
+/* Prints a diff from its JSON alone, so the text never says more than `--json` does. Each
+ * public function first reads the JSON into the structures of diff_typed.h.
  *
  * Every line of a file goes through put_rows(), which makes hidden characters visible and wraps
  * the line itself. In a review each part has a budget of rows. A file that exceeds it loses its
@@ -12,7 +13,7 @@
 #include <sys/ioctl.h>
 
 #include "artifact/texts.h"
-#include "auditor/diff/diff.h"
+#include "auditor/diff/diff_typed.h"
 #include "auditor/diff/diff_words.h"
 #include "base/count.h"
 #include "base/text/inert.h"
@@ -20,6 +21,7 @@
 #include "base/text/text.h"
 #include "base/text/visible.h"
 #include "output/out.h"
+#include "program/region.h"
 
 enum {
     LABEL_WIDTH = 11,
@@ -38,7 +40,7 @@ enum {
 
 struct printer {
     FILE *out; /* NULL: rows are only counted */
-    const json_t *diff;
+    const struct diff_artifacts *diff;
     enum diff_form form;
     size_t width;
     size_t rows, rows_max; /* those printed so far, and where the current part is cut */
@@ -57,8 +59,8 @@ static const char *look_up(const char *const rows[][2], size_t count, const char
     return word;
 }
 
-/* Completes `start` with why a part's state is "unknown", as in "VERSION was erased". */
-static json_t *why_unknown(const json_t *diff, const char *start, const json_t *part)
+/* Completes `start` with why a part is unknown, as in "VERSION was erased". */
+static json_t *why_unknown(const char *start, struct diff_gap gap)
 {
     static const char *const reasons[][2] = {
         {"missing", "is missing from the document store"},
@@ -74,19 +76,31 @@ static json_t *why_unknown(const json_t *diff, const char *start, const json_t *
         {"incomplete", "does not cover all weights"},
         {"restricted", "is in the document store, which was not read"}};
 
-    return json_sprintf(
-        "%s %s %s", start,
-        out_text_in(json_object_get(diff, out_text_in(part, "side")), "version"),
-        look_up(reasons, COUNT(reasons), out_text_in(part, "reason")));
+    return json_sprintf("%s %s %s", start, gap.version,
+                        look_up(reasons, COUNT(reasons), gap.reason));
+}
+
+static const char *or_else(const char *text, const char *absent)
+{
+    return text == NULL ? absent : text;
 }
 
 /* ---- the summary --------------------------------------------------------------------- */
 
-static size_t count_of(const json_t *items, const char *key, const char *word)
+static size_t count_files(const struct diff_files *files, enum diff_change change)
 {
     size_t count = 0;
 
-    JSON_EACH (items, item) count += out_is(item, key, word);
+    for (size_t i = 0; i < files->count; i++) count += files->items[i].change == change;
+    return count;
+}
+
+/* Each of these files is listed twice, as removed and as added. */
+static size_t count_renamed(const struct diff_files *files)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < files->count; i++) count += files->items[i].has_new_path;
     return count;
 }
 
@@ -95,74 +109,85 @@ static void put_count(struct text *text, size_t count, const char *what)
     if (count > 0) text_put(text, ", %zu %s", count, what);
 }
 
-static const char *value_in(const json_t *object, const char *key, const char *absent)
+static json_t *files_summary(const struct diff_artifacts *diff)
 {
-    return json_object_get(object, key) == NULL ? absent : out_text_in(object, key);
-}
-
-static json_t *files_summary(const json_t *diff)
-{
-    const json_t *files = json_object_get(diff, "files"),
-                 *changes = json_object_get(files, "changes");
-    const size_t renamed = json_array_size(changes) - count_of(changes, "renamed_to", "");
+    const struct diff_files *files = &diff->files;
+    const bool has_prompts = diff->runs_on != NULL;
+    const char *label = has_prompts ? "files of the prompts" : "files";
+    const size_t renamed = count_renamed(files);
     char line[256];
     struct text text = text_begin(line, sizeof line);
 
-    const char *label =
-        json_object_get(diff, "runs_on") == NULL ? "files" : "files of the prompts";
-
-    if (out_is(files, "state", "same"))
+    if (files->state == DIFF_STATE_SAME)
         return json_sprintf("%s: %s", label,
-                            json_object_get(diff, "runs_on") == NULL
-                                ? "both have the same files"
-                                : "identical");
-    if (out_is(files, "state", "unknown"))
+                            has_prompts ? "identical" : "both have the same files");
+    if (files->state == DIFF_STATE_UNKNOWN)
         return why_unknown(
-            diff,
-            json_object_get(diff, "from") == NULL
-                ? "files: cannot tell which files it has, because the file list of"
-                : "files: cannot tell which files differ, because the file list of",
-            files);
-    put_count(&text, count_of(changes, "change", "changed"), "changed");
+            diff->has_from ? "files: cannot tell which files differ, because the file list of"
+                           : "files: cannot tell which files it has, because the file list of",
+            files->gap);
+    put_count(&text, count_files(files, DIFF_CHANGE_CHANGED), "changed");
     put_count(&text, renamed, "renamed");
-    put_count(&text, count_of(changes, "change", "added") - renamed, "added");
-    put_count(&text, count_of(changes, "change", "removed") - renamed, "removed");
-    put_count(&text, (size_t)out_number_in(files, "unchanged"), "identical");
+    put_count(&text, count_files(files, DIFF_CHANGE_ADDED) - renamed, "added");
+    put_count(&text, count_files(files, DIFF_CHANGE_REMOVED) - renamed, "removed");
+    put_count(&text, files->unchanged_count, "identical");
     return json_sprintf("%s: %s", label, line[0] == '\0' ? "none" : line + strlen(", "));
 }
 
-struct json_t *diff_source_summary(const struct json_t *diff)
+static bool compares_sources(const struct diff_artifacts *diff)
 {
-    const json_t *runs_on = json_object_get(diff, "runs_on");
-    const char *from = out_text_in(json_object_get(runs_on, "from"), "version"),
-               *to = out_text_in(json_object_get(runs_on, "to"), "version");
+    return diff->runs_on != NULL && diff->runs_on->files.state != DIFF_STATE_ABSENT;
+}
 
-    if (out_is(runs_on, "state", "unknown"))
+static json_t *source_summary(const struct diff_artifacts *diff)
+{
+    const struct diff_artifacts *sources = diff->runs_on;
+
+    if (diff->runs_on_state == DIFF_STATE_UNKNOWN)
         return json_string("cannot tell which files the prompts run on");
-    if (from[0] == '\0') return NULL;
-    if (out_is(runs_on, "state", "same"))
-        return json_sprintf("both run on %s, whose files stay in use", to);
+    if (sources == NULL || sources->from_version[0] == '\0') return NULL;
+    if (diff->runs_on_state == DIFF_STATE_SAME)
+        return json_sprintf("both run on %s, whose files stay in use", sources->to_version);
     return json_sprintf(
-        "it runs on %s instead of %s; %s", to, from,
-        json_object_get(runs_on, "files") != NULL
+        "it runs on %s instead of %s; %s", sources->to_version, sources->from_version,
+        compares_sources(diff)
             ? "the differences between those two apply as well"
             : "cannot tell how their files differ, because a base is not compared");
 }
 
-struct json_t *diff_summary(const struct json_t *diff)
+static json_t *whole_summary(const struct diff_artifacts *diff)
 {
-    const json_t *hosted = json_object_get(diff, "hosted");
-    json_t *list = json_pack("[s]", out_text_in(json_object_get(diff, "weights"), "text"));
+    const struct diff_hosted *hosted = &diff->hosted;
+    json_t *list = json_pack("[s]", diff->weights_text);
 
-    if (out_is(hosted, "state", "same"))
-        out_pushf(list, "hosted model: the same identifier, %s",
-                  value_in(hosted, "to", "none"));
-    else if (hosted != NULL)
-        out_pushf(list, "hosted model: %s -> %s", value_in(hosted, "from", "none"),
-                  value_in(hosted, "to", "none"));
-    out_push(list, diff_source_summary(diff));
+    if (hosted->state == DIFF_STATE_SAME)
+        out_pushf(list, "hosted model: the same identifier, %s", or_else(hosted->to, "none"));
+    else if (hosted->state != DIFF_STATE_ABSENT)
+        out_pushf(list, "hosted model: %s -> %s", or_else(hosted->from, "none"),
+                  or_else(hosted->to, "none"));
+    out_push(list, source_summary(diff));
     out_push(list, files_summary(diff));
     return list;
+}
+
+struct json_t *diff_source_summary(const struct json_t *diff)
+{
+    struct region *region = region_open();
+    const struct diff_artifacts artifacts = diff_typed_artifacts(diff, region);
+    json_t *summary = source_summary(&artifacts);
+
+    region_close(region);
+    return summary;
+}
+
+struct json_t *diff_summary(const struct json_t *diff)
+{
+    struct region *region = region_open();
+    const struct diff_artifacts artifacts = diff_typed_artifacts(diff, region);
+    json_t *summary = whole_summary(&artifacts);
+
+    region_close(region);
+    return summary;
 }
 
 /* ---- rows ---------------------------------------------------------------------------- */
@@ -205,9 +230,9 @@ __attribute__((format(printf, 3, 4))) static void say(struct printer *printer,
 }
 
 static void say_unknown(struct printer *printer, const char *label, const char *start,
-                        const json_t *part)
+                        struct diff_gap gap)
 {
-    json_t *why = why_unknown(printer->diff, start, part);
+    json_t *why = why_unknown(start, gap);
 
     say(printer, label, "%s", json_string_value(why));
     json_decref(why);
@@ -266,9 +291,8 @@ static void start_part(struct printer *printer, size_t rows_max)
 }
 
 /* Prints a version's subject as MODEL/VERSION. */
-static void put_version(struct printer *printer, const char *side)
+static void put_version(struct printer *printer, const char *version)
 {
-    const char *version = out_text_in(json_object_get(printer->diff, side), "version");
     const char *model = strchr(version, '/');
 
     if (model != NULL)
@@ -281,8 +305,8 @@ static void put_command(struct printer *printer, const char *label, const char *
 {
     if (printer->out == NULL) return;
     (void)fprintf(printer->out, "  %-8s %s: tally diff%s", label, text, option);
-    put_version(printer, "from");
-    put_version(printer, "to");
+    put_version(printer, printer->diff->from_version);
+    put_version(printer, printer->diff->to_version);
     (void)fputc('\n', printer->out);
 }
 
@@ -298,53 +322,58 @@ static void end_part(struct printer *printer)
 /* ---- files --------------------------------------------------------------------------- */
 
 /* A removed line has its old number, and any other its new one. */
-static void print_hunks(struct printer *printer, const json_t *hunks)
+static void print_hunk(struct printer *printer, const struct diff_hunk *hunk)
 {
-    JSON_EACH (hunks, hunk) {
-        long long from = out_number_in(hunk, "from_line"), to = out_number_in(hunk, "to_line");
+    long long from = hunk->from_line, to = hunk->to_line;
 
-        if (hunk_at > 0 && printer->run_rows == 0) say(printer, "", "...");
-        if (json_object_get(hunk, "coarse") != NULL)
-            say(printer, "", "these lines are shown as replaced, although some may be equal");
-        JSON_EACH (json_object_get(hunk, "runs"), run) {
-            const char op = out_text_in(run, "op")[0];
-            const long long count =
-                put_text(printer, op == '-' ? from : to, op, out_text_in(run, "text"), true);
+    if (hunk->coarse)
+        say(printer, "", "these lines are shown as replaced, although some may be equal");
+    for (size_t i = 0; i < hunk->runs_count; i++) {
+        const struct diff_run *run = &hunk->runs[i];
+        const long long count =
+            put_text(printer, run->op == '-' ? from : to, run->op, run->text, true);
 
-            from += op == '+' ? 0 : count;
-            to += op == '-' ? 0 : count;
-        }
+        if (run->op != '+') from += count;
+        if (run->op != '-') to += count;
+    }
+}
+
+static void print_hunks(struct printer *printer, struct diff_hunks hunks)
+{
+    for (size_t i = 0; i < hunks.count; i++) {
+        if (i > 0 && printer->run_rows == 0) say(printer, "", "...");
+        print_hunk(printer, &hunks.items[i]);
     }
 }
 
 /* Does the key only appear or disappear, with the value null? */
-static bool is_null_key(const json_t *key)
+static bool is_null_key(const struct diff_key *key)
 {
-    return (out_is(key, "change", "added") && out_is(key, "to", "null")) ||
-           (out_is(key, "change", "removed") && out_is(key, "from", "null"));
+    return (key->change == DIFF_CHANGE_ADDED && text_same(key->to, "null")) ||
+           (key->change == DIFF_CHANGE_REMOVED && text_same(key->from, "null"));
 }
 
-static void print_keys(struct printer *printer, const json_t *keys)
+static void print_keys(struct printer *printer, struct diff_keys keys)
 {
-    JSON_EACH (keys, key) {
+    for (size_t i = 0; i < keys.count; i++) {
+        const struct diff_key *key = &keys.items[i];
         char was[48] = "";
 
         if (printer->folds && is_null_key(key)) {
             printer->nulls++;
             continue;
         }
-        if (out_is(key, "change", "moved"))
-            (void)snprintf(was, sizeof was, " from index %lld",
-                           out_number_in(key, "from_index"));
-        say(printer, "", "%s %s%s%s", out_text_in(key, "change"),
-            out_is(key, "key", "") ? "the whole value" : "key ", out_text_in(key, "key"), was);
-        (void)put_text(printer, 0, '-', out_text_in(key, "from"), false);
-        (void)put_text(printer, 0, '+', out_text_in(key, "to"), false);
-        print_hunks(printer, json_object_get(key, "hunks"));
+        if (key->change == DIFF_CHANGE_MOVED)
+            (void)snprintf(was, sizeof was, " from index %lld", key->from_index);
+        say(printer, "", "%s %s%s%s", diff_change_name(key->change),
+            key->path[0] == '\0' ? "the whole value" : "key ", key->path, was);
+        (void)put_text(printer, 0, '-', key->from, false);
+        (void)put_text(printer, 0, '+', key->to, false);
+        print_hunks(printer, key->hunks);
     }
 }
 
-static void print_content(struct printer *printer, const json_t *content)
+static void print_content(struct printer *printer, const struct diff_content *content)
 {
     static const char *const notes[][2] = {
         {"keys", ""},
@@ -353,183 +382,218 @@ static void print_content(struct printer *printer, const json_t *content)
         {"duplicate_keys", "a key occurs twice, so the file is compared by line"},
         {"invalid", "a version of the file is not valid JSON, so it is compared by line"},
         {"too_complex", "the file cannot be compared by key, so it is compared by line"}};
-    const char *note = look_up(notes, COUNT(notes), out_text_in(content, "json"));
-    const json_t *keys = json_object_get(content, "keys");
+    const char *note = look_up(notes, COUNT(notes), content->json_result);
 
-    if (json_object_get(content, "new_text") != NULL) {
+    if (content->new_text != NULL) {
         say(printer, "", "any line of its new text may be a change:");
-        (void)put_text(printer, 1, '?', out_text_in(content, "new_text"), true);
+        (void)put_text(printer, 1, '?', content->new_text, true);
     }
-    if (keys == NULL || printer->form == DIFF_LINES) {
+    if (!content->keys.present || printer->form == DIFF_LINES) {
         if (note[0] != '\0') say(printer, "", "%s", note);
-        print_hunks(printer, json_object_get(content, "hunks"));
+        print_hunks(printer, content->hunks);
         return;
     }
     if (note[0] != '\0') put_command(printer, "", note, " --lines");
-    print_keys(printer, keys);
+    print_keys(printer, content->keys);
 }
 
-static void print_metadata(struct printer *printer, const json_t *metadata)
+static void print_metadata(struct printer *printer, const struct diff_metadata *metadata)
 {
-    const json_t *keys = json_object_get(metadata, "keys");
-    const char *other = out_text_in(metadata, "compared_with");
+    const char *other = metadata->compared_with;
 
-    if (metadata == NULL) return;
-    if (keys == NULL)
-        say_unknown(printer, "", "cannot show the metadata, because that in", metadata);
-    else if (json_array_size(keys) > 0)
+    if (!metadata->present) return;
+    if (!metadata->keys.present)
+        say_unknown(printer, "", "cannot show the metadata, because that in", metadata->gap);
+    else if (metadata->keys.count > 0)
         say(printer, "", "its metadata, as the author states it%s%s:",
             other[0] == '\0' ? "" : ", compared with that of ", other);
-    print_keys(printer, keys);
+    print_keys(printer, metadata->keys);
 }
 
-/* Describes a FORM, as in "UTF-8, LF line ends". Returns whether its line ends are mixed. */
-static bool describe_form(const json_t *form, char to[DIFF_LINE_SIZE])
+/* Writes a text such as "UTF-8, LF line ends". */
+static void describe_encoding(const struct diff_encoding *encoding, char to[DIFF_LINE_SIZE])
 {
-    const json_t *ends = json_object_get(form, "line_ends");
-    const bool mixed = json_array_size(ends) > 1;
-
-    (void)snprintf(to, DIFF_LINE_SIZE, "%s%s%s, %s line ends", out_text_in(form, "encoding"),
-                   out_is(form, "encoding", "Windows-1252") ? " (assumed)" : "",
-                   out_true_in(form, "bom") ? " with a byte order mark" : "",
-                   mixed ? "mixed" : value_in(json_array_get(ends, 0), "end", "no"));
-    return mixed;
+    (void)snprintf(to, DIFF_LINE_SIZE, "%s%s%s, %s line ends", encoding->name,
+                   text_same(encoding->name, "Windows-1252") ? " (assumed)" : "",
+                   encoding->has_bom ? " with a byte order mark" : "",
+                   encoding->has_mixed_ends ? "mixed" : or_else(encoding->line_end, "no"));
 }
 
-/* Says how the file is saved, unless both versions have the same ordinary form. */
-static void print_forms(struct printer *printer, const json_t *from, const json_t *to)
+/* Says how the file is saved, unless both versions have the same ordinary encoding. */
+static void print_encodings(struct printer *printer, const struct diff_encoding *from,
+                            const struct diff_encoding *to)
 {
+    const struct diff_encoding *latest = to == NULL ? from : to;
     char old[DIFF_LINE_SIZE], new[DIFF_LINE_SIZE];
 
-    if (from == NULL && to == NULL) return;
-    (void)describe_form(from == NULL ? to : from, old);
-    const bool mixed = describe_form(to == NULL ? from : to, new);
+    if (latest == NULL) return;
+    const bool is_ordinary = text_same(latest->name, "UTF-8") && !latest->has_mixed_ends;
 
+    describe_encoding(from == NULL ? latest : from, old);
+    describe_encoding(latest, new);
     if (strcmp(old, new) != 0)
         say(printer, "", "it is now saved as %s; before, as %s", new, old);
-    else if (from == NULL || to == NULL || mixed || !text_begins(new, "UTF-8"))
+    else if (from == NULL || to == NULL || !is_ordinary)
         say(printer, "", "it is saved as %s", new);
-    if (mixed) put_command(printer, "", "to see the end of each line", " --json");
+    if (latest->has_mixed_ends)
+        put_command(printer, "", "to see the end of each line", " --json");
 }
 
-static bool fits(struct printer trial, const json_t *content, const json_t *metadata)
+static bool fits(struct printer trial, const struct diff_file *file)
 {
     trial.out = NULL;
-    print_content(&trial, content);
-    print_metadata(&trial, metadata);
+    print_content(&trial, &file->content);
+    print_metadata(&trial, &file->metadata);
     return !trial.cut;
 }
 
-/* Prints as much around each change as `rows` allow. */
-static void print_changes(struct printer *printer, const json_t *content,
-                          const json_t *metadata, size_t rows)
+/* Prints only the words around each change, and divides the rows among the changes. */
+static void print_excerpts(struct printer *printer, const struct diff_file *file, size_t rows)
 {
-    json_t *excerpts[2] = {NULL, NULL};
+    struct region *region = region_open();
+    struct diff_content content = file->content;
+    struct diff_metadata metadata = file->metadata;
+    struct diff_excerpts excerpts = {.changes_count = 0};
 
-    start_part(printer, rows);
-    if (printer->form == DIFF_REVIEW && !fits(*printer, content, metadata))
-        printer->run_rows = rows;
-    if (printer->run_rows > 0 && !fits(*printer, content, metadata)) {
-        excerpts[0] = json_deep_copy(content);
-        excerpts[1] = json_deep_copy(metadata);
-        const size_t runs = diff_excerpt(excerpts[0]) + diff_excerpt(excerpts[1]);
-
-        printer->run_rows = (size_t)max_u64(2, rows / max_u64(runs, 1) * 3 / 4);
-        printer->rows_max++;
-        if (!json_equal(content, excerpts[0]) || metadata != NULL)
-            say(printer, "", "these are excerpts, without changes of spacing:");
-    }
-    print_content(printer, excerpts[0] == NULL ? content : excerpts[0]);
-    print_metadata(printer, excerpts[1] == NULL ? metadata : excerpts[1]);
-    end_part(printer);
-    json_decref(excerpts[0]);
-    json_decref(excerpts[1]);
-}
-
-const json_t *diff_shown_content(const json_t *file)
-{
-    return json_object_get(file, json_object_get(file, "view") == NULL ? "content" : "view");
-}
-
-static void print_file(struct printer *printer, const json_t *file, size_t rows)
-{
-    const json_t *content = diff_shown_content(file),
-                 *hunks = json_object_get(content, "hunks");
-    const json_t *from = json_object_get(file, "from"), *to = json_object_get(file, "to");
-    const char *change = out_text_in(file, "change"), *path = out_text_in(file, "path");
-    const char *renamed = out_text_or_null(content, "from_path");
-    const bool is_new = from == NULL && renamed == NULL;
-
-    printer->folds_nulls = printer->folds && is_new && strstr(path, "config.json") != NULL;
-    if (renamed != NULL)
-        say(printer, "renamed", "%s -> %s (%lld bytes)", renamed, path,
-            out_number_in(to, "size"));
-    else if (from != NULL && to != NULL)
-        say(printer, change, "%s (%lld -> %lld bytes)", path, out_number_in(from, "size"),
-            out_number_in(to, "size"));
+    if (content.keys.present)
+        content.keys = diff_words_of_keys(content.keys, region, &excerpts);
     else
-        say(printer, change, "%s (%lld bytes)", path,
-            out_number_in(to == NULL ? from : to, "size"));
-    if (renamed != NULL && hunks == NULL) {
+        content.hunks = diff_words_of_hunks(content.hunks, region, &excerpts);
+    metadata.keys = diff_words_of_keys(metadata.keys, region, &excerpts);
+    printer->run_rows = (size_t)max_u64(2, rows / max_u64(excerpts.changes_count, 1) * 3 / 4);
+    printer->rows_max++; /* for the following line */
+    if (excerpts.inexact || metadata.present)
+        say(printer, "", "these are excerpts, without changes of spacing:");
+    print_content(printer, &content);
+    print_metadata(printer, &metadata);
+    region_close(region);
+}
+
+/* Prints as much around each change as `rows` allow. */
+static void print_changes(struct printer *printer, const struct diff_file *file, size_t rows)
+{
+    start_part(printer, rows);
+    if (printer->form == DIFF_REVIEW && !fits(*printer, file))
+        printer->run_rows = rows; /* this leaves out the unchanged lines */
+    if (printer->run_rows > 0 && !fits(*printer, file)) {
+        print_excerpts(printer, file, rows);
+    } else {
+        print_content(printer, &file->content);
+        print_metadata(printer, &file->metadata);
+    }
+    end_part(printer);
+}
+
+static void print_heading(struct printer *printer, const struct diff_file *file)
+{
+    const char *change = diff_change_name(file->change);
+
+    if (file->content.from_path != NULL)
+        say(printer, "renamed", "%s -> %s (%lld bytes)", file->content.from_path, file->path,
+            file->to_size);
+    else if (file->in_from && file->in_to)
+        say(printer, change, "%s (%lld -> %lld bytes)", file->path, file->from_size,
+            file->to_size);
+    else
+        say(printer, change, "%s (%lld bytes)", file->path,
+            file->in_to ? file->to_size : file->from_size);
+}
+
+static void print_file(struct printer *printer, const struct diff_file *file, size_t rows)
+{
+    const struct diff_content *content = &file->content;
+    const bool is_renamed = content->from_path != NULL;
+    const bool is_new = !file->in_from && !is_renamed;
+
+    printer->folds_nulls =
+        printer->folds && is_new && strstr(file->path, "config.json") != NULL;
+    print_heading(printer, file);
+    if (is_renamed && !content->hunks.present) {
         say(printer, "", "its bytes are the same");
         return;
     }
-    if (out_is(content, "reason", "binary") && json_object_get(content, "new_text") == NULL)
+    if (text_same(content->gap.reason, "binary") && content->new_text == NULL)
         say(printer, "", "cannot show the file, because it is not text");
-    else if (out_is(content, "state", "unknown"))
-        say_unknown(printer, "", "cannot show the file, because its content in", content);
-    print_forms(printer, json_object_get(content, "from"), json_object_get(content, "to"));
-    if (hunks != NULL && json_array_size(hunks) == 0 && !is_new && to != NULL)
+    else if (content->state == DIFF_STATE_UNKNOWN)
+        say_unknown(printer, "", "cannot show the file, because its content in", content->gap);
+    print_encodings(printer, content->from, content->to);
+    if (content->hunks.present && content->hunks.count == 0 && !is_new && file->in_to)
         say(printer, "", "its text is the same");
-    else if (printer->form == DIFF_REVIEW && is_new && hunks != NULL &&
-             strcmp(path, "README.md") == 0)
+    else if (printer->form == DIFF_REVIEW && is_new && content->hunks.present &&
+             text_same(file->path, "README.md"))
         put_command(printer, "", "this is the model card; to see its lines", "");
     else
-        print_changes(printer, content, json_object_get(file, "metadata"), rows);
+        print_changes(printer, file, rows);
     if (printer->nulls > 0)
         say(printer, "", "not shown: %zu %s null", printer->nulls,
             printer->nulls == 1 ? "setting that is" : "settings that are");
     printer->nulls = 0;
 }
 
-/* If a review cannot name all files, it prefers edited texts (0) and other prompts (1). */
-static int priority_of(const json_t *file)
-{
-    const json_t *content = diff_shown_content(file);
+/* If a review cannot name all files, it prefers them in this order. */
+enum priority {
+    PRIORITY_EDITED,
+    PRIORITY_PROMPT,
+    PRIORITY_OTHER,
+    PRIORITY_SAME_TEXT,
+    PRIORITIES
+};
 
-    if (json_array_size(json_object_get(content, "hunks")) == 0)
-        return out_is(content, "state", "shown") ? 3 : 2;
-    if (out_is(file, "change", "changed") || !out_is(content, "from_path", "")) return 0;
-    return texts_rank(out_text_in(file, "path")) == TEXT_PROMPT ? 1 : 2;
+static enum priority priority_of(const struct diff_file *file)
+{
+    const struct diff_content *content = &file->content;
+
+    if (content->hunks.count == 0)
+        return content->state == DIFF_STATE_SHOWN ? PRIORITY_SAME_TEXT : PRIORITY_OTHER;
+    if (file->change == DIFF_CHANGE_CHANGED || content->from_path != NULL)
+        return PRIORITY_EDITED;
+    return texts_rank(file->path) == TEXT_PROMPT ? PRIORITY_PROMPT : PRIORITY_OTHER;
 }
 
-/* Within one priority, prompts come first (0) and documentation comes last (2). */
-static int turn_of(const json_t *file)
-{
-    const enum text_rank rank = texts_rank(out_text_in(file, "path"));
+/* The order of the files within one priority. */
+enum turn { TURN_PROMPT, TURN_OTHER, TURN_DOCUMENTATION, TURNS };
 
-    return rank == TEXT_PROMPT ? 0 : rank == TEXT_DOCUMENTATION ? 2 : 1;
+static enum turn turn_of(const struct diff_file *file)
+{
+    const enum text_rank rank = texts_rank(file->path);
+
+    if (rank == TEXT_PROMPT) return TURN_PROMPT;
+    return rank == TEXT_DOCUMENTATION ? TURN_DOCUMENTATION : TURN_OTHER;
 }
 
-/* Each file has an equal share of the rows, and may use what the earlier ones have left. */
-static void print_files(struct printer *printer, const json_t *files)
+/* Returns the pass over the list in which a file is printed. */
+static int pass_of(const struct diff_file *file, bool by_priority)
 {
-    const size_t count = count_of(files, "renamed_to", "");
-    const bool too_many = printer->form == DIFF_REVIEW && count > FILES_MAX;
+    return (by_priority ? (int)priority_of(file) * TURNS : 0) + (int)turn_of(file);
+}
+
+/* Each of `count` files has an equal share of the rows, and may use what the earlier ones have
+ * left. `later` files follow this one. */
+static size_t rows_for(const struct printer *printer, const struct diff_file *file,
+                       size_t count, size_t later)
+{
     const size_t share = ROWS_MAX / max_u64(count, 1);
+    const size_t used = printer->rows + share * later;
+    const size_t rows = max_u64(share, used < ROWS_MAX ? ROWS_MAX - used : 0);
+    const size_t least = priority_of(file) < PRIORITY_OTHER ? EDITED_ROWS_MIN : FILE_ROWS_MIN;
+
+    return min_u64(max_u64(rows, least), FILE_ROWS_MAX);
+}
+
+static void print_files(struct printer *printer, const struct diff_files *files)
+{
+    const size_t count = files->count - count_renamed(files);
+    const bool too_many = printer->form == DIFF_REVIEW && count > FILES_MAX;
+    const size_t most = too_many ? FILES_MAX : count;
     size_t done = 0;
 
-    for (int pass = 0; pass < (too_many ? 4 : 1) * 3; pass++) {
-        JSON_EACH (files, file) {
-            if (!out_is(file, "renamed_to", "") ||
-                (too_many && (done == FILES_MAX || priority_of(file) != pass / 3)) ||
-                turn_of(file) != pass % 3)
-                continue;
-            const size_t used = printer->rows + share * (count - ++done);
-            const size_t rows = max_u64(share, used < ROWS_MAX ? ROWS_MAX - used : 0);
-            const size_t least = priority_of(file) < 2 ? EDITED_ROWS_MIN : FILE_ROWS_MIN;
+    for (int pass = 0; pass < PRIORITIES * TURNS; pass++) {
+        for (size_t i = 0; i < files->count && done < most; i++) {
+            const struct diff_file *file = &files->items[i];
 
-            print_file(printer, file, min_u64(max_u64(rows, least), FILE_ROWS_MAX));
+            if (file->has_new_path || pass_of(file, too_many) != pass) continue;
+            done++;
+            print_file(printer, file, rows_for(printer, file, count, count - done));
         }
     }
     if (too_many) put_command(printer, "cut", "more files differ; to see all", "");
@@ -537,70 +601,81 @@ static void print_files(struct printer *printer, const json_t *files)
 
 /* ---- tensors ------------------------------------------------------------------------- */
 
-static void put_form(struct text *text, const char *before, const json_t *form)
+static void put_tensor_type(struct text *text, const char *before,
+                            const struct diff_tensor_type *type)
 {
-    const json_t *shape = json_object_get(form, "shape");
-
-    if (form == NULL) return;
-    text_put(text, "%s%.64s [", before, out_text_in(form, "dtype"));
-    JSON_EACH (shape, size)
-        text_put(text, "%s%lld", size_at == 0 ? "" : ", ", json_integer_value(size));
+    if (type == NULL) return;
+    text_put(text, "%s%.64s [", before, type->dtype);
+    for (size_t i = 0; i < type->shape_count; i++)
+        text_put(text, "%s%lld", i == 0 ? "" : ", ", type->shape[i]);
     text_put(text, "]");
 }
 
-static size_t count_differing(const json_t *changes, const char *key)
+static bool is_same_shape(const struct diff_tensor_type *a, const struct diff_tensor_type *b)
 {
-    size_t count = 0;
-
-    JSON_EACH (changes, tensor) {
-        count += out_is(tensor, "change", "changed") &&
-                 !json_equal(json_object_get(json_object_get(tensor, "from"), key),
-                             json_object_get(json_object_get(tensor, "to"), key));
-    }
-    return count;
+    if (a->shape_count != b->shape_count) return false;
+    for (size_t i = 0; i < a->shape_count; i++)
+        if (a->shape[i] != b->shape[i]) return false;
+    return true;
 }
 
-static void print_tensors(struct printer *printer, const json_t *tensors)
+static void print_tensor_counts(struct printer *printer, const struct diff_tensors *tensors)
 {
-    const json_t *changes = json_object_get(tensors, "changes");
+    size_t added = 0, removed = 0, reshaped = 0, converted = 0;
     char line[256];
     struct text counts = text_begin(line, sizeof line);
 
-    if (changes == NULL) {
-        say_unknown(printer, "tensors", "cannot compare them, because the list of", tensors);
-        return;
+    for (size_t i = 0; i < tensors->count; i++) {
+        const struct diff_tensor *tensor = &tensors->items[i];
+
+        added += tensor->change == DIFF_CHANGE_ADDED;
+        removed += tensor->change == DIFF_CHANGE_REMOVED;
+        if (tensor->from == NULL || tensor->to == NULL) continue;
+        reshaped += !is_same_shape(tensor->from, tensor->to);
+        converted += !text_same(tensor->from->dtype, tensor->to->dtype);
     }
-    put_count(&counts, count_of(changes, "change", "added"), "added");
-    put_count(&counts, count_of(changes, "change", "removed"), "removed");
-    put_count(&counts, count_differing(changes, "shape"), "reshaped");
-    put_count(&counts, count_differing(changes, "dtype"), "with another precision");
-    put_count(&counts, (size_t)out_number_in(tensors, "other_values"),
-              "with other values only");
+    put_count(&counts, added, "added");
+    put_count(&counts, removed, "removed");
+    put_count(&counts, reshaped, "reshaped");
+    put_count(&counts, converted, "with another precision");
+    put_count(&counts, tensors->other_values_count, "with other values only");
     say(printer, "tensors", "%s; %lld in all",
         line[0] == '\0' ? "none of those listed differs" : line + strlen(", "),
-        out_number_in(tensors, "to_count"));
+        tensors->to_count);
+}
+
+static void print_tensors(struct printer *printer, const struct diff_tensors *tensors)
+{
+    if (!tensors->compared) {
+        say_unknown(printer, "tensors", "cannot compare them, because the list of",
+                    tensors->gap);
+        return;
+    }
+    print_tensor_counts(printer, tensors);
     if (printer->folds) return;
     start_part(printer, TENSOR_ROWS_MAX);
-    JSON_EACH (changes, tensor) {
-        char forms[4096];
-        struct text text = text_begin(forms, sizeof forms);
+    for (size_t i = 0; i < tensors->count; i++) {
+        const struct diff_tensor *tensor = &tensors->items[i];
+        char types[4096];
+        struct text text = text_begin(types, sizeof types);
 
-        put_form(&text, "", json_object_get(tensor, "from"));
-        put_form(&text, forms[0] == '\0' ? "" : " -> ", json_object_get(tensor, "to"));
-        say(printer, "", "%s tensor %s: %s", out_text_in(tensor, "change"),
-            out_text_in(tensor, "name"), forms);
+        put_tensor_type(&text, "", tensor->from);
+        put_tensor_type(&text, tensor->from == NULL ? "" : " -> ", tensor->to);
+        say(printer, "", "%s tensor %s: %s", diff_change_name(tensor->change), tensor->name,
+            types);
     }
     end_part(printer);
 }
 
-static void print_one(FILE *out, const json_t *diff, enum diff_form form, bool of_sources)
+/* ---- two artifacts ------------------------------------------------------------------- */
+
+static void print_artifacts(FILE *out, const struct diff_artifacts *diff, enum diff_form form,
+                            bool of_sources)
 {
-    const json_t *tensors = json_object_get(json_object_get(diff, "weights"), "tensors");
-    const json_t *files = json_object_get(json_object_get(diff, "files"), "changes");
-    struct printer printer = {out,
-                              diff,
-                              form == DIFF_FOLDED ? DIFF_REVIEW : form,
-                              WIDTH_MAX,
+    struct printer printer = {.out = out,
+                              .diff = diff,
+                              .form = form == DIFF_FOLDED ? DIFF_REVIEW : form,
+                              .width = WIDTH_MAX,
                               .rows_max = SIZE_MAX,
                               .folds = form == DIFF_FOLDED};
     struct winsize window = {0};
@@ -608,85 +683,109 @@ static void print_one(FILE *out, const json_t *diff, enum diff_form form, bool o
     if (ioctl(fileno(out), TIOCGWINSZ, &window) == 0 && window.ws_col > 0 &&
         window.ws_col < WIDTH_MAX)
         printer.width = window.ws_col < WIDTH_MIN ? WIDTH_MIN : window.ws_col;
-    json_t *summary = diff_summary(diff);
+    json_t *summary = whole_summary(diff);
 
     if (of_sources) put_command(&printer, "source", "what they run on differs as follows", "");
     JSON_EACH (summary, item)
         say(&printer, of_sources ? "source" : "changes", "%s", json_string_value(item));
     json_decref(summary);
-    if (tensors != NULL) print_tensors(&printer, tensors);
-    print_files(&printer, files);
+    if (diff->tensors.present) print_tensors(&printer, &diff->tensors);
+    print_files(&printer, &diff->files);
 }
 
 void diff_print(FILE *out, const struct json_t *diff, enum diff_form form)
 {
-    const json_t *runs_on = json_object_get(diff, "runs_on");
+    struct region *region = region_open();
+    const struct diff_artifacts artifacts = diff_typed_artifacts(diff, region);
 
-    print_one(out, diff, form, false);
-    if (json_object_get(runs_on, "files") != NULL) print_one(out, runs_on, form, true);
+    print_artifacts(out, &artifacts, form, false);
+    if (compares_sources(&artifacts)) print_artifacts(out, artifacts.runs_on, form, true);
+    region_close(region);
 }
 
 /* ---- inputs and training ----------------------------------------------------------------- */
 
+/* Returns NULL for an input that is kept. */
+static json_t *describe_change(const struct diff_input *input)
+{
+    static const char *const verbs[] = {[DIFF_INPUT_SOURCE] = "made from",
+                                        [DIFF_INPUT_BASE] = "built on",
+                                        [DIFF_INPUT_DATA] = "trained on"};
+
+    if (input->change == DIFF_CHANGE_ADDED)
+        return json_sprintf("%s %s", verbs[input->kind], input->subject);
+    if (input->change == DIFF_CHANGE_REMOVED)
+        return json_sprintf("no longer %s %s", verbs[input->kind], input->subject);
+    if (input->change != DIFF_CHANGE_UNKNOWN) return NULL;
+    return json_sprintf("does not name %s, but may still depend on it: %s", input->subject,
+                        input->reason);
+}
+
 struct json_t *diff_input_change(const struct json_t *input)
 {
-    const char *subject = out_text_in(input, "subject"), *change = out_text_in(input, "change");
-    const char *kind = out_text_in(input, "kind");
-    const char *verb = strcmp(kind, "data") == 0   ? "trained on"
-                       : strcmp(kind, "base") == 0 ? "built on"
-                                                   : "made from";
+    const struct diff_input typed = diff_typed_input(input);
 
-    if (strcmp(change, "added") == 0) return json_sprintf("%s %s", verb, subject);
-    if (strcmp(change, "removed") == 0) return json_sprintf("no longer %s %s", verb, subject);
-    if (strcmp(change, "unknown") != 0) return NULL;
-    return json_sprintf("does not name %s, but may still depend on it: %s", subject,
-                        out_text_in(input, "reason"));
+    return describe_change(&typed);
+}
+
+static const char *describe_inheritance(const struct diff_input *input, char to[DIFF_LINE_SIZE])
+{
+    struct text text = text_begin(to, DIFF_LINE_SIZE);
+
+    switch (input->inheritance) {
+    case DIFF_NOT_INHERITED:
+        break;
+    case DIFF_INHERITED_FROM_SOURCE:
+        text_put(&text, "; inherited from %s", input->inherited_from);
+        break;
+    case DIFF_INHERITED_BY_DERIVATION:
+        text_put(&text, "; inherited, because %s is derived from it", input->inherited_from);
+        break;
+    case DIFF_INHERITED_BY_CONTENT:
+        text_put(&text, "; inherited, because another record names it for the same content");
+        break;
+    }
+    return to;
 }
 
 const char *diff_inherited_text(const json_t *input, char to[DIFF_LINE_SIZE])
 {
-    const json_t *way = json_object_get(input, "inherited");
-    struct text text = text_begin(to, DIFF_LINE_SIZE);
+    const struct diff_input typed = diff_typed_input(input);
 
-    if (out_is(way, "how", "source"))
-        text_put(&text, "; inherited from %s", out_text_in(way, "from"));
-    else if (out_is(way, "how", "derived"))
-        text_put(&text, "; inherited, because %s is derived from it", out_text_in(way, "from"));
-    else if (way != NULL)
-        text_put(&text, "; inherited, because another record names it for the same content");
-    return to;
+    return describe_inheritance(&typed, to);
+}
+
+static void print_input(struct output *output, const struct diff_input *input)
+{
+    json_t *change = describe_change(input);
+    char inherited[DIFF_LINE_SIZE];
+
+    (void)describe_inheritance(input, inherited);
+    if (change != NULL)
+        out_line(output, "  changes", "%s%s", json_string_value(change),
+                 input->change == DIFF_CHANGE_ADDED ? inherited : "");
+    else
+        out_line(output, "  inputs", "still depends on %s%s", input->subject, inherited);
+    json_decref(change);
 }
 
 /* Prints at most `most` of the inputs that differ, and counts the others. */
-static void print_changed_inputs(struct output *output, const json_t *inputs, size_t most)
+static void print_changed_inputs(struct output *output, struct diff_inputs inputs, size_t most)
 {
-    const json_t *items = json_object_get(inputs, "items");
-    char inherited[DIFF_LINE_SIZE];
     size_t count = 0;
 
-    if (out_is(inputs, "state", "same")) out_line(output, "  inputs", "the same are recorded");
-    JSON_EACH (items, input) {
-        json_t *change = diff_input_change(input);
-        const json_t *way = json_object_get(input, "inherited");
-        const bool has_moved =
-            way != NULL && !json_equal(way, json_object_get(input, "was_inherited"));
-        const bool is_shown = (change != NULL || has_moved) && ++count <= most;
+    if (inputs.state == DIFF_STATE_SAME) out_line(output, "  inputs", "the same are recorded");
+    for (size_t i = 0; i < inputs.count; i++) {
+        const struct diff_input *input = &inputs.items[i];
 
-        if (is_shown && change != NULL)
-            out_line(output, "  changes", "%s%s", json_string_value(change),
-                     out_is(input, "change", "added") ? diff_inherited_text(input, inherited)
-                                                      : "");
-        else if (is_shown)
-            out_line(output, "  inputs", "still depends on %s%s", out_text_in(input, "subject"),
-                     diff_inherited_text(input, inherited));
-        json_decref(change);
+        if (input->change == DIFF_CHANGE_KEPT && !input->is_newly_inherited) continue;
+        if (++count <= most) print_input(output, input);
     }
     if (count > most)
         out_line(output, "  changes", "%zu more %s", count - most,
                  count - most == 1 ? "input differs" : "inputs differ");
-    if (!out_is(inputs, "reason", ""))
-        out_line(output, "  inputs", "cannot tell whether others differ: %s",
-                 out_text_in(inputs, "reason"));
+    if (inputs.reason[0] != '\0')
+        out_line(output, "  inputs", "cannot tell whether others differ: %s", inputs.reason);
 }
 
 /* Returns the size in bytes of the first VALUE_MAX characters. */
@@ -703,105 +802,113 @@ static bool is_shortened(const char *text)
     return text[shown_size(text)] != '\0';
 }
 
-static void print_settings(struct output *output, const json_t *part)
+static void print_settings(struct output *output, const struct diff_training_part *part)
 {
     out_line(output, "", "the hyper-parameters differ%s%s",
-             out_is(part, "reason", "") ? ":" : " as files, but ", out_text_in(part, "reason"));
-    JSON_EACH (json_object_get(part, "keys"), key) {
-        const char *name = out_text_in(key, "key"), *from = value_in(key, "from", "(absent)"),
-                   *to = value_in(key, "to", "(absent)");
+             part->reason[0] == '\0' ? ":" : " as files, but ", part->reason);
+    for (size_t i = 0; i < part->settings_count; i++) {
+        const char *name = part->settings[i].key;
+        const char *from = or_else(part->settings[i].from, "(absent)");
+        const char *to = or_else(part->settings[i].to, "(absent)");
         const bool cut = is_shortened(name) || is_shortened(from) || is_shortened(to);
 
         out_line(output, "", "  %.*s: %.*s -> %.*s%s", shown_size(name), name, shown_size(from),
                  from, shown_size(to), to, cut ? " (shortened; see --json)" : "");
     }
-    if (out_number_in(part, "keys_omitted") > 0)
-        out_line(output, "", "  %lld more keys differ", out_number_in(part, "keys_omitted"));
-}
-
-static const char *name_of(const json_t *part)
-{
-    return out_is(part, "what", "hyper_parameters") ? "hyper-parameters"
-                                                    : out_text_in(part, "what");
+    if (part->omitted_count > 0)
+        out_line(output, "", "  %lld more keys differ", part->omitted_count);
 }
 
 /* The parts that are the same share one line, and so do those that neither run records. */
-static void print_parts(struct output *output, const json_t *training)
+static void print_parts(struct output *output, const struct diff_training *training)
 {
-    const json_t *parts = json_object_get(training, "parts");
     char lines[2][DIFF_LINE_SIZE];
     struct text same = text_begin(lines[0], DIFF_LINE_SIZE),
                 neither = text_begin(lines[1], DIFF_LINE_SIZE);
 
-    JSON_EACH (parts, part) {
-        const char *absent = out_is(part, "state", "unknown") ? "(not recorded)" : "(none)";
-        if (out_is(part, "state", "same"))
-            text_put(&same, "%s%s", same.at == 0 ? "" : ", ", name_of(part));
-        else if (out_is(part, "from", "") && out_is(part, "to", ""))
-            text_put(&neither, "%s%s", neither.at == 0 ? "" : ", ", name_of(part));
-        else if (json_object_get(training, "from") == NULL && out_is(part, "from", ""))
-            out_line(output, "", "%s: %s", name_of(part), out_text_in(part, "to"));
-        else if (out_is(part, "what", "hyper_parameters") && !out_is(part, "state", "unknown"))
+    for (size_t i = 0; i < training->parts_count; i++) {
+        const struct diff_training_part *part = &training->parts[i];
+        const char *name = part->is_hyper_parameters ? "hyper-parameters" : part->what;
+        const char *absent = part->state == DIFF_STATE_UNKNOWN ? "(not recorded)" : "(none)";
+        const bool has_from = text_or_null(part->from) != NULL;
+        const bool has_to = text_or_null(part->to) != NULL;
+
+        if (part->state == DIFF_STATE_SAME)
+            text_put(&same, "%s%s", same.at == 0 ? "" : ", ", name);
+        else if (!has_from && !has_to)
+            text_put(&neither, "%s%s", neither.at == 0 ? "" : ", ", name);
+        else if (training->from_run == NULL && !has_from)
+            out_line(output, "", "%s: %s", name, part->to);
+        else if (part->is_hyper_parameters && part->state != DIFF_STATE_UNKNOWN)
             print_settings(output, part);
         else
-            out_line(output, "", "%s: %s -> %s", name_of(part), value_in(part, "from", absent),
-                     value_in(part, "to", absent));
+            out_line(output, "", "%s: %s -> %s", name, or_else(part->from, absent),
+                     or_else(part->to, absent));
     }
     if (same.at > 0) out_line(output, "", "the same: %s", lines[0]);
-    if (neither.at > 0 && json_object_get(training, "from") != NULL)
+    if (neither.at > 0 && training->from_run != NULL)
         out_line(output, "", "cannot tell, because neither run records it: %s", lines[1]);
 }
 
-static void print_training(struct output *output, const json_t *training)
+static void print_missing(struct output *output, struct diff_texts missing)
 {
-    const json_t *from = json_object_get(training, "from"),
-                 *to = json_object_get(training, "to");
-    const json_t *missing = to == NULL ? NULL : json_object_get(training, "missing");
     char line[DIFF_LINE_SIZE];
     struct text text = text_begin(line, sizeof line);
 
-    if (to == NULL)
-        out_line(output, "  training", "cannot tell: %s", out_text_in(training, "reason"));
-    else if (from == NULL)
-        out_line(output, "  training", "%s; %s", out_text_in(to, "subject"),
-                 out_text_in(training, "reason"));
-    else if (out_is(from, "subject", out_text_in(to, "subject")))
-        out_line(output, "  training", "the same run, %s", out_text_in(to, "subject"));
-    else
-        out_line(output, "  training", "%s -> %s", out_text_in(from, "subject"),
-                 out_text_in(to, "subject"));
-    print_parts(output, training);
-    JSON_EACH (missing, item)
-        text_put(&text, "%s%s", item_at == 0 ? "" : ", ", json_string_value(item));
+    for (size_t i = 0; i < missing.count; i++)
+        text_put(&text, "%s%s", i == 0 ? "" : ", ", missing.items[i]);
     if (text.at > 0) out_line(output, "", "missing to repeat the run: %s", line);
-    JSON_EACH (json_object_get(training, "reproduced"), run) {
+}
+
+static void print_training(struct output *output, const struct diff_training *training)
+{
+    const char *from = training->from_run, *to = training->to_run;
+
+    if (to == NULL)
+        out_line(output, "  training", "cannot tell: %s", training->reason);
+    else if (from == NULL)
+        out_line(output, "  training", "%s; %s", to, training->reason);
+    else if (strcmp(from, to) == 0)
+        out_line(output, "  training", "the same run, %s", to);
+    else
+        out_line(output, "  training", "%s -> %s", from, to);
+    print_parts(output, training);
+    if (to != NULL) print_missing(output, training->missing);
+    for (size_t i = 0; i < training->reproductions_count; i++) {
+        const struct diff_reproduction *reproduction = &training->reproductions[i];
+
         out_line(output, "  repeated",
                  "%s, who is not an author, recorded %s with the same inputs and weights at %s",
-                 out_text_in(run, "by"), out_text_in(run, "run"), out_text_in(run, "time"));
+                 reproduction->by, reproduction->run, reproduction->time);
     }
-    JSON_EACH (json_object_get(training, "limits"), item)
-        out_line(output, "  note", "%s", json_string_value(item));
+    for (size_t i = 0; i < training->limits.count; i++)
+        out_line(output, "  note", "%s", training->limits.items[i]);
 }
 
 void diff_print_origins(struct output *output, const json_t *diff, enum diff_form form)
 {
-    if (json_object_get(diff, "from") != NULL)
-        print_changed_inputs(output, json_object_get(diff, "inputs"),
+    struct region *region = region_open();
+    const struct diff_training training = diff_typed_training(diff, region);
+
+    if (diff_typed_artifacts(diff, region).has_from)
+        print_changed_inputs(output, diff_typed_inputs(diff, region),
                              form == DIFF_FOLDED ? INPUTS_MAX : SIZE_MAX);
-    if (json_object_get(diff, "training") != NULL)
-        print_training(output, json_object_get(diff, "training"));
+    if (training.present) print_training(output, &training);
+    region_close(region);
 }
 
 bool diff_prints_change(const json_t *diff, const json_t *change)
 {
-    const json_t *items = json_object_get(json_object_get(diff, "inputs"), "items");
+    struct region *region = region_open();
+    const struct diff_inputs inputs = diff_typed_inputs(diff, region);
     bool found = false;
 
-    for (size_t i = 0; i < json_array_size(items) && !found; i++) {
-        json_t *text = diff_input_change(json_array_get(items, i));
+    for (size_t i = 0; i < inputs.count && !found; i++) {
+        json_t *text = describe_change(&inputs.items[i]);
 
         found = json_equal(text, change);
         json_decref(text);
     }
+    region_close(region);
     return found;
 }

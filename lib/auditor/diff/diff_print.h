@@ -24,8 +24,6 @@ enum diff_form {
 struct json_t *diff_summary(const struct json_t *diff);
 /* Returns the one of them that compares what prompts run on, or NULL. */
 struct json_t *diff_source_summary(const struct json_t *diff);
-/* Returns the `view` of a FILE, or else its `content`. */
-const struct json_t *diff_shown_content(const struct json_t *file);
 /* Prints the summary, the tensors, and each file that differs. */
 void diff_print(FILE *out, const struct json_t *diff, enum diff_form form);
 /* Prints the members `inputs` and `training`. */

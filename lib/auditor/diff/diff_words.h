@@ -6,12 +6,19 @@
 #ifndef DIFF_DIFF_WORDS_H
 #define DIFF_DIFF_WORDS_H
 
-#include <stddef.h>
+#include "auditor/diff/diff_typed.h"
 
-struct json_t;
+/* What the excerpts of one file amount to. It begins zeroed, and each call adds to it. */
+struct diff_excerpts {
+    size_t changes_count; /* the values, and the removed and added runs, that they have */
+    bool inexact;         /* it is false only if they are all hunks that stayed as they were */
+};
 
-/* Replaces the hunks and long values of a CONTENT, a METADATA or a KEY with the words around
- * their changes. Returns the number of values and of changed runs that it then has. */
-size_t diff_excerpt(struct json_t *part);
+/* Return a list with excerpts in the place of its hunks and long values. The result belongs to
+ * the region, and borrows from the original. */
+struct diff_hunks diff_words_of_hunks(struct diff_hunks hunks, struct region *region,
+                                      struct diff_excerpts *excerpts);
+struct diff_keys diff_words_of_keys(struct diff_keys keys, struct region *region,
+                                    struct diff_excerpts *excerpts);
 
 #endif

@@ -3,7 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "auditor/diff/diff_print.h"
+#include "auditor/diff/diff.h"
 #include "auditor/log/cluster.h"
 #include "auditor/review/dossier_print.h"
 #include "base/assert.h"
