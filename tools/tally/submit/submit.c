@@ -56,7 +56,7 @@ static enum tally_err refuse_precondition(struct submit *submit,
         .event = &submit->pending.event, .outcome = outcome, .why = submit->causes};
     enum tally_err err = TALLY_OK;
 
-    if (output->json)
+    if (output->json && !submit->options.is_step)
         err = out_json(output, json_pack("{s:b, s:s, s:s*, s:O*, s:o}", "sent", 0, "verdict",
                                          "deny", "why", submit->causes, "warnings",
                                          submit->warnings, "failed_rules",
@@ -244,6 +244,7 @@ static void print_effects(struct submit *submit)
 
 void submit_print_details(struct submit *submit)
 {
+    if (submit->options.is_step) return;
     if (submit->print_details != NULL && !submit->output->json)
         submit->print_details(submit->output, submit->details);
     submit->print_details = NULL;
@@ -530,6 +531,34 @@ static enum tally_err ask_and_sign(struct submit *submit, bool changed)
     return err;
 }
 
+enum tally_err submit_foresee(struct submit *submit, const struct json_t *draft,
+                              bool with_effects, struct event *ret_event,
+                              const struct tally_ask_result **ret_result,
+                              struct tally_diag *diag)
+{
+    const struct draft_fill fill = {.signers = &submit->actor,
+                                    .signers_count = submit->has_key ? 1 : 0,
+                                    .ledger_id = &submit->ledger_id,
+                                    .time_ms = clock_wall_ms()};
+    json_t *copy = json_deep_copy(draft); /* encoding completes the draft */
+    struct bytes encoded = {0};
+    enum tally_err err = copy == NULL
+                             ? TALLY_E_NO_MEMORY
+                             : draft_encode(copy, &fill, submit->arena, &encoded, diag);
+
+    json_decref(copy);
+    if (err == TALLY_OK) err = event_decode(encoded, submit->arena, ret_event, diag);
+    if (err != TALLY_OK) return err;
+    return cluster_foresee(cluster_of(submit->client), encoded, with_effects, ret_result, diag);
+}
+
+void submit_waive_receipt(struct submit *submit)
+{
+    if (submit->resumed) return;
+    submit->out = NULL;
+    submit->ack = TALLY_ACK_COMMITTED;
+}
+
 enum tally_err submit_draft(struct submit *submit, struct json_t *draft)
 {
     struct tally_diag diag = {""};
@@ -585,6 +614,16 @@ enum tally_err submit_file(struct submit *submit, struct bytes file)
     submit->pending = pending;
     submit->has_own_id = true;
     return ask_and_sign(submit, true);
+}
+
+const char *submit_file_to_sign(const struct submit *submit, enum tally_err err)
+{
+    const bool lacks_signatures =
+        err == TALLY_E_SIGNERS &&
+        submit->pending.signers_count < submit->pending.event.signers_count;
+    const bool is_allowed = !submit->unasked && !submit->expects_denial;
+
+    return submit->has_pending && lacks_signatures && is_allowed ? submit->pending_path : NULL;
 }
 
 void submit_print_missing(struct output *output, const struct pending *pending)
@@ -715,6 +754,7 @@ static enum tally_err refuse_unsigned(struct submit *submit)
                     "console's co-signing page)",
                     submit->pending_path);
     }
+    if (submit->options.is_step) return TALLY_E_SIGNERS;
     submit_print_details(submit);
     if (!output->json)
         submit_print_missing(output, &submit->pending);
@@ -728,10 +768,11 @@ static enum tally_err refuse_unsigned(struct submit *submit)
     return err == TALLY_OK ? TALLY_E_SIGNERS : err;
 }
 
-/* A quiet command has more to do, and calls submit_status() at its end. */
+/* A quiet command has more to do, and calls submit_status() at its end. A command with steps
+ * reads `unwitnessed` itself. */
 static enum tally_err conclude(const struct submit *submit, enum tally_err err)
 {
-    return submit->quiet ? err : submit_status(submit, err);
+    return submit->quiet || submit->options.is_step ? err : submit_status(submit, err);
 }
 
 static enum tally_err send_pending(struct submit *submit)
@@ -841,9 +882,21 @@ static enum tally_err open_all(struct submit *submit)
     return err;
 }
 
-enum tally_err signers_open(struct submit *submit, enum event_type type, struct json_t *event)
+/* Lists the actor's key first, and then the further signers. */
+static enum tally_err list_signers(const struct submit *submit, enum event_type type,
+                                   json_t *event)
 {
     struct tally_signer list[LIMIT_EVENT_SIGNERS] = {{.public_key = submit->actor.public_key}};
+
+    for (uint32_t i = 0; i < submit->signers_count; i++) {
+        list[i + 1].public_key = submit->signers[i].public_key.bytes;
+        list[i + 1].meaning = submit->signers[i].meaning;
+    }
+    return draft_signers(event, type, list, submit->signers_count + 1);
+}
+
+enum tally_err signers_open(struct submit *submit, enum event_type type, struct json_t *event)
+{
     enum tally_err err = open_all(submit);
 
     if (err != TALLY_OK) return err;
@@ -852,12 +905,7 @@ enum tally_err signers_open(struct submit *submit, enum event_type type, struct 
     if (!submit->has_key)
         return output_failf(submit->output, TALLY_E_INVALID,
                             "--with requires --key, the key of the event's actor");
-    /* The key of --key comes first, then those of --with. */
-    for (uint32_t i = 0; i < submit->signers_count; i++) {
-        list[i + 1].public_key = submit->signers[i].public_key.bytes;
-        list[i + 1].meaning = submit->signers[i].meaning;
-    }
-    err = draft_signers(event, type, list, submit->signers_count + 1);
+    err = list_signers(submit, type, event);
     return err == TALLY_OK ? err : output_fail(submit->output, err, NULL);
 }
 
@@ -872,6 +920,19 @@ enum tally_err signers_open_listed(struct submit *submit)
                 "the event already lists its required_signers, so --with accepts only their "
                 "secret key files, without :MEANING; to add a signer, change that list");
     return err;
+}
+
+enum tally_err signers_lend(struct submit *submit, struct lent_signers lent,
+                            enum event_type type, struct json_t *event)
+{
+    submit->has_key = submit->borrows_keys = true;
+    submit->key = *lent.key;
+    submit->actor.public_key = submit->key.signer.public_key;
+    submit->options.key_file = lent.key_file;
+    submit->signers = lent.with;
+    submit->signers_count = lent.with_count;
+    if (submit->options.as_root) out_put(event, "actor", json_string(""));
+    return list_signers(submit, type, event);
 }
 
 enum tally_err signers_draft(struct submit *submit, enum event_type type, struct json_t *event)

@@ -37,20 +37,23 @@ struct workflow_run;
 /* How to submit an event. The strings are borrowed, and are NULL if they are absent. */
 struct submit_options {
     struct cluster_options cluster;
-    const char *key_file;       /* the actor's secret key */
-    const char *with;           /* further signers, as "FILE[:MEANING],..." */
-    bool as_root;               /* the signers are root keys, and the event has no actor */
-    const char *trust_file;     /* against which the receipt is verified */
-    const char *ack;            /* "proof", which is the default, or "committed" */
-    const char *documents;      /* the location of the document store */
-    const char *receipt_file;   /* OUT */
-    bool names_out;             /* the user chose OUT */
-    bool restarts;              /* the command starts again if submit->passed_over is set */
-    bool ignores_pending;       /* it has done so with the same OUT */
-    bool once;                  /* the command has --once (client/workflow/once.h) */
-    bool record_denial;         /* also if only a precondition fails */
-    bool lacks_record_denial;   /* the command has no such option to suggest */
-    bool dry_run;               /* only print the dry run, and write nothing */
+    const char *key_file;     /* the actor's secret key */
+    const char *with;         /* further signers, as "FILE[:MEANING],..." */
+    bool as_root;             /* the signers are root keys, and the event has no actor */
+    const char *trust_file;   /* against which the receipt is verified */
+    const char *ack;          /* "proof", which is the default, or "committed" */
+    const char *documents;    /* the location of the document store */
+    const char *receipt_file; /* OUT */
+    bool names_out;           /* the user chose OUT */
+    bool restarts;            /* the command starts again if submit->passed_over is set */
+    bool ignores_pending;     /* it has done so with the same OUT */
+    bool once;                /* the command has --once (client/workflow/once.h) */
+    bool record_denial;       /* also if only a precondition fails */
+    bool lacks_record_denial; /* the command has no such option to suggest */
+    bool dry_run;             /* only print the dry run, and write nothing */
+    /* The event is one step of a command that reports the result itself, so only errors
+     * and notes are printed. The command reads `index`, `effects` and `unwitnessed`. */
+    bool is_step;
     bool no_wait;               /* for a membership change to take effect (members.h) */
     uint32_t change_timeout_ms; /* the limit of that wait */
     const struct command_context *workflow; /* names the document store, for an erasure */
@@ -70,7 +73,7 @@ struct submit {
     struct arena *arena;
     struct tally_client *client;
     bool has_key, has_trust, has_pending;
-    bool borrows_keys;           /* the command owns `key` and those of `signers` */
+    bool borrows_keys;           /* `key` and `signers` are from signers_lend() */
     bool resumed;                /* OUT.pending existed before this command */
     bool has_own_id;             /* the user supplied the event's id */
     enum tally_err unreadable;   /* the error of reading OUT.pending, if a stop may go on */
@@ -122,6 +125,17 @@ void submit_close(struct submit *submit); /* also after submit_open() failed */
 /* Sets submit->ledger_id, from the trust file or else from the cluster. */
 TALLY_NODISCARD enum tally_err submit_ledger(struct submit *submit);
 
+/* Asks a node how it would decide a draft that lists its signers, and neither signs nor prints
+ * anything. `ret_event` is the event that it asked about, in the arena. Errors, which are not
+ * reported: those of draft_encode() and cluster_foresee(). */
+TALLY_NODISCARD enum tally_err submit_foresee(struct submit *submit, const struct json_t *draft,
+                                              bool with_effects, struct event *ret_event,
+                                              const struct tally_ask_result **ret_result,
+                                              struct tally_diag *diag);
+/* Makes the event go without a receipt, as with --ack=committed, unless it resumes OUT.pending.
+ * Call it before submit_draft(), and only if no signer is absent. */
+void submit_waive_receipt(struct submit *submit);
+
 /* Completes and signs a draft, or resumes it from OUT.pending. Fails if that file holds a
  * different event. TALLY_E_DENIED: a precondition would fail, and nothing was recorded. With
  * options.dry_run, it prints the dry run, and returns as preview_status() does. */
@@ -132,6 +146,10 @@ TALLY_NODISCARD enum tally_err submit_file(struct submit *submit, struct bytes f
  * of an event that another signer has submitted.
  * TALLY_E_DENIED: the event was recorded as denied. */
 TALLY_NODISCARD enum tally_err submit_send(struct submit *submit);
+
+/* After a failure with `err`, returns the path of OUT.pending if the dry run has allowed the
+ * event and it only lacks signatures; otherwise NULL. */
+const char *submit_file_to_sign(const struct submit *submit, enum tally_err err);
 
 /* Prints the command's own lines and the event's effects, unless they are already printed. */
 void submit_print_details(struct submit *submit);
@@ -164,6 +182,18 @@ TALLY_NODISCARD enum tally_err signers_open(struct submit *submit, enum event_ty
 /* Like signers_open(), for an event that already lists its signers. --with may then name only
  * their secret keys. */
 TALLY_NODISCARD enum tally_err signers_open_listed(struct submit *submit);
+
+/* Keys that a command has loaded once for several events, and which it wipes itself. */
+struct lent_signers {
+    const struct user_key *key; /* the actor's */
+    const char *key_file;       /* its path, for messages */
+    struct signer *with;        /* the further signers; borrowed until submit_close() */
+    uint32_t with_count;        /* less than LIMIT_EVENT_SIGNERS */
+};
+/* Like signers_open(), for a submit whose options name no keys. A later call replaces the
+ * signers. Errors, which are not reported: those of draft_signers(). */
+TALLY_NODISCARD enum tally_err signers_lend(struct submit *submit, struct lent_signers lent,
+                                            enum event_type type, struct json_t *event);
 
 /* Calls signers_open() and submit_draft(). It releases `event`. Errors: those of
  * these steps, and TALLY_E_NO_MEMORY if `event` is NULL. */

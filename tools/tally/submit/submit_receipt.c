@@ -431,6 +431,10 @@ static enum tally_err print_outcome(struct submit *submit, const struct tally_ou
                     &(struct denial){.event = &submit->pending.event,
                                      .outcome = outcome,
                                      .why = submit->expects_denial ? submit->causes : NULL});
+    if (submit->options.is_step) {
+        if (outcome->allowed) still_running_print(submit); /* it prints only warnings */
+        return outcome->allowed ? TALLY_OK : TALLY_E_DENIED;
+    }
     if (submit->quiet && outcome->allowed && output->json) return TALLY_OK;
     if (output->json)
         err = print_json(submit, outcome);

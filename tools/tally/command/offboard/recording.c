@@ -3,14 +3,11 @@
  * An event waits for an absent signer only if the ledger requires that signature. No event
  * states an expected head, so the pending files stay valid in any order. */
 #include <jansson.h>
-#include <stdlib.h>
 
 #include "auditor/status/denial.h"
 #include "auditor/status/effects.h"
-#include "base/os/clock.h"
 #include "base/text/text.h"
 #include "command/offboard/offboard.h"
-#include "formats/event/draft.h"
 #include "governance/rule_table/rules.h"
 
 /* The sets of signers, in the order in which they are tried. The actor alone can go on if the
@@ -47,25 +44,13 @@ void offboard_wipe_keys(struct offboard *offboard)
 static enum tally_err set_signers(struct offboard *offboard, const struct offboard_step *step,
                                   enum signers which, struct submit *submit)
 {
-    struct tally_signer list[LIMIT_EVENT_SIGNERS] = {offboard->cli->key.signer};
+    struct lent_signers lent = {.key = &offboard->cli->key,
+                                .key_file = cli_text(offboard->cli, "key")};
 
-    submit->has_key = submit->borrows_keys = true;
-    submit->key = offboard->cli->key;
-    submit->actor.public_key = submit->key.signer.public_key;
-    submit->options.key_file = cli_text(offboard->cli, "key");
-    submit->signers =
-        region_zalloc(offboard->region, LIMIT_EVENT_SIGNERS, sizeof *submit->signers);
-    submit->signers_count = 0;
-    for (uint32_t i = 0; i < offboard->with_count && which != SIGNERS_ACTOR; i++) {
-        const struct signer *signer = &offboard->with[i];
-
-        if (!signer->signs_now && which != SIGNERS_ALL) continue;
-        submit->signers[submit->signers_count++] = *signer;
-        list[submit->signers_count] = (struct tally_signer){
-            .public_key = signer->public_key.bytes, .meaning = signer->meaning};
-    }
-    if (submit->options.as_root) out_put(step->draft, "actor", json_string(""));
-    return draft_signers(step->draft, step->type, list, submit->signers_count + 1);
+    for (uint32_t i = 0; i < offboard->with_count && which != SIGNERS_ACTOR; i++)
+        if (offboard->with[i].signs_now || which == SIGNERS_ALL)
+            REGION_APPEND(offboard->region, lent.with, lent.with_count, offboard->with[i]);
+    return signers_lend(submit, lent, step->type, step->draft);
 }
 
 /* ---- the ledger's prediction ---- */
@@ -99,24 +84,14 @@ static const char *remedy_of(struct offboard *offboard, const struct tally_outco
 static struct prediction predict(struct offboard *offboard, const struct offboard_step *step,
                                  enum signers which, struct submit *submit)
 {
-    const struct draft_fill fill = {.signers = &submit->actor,
-                                    .signers_count = 1,
-                                    .ledger_id = &submit->ledger_id,
-                                    .time_ms = clock_wall_ms()};
     const struct tally_ask_result *result = NULL;
     struct tally_diag diag = {""};
     char decision[OUTPUT_MESSAGE_SIZE];
-    struct bytes encoded = {0};
     struct event event;
     enum tally_err err = set_signers(offboard, step, which, submit);
 
     if (err == TALLY_OK)
-        err = draft_encode(cli_keep(offboard->cli, json_deep_copy(step->draft)), &fill,
-                           submit->arena, &encoded, &diag);
-    if (err == TALLY_OK) err = event_decode(encoded, submit->arena, &event, &diag);
-    if (err == TALLY_OK)
-        err = cluster_foresee(cluster_of(submit->client), encoded, offboard->dry_run, &result,
-                              &diag);
+        err = submit_foresee(submit, step->draft, offboard->dry_run, &event, &result, &diag);
     struct prediction prediction = {err, which,
                                     .why = region_strdup(offboard->region, diag.text)};
 
@@ -153,8 +128,7 @@ static struct prediction choose_signers(struct offboard *offboard,
 /* ---- one event ---- */
 
 static enum tally_err open_submit(struct offboard *offboard, const struct offboard_step *step,
-                                  uint32_t skip, struct output *output,
-                                  struct submit *ret_submit)
+                                  uint32_t skip, struct submit *ret_submit)
 {
     struct cli *cli = offboard->cli;
     const struct submit_options options = {
@@ -165,6 +139,7 @@ static enum tally_err open_submit(struct offboard *offboard, const struct offboa
         .restarts = true,
         .lacks_record_denial = true,
         .dry_run = offboard->dry_run,
+        .is_step = true,
         .workflow = &cli->context,
     };
 
@@ -174,9 +149,8 @@ static enum tally_err open_submit(struct offboard *offboard, const struct offboa
                                                 : OFFBOARD_TEXT(offboard, "%s.%s",
                                                                 offboard->subject, step->name),
                              step->type, skip);
-    const enum tally_err err = submit_open(output, &options, ret_submit);
+    const enum tally_err err = submit_open(cli->output, &options, ret_submit);
 
-    ret_submit->quiet = true;
     return err == TALLY_OK ? submit_ledger(ret_submit) : err;
 }
 
@@ -197,18 +171,18 @@ static void send_step(struct offboard *offboard, const struct offboard_step *ste
         submit_draft(submit, cli_keep(offboard->cli, json_deep_copy(step->draft)));
 
     if (err == TALLY_OK) err = submit_send(submit);
+    const char *to_sign = submit_file_to_sign(submit, err);
+
     if (submit->unwitnessed) offboard->unwitnessed = true;
     if (err == TALLY_OK) {
         finding->index = submit->index;
         finding->text = OFFBOARD_TEXT(offboard, "%s (record %llu)", step->action,
                                       (unsigned long long)submit->index);
         finding->effects = cli_keep(offboard->cli, json_incref(submit->effects));
-    } else if (err == TALLY_E_SIGNERS && submit->has_pending && !submit->expects_denial &&
-               !submit->unasked &&
-               submit->pending.signers_count < submit->pending.event.signers_count) {
+    } else if (to_sign != NULL) {
         leave(offboard, finding, err,
               "signatures are missing; have the file signed, and run this command again");
-        finding->pending = region_strdup(offboard->region, submit->pending_path);
+        finding->pending = region_strdup(offboard->region, to_sign);
         finding->command = OFFBOARD_TEXT(offboard, "tally sign --key=FILE %s",
                                          offboard_quote(offboard, finding->pending));
     } else {
@@ -236,12 +210,11 @@ static void run_step(struct offboard *offboard, const struct offboard_step *step
     } else if (offboard->dry_run || is_futile) {
         leave(offboard, finding, prediction.err, prediction.why);
     } else {
+        /* An absent signer needs the pending file, which exists only with a receipt. */
+        const bool all_present = prediction.signers != SIGNERS_ALL || offboard->with_count == 0;
+
         /* Each further receipt would wait for the same witnesses, and delay the next stop. */
-        if (offboard->unwitnessed && !submit->resumed &&
-            (prediction.signers != SIGNERS_ALL || offboard->with_count == 0)) {
-            submit->out = NULL;
-            submit->ack = TALLY_ACK_COMMITTED;
-        }
+        if (offboard->unwitnessed && all_present) submit_waive_receipt(submit);
         send_step(offboard, step, submit, finding);
     }
     if (finding->err != TALLY_E_DENIED || prediction.err != TALLY_E_DENIED) return;
@@ -253,18 +226,13 @@ struct finding offboard_record(struct offboard *offboard, struct offboard_step s
 {
     const struct finding start = {FINDING_DONE, step.what, step.name, .text = step.action};
     struct finding finding = start;
-    struct output errors = *offboard->cli->output; /* the finding replaces the usual result */
-    char *discarded = NULL;
-    size_t size = 0;
 
-    errors.out = allocated(open_memstream(&discarded, &size));
-    output_begin(&errors);
     if (offboard->unreachable)
         leave(offboard, &finding, TALLY_E_TIMEOUT,
               "not tried, because an earlier step timed out");
     for (uint32_t skip = 0; !offboard->unreachable; skip++) {
         struct submit submit;
-        const enum tally_err err = open_submit(offboard, &step, skip, &errors, &submit);
+        const enum tally_err err = open_submit(offboard, &step, skip, &submit);
 
         finding = start;
         if (err == TALLY_OK)
@@ -274,8 +242,6 @@ struct finding offboard_record(struct offboard *offboard, struct offboard_step s
         submit_close(&submit);
         if (!submit.passed_over) break;
     }
-    (void)fclose(errors.out);
-    free(discarded);
     json_decref(step.draft);
     offboard_add(offboard, finding);
     return finding;
