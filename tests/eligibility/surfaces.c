@@ -94,6 +94,7 @@ static void ask_function(struct driver *driver, const struct asked *asked)
     struct eligibility eligibility;
 
     driver_must(driver, eligibility_answer(&entries, &asked->internal, &eligibility));
+    causes_check(driver, &eligibility.answer);
     put_answer(&eligibility.answer);
     printf(" %" PRIu64, eligibility.changes_ms);
 }
@@ -116,6 +117,7 @@ static void ask_node(struct driver *driver, const struct asked *asked)
     driver_must(driver, ledger_check(driver->run.store, driver->scratch, &asked->public,
                                      asked->internal.time_ms, &answer, NULL, &driver->diag));
     if (asked->public.strict) mismatch_refuse(&answer); /* as the client does */
+    causes_check(driver, &answer);
     put_answer(&answer);
 }
 
@@ -170,6 +172,7 @@ static void ask_verifier(struct driver *driver, const struct asked *asked)
     driver_must(driver, tally_status_verify_at(trust.data, trust.size, proof.data, proof.size,
                                                &asked->public, asked->internal.time_ms, &status,
                                                &driver->diag));
+    causes_check(driver, status->details);
     put_answer(status->details);
     transcript_proof(proof);
     if (status->answer.answer == TALLY_OK && status->details->valid_until_ms != 0) {

@@ -103,8 +103,8 @@ static void add_entry(struct story *story, bool refused)
     if (refused) {
         answer->check.answer = TALLY_E_BLOCKED;
         answer->reason = reasons[below(&story->seed, COUNT(reasons))];
-        answer->check.why =
-            region_printf(region, "it is stopped (record %u)", below(&story->seed, 30));
+        answer->cause.record = below(&story->seed, 30);
+        answer->check.why = region_printf(region, "stop %u", (unsigned)answer->cause.record);
     } else if (below(&story->seed, 4) == 0) {
         answer->warnings = &incident;
         answer->warnings_count = 1;

@@ -78,6 +78,13 @@ static void must_be_complete(const struct tally_answer *answer)
     ck_assert(answer->warnings_count == 1 && answer->warnings[0].index == 7);
     ck_assert_str_eq(answer->warnings[0].type, "incident");
     ck_assert_str_eq(answer->same_weights, "model/m/version/1");
+    ck_assert_str_eq(answer->cause.kind, "warning");
+    ck_assert_str_eq(answer->cause.subject, "");
+    ck_assert(answer->cause.record == 7 && answer->warning_causes[0].deadline_ms == 4);
+    ck_assert_str_eq(answer->warning_causes[0].subject, "incident/i");
+    ck_assert_str_eq(answer->warning_causes[0].suite, "s");
+    ck_assert_str_eq(answer->warning_causes[0].runs_on, "base/b");
+    ck_assert_str_eq(answer->warning_causes[0].unmet, "u");
 }
 
 /* The decoder limits its memory by the size of the response, so a full page must fit. */
@@ -86,6 +93,8 @@ START_TEST(a_full_page_of_answers)
     enum { COUNT = 256 };
     static const struct tally_input inputs[] = {{"base/b", {8}}, {"dataset/d", {9}}};
     static const struct tally_warning warning = {"incident", "open", 7};
+    static const struct tally_cause cause = {"incident", 7,        "incident/i", 4,
+                                             "s",        "base/b", "u"};
     static struct tally_serving items[COUNT];
     const struct tally_answer answer = {.check.answer = TALLY_E_WARNING,
                                         .reason = "warning",
@@ -97,6 +106,8 @@ START_TEST(a_full_page_of_answers)
                                         .inputs_count = 2,
                                         .warnings = &warning,
                                         .warnings_count = 1,
+                                        .warning_causes = &cause,
+                                        .cause = {"warning", .record = 7},
                                         .same_weights = "model/m/version/1"};
     const struct rpc_response response = {.kind = RPC_SERVING,
                                           .serving = {items, COUNT, "model/m e a", 9, false}};

@@ -45,6 +45,8 @@ static const struct row_layout layout = {ROW_LAYOUT(struct sample, columns), .he
 
 static const char *letters[] = {"a", "b"};
 static const struct tally_warning warning = {"incident", "cut \xc3", 7};
+static const struct tally_cause cause = {"incident", 7, .subject = "incident/i",
+                                         .unmet = "\xc3"};
 
 static const struct {
     struct sample members;
@@ -58,7 +60,7 @@ static const struct {
       .estimate = 1234567890.0,
       .hash = {{0xab}},
       .texts = {2, letters},
-      .warnings = {1, &warning}},
+      .warnings = {1, &warning, &cause}},
      "=1?  green\n"
      "    number        18446744073709551615\n"
      "    time          1970-01-01T00:00:01.500Z\n"
@@ -72,7 +74,8 @@ static const struct {
      "`18446744073709551615`,``,``,`green`\r\n"
      "{`text`:`=1\\u001B`,`word`:`green`,`number`:`18446744073709551615`,"
      "`time`:`1970-01-01T00:00:01.500Z`,`optional`:0,`estimate`:`1.23457e+09`,"
-     "`hash`:`" HASH "`,`warnings`:[{`type`:`incident`,`text`:`cut ?`,`index`:7}],"
+     "`hash`:`" HASH "`,`warnings`:[{`type`:`incident`,`text`:`cut ?`,`index`:7,"
+     "`subject`:`incident/i`,`unmet`:`?`}],"
      "`texts`:[`a`,`b`]}"},
     {{.text = NULL},
      "  red\n"

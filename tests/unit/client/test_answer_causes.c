@@ -1,0 +1,217 @@
+/* Goal: a client knows the cause of a no from an older node or cache too, and reads a sentence
+ * only then. Method: responses and cache files as release 0.7.0 wrote them, and today's with a
+ * misleading text. */
+#include <dirent.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/count.h"
+#include "base/os/file.h"
+#include "client/rpc/rpc.h"
+#include "gate/check/last_answer.h"
+#include "rpc.pb-c.h"
+#include "support/check_main.h"
+#include "support/folder.h"
+
+#define WITHDRAWN                                                                              \
+    "not approved for this environment: the approval of model/m/version/1 was withdrawn "      \
+    "(record 41)"
+
+static struct arena *arena;
+
+static void setup(void)
+{
+    ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
+}
+
+static void teardown(void)
+{
+    arena_close(arena);
+}
+
+/* ---- responses ---- */
+
+static Tally__CheckResponse message_of(enum tally_err code, const char *reason, const char *why)
+{
+    static uint8_t root[32];
+    Tally__CheckResponse message = TALLY__CHECK_RESPONSE__INIT;
+
+    message.answer = code;
+    message.reason = arena_strdup(arena, reason);
+    message.why = arena_strdup(arena, why);
+    message.manifest_root = (ProtobufCBinaryData){sizeof root, root};
+    message.as_of_ms = 1;
+    return message;
+}
+
+static enum tally_err decode(Tally__CheckResponse *message, struct tally_answer *ret_answer)
+{
+    Tally__Response response = TALLY__RESPONSE__INIT;
+    struct rpc_response decoded = {.kind = RPC_CHECK};
+    uint8_t *data = arena_alloc(arena, 1024);
+
+    response.body_case = TALLY__RESPONSE__BODY_CHECK;
+    response.check = message;
+    const enum tally_err err = rpc_response_decode(
+        bytes_of(data, tally__response__pack(&response, data)), arena, &decoded, NULL);
+
+    *ret_answer = decoded.answer;
+    return err;
+}
+
+static const struct {
+    enum tally_err code;
+    const char *reason, *why;
+    struct expected {
+        const char *kind;
+        uint64_t record;
+        const char *subject;
+        uint64_t deadline_ms;
+    } want;
+} released[] = {
+    {TALLY_OK, "", "approved as model/m/version/1", {"", 0, "", 0}},
+    {TALLY_E_NOT_APPROVED,
+     "not_approved",
+     WITHDRAWN,
+     {"approval_withdrawn", 41, "model/m/version/1", 0}},
+    {TALLY_E_NOT_APPROVED,
+     "not_approved",
+     "not approved for this environment as model/m/version/1",
+     {"not_approved", 0, "", 0}},
+    {TALLY_E_BLOCKED,
+     "input_revoked",
+     "base/b, which it is built from, is revoked (record 7)",
+     {"input_revoked", 7, "base/b", 0}},
+    {TALLY_E_FAILED,
+     "evaluation_failed",
+     "this artifact failed the safety test s: a (record 1, about model/x) is 2 (record 9, "
+     "about "
+     "model/m/version/2)",
+     {"evaluation_failed", 9, "model/m/version/2", 0}},
+    {TALLY_E_NOT_APPROVED,
+     "approval_expired",
+     "the approval of model/m/version/1 expired at 1970-01-02 00:00:01 UTC",
+     {"approval_expired", 0, "", 86401000}},
+    {TALLY_E_REVOKED, "revoked", "this artifact is revoked (record ", {"revoked", 0, "", 0}},
+};
+
+START_TEST(an_older_node_gives_the_cause_as_text)
+{
+    const struct expected *want = &released[_i].want;
+    Tally__CheckResponse message =
+        message_of(released[_i].code, released[_i].reason, released[_i].why);
+    struct tally_answer answer;
+
+    ck_assert_int_eq(decode(&message, &answer), TALLY_OK);
+    ck_assert_str_eq(answer.cause.kind, want->kind);
+    ck_assert_uint_eq(answer.cause.record, want->record);
+    ck_assert_str_eq(answer.cause.subject, want->subject);
+    ck_assert_uint_eq(answer.cause.deadline_ms, want->deadline_ms);
+}
+END_TEST
+
+START_TEST(the_fields_of_a_new_node_win_over_its_text)
+{
+    Tally__CheckResponse message = message_of(TALLY_E_NOT_APPROVED, "not_approved", WITHDRAWN);
+    Tally__Cause cause = TALLY__CAUSE__INIT;
+    struct tally_answer answer;
+
+    cause.kind = arena_strdup(arena, "never_approved");
+    message.cause = &cause;
+    ck_assert_int_eq(decode(&message, &answer), TALLY_OK);
+    ck_assert_str_eq(answer.cause.kind, "never_approved");
+    ck_assert_uint_eq(answer.cause.record, 0);
+}
+END_TEST
+
+/* A caller indexes both lists by one count, whatever a node sends. */
+START_TEST(each_warning_has_one_cause)
+{
+    const size_t causes_count = (size_t)_i % 3;
+    const bool is_new = _i >= 3;
+    Tally__CheckResponse message = message_of(TALLY_OK, "", "approved");
+    Tally__AnswerWarning warning = TALLY__ANSWER_WARNING__INIT, *warnings[] = {&warning};
+    Tally__Cause cause = TALLY__CAUSE__INIT, *causes[] = {&cause, &cause};
+    struct tally_answer answer;
+
+    warning.type = arena_strdup(arena, "incident");
+    warning.text = arena_strdup(
+        arena, "incident/i about base/b is open (record 5); this version runs on base/b");
+    message.warnings = warnings;
+    message.n_warnings = 1;
+    message.warning_causes = causes;
+    message.n_warning_causes = causes_count;
+    message.cause = is_new ? &cause : NULL;
+    if (is_new && causes_count != 1) {
+        ck_assert_int_ne(decode(&message, &answer), TALLY_OK);
+        return;
+    }
+    ck_assert_int_eq(decode(&message, &answer), TALLY_OK);
+    ck_assert_uint_eq(answer.warnings_count, 1);
+    ck_assert_str_eq(answer.warning_causes[0].subject, is_new ? "" : "incident/i");
+    ck_assert_str_eq(answer.warning_causes[0].runs_on, is_new ? "" : "base/b");
+}
+END_TEST
+
+/* ---- the cache ---- */
+
+static void replace_record(const char *folder, const char *json)
+{
+    const char *answers = arena_printf(arena, "%s/answers-%064d", folder, 0);
+    DIR *directory = opendir(answers);
+    const struct dirent *entry;
+
+    ck_assert_ptr_nonnull(directory);
+    do entry = readdir(directory);
+    while (entry != NULL && entry->d_name[0] == '.');
+    ck_assert_ptr_nonnull(entry);
+    ck_assert_int_eq(file_write(arena_printf(arena, "%s/%s", answers, entry->d_name),
+                                text_bytes(json), 0644, NULL),
+                     TALLY_OK);
+    (void)closedir(directory);
+}
+
+START_TEST(a_stored_withdrawal_stays_a_stop)
+{
+    static const uint8_t root[32];
+    const struct tally_question question = {
+        .check = {.manifest_root = root, .environment = "e"}};
+    const struct last_answer no = {.code = TALLY_E_NOT_APPROVED,
+                                   .reason = "not_approved",
+                                   .why = {"other words"},
+                                   .withdrawn = true};
+    char folder[256];
+    const struct tally_gate gate = {.cache = folder};
+    const struct cache cache = {&gate, &question};
+    struct tally_assessment stop;
+
+    folder_make(folder, sizeof folder);
+    ck_assert_int_eq(last_answer_store(&cache, &no, NULL), TALLY_OK);
+    ck_assert(last_answer_find_stop(&cache, 0, &stop) && stop.withdrawn);
+    replace_record(folder,
+                   "{\"code\": 20, \"reason\": \"not_approved\", \"why\": \"" WITHDRAWN "\"}");
+    ck_assert(last_answer_find_stop(&cache, 0, &stop) && stop.withdrawn);
+    replace_record(folder, "{\"code\": 20, \"reason\": \"not_approved\", \"why\": \"never\"}");
+    ck_assert(!last_answer_find_stop(&cache, 0, &stop));
+    folder_remove(folder);
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+    Suite *suite = suite_create("answer causes");
+    TCase *all = tcase_create("all");
+
+    tcase_add_checked_fixture(all, setup, teardown);
+    tcase_add_loop_test(all, an_older_node_gives_the_cause_as_text, 0, COUNT(released));
+    tcase_add_test(all, the_fields_of_a_new_node_win_over_its_text);
+    tcase_add_loop_test(all, each_warning_has_one_cause, 0, 6);
+    tcase_add_test(all, a_stored_withdrawal_stays_a_stop);
+    suite_add_tcase(suite, all);
+    return suite;
+}
+
+int main(void)
+{
+    return check_main(make_suite());
+}
