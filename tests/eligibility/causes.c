@@ -40,7 +40,7 @@ static const struct kind {
     {"not_approved", NULL, NULL},
     {CAUSE_NEVER_APPROVED, "not_approved", NULL},
     {CAUSE_OTHER_VERSION, "not_approved", NULL},
-    {CAUSE_APPROVAL_WITHDRAWN, "not_approved", APPROVALS},
+    {CAUSE_APPROVAL_WITHDRAWN, "not_approved", "approval.withdrawn "},
     {"approval_expired", NULL, APPROVALS},
     {"key_compromised", NULL, APPROVALS},
     {"model_archived", NULL, "model.archived alias.removed "},

@@ -34,7 +34,7 @@ def deploy(name):
     tally(f"request --key=alice scorer/{name} {WHERE}")
     tally(f"approve --key=bob scorer/{name}")
     tally(f"promote --key=carol scorer/{name} {WHERE}")
-    tally(f"endpoint register --key=carol --endpoint={name} {WHERE}")
+    tally(f"endpoint register --key=carol --endpoint={name} --kind=online {WHERE}")
     tally(f"deploy start --key=carol --endpoint={name} --version=scorer/{name} --deployment=d")
     tally(f"deploy activate --key=carol --endpoint={name}")
 

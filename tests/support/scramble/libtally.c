@@ -83,10 +83,11 @@ enum tally_err __wrap_eligibility_answer(const struct entries *entries,
 enum tally_err __wrap_eligibility_review(const struct entries *entries, const char *version,
                                          struct bytes environment, uint64_t time_ms,
                                          const struct tally_warning **ret_warnings,
+                                         const struct tally_cause **ret_causes,
                                          size_t *ret_count)
 {
     const enum tally_err err = __real_eligibility_review(entries, version, environment, time_ms,
-                                                         ret_warnings, ret_count);
+                                                         ret_warnings, ret_causes, ret_count);
 
     for (size_t i = 0; err == TALLY_OK && i < *ret_count; i++)
         scramble_in(entries->arena, &(*ret_warnings)[i].text);
