@@ -69,8 +69,10 @@ static uint64_t deadline_in(const char *text)
 static const char *find_subject(const char *kind, const char *text)
 {
     const char *about = after_last(text, ", about ");
+    const char *covering = after_last(text, " was withdrawn with that of ");
 
     if (about != NULL) return about;
+    if (covering != NULL) return covering;
     if (text_same(kind, CAUSE_APPROVAL_WITHDRAWN)) return after_last(text, "the approval of ");
     if (text_same(kind, "monitoring_breach")) return after_last(text, "monitoring of ");
     if (text_same(kind, "rejected")) return after_last(text, " rejected ");

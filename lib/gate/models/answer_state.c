@@ -1,10 +1,12 @@
 #include "gate/models/answer_state.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/os/clock.h"
+#include "base/text/inert.h"
 #include "crypto/hash.h"
 #include "gate/check/layers.h"
 #include "gate/enforcement/assessment.h"
@@ -90,12 +92,34 @@ void answer_state_doubt(struct answer_state *state, bool forgets_position)
 
 /* ---- outcomes ---- */
 
-static void take_no(struct answer_state *state, const struct tally_assessment *no)
+/* The text can come from a node, and can be cut inside a character. */
+static void hold_text(char *to, size_t size, const char *text)
+{
+    (void)snprintf(to, size, "%s", text);
+    (void)inert_copy(text_bytes(to), false, to);
+}
+
+static struct held_cause hold_cause(const struct tally_cause *cause)
+{
+    struct held_cause held = {.record = cause->record, .deadline_ms = cause->deadline_ms};
+
+    hold_text(held.kind, sizeof held.kind, cause->kind);
+    hold_text(held.subject, sizeof held.subject, cause->subject);
+    hold_text(held.suite, sizeof held.suite, cause->suite);
+    return held;
+}
+
+/* `answer` is NULL for a no that the cache remembers. */
+static void take_no(struct answer_state *state, const struct tally_assessment *no,
+                    const struct tally_answer *answer)
 {
     if (answer_state_is_stop(no) && !answer_state_is_stop(&state->latest))
         state->latest.size = 0; /* no earlier no outweighs it */
     tally_assessment_update(&state->latest, no, 0);
     ASSERT(state->latest.outcome == TALLY_OUTCOME_NO);
+    if (state->latest.size == no->size) /* otherwise a newer no outweighs it */
+        state->cause =
+            answer == NULL ? (struct held_cause){.record = 0} : hold_cause(&answer->cause);
     state->leased = state->had_yes = false;
     state->size = state->latest.size;
     if (no->size >= state->offer_size) state->offer = (struct tally_hash){{0}};
@@ -131,6 +155,7 @@ static bool take_yes(struct answer_state *state, struct pace pace,
     tally_assessment_update(&state->latest, &yes, pace.max_age_ms);
     if (state->latest.outcome != TALLY_OUTCOME_YES) return false; /* a later no came first */
     state->yes = yes;
+    state->cause = (struct held_cause){.record = 0};
     state->size = yes.size;
     state->leased = state->had_yes = true;
     return true;
@@ -162,7 +187,7 @@ bool answer_state_take(struct answer_state *state, struct pace pace,
     } else if (found.outcome == TALLY_OUTCOME_NO) {
         if (follows_from_files(&found) && found.size >= state->offer_size)
             state->overruled = state->offer;
-        take_no(state, &found);
+        take_no(state, &found, result == NULL ? NULL : result->answer);
     } else {
         take_failure(state, pace, found, sent_ms);
     }
@@ -186,7 +211,7 @@ static bool hear_no(struct answer_state *state, const struct tally_answer *answe
         return false;
     }
     state->overruled = (struct tally_hash){{0}};
-    take_no(state, &no);
+    take_no(state, &no, answer);
     /* The question may have changed with a yes, and a cache gets the proof of the no. */
     if (!is_known) bring_forward(state);
     return !is_known;

@@ -11,6 +11,7 @@
 
 #include <tally/enforcement.h>
 
+#include "base/limits.h"
 #include "gate/watch/lease.h"
 
 /* How often a gate asks. */
@@ -20,13 +21,21 @@ struct pace {
     bool may_fail_open; /* after a yes has lapsed while its confirmation was waiting */
 };
 
+/* The cause of a no (struct tally_cause), in a form that owns nothing and may be copied. */
+struct held_cause {
+    char kind[32]; /* "" if only the assessment is known */
+    char subject[LIMIT_SUBJECT_SIZE + 1], suite[LIMIT_SUBJECT_SIZE + 1];
+    uint64_t record, deadline_ms;
+};
+
 /* A zeroed state has not been checked, and is due. */
 struct answer_state {
     bool has_twin; /* the caller sets it if a stop here overrides the yes of another question */
     bool checked;
-    bool had_yes;    /* since the last no, so the next check needs no files */
-    bool leased;     /* the yes was still valid when it was last read */
-    uint64_t due_ms; /* of the next check; UINT64_MAX: none is planned */
+    bool had_yes;            /* since the last no, so the next check needs no files */
+    bool leased;             /* the yes was still valid when it was last read */
+    uint64_t due_ms;         /* of the next check; UINT64_MAX: none is planned */
+    struct held_cause cause; /* while the assessment is a no */
 
     /* The other fields are private. */
     struct lease lease;

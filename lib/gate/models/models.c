@@ -6,6 +6,7 @@
 #include "base/os/clock.h"
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
+#include "client/read/cause_json.h"
 #include "crypto/hash.h"
 #include "gate/enforcement/assessment.h"
 #include "gate/models/models_internal.h"
@@ -30,6 +31,19 @@ static json_t *json_of_text(struct region *region, const char *text)
     return json_string(copy);
 }
 
+static json_t *known_cause_json(const struct known *known)
+{
+    const struct held_cause *held = &known->cause;
+    const struct tally_cause cause = {.kind = held->kind[0] != '\0' ? held->kind
+                                                                    : known->assessment.reason,
+                                      .record = held->record,
+                                      .subject = held->subject,
+                                      .deadline_ms = held->deadline_ms,
+                                      .suite = held->suite};
+
+    return known->assessment.outcome == TALLY_OUTCOME_NO ? cause_json(&cause) : json_null();
+}
+
 static void print_json(const struct turn *turn, const struct model *model, const char *change,
                        const struct known *known)
 {
@@ -43,6 +57,7 @@ static void print_json(const struct turn *turn, const struct model *model, const
 
     out_put(line, "version", json_of_text(region, is_yes ? known->version : ""));
     out_put(line, "reason", json_of_text(region, known->assessment.reason));
+    out_put(line, "cause", known_cause_json(known));
     out_put(line, "why", json_of_text(region, known->assessment.why.text));
     out_put(line, "warning", json_of_text(region, is_yes ? known->warning.text : ""));
     (void)!out_json(turn->store->options.tracker.output, line);

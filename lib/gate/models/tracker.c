@@ -133,6 +133,7 @@ struct known tracker_read(struct tracker *tracker, struct followed *followed)
     struct known known = followed->known;
 
     known.assessment = *answer_state_read(&followed->state, pace_of(tracker));
+    known.cause = followed->state.cause;
     known.checked = followed->state.checked;
     known.answered = followed->state.had_yes || known.assessment.outcome == TALLY_OUTCOME_NO;
     (void)pthread_mutex_unlock(&tracker->lock);

@@ -15,6 +15,7 @@
 
 #include "auditor/log/cluster.h"
 #include "base/limits.h"
+#include "gate/models/answer_state.h"
 #include "output/output.h"
 
 /* All that the fields point to is borrowed for the life of the process. */
@@ -34,6 +35,7 @@ struct known {
     bool answered;     /* there has been a yes or a no */
     bool not_deployed; /* a strict yes has this warning, so it lets nothing start */
     struct tally_assessment assessment;
+    struct held_cause cause;
     struct tally_hash root;               /* that the answer is about */
     char version[LIMIT_SUBJECT_SIZE + 1]; /* of the last yes */
     struct tally_diag warning;            /* about the last yes, or "" */

@@ -31,12 +31,13 @@ def register(name):
 
 def deploy(name):
     register(name)
+    root = answer(f"check --version=scorer/{name} {WHERE}")["manifest_root"]
     tally(f"request --key=alice scorer/{name} {WHERE}")
     tally(f"approve --key=bob scorer/{name}")
     tally(f"promote --key=carol scorer/{name} {WHERE}")
-    tally(f"endpoint register --key=carol --endpoint={name} --kind=online {WHERE}")
-    tally(f"deploy start --key=carol --endpoint={name} --version=scorer/{name} --deployment=d")
-    tally(f"deploy activate --key=carol --endpoint={name}")
+    tally(f"endpoint register --key=alice --endpoint={name} --kind=online {WHERE}")
+    tally(f"deploy start --key=carol --endpoint={name} --version=scorer/{name}")
+    tally(f"deploy activate --key=carol --endpoint={name} --root={root}")
 
 
 def causes_in(value):

@@ -22,7 +22,8 @@ static struct tally_answer answer_of(enum reply reply, uint64_t size)
 
     return (struct tally_answer){
         .check = {.answer = codes[reply], .why = "", .version = "v", .size = size},
-        .reason = reasons[reply]};
+        .reason = reasons[reply],
+        .cause = {reasons[reply], size, "", 0, "", "", ""}};
 }
 
 static void check_gives(struct answer_state *state, enum reply reply, uint64_t size,
@@ -118,6 +119,21 @@ START_TEST(a_node_that_lags_ends_no_yes)
 }
 END_TEST
 
+/* The test's answers name their size as the record of their cause. */
+START_TEST(the_cause_is_that_of_the_no_that_counts)
+{
+    struct answer_state state = {0};
+
+    check_gives(&state, QUARANTINED, 20, true);
+    check_gives(&state, UNKNOWN, 19, true);
+    ck_assert_str_eq(state.cause.kind, "quarantined");
+    node_says(&state, QUARANTINED, 21);
+    ck_assert_uint_eq(state.cause.record, 21);
+    check_gives(&state, YES, 22, true);
+    ck_assert_str_eq(state.cause.kind, "");
+}
+END_TEST
+
 START_TEST(files_that_overrule_a_yes_are_not_read_for_each_record)
 {
     struct answer_state state = {.has_twin = true};
@@ -138,6 +154,7 @@ int main(void)
     tcase_add_loop_test(tc, only_a_later_proof_ends_a_stop, 0, 10);
     tcase_add_test(tc, a_twin_needs_a_proof_and_is_checked_again);
     tcase_add_test(tc, a_node_that_lags_ends_no_yes);
+    tcase_add_test(tc, the_cause_is_that_of_the_no_that_counts);
     tcase_add_test(tc, files_that_overrule_a_yes_are_not_read_for_each_record);
     suite_add_tcase(suite, tc);
     return check_main(suite);
