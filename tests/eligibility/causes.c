@@ -36,7 +36,7 @@ static const struct kind {
     {"evaluation_failed", NULL, RESULTS},
     {"evidence_retracted", NULL, RESULTS},
     {"retired", NULL, "version.retired version.revoked "},
-    {CAUSE_REGISTRATION_RETRACTED, "retired", "version.retired "},
+    {CAUSE_REGISTRATION_RETRACTED, "retired", "correction.recorded "},
     {"not_approved", NULL, NULL},
     {CAUSE_NEVER_APPROVED, "not_approved", NULL},
     {CAUSE_OTHER_VERSION, "not_approved", NULL},

@@ -71,6 +71,7 @@ static const char *find_subject(const char *kind, const char *text)
     const char *about = after_last(text, ", about ");
     const char *covering = after_last(text, " was withdrawn with that of ");
 
+    if (text_same(kind, "stopped_application")) return after_last(text, "the caller may be ");
     if (about != NULL) return about;
     if (covering != NULL) return covering;
     if (text_same(kind, CAUSE_APPROVAL_WITHDRAWN)) return after_last(text, "the approval of ");

@@ -4,7 +4,6 @@
 Method: stop versions of a sandbox in different ways, and compare each command's JSON with the record of the stop.
 """
 
-import json
 import sys
 from pathlib import Path
 
@@ -20,7 +19,9 @@ def tally(line):
 
 
 def answer(line):
-    return json.loads(run("tally", *line.split(), "--json").out)
+    result = run("tally", *line.split(), "--json")
+    check(result.out.startswith(("{", "[")), f"{line}: {result.text}")
+    return result.json()
 
 
 def register(name):
@@ -55,10 +56,10 @@ def everywhere(name, kind, record):
     subject = f"model/scorer/version/{name}"
     want = {"kind": kind, "record": record, "subject": subject, "deadline": None, "deadline_ms": None}
     question = f"--version=scorer/{name} {WHERE}"
-    lines = [f"check {question} --out={name}.status", f"verify {name}.status {question}", f"show scorer/{name}"]
-    lines += ["list scorer"]
+    root = answer(f"check {question} --out={name}.status")["manifest_root"]
+    lines = [f"check {question}", f"verify {name}.status {WHERE} --root={root}", f"show scorer/{name}", "list scorer"]
     if record is not None:
-        lines += [f"status --endpoint={name}", f"show endpoint/{name}", "report live", "report inventory"]
+        lines += ["status", f"show endpoint/{name}", "report live", "report inventory"]
     for line in lines:
         found = list(causes_in(answer(line)))
         check(want in found, f"{line} lacks {want}: {found}")
