@@ -266,7 +266,7 @@ def modes_apply_to_each_model(cluster: Cluster) -> None:
     with gate(f"{STORE} {CACHE} --max-age=1h"):
         serves("a")  # only the remaining node knows the no for c
     cluster.local("kill", "--node=n1")
-    refused(f"{STORE} --copy=copy --timeout=1", "no node")
+    refused(f"{STORE} --copy=copy --timeout=1", "tally exec: timed out")
     with gate(f"{STORE} --timeout=1 --wait"):
         logs("waiting for an answer")
         check(not starts(), "a waiting gate started its server")
