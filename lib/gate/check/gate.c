@@ -262,7 +262,6 @@ void gate_remember(const struct tally_gate *gate, struct gate_result *result)
 void gate_remember_error(const struct cache *cache, enum tally_err err,
                          const struct gate_trace *trace, const char *why)
 {
-    ASSERT(err != TALLY_OK); /* the record would count as a verified yes */
     if (!trace->saw_no && err != TALLY_E_NOT_FOUND) return;
     const struct last_answer no = last_answer_of_error(err, why);
 

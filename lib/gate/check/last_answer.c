@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -56,6 +57,8 @@ struct last_answer last_answer_of(const struct tally_gate *gate,
                              .withdrawn = cause_is_withdrawal(answer),
                              .with_files = result->question->weights_count > 0};
 
+    /* A stored yes supersedes a stored no, so a node's word is not enough. */
+    ASSERT(IMPLIES(to.code == TALLY_OK, result->verified));
     copy_text(to.reason, sizeof to.reason, answer->reason);
     copy_text(to.environment, sizeof to.environment, answer->check.environment);
     copy_text(to.why.text, sizeof to.why.text, answer->check.why);
@@ -73,6 +76,7 @@ struct last_answer last_answer_of_error(enum tally_err err, const char *why)
 {
     struct last_answer to = {.code = err, .reason = "unspecified", .time_ms = clock_wall_ms()};
 
+    ASSERT(err != TALLY_OK); /* the record would count as a verified yes */
     copy_text(to.why.text, sizeof to.why.text, why);
     return to;
 }
@@ -374,6 +378,7 @@ struct tally_assessment last_answer_assess(const struct cache *cache)
     const struct tally_assessment found =
         err == TALLY_OK ? assess_records(&records) : assessment_of_error(err, why.text);
 
+    ASSERT(found.outcome != TALLY_OUTCOME_YES); /* the records can only block */
     records_unlock(&records);
     return found;
 }
