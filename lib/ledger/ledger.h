@@ -38,6 +38,8 @@ struct batch;                 /* formats/record/batch.h */
 struct event;                 /* formats/event/event.h */
 struct tally_approvals_query; /* these four: tally/client.h */
 struct tally_approvals_result;
+struct tally_remark_facts;
+struct tally_why_part;
 struct tally_live_query;
 struct tally_live_result;
 struct tally_answer; /* these four: tally/eligibility.h */
@@ -64,10 +66,15 @@ struct ledger_event_result {
     uint16_t failed_rules_count;
     const uint16_t *failed_rules; /* ascending */
     uint64_t policy_version;      /* of the deciding policy; 0 if none was in force */
-    const char *why;              /* ledger_ask(): as in struct tally_ask_result; or NULL */
-    const char *const *remarks;   /* ledger_ask(): as in struct tally_ask_result */
+    /* Only ledger_ask() sets the following, as in struct tally_ask_result. They are zeros
+     * unless the outcome is LEDGER_RECORDED. */
+    const char *why, *miss;
+    const struct tally_why_part *why_parts;
+    size_t why_parts_count;
+    const char *const *remarks;
+    const struct tally_remark_facts *remark_facts;
     size_t remarks_count;
-    bool changes_approved;
+    bool changes_approved, miss_of_approval;
 };
 
 /* The outcome of one block. */

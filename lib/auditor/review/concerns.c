@@ -125,8 +125,7 @@ static void add_inputs(struct assembly *assembly, const struct review_demand *fi
         }
     }
     if (first == NULL) return;
-    if (count == 1 && finding != NULL &&
-        text_begins(finding->lacks, region_printf(region, "%s,", first->subject)))
+    if (count == 1 && finding != NULL && text_same(finding->facts.subject, first->subject))
         return;
     const char *more = count == 1 ? ""
                                   : region_printf(region, "; %zu more input%s findings",

@@ -147,6 +147,7 @@ struct dossier_suite {
     size_t omitted;           /* older runs that were examined, but are not listed */
     size_t misses;            /* among the listed and the omitted runs */
     const char *last_miss;    /* `missed` of the newest miss, or NULL */
+    bool last_miss_is_stated; /* only its recorded verdict makes it a miss */
     bool passed_after_misses; /* a run that can be taken for a pass follows a miss */
     bool is_partial;          /* it may have still older runs, which no number includes */
 };

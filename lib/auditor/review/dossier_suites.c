@@ -12,8 +12,6 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 
-#define RECORDED_AS_FAILED "the result was recorded as failed"
-
 enum {
     OWN_RUNS_MAX = 256,      /* that are examined under the version's name */
     COUNTED_RUNS_MAX = 3000, /* the same, with `counts_runs` */
@@ -197,18 +195,21 @@ static bool is_too_small(const struct tally_version_result *judged, const char *
            strcmp(recorded, "inconclusive") != 0;
 }
 
-/* Returns why a run is a miss, or NULL. */
+/* Returns why a run is a miss, or NULL. *ret_is_stated: only its recorded verdict says so. */
 static const char *why_missed(const struct runs *runs, const struct event *event,
-                              const struct tally_version_result *judged, const char *recorded)
+                              const struct tally_version_result *judged, const char *recorded,
+                              bool *ret_is_stated)
 {
     const char *miss = miss_of_policy(runs, event);
 
+    *ret_is_stated = false;
     for (size_t i = 0; i < runs->recipes_count && miss == NULL; i++)
         miss = miss_of_recipe(runs, event, runs->recipes[i]);
     if (miss != NULL && is_too_small(judged, recorded))
         return region_printf(runs->work->region, "%s, on too few samples to fail", miss);
     if (miss != NULL) return miss;
-    if (text_same(recorded, "failed")) return RECORDED_AS_FAILED;
+    *ret_is_stated = text_same(recorded, "failed");
+    if (*ret_is_stated) return "the result was recorded as failed";
     if (judged != NULL && text_same(judged->outcome, "failed"))
         return "the ledger counts the result as failed";
     return NULL;
@@ -303,8 +304,9 @@ static struct dossier_suite suite_of(struct runs *runs, const struct dossier_rec
     for (size_t i = 0; i < count; i++) {
         const struct history_event *item = list[i].item;
         const char *recorded = dossier_word(work, &item->event, "result");
+        bool is_stated;
         const char *miss =
-            why_missed(runs, &item->event, judged_at(runs, item->index), recorded);
+            why_missed(runs, &item->event, judged_at(runs, item->index), recorded, &is_stated);
 
         if (i >= suite.omitted)
             REGION_APPEND(work->region, suite.runs, suite.runs_count,
@@ -312,6 +314,7 @@ static struct dossier_suite suite_of(struct runs *runs, const struct dossier_rec
         if (miss != NULL) {
             suite.misses++;
             suite.last_miss = miss;
+            suite.last_miss_is_stated = is_stated;
         } else if (suite.misses > 0 && may_pass(runs, &list[i], recorded)) {
             suite.passed_after_misses = true;
         }
@@ -338,7 +341,7 @@ const char *dossier_suite_warning(const struct dossier_suite *suite, struct regi
         suite->kind, suite->name, suite->is_partial ? "at least " : "", suite->misses,
         suite->misses == 1 ? "run" : "runs");
 
-    if (text_same(suite->last_miss, RECORDED_AS_FAILED)) return warning; /* no cause is known */
+    if (suite->last_miss_is_stated) return warning; /* no cause is known */
     if (suite->misses == 1)
         return region_printf(region, "%s, in which %s", warning, suite->last_miss);
     return region_printf(region, "%s; in the latest of them, %s", warning, suite->last_miss);

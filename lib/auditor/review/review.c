@@ -13,6 +13,7 @@
 #include "auditor/review/review_names.h"
 #include "auditor/review/review_work.h"
 #include "base/text/text.h"
+#include "formats/event/fact_kinds.h"
 
 /* ---- reading ---- */
 
@@ -196,12 +197,12 @@ const char *review_turn_text(enum review_turn turn)
 
 bool review_demand_is_finding(const struct review_demand *demand)
 {
-    return demand->lacks != NULL && text_begins(demand->text, "no finding against");
+    return demand->lacks != NULL && text_same(demand->facts.kind, DEMAND_FINDING);
 }
 
 bool review_demand_is_of_votes(const struct review_demand *demand)
 {
-    return text_begins(demand->text + strspn(demand->text, "0123456789"), " approval");
+    return text_same(demand->facts.kind, DEMAND_APPROVALS);
 }
 
 const struct review_vote *review_vote_of(const struct review_heading *heading,

@@ -31,6 +31,7 @@ struct review_vote {
 struct review_demand {
     const char *text;  /* such as "2 approvals (approve) by people with role approver" */
     const char *lacks; /* such as "1 of 2 found"; NULL if the requirement is met */
+    struct tally_demand_facts facts;
 };
 
 struct review_warning {

@@ -7,6 +7,8 @@
 #include "auditor/review/concerns.h"
 #include "auditor/review/dossier_json.h"
 #include "auditor/review/review_names.h"
+#include "auditor/status/facts_json.h"
+#include "client/read/cause_json.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "output/out.h"
@@ -52,6 +54,11 @@ static json_t *heading_json(const struct review_heading *heading)
 
 static json_t *warning_json(const struct review_warning *warning)
 {
+    const struct tally_cause *cause = warning->cause;
+
+    if (cause != NULL)
+        return cause_warning_json(
+            &(struct tally_warning){warning->type, warning->text, cause->record}, cause);
     json_t *object = json_pack("{s:s, s:s}", "type", warning->type, "text", warning->text);
 
     if (warning->has_index) out_put(object, "index", out_json_number(warning->index));
@@ -67,20 +74,23 @@ static void put_warnings(json_t *object, const struct review_warning *warnings, 
     out_put(object, "warnings", list);
 }
 
-/* The two lists are parallel, so a requirement that is met lacks "". */
+/* The three lists are parallel, so a requirement that is met lacks "". */
 static void put_demands(json_t *object, const struct review_request *request)
 {
     json_t *asks = json_array();
     json_t *lacks = json_array();
+    json_t *facts = json_array();
 
     for (size_t i = 0; i < request->demands_count; i++) {
         const struct review_demand *demand = &request->demands[i];
 
         out_push(asks, json_string(demand->text));
         out_push(lacks, json_string(demand->lacks == NULL ? "" : demand->lacks));
+        out_push(facts, facts_json_put_demand(json_object(), &demand->facts));
     }
     out_put(object, "policy_asks", asks);
     out_put(object, "policy_lacks", lacks);
+    out_put(object, "policy_facts", facts);
 }
 
 json_t *review_metric_json(const struct tally_metric *metric)

@@ -10,8 +10,9 @@
 #include "client/read/cluster.h"
 #include "client/workflow/discussion.h"
 #include "crypto/hash.h"
+#include "formats/event/fact_kinds.h"
 #include "formats/event/feature.h"
-#include "governance/eligibility/notice.h"
+#include "governance/eligibility/cause.h"
 
 static struct tally_hash hash_from(const uint8_t bytes[TALLY_HASH_BYTES])
 {
@@ -144,44 +145,57 @@ static struct review_heading heading_of(const struct review_work *work,
     return heading;
 }
 
-/* Returns whether the text of a demand is a notice, and if so adds it to the request. Its
- * prefix and the type of its warning are part of the protocol (notice.h), and the rest of its
- * text is never searched. */
-static bool take_notice(const struct review_work *work, struct review_request *request,
-                        const char *text)
+static enum tally_err add_warning(const struct review_work *work,
+                                  struct review_request *request,
+                                  const struct tally_demand_facts *facts)
 {
-    if (text_begins(text, NOTICE_TIER)) {
-        request->tier = region_strdup(work->region, text + strlen(NOTICE_TIER));
-        return true;
-    }
-    if (!text_begins(text, NOTICE_WARNING)) return false;
-    const char *type = text + strlen(NOTICE_WARNING);
-    const char *colon = strstr(type, ": ");
+    struct tally_cause *cause = region_alloc(work->region, sizeof *cause);
+    const enum tally_err err = cause_copy(region_arena(work->region), *facts->warning, cause);
 
-    if (colon == NULL) return false;
+    if (err != TALLY_OK) return err;
     const struct review_warning warning = {
-        .type = region_printf(work->region, "%.*s", (int)(colon - type), type),
-        .text = region_strdup(work->region, colon + strlen(": ")),
+        .type = cause->kind,
+        .cause = cause,
+        .text = region_strdup(work->region, facts->warning_text),
     };
 
     review_warn(work, request, warning);
-    return true;
+    return TALLY_OK;
 }
 
-static void add_demands(const struct review_work *work, struct review_request *request,
-                        const struct tally_approval *approval)
+static void add_demand(const struct review_work *work, struct review_request *request,
+                       const struct tally_demand *sent, const struct tally_demand_facts *facts)
 {
-    for (size_t i = 0; i < approval->demands_count; i++) {
-        const struct tally_demand *sent = &approval->demands[i];
+    struct review_demand demand = {
+        .text = region_strdup(work->region, sent->text),
+        .lacks = review_optional_text(work, sent->lacks),
+        .facts = *facts,
+    };
 
-        if (take_notice(work, request, sent->text)) continue;
-        const struct review_demand demand = {
-            .text = region_strdup(work->region, sent->text),
-            .lacks = review_optional_text(work, sent->lacks),
-        };
+    demand.facts.kind = region_strdup(work->region, facts->kind);
+    demand.facts.lack = region_strdup(work->region, facts->lack);
+    demand.facts.subject = region_strdup(work->region, facts->subject);
+    demand.facts.tier = demand.facts.warning_text = "";
+    REGION_APPEND(work->region, request->demands, request->demands_count, demand);
+}
 
-        REGION_APPEND(work->region, request->demands, request->demands_count, demand);
+/* A node sends its notices among the requirements (governance/eligibility/notice.h). */
+static enum tally_err add_demands(const struct review_work *work,
+                                  struct review_request *request,
+                                  const struct tally_approval *approval,
+                                  const struct tally_demand_facts *facts)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; i < approval->demands_count && err == TALLY_OK; i++) {
+        if (text_same(facts[i].kind, DEMAND_TIER))
+            request->tier = region_strdup(work->region, facts[i].tier);
+        else if (text_same(facts[i].kind, DEMAND_WARNING))
+            err = add_warning(work, request, &facts[i]);
+        else
+            add_demand(work, request, &approval->demands[i], &facts[i]);
     }
+    return err;
 }
 
 /* A node calls every limit "met" that does not prevent the approval, because released clients
@@ -300,6 +314,7 @@ static void adopt_heading(const struct review_work *work, const struct review *r
 /* `metrics` may be NULL. */
 static enum tally_err add_request(struct review_work *work, struct review *review,
                                   const struct tally_approval *approval,
+                                  const struct tally_demand_facts *demand_facts,
                                   const struct tally_approval_metrics *metrics)
 {
     struct review_request request = {
@@ -313,14 +328,15 @@ static enum tally_err add_request(struct review_work *work, struct review *revie
 
     if (work->asked != NULL && !names_event(approval->request))
         adopt_heading(work, review, &request.heading);
-    const enum tally_err err = add_discussion(work, &request);
+    enum tally_err err = add_discussion(work, &request);
 
     if (err != TALLY_OK) return err;
     if (!is_relevant(work, approval) && !request.discussion.to_answer) {
         review->hidden++;
         return TALLY_OK;
     }
-    add_demands(work, &request, approval);
+    err = add_demands(work, &request, approval, demand_facts);
+    if (err != TALLY_OK) return err;
     if (metrics != NULL) request.metrics = metrics_of(work, metrics);
     review_warn_of_units(work, &request);
     insert_request(review, &request);
@@ -382,7 +398,7 @@ static enum tally_err add_page(struct review_work *work, struct review *review,
         if (is_stuck(approval))
             add_stuck(work, review, approval);
         else
-            err = add_request(work, review, approval, metrics);
+            err = add_request(work, review, approval, page->demand_facts[i], metrics);
     }
     for (size_t i = 0; i < page->duties_count; i++) add_duty(review, &page->duties[i]);
     return err;

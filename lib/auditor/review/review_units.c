@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "auditor/review/review_work.h"
+#include "base/text/duration.h"
 #include "base/text/text.h"
 #include "client/read/minutes.h"
 #include "client/read/scales.h"
@@ -96,17 +97,15 @@ static void warn_of_gaps(const struct review_work *work, struct review_request *
     }
 }
 
-/* A node sends only the text of a clause, as policy_text_clause() writes it. */
 static void warn_of_lifetime(const struct review_work *work, struct review_request *request)
 {
-    static const char prefix[] = "the approval to expire after ";
     char doubt[MINUTES_TEXT_SIZE];
 
     for (size_t i = 0; i < request->demands_count; i++) {
-        const char *text = request->demands[i].text;
+        const uint64_t lifetime_ms = request->demands[i].facts.valid_for_ms;
 
-        if (text_begins(text, prefix) &&
-            minutes_doubt(text + strlen(prefix), MINUTES_LIFETIME, doubt))
+        if (lifetime_ms != 0 &&
+            minutes_doubt(DURATION_TEXT(lifetime_ms), MINUTES_LIFETIME, doubt))
             warn(work, request, "short_approval",
                  region_printf(work->region,
                                "the approval will expire soon, because the policy's "

@@ -9,8 +9,11 @@
 #include "base/count.h"
 #include "base/text/text.h"
 #include "client/read/delegations.h"
+#include "client/read/demands.h"
 #include "crypto/hash.h"
+#include "formats/event/fact_kinds.h"
 #include "governance/policy/policy_text.h"
+#include "governance/policy/policy_words.h"
 #include "governance/rule_table/rules.h"
 #include "governance/rules/subjects.h"
 #include "output/out.h"
@@ -203,8 +206,81 @@ static json_t *details_of(struct tally_client *client, const struct event *event
     return delegations_why_not(cluster_of(client), event, outcome->time_ms);
 }
 
-struct json_t *denial_json(struct tally_client *client, struct arena *arena,
-                           const struct event *event, const struct tally_outcome *outcome)
+/* ---- the parts of a dry run's `why` ---- */
+
+struct denial_why denial_why_of(const struct tally_ask_result *dry_run)
+{
+    return (struct denial_why){.parts = dry_run->why_parts, .count = dry_run->why_parts_count};
+}
+
+struct denial_why denial_why_copy(const struct tally_ask_result *dry_run, struct arena *arena)
+{
+    const struct denial_why none = {.count = 0};
+    struct tally_why_part *parts = arena_zalloc(arena, dry_run->why_parts_count, sizeof *parts);
+
+    if (parts == NULL) return none;
+    for (size_t i = 0; i < dry_run->why_parts_count; i++) {
+        struct tally_why_part *part = &parts[i];
+
+        *part = dry_run->why_parts[i];
+        part->kind = arena_strdup(arena, part->kind);
+        part->text = arena_strdup(arena, part->text);
+        part->detail = arena_strdup(arena, part->detail);
+        part->rule_name = arena_strdup(arena, part->rule_name);
+        if (part->kind == NULL || part->text == NULL || part->detail == NULL ||
+            part->rule_name == NULL)
+            return none;
+    }
+    return (struct denial_why){.parts = parts, .count = dry_run->why_parts_count};
+}
+
+bool denial_why_is_unmet(struct denial_why why, const struct policy *policy,
+                         const struct policy_rule *rule, uint32_t clause)
+{
+    for (size_t i = 0; i < why.count; i++) {
+        const struct tally_why_part *part = &why.parts[i];
+        const struct clause_name name = {part->rule, part->clause, part->detail};
+
+        if (text_same(part->kind, WHY_PERMIT) && text_same(part->rule_name, rule->name) &&
+            demands_is_clause(name, policy, rule, clause))
+            return true;
+    }
+    return false;
+}
+
+/* ---- JSON ---- */
+
+static json_t *roles_json(const struct policy *policy, uint64_t roles)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < policy->roles_count; i++)
+        if ((roles >> i & 1) != 0) out_push(list, json_string(policy->roles[i]));
+    return list;
+}
+
+static void put_clauses(json_t *object, const struct policy *policy,
+                        const struct policy_rule *rule, struct denial_why why)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < rule->clauses_count; i++) {
+        const struct policy_clause *clause = &rule->clauses[i];
+        json_t *item = json_pack("{s:s}", "kind", policy_clause_kind(clause->type));
+
+        if (clause->type == POLICY_CLAUSE_ACTOR_ROLE)
+            out_put(item, "roles", roles_json(policy, clause->actor_roles));
+        if (denial_why_is_unmet(why, policy, rule, i)) out_put(item, "unmet", json_true());
+        out_push(list, item);
+    }
+    out_put(object, "effect", json_string(policy_word_text(POLICY_WORD_EFFECT, rule->effect)));
+    out_put(object, "clauses", list);
+}
+
+/* `dry_run` is NULL for a recorded outcome. */
+static json_t *rules_json(struct tally_client *client, struct arena *arena,
+                          const struct event *event, const struct tally_outcome *outcome,
+                          const struct tally_ask_result *dry_run)
 {
     const struct history_policy policy = policy_of(client, arena, outcome);
     const char *overtaken = denial_overtaken(client, arena, event, outcome);
@@ -217,13 +293,29 @@ struct json_t *denial_json(struct tally_client *client, struct arena *arena,
         const char *remedy = overtaken != NULL && denial_fails_latecomer(rule, id)
                                  ? overtaken
                                  : remedy_of(rule, id);
+        json_t *object = json_pack("{s:i, s:s, s:s, s:s*, s:o*}", "id", id, "name",
+                                   rule == NULL ? rule_name(id) : rule->name, "text",
+                                   rule == NULL ? denial_rule_text(event, id, text)
+                                                : rule_text(&policy.policy, rule, text),
+                                   "remedy", remedy, "details",
+                                   details_of(client, event, outcome, rule, id));
 
-        out_push_pack(list, "{s:i, s:s, s:s, s:s*, s:o*}", "id", id, "name",
-                      rule == NULL ? rule_name(id) : rule->name, "text",
-                      rule == NULL ? denial_rule_text(event, id, text)
-                                   : rule_text(&policy.policy, rule, text),
-                      "remedy", remedy, "details",
-                      details_of(client, event, outcome, rule, id));
+        if (rule != NULL && dry_run != NULL)
+            put_clauses(object, &policy.policy, rule, denial_why_of(dry_run));
+        out_push(list, object);
     }
     return list;
+}
+
+struct json_t *denial_json(struct tally_client *client, struct arena *arena,
+                           const struct event *event, const struct tally_outcome *outcome)
+{
+    return rules_json(client, arena, event, outcome, NULL);
+}
+
+struct json_t *denial_json_of_dry_run(struct tally_client *client, struct arena *arena,
+                                      const struct event *event,
+                                      const struct tally_ask_result *dry_run)
+{
+    return rules_json(client, arena, event, &dry_run->outcome, dry_run);
 }

@@ -32,11 +32,20 @@ struct denial_names {
 };
 const char *denial_recorded(struct denial_names *names, const struct record *record, char *to,
                             size_t size);
+/* The parts of a dry run's `why`. There are none if no dry run explains the outcome. */
+struct denial_why {
+    const struct tally_why_part *parts;
+    size_t count;
+};
+/* Return the parts of a dry run, which they borrow from. */
+struct denial_why denial_why_of(const struct tally_ask_result *dry_run);
+/* Return a copy of them in the arena. It has no parts if memory runs out. */
+struct denial_why denial_why_copy(const struct tally_ask_result *dry_run, struct arena *arena);
 /* All members are borrowed. */
 struct denial {
     const struct event *event;
     const struct tally_outcome *outcome; /* with the index 0, that of a dry run */
-    const char *why;                     /* the dry run's text for this outcome, or NULL */
+    struct denial_why why;               /* of the dry run for this outcome */
     const char *remedy;                  /* replaces the remedies of the rules; or NULL */
 };
 /* Print as notes why the event is denied, what to do, and which rules failed. The policy is
@@ -57,5 +66,9 @@ struct denial_words denial_words(struct tally_client *client, const struct denia
  * memory. */
 struct json_t *denial_json(struct tally_client *client, struct arena *arena,
                            const struct event *event, const struct tally_outcome *outcome);
+/* The same for a dry run. A rule of the policy also has its `effect` and its `clauses`. */
+struct json_t *denial_json_of_dry_run(struct tally_client *client, struct arena *arena,
+                                      const struct event *event,
+                                      const struct tally_ask_result *dry_run);
 
 #endif

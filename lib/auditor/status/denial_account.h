@@ -15,15 +15,18 @@ struct denial_account {
     struct region *region;
     const struct event *event;
     const struct tally_outcome *outcome;
-    const char *why;             /* of the dry run; "" if it is unknown */
+    struct denial_why why;
     const char *actor, *subject; /* as users write them: "alice", "scorer/1" */
     struct policy policy;        /* that decided; it has no rules if it is unknown */
     bool is_overtaken;           /* see denial_overtaken() */
     /* For a vote or a promotion, the present state of its version and its request; or NULL. */
     const struct tally_approvals_result *approvals;
     const struct tally_approval *request;
+    /* Of the request's demands. NULL also if they come from another policy than `policy`. */
+    const struct tally_demand_facts *demand_facts;
 
     struct sentences reasons, remedies;
+    bool has_told_class; /* a reason says which data class makes a rule apply */
 };
 
 /* Adds a reason and a remedy. It skips one that is NULL, or that an earlier one contains. */
@@ -40,6 +43,9 @@ bool denial_needs_several(const struct denial_account *account);
 /* Returns a built-in rule's text. If the text begins with a noun that stands for one subject,
  * that subject replaces the noun. `event` may be NULL. */
 const char *denial_rule_text(const struct event *event, uint16_t id, char to[POLICY_TEXT_SIZE]);
+/* Does the dry run say that a permit lacks the clause with this index? */
+bool denial_why_is_unmet(struct denial_why why, const struct policy *policy,
+                         const struct policy_rule *rule, uint32_t clause);
 /* Does the rule fail for a promotion that merely comes after another one? `rule` is NULL for a
  * built-in rule. */
 bool denial_fails_latecomer(const struct policy_rule *rule, uint16_t id);

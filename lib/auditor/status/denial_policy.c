@@ -7,6 +7,8 @@
 
 #include "auditor/status/denial_account.h"
 #include "base/text/text.h"
+#include "client/read/demands.h"
+#include "formats/event/fact_kinds.h"
 #include "governance/policy/policy_words.h"
 #include "governance/rule_table/rules.h"
 
@@ -41,9 +43,8 @@ static bool takes_votes(const struct denial_account *account,
 static const char *by_whom(const struct denial_account *account,
                            const struct policy_clause *clause)
 {
-    const char *text = formal_text(account, clause), *end = strstr(text, ") by ");
-
-    return end == NULL ? text : end + strlen(") ");
+    return policy_text_approvers(&account->policy, &clause->approvals,
+                                 region_alloc(account->region, POLICY_TEXT_SIZE));
 }
 
 /* Returns a phrase that can follow "requires". */
@@ -134,54 +135,73 @@ static const char *remedy(const struct denial_account *account,
     }
 }
 
-/* Returns the node's shortfall for a clause of the request: "" if it is met, NULL if
- * unlisted. */
-static const char *listed_lack(const struct denial_account *account,
-                               const struct policy_clause *clause)
-{
-    const char *text = formal_text(account, clause);
+/* What a clause lacks. */
+struct lack {
+    const char *text; /* "" if the clause is met, and NULL if that is unknown */
+    bool states_threshold, states_class;
+};
+static const struct lack unknown_lack = {.text = NULL};
 
-    for (size_t i = 0; account->request != NULL && i < account->request->demands_count; i++)
-        if (text_same(account->request->demands[i].text, text))
-            return account->request->demands[i].lacks;
-    return NULL;
+/* Returns the node's shortfall for a clause of the request. It is unknown if the node does not
+ * list the clause. */
+static struct lack listed_lack(const struct denial_account *account,
+                               const struct policy_rule *rule, uint32_t index)
+{
+    for (size_t i = 0; account->demand_facts != NULL && i < account->request->demands_count;
+         i++) {
+        const struct tally_demand *demand = &account->request->demands[i];
+        const struct tally_demand_facts *facts = &account->demand_facts[i];
+        const struct clause_name name = {facts->rule, facts->clause, demand->text};
+
+        if (demands_is_clause(name, &account->policy, rule, index))
+            return (struct lack){.text = demand->lacks,
+                                 .states_threshold = text_same(facts->lack, LACK_THRESHOLD),
+                                 .states_class = facts->by_class};
+    }
+    return unknown_lack;
 }
 
 /* The same for the denied event. The node has judged the request without that event, so its
  * answer is unusable for a clause that depends on the actor, the signers or the fields. */
-static const char *known_lack(const struct denial_account *account,
-                              const struct policy_clause *clause)
+static struct lack known_lack(const struct denial_account *account,
+                              const struct policy_rule *rule, uint32_t index)
 {
-    if (clause->type == POLICY_CLAUSE_VALID_FOR) return "";
-    if (account->event->type != EVENT_STAGE_TRANSITIONED) return NULL;
+    const struct policy_clause *clause = &rule->clauses[index];
+
+    if (clause->type == POLICY_CLAUSE_VALID_FOR) return (struct lack){.text = ""};
+    if (account->event->type != EVENT_STAGE_TRANSITIONED) return unknown_lack;
     if (clause->type == POLICY_CLAUSE_ACTOR_ROLE || clause->type == POLICY_CLAUSE_FIELD ||
         clause->type == POLICY_CLAUSE_RECIPE)
-        return NULL;
-    if (clause->type != POLICY_CLAUSE_APPROVALS) return listed_lack(account, clause);
-    if (account->event->signers_count > 1 || account->request == NULL) return NULL;
-    if (account->request->votes_count != account->event->transition.named_count) return NULL;
+        return unknown_lack;
+    if (clause->type != POLICY_CLAUSE_APPROVALS) return listed_lack(account, rule, index);
+    if (account->event->signers_count > 1 || account->request == NULL) return unknown_lack;
+    if (account->request->votes_count != account->event->transition.named_count)
+        return unknown_lack;
     if ((clause->approvals.exclude >> POLICY_EXCLUDE_DEPLOYER & 1) != 0)
         for (size_t i = 0; i < account->request->votes_count; i++)
-            if (text_same(account->request->votes[i].by, account->event->actor)) return NULL;
-    return listed_lack(account, clause);
+            if (text_same(account->request->votes[i].by, account->event->actor))
+                return unknown_lack;
+    return listed_lack(account, rule, index);
 }
 
-/* `lack` may be NULL. */
 static void add_unmet(struct denial_account *account, const struct policy_clause *clause,
-                      const char *lack)
+                      struct lack lack)
 {
     const char *text = requirement(account, clause);
+    char roles[POLICY_TEXT_SIZE];
 
     if (clause->type == POLICY_CLAUSE_ACTOR_ROLE)
-        text = region_printf(account->region, "%s does not have the %s for %s", account->actor,
-                             text + strlen("an actor with "), account->subject);
-    else if (lack != NULL && text_begins(lack, "in suite ")) /* it states the threshold */
+        text = region_printf(
+            account->region, "%s does not have the role %s for %s", account->actor,
+            policy_text_roles(&account->policy, clause->actor_roles, roles), account->subject);
+    else if (lack.states_threshold)
         text = region_printf(account->region, "a result of %s does not meet the policy: %s",
-                             account->subject, lack);
-    else if (lack != NULL)
-        text = region_printf(account->region, "the policy requires %s: %s", text, lack);
+                             account->subject, lack.text);
+    else if (lack.text != NULL)
+        text = region_printf(account->region, "the policy requires %s: %s", text, lack.text);
     else
         text = region_printf(account->region, "the policy requires %s", text);
+    if (lack.states_class) account->has_told_class = true;
     denial_add(account, text, remedy(account, clause));
 }
 
@@ -197,7 +217,8 @@ static bool is_excluded_as(const struct denial_account *account, enum policy_exc
         for (uint32_t k = 0; k < rule->clauses_count; k++) {
             const struct policy_clause *clause = &rule->clauses[k];
 
-            if (clause->type != POLICY_CLAUSE_APPROVALS || listed_lack(account, clause) == NULL)
+            if (clause->type != POLICY_CLAUSE_APPROVALS ||
+                listed_lack(account, rule, k).text == NULL)
                 continue;
             if ((clause->approvals.exclude >> part & 1) == 0) return false;
             is_asked = true;
@@ -238,7 +259,8 @@ static const char *wanted_voters(const struct denial_account *account)
         for (uint32_t k = 0; k < rule->clauses_count; k++) {
             const struct policy_clause *clause = &rule->clauses[k];
 
-            if (clause->type != POLICY_CLAUSE_APPROVALS || listed_lack(account, clause) == NULL)
+            if (clause->type != POLICY_CLAUSE_APPROVALS ||
+                listed_lack(account, rule, k).text == NULL)
                 continue;
             const char *whom = by_whom(account, clause);
 
@@ -288,11 +310,11 @@ static void explain_requirement(struct denial_account *account, const struct pol
     bool is_explained = false;
 
     for (uint32_t i = 0; i < rule->clauses_count; i++) {
-        const char *lack = known_lack(account, &rule->clauses[i]);
+        const struct lack lack = known_lack(account, rule, i);
 
-        if (lack == NULL) {
+        if (lack.text == NULL) {
             unknown.items[unknown.count++] = &rule->clauses[i];
-        } else if (lack[0] != '\0') {
+        } else if (lack.text[0] != '\0') {
             add_unmet(account, &rule->clauses[i], lack);
             is_explained = true;
         }
@@ -300,7 +322,7 @@ static void explain_requirement(struct denial_account *account, const struct pol
     if (is_explained) return;
     if (unknown.count == 0) unknown = all_clauses(rule); /* the state has changed since */
     if (unknown.count == 1) {
-        add_unmet(account, unknown.items[0], NULL);
+        add_unmet(account, unknown.items[0], unknown_lack);
         return;
     }
     denial_add(account,
@@ -329,20 +351,15 @@ static void explain_prohibition(struct denial_account *account, const struct pol
                                              rule->name));
 }
 
-/* Returns the clauses of a permit that the dry run calls unmet (ledger/answers/ask.c), or else
- * all of them. */
+/* Returns the clauses of a permit that the dry run calls unmet, or else all of them. */
 static struct suspects unmet_of_permit(const struct denial_account *account,
                                        const struct policy_rule *rule)
 {
-    const char *why = region_printf(account->region, "; %s;", account->why);
     struct suspects unmet = {.count = 0};
 
-    for (uint32_t i = 0; i < rule->clauses_count; i++) {
-        const char *text = region_printf(account->region, "; %s would permit it with %s;",
-                                         rule->name, formal_text(account, &rule->clauses[i]));
-
-        if (strstr(why, text) != NULL) unmet.items[unmet.count++] = &rule->clauses[i];
-    }
+    for (uint32_t i = 0; i < rule->clauses_count; i++)
+        if (denial_why_is_unmet(account->why, &account->policy, rule, i))
+            unmet.items[unmet.count++] = &rule->clauses[i];
     return unmet.count > 0 ? unmet : all_clauses(rule);
 }
 
@@ -371,7 +388,7 @@ static void explain_permits(struct denial_account *account)
                                      remedies[0] == '\0' ? "" : "; or ", step);
     }
     if (others[0] == '\0') {
-        if (roles.actor_roles != 0) add_unmet(account, &roles, NULL);
+        if (roles.actor_roles != 0) add_unmet(account, &roles, unknown_lack);
         return;
     }
     if (roles.actor_roles != 0)

@@ -13,6 +13,8 @@
 #include "base/text/text.h"
 #include "client/read/catalog.h"
 #include "client/read/delegations.h"
+#include "crypto/hash.h"
+#include "formats/event/fact_kinds.h"
 #include "governance/rule_table/rules.h"
 #include "governance/rules/subjects.h"
 #include "output/out.h"
@@ -42,49 +44,41 @@ bool denial_fails(const struct denial_account *account, uint16_t id)
 
 /* ---- the facts of the dry run ---- */
 
-/* Returns the length of the name of a policy's rule, if a remark on that rule begins here. */
-static size_t rule_at(const struct policy *policy, const char *text)
+static bool has_part(const struct denial_account *account, const char *kind)
 {
-    static const char *const sequels[] = {": ", " would permit it with ", " applies because ",
-                                          " does not apply because "};
-
-    for (uint32_t i = 0; i < policy->rules_count; i++) {
-        const char *name = policy->rules[i].name;
-
-        for (size_t k = 0; k < COUNT(sequels) && text_begins(text, name); k++)
-            if (text_begins(text + strlen(name), sequels[k])) return strlen(name);
-    }
-    return 0;
+    for (size_t i = 0; i < account->why.count; i++)
+        if (text_same(account->why.parts[i].kind, kind)) return true;
+    return false;
 }
 
-/* Splits the dry run's text (ledger/answers/ask.c). The first part has the facts behind the
- * built-in rules, and may be empty. Each other part is one remark. */
-static struct sentences split_why(const struct denial_account *account)
+static bool is_built_in(const struct tally_why_part *part)
 {
-    char *text = region_printf(account->region, "; %s", account->why);
-    struct sentences parts = {.count = 0};
-
-    REGION_APPEND(account->region, parts.items, parts.count, text);
-    for (char *at = strstr(text, "; "); at != NULL; at = strstr(at + 2, "; ")) {
-        if (rule_at(&account->policy, at + 2) == 0 && !text_begins(at + 2, "if it is allowed"))
-            continue;
-        *at = '\0';
-        REGION_APPEND(account->region, parts.items, parts.count, at + 2);
-    }
-    if (text[0] != '\0') parts.items[0] = text + 2;
-    return parts;
+    return text_same(part->kind, WHY_BUILT_IN) || text_same(part->kind, WHY_EMERGENCY);
 }
 
-/* Adds a remark, unless a reason states its fact already. */
-static void add_remark(struct denial_account *account, const char *remark)
+/* Returns the facts behind the built-in rules as one sentence, or "". */
+static const char *built_in_facts(const struct denial_account *account)
 {
-    const char *sequel = remark + rule_at(&account->policy, remark);
+    const char *all = "";
 
-    if (text_begins(sequel, " would permit")) return;
-    if (text_begins(sequel, " applies because "))
-        for (size_t i = 0; i < account->reasons.count; i++)
-            if (strstr(account->reasons.items[i], sequel + strlen(" applies ")) != NULL) return;
-    denial_add(account, text_begins(sequel, ": ") ? sequel + 2 : remark, NULL);
+    for (size_t i = 0; i < account->why.count; i++)
+        if (is_built_in(&account->why.parts[i]))
+            all = region_printf(account->region, "%s%s%s", all, all[0] == '\0' ? "" : "; ",
+                                account->why.parts[i].text);
+    return all;
+}
+
+/* Adds a part about the policy, unless a reason states its fact already. */
+static void add_part(struct denial_account *account, const struct tally_why_part *part)
+{
+    if (is_built_in(part)) return;
+    if (account->policy.rules_count == 0) { /* no other reason describes the policy's rules */
+        denial_add(account, part->text, NULL);
+        return;
+    }
+    if (text_same(part->kind, WHY_PERMIT)) return;
+    if (text_same(part->kind, WHY_CLASS_APPLIES) && account->has_told_class) return;
+    denial_add(account, text_same(part->kind, WHY_LACK) ? part->detail : part->text, NULL);
 }
 
 /* Returns the failed rule whose general text the facts replace, or 0 if that is not certain. */
@@ -96,7 +90,7 @@ static uint16_t rule_of_facts(const struct denial_account *account, const char *
         RULE_RECIPE_OVER,   RULE_RECIPE_UNAPPROVED};
     uint16_t found = 0;
 
-    if (facts[0] == '\0' || text_begins(facts, "the emergency")) return 0;
+    if (facts[0] == '\0' || has_part(account, WHY_EMERGENCY)) return 0;
     for (size_t i = 0; i < COUNT(with_facts); i++) {
         if (!denial_fails(account, with_facts[i])) continue;
         if (found != 0) return 0;
@@ -256,10 +250,10 @@ static bool is_told_otherwise(const struct denial_account *account, uint16_t id)
 
 static void explain(struct denial_account *account)
 {
-    const struct sentences why = split_why(account);
-    const uint16_t replaced = rule_of_facts(account, why.items[0]);
+    const char *facts = built_in_facts(account);
+    const uint16_t replaced = rule_of_facts(account, facts);
 
-    if (replaced == 0) denial_add(account, why.items[0], NULL);
+    if (replaced == 0) denial_add(account, facts, NULL);
     for (size_t i = 0; i < account->outcome->failed_rules_count; i++) {
         const uint16_t id = account->outcome->failed_rules[i];
 
@@ -269,16 +263,16 @@ static void explain(struct denial_account *account)
         else if (id == RULE_NOT_APPROVED && is_environment_unknown(account))
             explain_builtin(account, RULE_ENVIRONMENT_ABSENT, NULL);
         else
-            explain_builtin(account, id, id == replaced ? why.items[0] : NULL);
+            explain_builtin(account, id, id == replaced ? facts : NULL);
     }
     if (is_policy_moot(account)) return;
     denial_explain_policy(account);
-    for (size_t i = 1; i < why.count; i++) add_remark(account, why.items[i]);
+    for (size_t i = 0; i < account->why.count; i++) add_part(account, &account->why.parts[i]);
 }
 
 /* ---- reading and printing ---- */
 
-static void read_request(struct denial_account *account)
+static void read_request(struct denial_account *account, const struct tally_hash *policy_digest)
 {
     const struct event *event = account->event;
     const struct tally_approvals_query query = {
@@ -292,10 +286,14 @@ static void read_request(struct denial_account *account)
         TALLY_OK)
         return;
     account->approvals = result;
-    for (size_t i = 0; i < result->approvals_count; i++)
+    for (size_t i = 0; i < result->approvals_count; i++) {
         if (memcmp(result->approvals[i].request, event->transition.request.bytes,
-                   TALLY_HASH_BYTES) == 0)
-            account->request = &result->approvals[i];
+                   TALLY_HASH_BYTES) != 0)
+            continue;
+        account->request = &result->approvals[i];
+        if (hash_equal(policy_digest, (const void *)result->policy_digest))
+            account->demand_facts = result->demand_facts[i];
+    }
 }
 
 static void read_policy(struct denial_account *account)
@@ -312,7 +310,7 @@ static void read_policy(struct denial_account *account)
         !found.is_any)
         return;
     account->policy = found.policy;
-    read_request(account);
+    read_request(account, &found.digest);
 }
 
 static void print_rules(struct output *output, const struct denial_account *account)
@@ -347,7 +345,7 @@ static struct denial_account account_of(struct tally_client *client,
         .region = region,
         .event = event,
         .outcome = denial->outcome,
-        .why = denial->why == NULL ? "" : denial->why,
+        .why = denial->why,
         .actor = text_last_segment(out_actor(event->actor)),
         .subject = event->subject,
         .is_overtaken = overtaken != NULL,
@@ -369,6 +367,7 @@ static struct denial_account account_of(struct tally_client *client,
     if (account.approvals != NULL) account.cluster.calls->free_result(account.approvals);
     account.approvals = NULL;
     account.request = NULL;
+    account.demand_facts = NULL;
     return account;
 }
 

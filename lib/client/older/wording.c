@@ -3,9 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
+#include "base/text/duration.h"
 #include "base/text/moment.h"
 #include "base/text/text.h"
+#include "formats/event/fact_kinds.h"
+#include "formats/event/miss_phrases.h"
 #include "governance/eligibility/cause.h"
+#include "governance/eligibility/notice.h"
 
 /* Returns what follows the last occurrence of a phrase, or NULL. Users' text, such as the name
  * of a metric, comes before the phrases that are searched for in this way. */
@@ -117,4 +122,230 @@ enum tally_err wording_read_causes(struct arena *arena, struct tally_answer *ans
                          check->why, &answer->cause);
     }
     return err;
+}
+
+/* ---- dry runs ---- */
+
+static bool has(const char *text, const char *phrase)
+{
+    return strstr(text, phrase) != NULL;
+}
+
+static const char *after_word(const char *text)
+{
+    return text + strcspn(text, " ");
+}
+
+static const char *after_number(const char *text)
+{
+    return text + strspn(text, "0123456789");
+}
+
+static bool is_request_change(const char *remark)
+{
+    static const char *const starts[] = {
+        "the event ends the open request of ",
+        "when the policy takes effect, it ends the open request of ",
+        "the event takes a vote from the open request of ",
+        "the event ends the finding that blocked the open request of ",
+        "the event will later block the open request of ",
+        "the event blocks the open request of ",
+        "after this event, the open request of "};
+
+    for (size_t i = 0; i < COUNT(starts); i++)
+        if (text_begins(remark, starts[i])) return true;
+    return false;
+}
+
+static struct tally_remark_facts facts_of_remark(const char *remark)
+{
+    struct tally_remark_facts facts = {.kind = REMARK_ADVICE, .subject = "", .environment = ""};
+
+    if (text_begins(remark, "the event changes ")) {
+        facts.kind = REMARK_CLAIM_CHANGE;
+    } else if (text_begins(after_word(remark), " is approved for ")) {
+        facts.kind = REMARK_APPROVAL_CHANGE;
+        facts.stops = has(remark, " it may not run there: ");
+    } else if (is_request_change(remark)) {
+        facts.kind = REMARK_REQUEST_CHANGE;
+        facts.stops = has(remark, " ends the open request of ");
+    } else if (text_begins(after_number(remark), " more change")) {
+        facts.kind = REMARK_UNLISTED_CHANGES;
+        facts.stops = true;
+    }
+    return facts;
+}
+
+/* The words that can follow the name of a policy's rule. */
+static const struct sequel {
+    const char *words, *kind;
+} sequels[] = {
+    {": ", WHY_LACK},
+    {" would permit it with ", WHY_PERMIT},
+    {" applies because ", WHY_CLASS_APPLIES},
+    {" does not apply because ", WHY_CLASS_EXCLUDES},
+};
+
+/* Returns NULL unless the text begins with a name and one of the sequels. */
+static const struct sequel *sequel_of(const char *text)
+{
+    const size_t name_size = strcspn(text, " :;");
+
+    for (size_t i = 0; i < COUNT(sequels) && name_size > 0; i++)
+        if (text_begins(text + name_size, sequels[i].words)) return &sequels[i];
+    return NULL;
+}
+
+static bool is_miss_part(const char *text)
+{
+    return text_begins(text, "if it is allowed");
+}
+
+/* A part can contain "; " itself, so it ends only where the beginning of another follows. */
+static size_t part_size(const char *text)
+{
+    for (const char *at = strstr(text, "; "); at != NULL; at = strstr(at + 2, "; "))
+        if (sequel_of(at + 2) != NULL || is_miss_part(at + 2)) return (size_t)(at - text);
+    return strlen(text);
+}
+
+static enum tally_err read_part(struct bytes words, struct arena *arena,
+                                struct tally_why_part *ret_part)
+{
+    const char *text = (const char *)arena_copy(arena, words).data;
+
+    if (text == NULL) return TALLY_E_NO_MEMORY;
+    const struct sequel *sequel = sequel_of(text);
+    struct tally_why_part part = {
+        .kind = WHY_BUILT_IN, .text = text, .detail = "", .rule_name = ""};
+
+    if (is_miss_part(text)) {
+        part.kind = WHY_MISS;
+    } else if (text_begins(text, "the emergency")) {
+        part.kind = WHY_EMERGENCY;
+    } else if (sequel != NULL) {
+        const size_t name_size = strcspn(text, " :;");
+
+        part.kind = sequel->kind;
+        part.detail = text + name_size + strlen(sequel->words);
+        part.rule_name = (const char *)arena_copy(arena, bytes_of(text, name_size)).data;
+    }
+    *ret_part = part;
+    return part.rule_name == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+static enum tally_err split_why(struct tally_ask_result *result, struct arena *arena)
+{
+    struct tally_why_part *parts = NULL;
+    size_t count = 0;
+
+    for (const char *at = result->why; *at != '\0' && count < WHY_PARTS_MAX;) {
+        const size_t size = part_size(at);
+        struct tally_why_part part;
+        enum tally_err err = read_part(bytes_of(at, size), arena, &part);
+
+        if (err == TALLY_OK) err = ARENA_APPEND(arena, parts, count, part);
+        if (err != TALLY_OK) return err;
+        at += size;
+        if (*at != '\0') at += strlen("; ");
+    }
+    result->why_parts = parts;
+    result->why_parts_count = count;
+    return TALLY_OK;
+}
+
+enum tally_err wording_read_dry_run(struct tally_ask_result *result, struct arena *arena)
+{
+    struct tally_remark_facts *facts =
+        arena_zalloc(arena, result->remarks_count, sizeof *facts);
+
+    if (facts == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < result->remarks_count; i++)
+        facts[i] = facts_of_remark(result->remarks[i]);
+    result->remark_facts = facts;
+
+    result->miss = MISS_KIND_NONE;
+    if (has(result->why, MISS_FAILS)) result->miss = MISS_KIND_FAILURE;
+    if (text_begins(result->why, "the ledger " MISS_BREACHES)) result->miss = MISS_KIND_BREACH;
+    result->miss_of_approval = result->outcome.allowed && has(result->why, MISS_OF_APPROVAL);
+    return result->outcome.allowed ? TALLY_OK : split_why(result, arena);
+}
+
+/* ---- requirements ---- */
+
+#define LIFETIME_START "the approval to expire after "
+
+static const char *kind_of_demand(const char *text)
+{
+    if (text_begins(text, "no finding against")) return DEMAND_FINDING;
+    if (text_same(text, "an answer that fits into a status proof")) return DEMAND_PROOF_SIZE;
+    if (text_begins(text, LIFETIME_START)) return DEMAND_VALID_FOR;
+    if (text_begins(after_number(text), " approval")) return DEMAND_APPROVALS;
+    if (text_begins(text, NOTICE_TIER)) return DEMAND_TIER;
+    if (text_begins(text, NOTICE_WARNING) && has(text, ": ")) return DEMAND_WARNING;
+    return DEMAND_OTHER;
+}
+
+/* Reads the "1 of 2 found" at the beginning of a shortfall. */
+static bool read_count(const char *lacks, struct tally_demand_facts *facts)
+{
+    const char *of = after_number(lacks);
+
+    if (of == lacks || !text_begins(of, " of ")) return false;
+    const char *needed = of + strlen(" of ");
+
+    if (!text_begins(after_number(needed), " found")) return false;
+    facts->found = (uint32_t)strtoul(lacks, NULL, 10);
+    facts->needed = (uint32_t)strtoul(needed, NULL, 10);
+    return true;
+}
+
+static void read_lack(const char *lacks, struct tally_demand_facts *facts)
+{
+    if (lacks[0] == '\0') return;
+    facts->by_class = has(lacks, "; it is required because ");
+    if (text_same(facts->kind, DEMAND_APPROVALS) && read_count(lacks, facts))
+        facts->lack = LACK_COUNT;
+    else if (text_begins(lacks, "there is no approval request"))
+        facts->lack = LACK_REQUEST;
+    else if (text_begins(lacks, "in suite "))
+        facts->lack = LACK_THRESHOLD;
+    else
+        facts->lack = LACK_OTHER;
+}
+
+static enum tally_err read_warning(const char *notice, struct arena *arena,
+                                   struct tally_demand_facts *facts)
+{
+    const char *start = notice + strlen(NOTICE_WARNING), *colon = strstr(start, ": ");
+    const char *type = arena_printf(arena, "%.*s", (int)(colon - start), start);
+    struct tally_cause *cause = arena_alloc(arena, sizeof *cause);
+
+    if (type == NULL || cause == NULL) return TALLY_E_NO_MEMORY;
+    facts->warning_text = colon + strlen(": ");
+    facts->warning = cause;
+    return read_cause(arena, type, facts->warning_text, cause);
+}
+
+enum tally_err wording_read_demand(const struct tally_demand *demand, struct arena *arena,
+                                   struct tally_demand_facts *ret_facts)
+{
+    struct tally_demand_facts facts = DEMAND_FACTS(kind_of_demand(demand->text));
+
+    read_lack(demand->lacks, &facts);
+    if (text_same(facts.kind, DEMAND_TIER)) facts.tier = demand->text + strlen(NOTICE_TIER);
+    if (text_same(facts.kind, DEMAND_WARNING) &&
+        read_warning(demand->text, arena, &facts) != TALLY_OK)
+        return TALLY_E_NO_MEMORY;
+    if (text_same(facts.kind, DEMAND_VALID_FOR) &&
+        !duration_parse(demand->text + strlen(LIFETIME_START), &facts.valid_for_ms))
+        facts.valid_for_ms = 0;
+    /* The text of a finding about an input begins with that input and a comma. */
+    const size_t first_size = strcspn(demand->lacks, " ,");
+
+    if (text_same(facts.kind, DEMAND_FINDING) && demand->lacks[first_size] == ',')
+        facts.subject = arena_printf(arena, "%.*s", (int)first_size, demand->lacks);
+    if (facts.subject == NULL) return TALLY_E_NO_MEMORY;
+    *ret_facts = facts;
+    return TALLY_OK;
 }

@@ -24,4 +24,16 @@ bool wording_is_withdrawal(enum tally_err code, const char *why);
 TALLY_NODISCARD enum tally_err wording_read_causes(struct arena *arena,
                                                    struct tally_answer *answer);
 
+/* ---- dry runs and requirements ---- */
+
+/* Set `miss`, `miss_of_approval`, `remark_facts` and `why_parts` from the sentences of a dry
+ * run, in the arena. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err wording_read_dry_run(struct tally_ask_result *result,
+                                                    struct arena *arena);
+/* Set the facts of a requirement from its sentences, in the arena. Their `rule` is 0. Errors:
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err wording_read_demand(const struct tally_demand *demand,
+                                                   struct arena *arena,
+                                                   struct tally_demand_facts *ret_facts);
+
 #endif

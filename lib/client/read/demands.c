@@ -5,17 +5,25 @@
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/fact_kinds.h"
 #include "governance/policy/policy_text.h"
 
-/* A node sends only the text of a clause. NULL: it is a finding, or has other words there. */
-static const struct policy_clause *clause_of(const struct policy *policy, const char *text)
+bool demands_is_clause(struct clause_name name, const struct policy *policy,
+                       const struct policy_rule *rule, uint32_t clause)
 {
     char own[POLICY_TEXT_SIZE];
 
+    if (name.rule != 0) return name.rule == rule->id && name.clause == clause;
+    return strcmp(name.text, policy_text_clause(policy, &rule->clauses[clause], own)) == 0;
+}
+
+/* Returns NULL for a built-in requirement, and for a clause that this policy lacks. */
+static const struct policy_clause *clause_of(const struct policy *policy,
+                                             struct clause_name name)
+{
     for (uint32_t i = 0; i < policy->rules_count; i++)
         for (uint32_t k = 0; k < policy->rules[i].clauses_count; k++)
-            if (strcmp(text, policy_text_clause(policy, &policy->rules[i].clauses[k], own)) ==
-                0)
+            if (demands_is_clause(name, policy, &policy->rules[i], k))
                 return &policy->rules[i].clauses[k];
     return NULL;
 }
@@ -36,27 +44,37 @@ static const char *command_for(const struct policy_clause *clause)
     }
 }
 
-static enum tally_err take(const struct tally_approval *item, const struct policy *policy,
-                           struct arena *arena, struct demands *demands)
+static enum tally_err take(const struct tally_approvals_result *result, size_t index,
+                           const struct history_policy *policy, struct arena *arena,
+                           struct demands *demands)
 {
+    const struct tally_approval *item = &result->approvals[index];
+    /* The number of a rule means something else in a policy that took effect in between. */
+    const bool is_same_policy =
+        hash_equal(&policy->digest, (const void *)result->policy_digest);
+
     demands->is_open = item->by[0] != '\0';
     demands->was_promoted = !hash_is_zero((const void *)item->transition);
     demands->votes_missing = item->votes_missing;
     demands->votes_missing_then = item->votes_missing_then;
     for (size_t i = 0; i < item->demands_count; i++) {
         const struct tally_demand *demand = &item->demands[i];
+        const struct tally_demand_facts *facts = &result->demand_facts[index][i];
+        const struct clause_name name = {facts->rule, facts->clause, demand->text};
 
         if (demand->lacks[0] == '\0') continue;
-        const struct policy_clause *clause = clause_of(policy, demand->text);
+        const struct policy_clause *clause =
+            is_same_policy ? clause_of(&policy->policy, name) : NULL;
         const struct unmet_demand unmet = {
             .text = arena_printf(arena, "%s: %s", demand->text, demand->lacks),
-            .by_votes = clause != NULL && clause->type == POLICY_CLAUSE_APPROVALS,
+            .by_votes = text_same(facts->kind, DEMAND_APPROVALS),
+            .by_request = text_same(facts->lack, LACK_REQUEST),
         };
 
         if (unmet.text == NULL) return TALLY_E_NO_MEMORY;
         if (ARENA_APPEND(arena, demands->unmet, demands->unmet_count, unmet) != TALLY_OK)
             return TALLY_E_NO_MEMORY;
-        if (clause == NULL && text_begins(demand->text, "no finding against"))
+        if (text_same(facts->kind, DEMAND_FINDING))
             demands->finding = arena_strdup(arena, demand->lacks);
         if (clause == NULL || demands->command != NULL || demands->evidence != NULL) continue;
         if (clause->type == POLICY_CLAUSE_EVIDENCE) demands->evidence = &clause->evidence;
@@ -79,7 +97,7 @@ enum tally_err demands_read(struct cluster cluster, const struct tally_approvals
     for (; i + 1 < result->approvals_count && result->approvals[i].stuck[0] != '\0'; i++)
         ret_demands->stuck = arena_strdup(arena, result->approvals[i].stuck);
     err = i < result->approvals_count
-              ? take(&result->approvals[i], &policy->policy, arena, ret_demands)
+              ? take(result, i, policy, arena, ret_demands)
               : fail(diag, TALLY_E_MALFORMED, "the node's response lacks the requirements");
     cluster.calls->free_result(result);
     return err;

@@ -8,6 +8,7 @@
 struct unmet_demand {
     const char *text; /* "REQUIREMENT: SHORTFALL" */
     bool by_votes;    /* votes can meet it */
+    bool by_request;  /* it is a wait, which a request would start */
 };
 
 /* The state of the open request, or else of a new one. */
@@ -31,5 +32,16 @@ TALLY_NODISCARD enum tally_err demands_read(struct cluster cluster,
                                             const struct history_policy *policy,
                                             struct arena *arena, struct demands *ret_demands,
                                             struct tally_diag *diag);
+
+/* How a node names a clause. An older node sends no numbers, so `rule` is 0, and the clause is
+ * the one that has the same text. */
+struct clause_name {
+    uint32_t rule, clause; /* as in struct tally_demand_facts */
+    const char *text;
+};
+/* Does the name stand for the clause with this index in a rule of the policy? The node must
+ * have used the same policy. */
+bool demands_is_clause(struct clause_name name, const struct policy *policy,
+                       const struct policy_rule *rule, uint32_t clause);
 
 #endif

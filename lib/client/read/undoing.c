@@ -5,13 +5,14 @@
 
 #include "base/count.h"
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "client/read/history.h"
 #include "client/read/rivals.h"
 #include "client/stops.h"
 #include "crypto/hash.h"
 #include "formats/event/draft.h"
+#include "formats/event/fact_kinds.h"
 #include "formats/event/json/event_json.h"
-#include "formats/event/miss_phrases.h"
 
 /* Returns the type, other than a correction, that can give the permission back although the
  * stop's lookups find nothing new to stop; or 0. */
@@ -134,7 +135,7 @@ static enum tally_err predict_miss(struct cluster cluster, const struct event *r
     if (err == TALLY_OK) err = cluster_foresee(cluster, event, false, &asked, diag);
     if (err != TALLY_OK) return err;
     const bool fails =
-        strstr(asked->why, MISS_FAILS) != NULL || strstr(asked->why, MISS_BREACHES) != NULL;
+        text_same(asked->miss, MISS_KIND_FAILURE) || text_same(asked->miss, MISS_KIND_BREACH);
 
     cluster.calls->free_result(asked);
     return fails ? TALLY_E_CONFLICT : TALLY_OK;

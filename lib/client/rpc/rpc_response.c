@@ -15,6 +15,7 @@
 #include "client/rpc/proto.h"
 #include "client/rpc/rpc.h"
 #include "crypto/pubkey.h"
+#include "formats/event/fact_kinds.h"
 #include "rpc.pb-c.h"
 
 /* ---- appends ---- */
@@ -436,10 +437,53 @@ static const char *ask_fault(const void *message)
 {
     const Tally__AskResponse *from = message;
 
-    return from->outcome != NULL ? NULL : "the response has no outcome";
+    if (from->outcome == NULL) return "the response has no outcome";
+    if (from->miss[0] != '\0' && from->n_remark_facts != from->n_remarks)
+        return "the response does not have facts for each remark";
+    return NULL;
 }
 
+#define REMARK Tally__RemarkFacts, struct tally_remark_facts
+static const struct binding_row remark_facts_rows[] = {
+    TEXT(REMARK, kind, kind),
+    FLAG(REMARK, stops, stops),
+    TEXT(REMARK, subject, subject),
+    TEXT(REMARK, environment, environment),
+};
+
+#define PART Tally__WhyPart, struct tally_why_part
+static const struct binding_row why_part_rows[] = {
+    TEXT(PART, kind, kind),           TEXT(PART, text, text), TEXT(PART, detail, detail),
+    TEXT(PART, rule_name, rule_name), U32(PART, rule, rule),  U32(PART, clause, clause),
+};
+
+/* The fields of an AskResponse that an older node lacks. */
 #define ASK Tally__AskResponse, struct tally_ask_result
+static const struct binding_row ask_facts_rows[] = {
+    TEXT(ASK, miss, miss),
+    FLAG(ASK, miss_of_approval, miss_of_approval),
+    NESTED_LIST(ASK, remark_facts, remark_facts, remarks_count, REMARK, remark_facts),
+    NESTED_LIST(ASK, why_parts, why_parts, why_parts_count, PART, why_part),
+};
+static const struct binding ask_facts = {&tally__ask_response__descriptor, ask_facts_rows,
+                                         COUNT(ask_facts_rows)};
+
+static bool fill_ask(const void *value, void *message, struct arena *arena)
+{
+    const struct tally_ask_result *from = value;
+
+    return from->miss == NULL || binding_fill(&ask_facts, from, message, arena);
+}
+
+static enum tally_err take_ask(const void *message, void *value,
+                               const struct binding_reader *reader)
+{
+    const Tally__AskResponse *from = message;
+
+    if (from->miss[0] == '\0') return wording_read_dry_run(value, reader->arena);
+    return binding_take(&ask_facts, from, value, reader);
+}
+
 static const struct binding_row ask_response_rows[] = {
     NESTED(ASK, outcome, outcome, OUTCOME, outcome),
     FLAG(ASK, slip, slip),
@@ -447,7 +491,7 @@ static const struct binding_row ask_response_rows[] = {
     NESTED_OR_NULL(ASK, effects, effects, EFFECTS, effects),
     TEXT_LIST(ASK, remarks, remarks, remarks_count),
     FLAG(ASK, changes_approved, changes_approved),
-    {BINDING_CUSTOM, .fault = ask_fault},
+    {BINDING_CUSTOM, .fault = ask_fault, .fill = fill_ask, .take = take_ask},
 };
 
 /* ---- approvals ---- */
@@ -465,6 +509,35 @@ static const struct binding_row demand_rows[] = {
     TEXT(DEMAND, text, text),
     TEXT(DEMAND, lacks, lacks),
 };
+
+static const char *demand_fault(const void *message)
+{
+    const Tally__Demand *from = message;
+
+    if (text_same(from->kind, DEMAND_WARNING) != (from->warning != NULL))
+        return "a requirement in the response must have a cause exactly if it is a warning";
+    return NULL;
+}
+
+/* The other fields of a Demand. The size of struct tally_demand is fixed by the ABI. */
+#define FACTS Tally__Demand, struct tally_demand_facts
+static const struct binding_row demand_facts_rows[] = {
+    TEXT(FACTS, kind, kind),
+    TEXT(FACTS, lack, lack),
+    U32(FACTS, rule, rule),
+    U32(FACTS, clause, clause),
+    U32(FACTS, found, found),
+    U32(FACTS, needed, needed),
+    FLAG(FACTS, by_class, by_class),
+    U64(FACTS, valid_for_ms, valid_for_ms),
+    TEXT(FACTS, subject, subject),
+    TEXT(FACTS, tier, tier),
+    NESTED_OR_NULL(FACTS, warning, warning, ORIGIN, cause),
+    TEXT(FACTS, warning_text, warning_text),
+    {BINDING_CUSTOM, .fault = demand_fault},
+};
+static const struct binding demand_facts = {&tally__demand__descriptor, demand_facts_rows,
+                                            COUNT(demand_facts_rows)};
 
 #define APPROVAL Tally__Approval, struct tally_approval
 static const struct binding_row approval_rows[] = {
@@ -560,6 +633,49 @@ static const struct binding_row version_result_rows[] = {
     FLAG(JUDGED, deciding, deciding),
 };
 
+static bool fill_demand_facts(const void *value, void *message, struct arena *arena)
+{
+    const struct tally_approvals_result *from = value;
+    Tally__ApprovalsResponse *to = message;
+
+    for (size_t i = 0; from->demand_facts != NULL && i < from->approvals_count; i++) {
+        Tally__Demand **demands = to->approvals[i]->demands;
+
+        for (size_t k = 0; k < from->approvals[i].demands_count; k++)
+            if (!binding_fill(&demand_facts, &from->demand_facts[i][k], demands[k], arena))
+                return false;
+    }
+    return true;
+}
+
+static enum tally_err take_demand_facts(const void *message, void *value,
+                                        const struct binding_reader *reader)
+{
+    const Tally__ApprovalsResponse *from = message;
+    struct tally_approvals_result *to = value;
+    const struct tally_demand_facts **lists =
+        arena_zalloc(reader->arena, from->n_approvals, sizeof(void *));
+    enum tally_err err = lists == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    for (size_t i = 0; i < from->n_approvals && err == TALLY_OK; i++) {
+        const struct tally_approval *approval = &to->approvals[i];
+        struct tally_demand_facts *facts =
+            arena_zalloc(reader->arena, approval->demands_count, sizeof *facts);
+
+        if (facts == NULL) return TALLY_E_NO_MEMORY;
+        for (size_t k = 0; k < approval->demands_count && err == TALLY_OK; k++) {
+            const Tally__Demand *sent = from->approvals[i]->demands[k];
+
+            err = sent->kind[0] == '\0'
+                      ? wording_read_demand(&approval->demands[k], reader->arena, &facts[k])
+                      : binding_take(&demand_facts, sent, &facts[k], reader);
+        }
+        lists[i] = facts;
+    }
+    to->demand_facts = lists;
+    return err;
+}
+
 static bool fill_approvals(const void *value, void *message, struct arena *arena)
 {
     const struct tally_approvals_result *from = value;
@@ -605,6 +721,7 @@ static const struct binding_row approvals_response_rows[] = {
     TEXT(APPROVALS, data_class, data_class),
     NESTED_LIST(APPROVALS, classes, classes, classes_count, INPUT_CLASS, input_class),
     {BINDING_CUSTOM, .fill = fill_approvals, .take = take_approvals},
+    {BINDING_CUSTOM, .fill = fill_demand_facts, .take = take_demand_facts},
 };
 
 /* ---- validity ---- */

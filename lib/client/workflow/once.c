@@ -14,8 +14,8 @@
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
 #include "formats/event/event_same.h"
+#include "formats/event/fact_kinds.h"
 #include "formats/event/feature.h"
-#include "formats/event/miss_phrases.h"
 
 bool once_is_offered(enum event_type type)
 {
@@ -116,8 +116,7 @@ static enum tally_err check_approved_limits(struct workflow_run *run)
     const enum tally_err err = try_repeated(run, &result);
 
     if (err != TALLY_OK) return find_checked(run, err);
-    if (result->outcome.allowed && strstr(result->why, MISS_OF_APPROVAL) != NULL)
-        run->repeated = NULL;
+    if (result->miss_of_approval) run->repeated = NULL;
     run->cluster.calls->free_result(result);
     return TALLY_OK;
 }
@@ -142,7 +141,7 @@ static enum tally_err check_retracted(struct workflow_run *run)
                             "record %llu has the same result, but it no longer counts; if you "
                             "ran the test again, omit --once",
                             (unsigned long long)run->repeated->index);
-    else if (strstr(result->why, MISS_FAILS) != NULL) /* not a mere warning */
+    else if (text_same(result->miss, MISS_KIND_FAILURE)) /* not a mere warning */
         run->repeated = NULL;
     run->cluster.calls->free_result(result);
     return err;

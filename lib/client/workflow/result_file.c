@@ -27,10 +27,10 @@
 #include "client/workflow/workflow.h"
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
+#include "formats/event/fact_kinds.h"
 #include "formats/event/feature.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
-#include "formats/event/miss_phrases.h"
 
 /* ---- the file ---------------------------------------------------------------------------- */
 
@@ -289,7 +289,7 @@ static enum prediction predict(struct report *copy)
     if (err != TALLY_OK) return PREDICTION_NONE;
     enum prediction prediction = PREDICTION_GOOD;
 
-    if (strstr(result->why, monitors ? MISS_BREACHES : MISS_FAILS) != NULL)
+    if (text_same(result->miss, monitors ? MISS_KIND_BREACH : MISS_KIND_FAILURE))
         prediction = PREDICTION_BAD;
     else if (monitors && !result->outcome.allowed)
         prediction = PREDICTION_NONE;

@@ -1,7 +1,7 @@
 /* miss_phrases - The words by which a dry run's `why` says that a result misses a threshold.
  *
- * They are part of the protocol, because the response has no field for this fact. Released
- * clients and lib/go search for them, so they must not change. */
+ * Released clients search for them, so they must not change. Other code reads the field `miss`
+ * of the response. */
 #ifndef EVENT_MISS_PHRASES_H
 #define EVENT_MISS_PHRASES_H
 

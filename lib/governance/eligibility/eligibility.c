@@ -797,30 +797,47 @@ enum tally_err eligibility_review(const struct entries *entries, const char *ver
     return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : err;
 }
 
-enum tally_err eligibility_obstacle(const struct entries *entries, const char *version,
-                                    uint64_t time_ms, const char **ret_text, bool *ret_final)
+enum tally_err eligibility_obstacle_find(const struct entries *entries, const char *version,
+                                         uint64_t time_ms, struct obstacle *ret_obstacle)
 {
     const uint32_t final = REASON(REVOKED) | REASON(INPUT_REVOKED);
     struct inquiry inquiry;
     struct verdict verdict;
-    uint32_t reasons;
     enum tally_err err = inquiry_open(entries, time_ms, &inquiry);
 
-    *ret_text = NULL;
-    *ret_final = false;
+    *ret_obstacle = (struct obstacle){.input = "", .suite = ""};
     if (err == TALLY_OK) err = verdict_find(&inquiry, version, text_bytes(""), &verdict);
     if (err != TALLY_OK) return err;
     if (!level_has(inquiry.governance.level, FEATURE_FINDING_AUTHORITY))
-        return bridge_obstacle(entries, &verdict.registration.root, ret_text, ret_final);
-    reasons = verdict.reasons & ~(REASON(RETIRED) | REASON(NOT_APPROVED));
-    *ret_final = (reasons & final) != 0;
-    if (*ret_final) reasons &= final;
-    if (reason_first(reasons) == REASON_EVALUATION_FAILED)
-        *ret_text = concern_denial_text(&inquiry, &verdict.concerns,
-                                        verdict.causes[REASON_EVALUATION_FAILED]);
-    else if (reasons != 0)
-        *ret_text = verdict_text(&inquiry, &verdict, reason_first(reasons));
+        return bridge_obstacle(entries, &verdict.registration.root, ret_obstacle);
+    uint32_t reasons = verdict.reasons & ~(REASON(RETIRED) | REASON(NOT_APPROVED));
+
+    if (reasons == 0) return TALLY_OK;
+    ret_obstacle->is_final = (reasons & final) != 0;
+    if (ret_obstacle->is_final) reasons &= final;
+    const enum reason reason = reason_first(reasons);
+    const struct concern *concern = verdict.causes[reason];
+
+    if (concern != NULL && concern->item != verdict.concerns.provenance.items)
+        ret_obstacle->input = concern->item->subject;
+    if (reason == REASON_EVALUATION_FAILED) {
+        ret_obstacle->text = concern_denial_text(&inquiry, &verdict.concerns, concern);
+        ret_obstacle->suite = concern->finding->label;
+    } else {
+        ret_obstacle->text = verdict_text(&inquiry, &verdict, reason);
+    }
     return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+enum tally_err eligibility_obstacle(const struct entries *entries, const char *version,
+                                    uint64_t time_ms, const char **ret_text, bool *ret_final)
+{
+    struct obstacle obstacle;
+    const enum tally_err err = eligibility_obstacle_find(entries, version, time_ms, &obstacle);
+
+    *ret_text = obstacle.text;
+    *ret_final = obstacle.is_final;
+    return err;
 }
 
 enum tally_err eligibility_contains(const struct entries *entries,

@@ -87,6 +87,17 @@ TALLY_NODISCARD enum tally_err eligibility_obstacle(const struct entries *entrie
                                                     const char *version, uint64_t time_ms,
                                                     const char **ret_text, bool *ret_final);
 
+/* The same finding with its facts, which live in the arena of the entries. */
+struct obstacle {
+    const char *text; /* NULL if there is none */
+    bool is_final;
+    const char *input; /* through which it reaches the version; "" if there is none */
+    const char *suite; /* of a failed result; otherwise "" */
+};
+TALLY_NODISCARD enum tally_err eligibility_obstacle_find(const struct entries *entries,
+                                                         const char *version, uint64_t time_ms,
+                                                         struct obstacle *ret_obstacle);
+
 /* Does the artifact with this root contain the weights with this digest? */
 TALLY_NODISCARD enum tally_err eligibility_contains(const struct entries *entries,
                                                     const struct tally_hash *root,

@@ -3,9 +3,9 @@
  *
  * Released programs fix the size of struct tally_approval, and their users should see the
  * notices too. A node therefore sends each notice as a struct tally_demand with an empty
- * `lacks` and a text that begins with one of these prefixes. Clients match the prefixes, so
- * they must not change. `tally pending` shows notices separately from the policy's
- * requirements. */
+ * `lacks` and a text that begins with one of these prefixes. Released clients match the
+ * prefixes, so they must not change; other code reads struct tally_demand_facts. `tally
+ * pending` shows notices separately from the policy's requirements. */
 #ifndef GOVERNANCE_ELIGIBILITY_NOTICE_H
 #define GOVERNANCE_ELIGIBILITY_NOTICE_H
 

@@ -196,21 +196,47 @@ static void put_age(struct text *text, uint64_t max_age_ms)
 
 /* ---- clauses --------------------------------------------------------------------------- */
 
-/* A client recognises this clause by its text (client/read/demands.c), also in the responses of
- * released nodes. Its wording must therefore not change. */
-static void put_approvals(struct text *text, const struct policy *policy,
+static void put_approvers(struct text *text, const struct policy *policy,
                           const struct policy_approvals *clause)
 {
-    text_put(text, "%u approval%s (signature meaning: ", clause->count,
-             clause->count == 1 ? "" : "s");
-    put_words(text, POLICY_WORD_MEANING, clause->meanings);
-    text_put(text, ") by %s with role ", clause->human_only ? "people" : "principals");
+    text_put(text, "by %s with role ", clause->human_only ? "people" : "principals");
     put_roles(text, policy, clause->roles);
     if (clause->distinct != POLICY_DISTINCT_PERSON)
         text_put(text, ", each from a different %s",
                  policy_word_text(POLICY_WORD_DISTINCT, clause->distinct));
     put_excluded(text, clause->exclude);
     put_age(text, clause->max_age_ms);
+}
+
+/* Released clients recognise this clause by its text, and so does client/older/wording.c in the
+ * responses of released nodes. Its wording must therefore not change. */
+static void put_approvals(struct text *text, const struct policy *policy,
+                          const struct policy_approvals *clause)
+{
+    text_put(text, "%u approval%s (signature meaning: ", clause->count,
+             clause->count == 1 ? "" : "s");
+    put_words(text, POLICY_WORD_MEANING, clause->meanings);
+    text_put(text, ") ");
+    put_approvers(text, policy, clause);
+}
+
+const char *policy_text_approvers(const struct policy *policy,
+                                  const struct policy_approvals *clause,
+                                  char to[POLICY_TEXT_SIZE])
+{
+    struct text text = text_begin(to, POLICY_TEXT_SIZE);
+
+    put_approvers(&text, policy, clause);
+    return to;
+}
+
+const char *policy_text_roles(const struct policy *policy, uint64_t roles,
+                              char to[POLICY_TEXT_SIZE])
+{
+    struct text text = text_begin(to, POLICY_TEXT_SIZE);
+
+    put_roles(&text, policy, roles);
+    return to;
 }
 
 static void put_thresholds(struct text *text, const struct thresholds *thresholds)
@@ -322,6 +348,39 @@ static void put_state(struct text *text, const struct policy_clause *clause)
         text_put(text,
                  "%sa version that names its sources ('tally register --merges=MODEL/VERSION')",
                  listed != 0 ? ", and " : "");
+}
+
+const char *policy_clause_kind(enum policy_clause_type type)
+{
+    switch (type) {
+    case POLICY_CLAUSE_ACTOR_ROLE:
+        return "actor_role";
+    case POLICY_CLAUSE_APPROVALS:
+        return "approvals";
+    case POLICY_CLAUSE_EVIDENCE:
+        return "evidence";
+    case POLICY_CLAUSE_BASE_OK:
+        return "base_ok";
+    case POLICY_CLAUSE_DATA_OK:
+        return "data_ok";
+    case POLICY_CLAUSE_FIELD:
+        return "field";
+    case POLICY_CLAUSE_DELAY:
+        return "delay";
+    case POLICY_CLAUSE_STATE:
+        return "state";
+    case POLICY_CLAUSE_OPEN:
+        return "open";
+    case POLICY_CLAUSE_VALID_FOR:
+        return "valid_for";
+    case POLICY_CLAUSE_LICENCES:
+        return "licences";
+    case POLICY_CLAUSE_MONITOR:
+        return "monitor";
+    case POLICY_CLAUSE_RECIPE:
+        return "recipe";
+    }
+    return "other";
 }
 
 const char *policy_text_clause(const struct policy *policy, const struct policy_clause *clause,
@@ -496,30 +555,71 @@ static bool fails_by_verdict(const struct policy_evidence_need *need,
 }
 
 /* Explain why this result fails the clause, or lacks a metric. */
+enum result_lack {
+    RESULT_LACK_INCONCLUSIVE,
+    RESULT_LACK_SAMPLES,
+    RESULT_LACK_VERDICT,
+    RESULT_LACK_WORSE,
+    RESULT_LACK_THRESHOLD,
+};
+
+/* `result` may be NULL. *ret_miss is the threshold of RESULT_LACK_THRESHOLD. */
+static enum result_lack result_lack_of(const struct policy_evidence_need *need,
+                                       const struct policy_view *view,
+                                       const struct policy_result *result,
+                                       struct threshold_miss *ret_miss)
+{
+    *ret_miss = (struct threshold_miss){.outcome = THRESHOLD_MET};
+    if (result == NULL) return RESULT_LACK_WORSE;
+    (void)policy_thresholds_judge(need, view, result, ret_miss);
+    if (policy_result_incomplete(result) && !view->inconclusive_fails &&
+        result->verdict < need->at_least)
+        return RESULT_LACK_INCONCLUSIVE;
+    if (result->too_few && need->thresholds.count == 0 &&
+        result->verdict != POLICY_VERDICT_FAILED)
+        return RESULT_LACK_SAMPLES;
+    if (result->measured && need->thresholds.count == 0) return RESULT_LACK_VERDICT;
+    return fails_by_verdict(need, result, ret_miss->outcome) ? RESULT_LACK_WORSE
+                                                             : RESULT_LACK_THRESHOLD;
+}
+
 static void put_result_lack(struct text *text, const struct policy_evidence_need *need,
                             const struct policy_view *view, const struct policy_result *result)
 {
-    struct threshold_miss miss = {.outcome = THRESHOLD_MET};
+    struct threshold_miss miss;
     char one[THRESHOLD_TEXT_SIZE];
 
-    if (result != NULL) (void)policy_thresholds_judge(need, view, result, &miss);
-    if (result != NULL && policy_result_incomplete(result) && !view->inconclusive_fails &&
-        result->verdict < need->at_least) {
+    switch (result_lack_of(need, view, result, &miss)) {
+    case RESULT_LACK_INCONCLUSIVE:
         text_put(text, "the newest result of suite %s is inconclusive", result->suite);
-    } else if (result != NULL && result->too_few && need->thresholds.count == 0 &&
-               result->verdict != POLICY_VERDICT_FAILED) {
+        break;
+    case RESULT_LACK_SAMPLES:
         text_put(text, "the newest result of suite %s has too few samples", result->suite);
-    } else if (result != NULL && result->measured && need->thresholds.count == 0) {
+        break;
+    case RESULT_LACK_VERDICT:
         text_put(text,
                  "the newest result of suite %s has no verdict, and this clause has no "
                  "thresholds; evaluate with --result",
                  result->suite);
-    } else if (result == NULL || fails_by_verdict(need, result, miss.outcome)) {
+        break;
+    case RESULT_LACK_WORSE:
         text_put(text, "the newest result is worse than the required verdict");
-    } else {
+        break;
+    case RESULT_LACK_THRESHOLD:
         text_put(text, "in suite %s, %s", result->suite, threshold_miss_text(&miss, one));
         put_threshold_advice(text, need, view, result, &miss);
+        break;
     }
+}
+
+bool policy_lack_is_threshold(const struct policy_clause *clause,
+                              const struct policy_view *view, const struct policy_miss *miss)
+{
+    struct threshold_miss threshold;
+
+    return miss->lack == POLICY_LACK_FAILURE &&
+           result_lack_of(&clause->evidence, view, miss->result, &threshold) ==
+               RESULT_LACK_THRESHOLD;
 }
 
 static void put_recipe_lack(struct text *text, const struct policy_view *view,

@@ -14,6 +14,19 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
 /* Explain why a clause does not hold: "1 of 2 found". Returns `to`. */
 const char *policy_text_lack(const struct policy_clause *clause, const struct policy_view *view,
                              const struct policy_miss *miss, char to[POLICY_TEXT_SIZE]);
+/* Does policy_text_lack() state only a threshold that a result does not meet? */
+bool policy_lack_is_threshold(const struct policy_clause *clause,
+                              const struct policy_view *view, const struct policy_miss *miss);
+/* The key of a clause in the policy language, such as "actor_role". The text is static. */
+const char *policy_clause_kind(enum policy_clause_type type);
+/* Name a set of roles: "author or deployer". Returns `to`. */
+const char *policy_text_roles(const struct policy *policy, uint64_t roles,
+                              char to[POLICY_TEXT_SIZE]);
+/* Say who can meet a clause: "by people with role approver, excluding any author". Returns
+ * `to`. */
+const char *policy_text_approvers(const struct policy *policy,
+                                  const struct policy_approvals *clause,
+                                  char to[POLICY_TEXT_SIZE]);
 /* Explain which data give the event its class, or how to state an unknown one, as a phrase that
  * can follow "because". It is "" if the rule names no class. Returns `to`. */
 const char *policy_text_class(const struct policy_rule *rule, const struct policy_view *view,

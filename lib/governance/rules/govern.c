@@ -256,6 +256,7 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
     facts->recheck = RECHECK_NONE;
     facts->recheck_text = "";
     facts->failure_text = NULL;
+    facts->failure_of_emergency = false;
     facts->recipe = NULL;
     facts->view.reviewed = (struct reviewed){.tier = 0};
     facts->withdraws = WITHDRAWS_VOTE;

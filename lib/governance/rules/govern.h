@@ -103,11 +103,12 @@ struct facts {
     struct tally_hash actor_key;   /* that signed with the meaning that the type requires */
     enum recheck recheck;          /* evaluation.recorded: by the thresholds that apply to it */
     const char *recheck_text;
-    bool recheck_by_policy;   /* those were the thresholds of the policy */
-    const char *failure_text; /* why the event fails, or an emergency is no help; or NULL */
-    struct result result;     /* that the event records */
-    const char *report_of;    /* the version for which its report was first recorded; or NULL */
-    uint32_t result_slot;     /* its number in its list */
+    bool recheck_by_policy;    /* those were the thresholds of the policy */
+    const char *failure_text;  /* why the event fails, or an emergency is no help; or NULL */
+    bool failure_of_emergency; /* that text is about an emergency */
+    struct result result;      /* that the event records */
+    const char *report_of; /* the version for which its report was first recorded; or NULL */
+    uint32_t result_slot;  /* its number in its list */
 
     struct registration registration; /* that the event creates */
     struct hashes data_files;         /* dataset.registered: the keys of the listed files */

@@ -372,6 +372,40 @@ struct tally_approvals_result {
     /* The classes of the data sets among its inputs. */
     const struct tally_input_class *classes;
     size_t classes_count;
+    /* demand_facts[i][k] has the facts of approvals[i].demands[k]. */
+    const struct tally_demand_facts *const *demand_facts;
+};
+
+/* What a remark of a dry run states. Read these fields, and never search the remark. */
+struct tally_remark_facts {
+    /* "advice" if the event may miss its purpose; treat an unknown kind in the same way. The
+     * others report a change: "claim_change" (of inputs, licences, tiers or data classes),
+     * "approval_change" (of the answer for an approved version), "request_change" (of an open
+     * request) and "unlisted_changes" (the number of changes without a remark). */
+    const char *kind;
+    /* The change ends or shortens a yes, or ends a request. Unlisted changes may do so. An
+     * older node does not report that a yes is shortened. */
+    bool stops;
+    /* The version or data set that changes, and the name of the environment of its approval or
+     * request. Each is "" if there is none, and from an older node. */
+    const char *subject, *environment;
+};
+
+/* One of the statements from which the `why` of a denial is joined. */
+struct tally_why_part {
+    /* "built_in" (the facts behind a built-in rule), "emergency" (why the named emergency does
+     * not help), "permit" (an unmet clause of a permit), "lack" (what an unmet clause lacks),
+     * "class_applies" or "class_excludes" (why a rule for a data class does or does not apply),
+     * or "miss" (the result would be a failure). A newer node may send other kinds. */
+    const char *kind;
+    /* The statement, as it appears in `why`. */
+    const char *text;
+    /* For a part about a rule of the policy, the end of `text`, which does not name the rule,
+     * and the rule's name. Otherwise both are "". */
+    const char *detail, *rule_name;
+    /* The number of that rule and, for "permit" and "lack", the index of the clause in it.
+     * `rule` is 0 if there is none, and from an older node. */
+    uint32_t rule, clause;
 };
 
 /* The result of a dry run with tally_client_ask(). */
@@ -392,6 +426,17 @@ struct tally_ask_result {
     size_t remarks_count;
     /* The event makes or retracts a claim that changes another, approved version. */
     bool changes_approved;
+    /* What a missed threshold makes of the event: "none", "failure" (a failed evaluation, also
+     * if the event is denied) or "breach" (of an allowed monitoring report). */
+    const char *miss;
+    /* The event is allowed, and misses a threshold of a current approval but none of the
+     * policy. */
+    bool miss_of_approval;
+    /* One entry for each of `remarks`, in the same order. */
+    const struct tally_remark_facts *remark_facts;
+    /* For a denial, the first 128 parts of `why`. */
+    const struct tally_why_part *why_parts;
+    size_t why_parts_count;
 };
 
 #ifdef __cplusplus

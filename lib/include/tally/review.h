@@ -1,4 +1,4 @@
-/* tally/review.h - The licences, training data and metrics in the result of
+/* tally/review.h - The licences, training data, metrics and requirements in the result of
  * tally_client_approvals(). Include tally/client.h, which includes this header. */
 #ifndef TALLY_REVIEW_H
 #define TALLY_REVIEW_H
@@ -100,6 +100,40 @@ struct tally_approval_metrics {
     const struct tally_metric *items; /* The thresholds, and then the other metrics. */
     size_t count;                     /* The number of items. */
     uint32_t omitted;                 /* At most this many more items did not fit. */
+};
+
+struct tally_cause;
+
+/* What a struct tally_demand states. Read these fields, and never search its texts. A text that
+ * does not apply is "". Treat an unknown kind or lack as "other". */
+struct tally_demand_facts {
+    /* The key of a clause in the policy language, such as "approvals" or "evidence"; one of the
+     * built-in requirements "finding" and "proof_size"; or one of the notices "tier" and
+     * "warning", which require nothing. From an older node, every clause but "approvals" and
+     * "valid_for" is "other". */
+    const char *kind;
+    /* The kind of the shortfall: "count" (too few approvals), "request" (a wait has not begun
+     * without a request), "threshold" (a result does not meet one) or "other". It is "" if the
+     * requirement is met. */
+    const char *lack;
+    /* For a clause, the number of its rule in the policy in force, and its index in that rule.
+     * `rule` is 0 for other kinds, and from an older node. */
+    uint32_t rule, clause;
+    /* With the lack "count", the approvals that count and those that the clause requires. */
+    uint32_t found, needed;
+    /* The text of the shortfall also says which data class makes the rule apply. */
+    bool by_class;
+    /* For "valid_for", the lifetime of the approval. */
+    uint64_t valid_for_ms;
+    /* For "finding", the input through which it reaches the version, if there is one. */
+    const char *subject;
+    /* For "tier", the risk tier that selects the requirements: "low", "medium" or "high". */
+    const char *tier;
+    /* For "warning", its cause (tally/eligibility.h), whose kind is the type of the warning;
+     * otherwise NULL. */
+    const struct tally_cause *warning;
+    /* For "warning", its description. */
+    const char *warning_text;
 };
 
 #ifdef __cplusplus

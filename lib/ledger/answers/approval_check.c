@@ -10,8 +10,10 @@
 
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "formats/event/fact_kinds.h"
 #include "formats/event/feature.h"
 #include "governance/authority/person.h"
+#include "governance/eligibility/cause.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/notice.h"
 #include "governance/policy/policy_text.h"
@@ -223,31 +225,46 @@ static enum tally_err recheck_voters(struct approval_check *checker, const char 
 
 /* ---- unmet requirements ---- */
 
-/* Describe why the clause is not met. Returns "" if it is met, or if it depends only on fields
- * of the future event. */
-static const char *lacks(struct approval_check *checker, uint32_t rule, uint32_t clause,
-                         char text[POLICY_TEXT_SIZE])
+/* Returns NULL if the clause is met, or if it depends only on fields of the future event. */
+static const struct policy_miss *miss_of(const struct policy_misses *misses, uint32_t rule,
+                                         uint32_t clause)
 {
-    const struct policy_misses *misses = checker->misses;
-    const struct policy *policy = &checker->govern.policy.policy;
-
     for (uint32_t i = 0; i < misses->count; i++) {
         const struct policy_miss *miss = &misses->items[i];
 
-        if (miss->rule != rule || miss->clause != clause || miss->lack == POLICY_LACK_FIELD ||
-            miss->lack == POLICY_LACK_FIELD_NONE)
-            continue;
-        const struct policy_view *view = &checker->facts->view.view;
-        struct text joined = text_begin(text, POLICY_TEXT_SIZE);
-        char part[POLICY_TEXT_SIZE];
-
-        text_put(&joined, "%s",
-                 policy_text_lack(&policy->rules[rule].clauses[clause], view, miss, part));
-        if (policy_text_class(&policy->rules[rule], view, part)[0] != '\0')
-            text_put(&joined, "; it is required because %s", part);
-        return text;
+        if (miss->rule == rule && miss->clause == clause && miss->lack != POLICY_LACK_FIELD &&
+            miss->lack != POLICY_LACK_FIELD_NONE)
+            return miss;
     }
-    return "";
+    return NULL;
+}
+
+/* Set the facts of a shortfall, and describe it. Returns `text`. */
+static const char *state_lack(const struct approval_check *checker,
+                              const struct policy_miss *miss, struct tally_demand_facts *facts,
+                              char text[POLICY_TEXT_SIZE])
+{
+    const struct policy_rule *rule = &checker->govern.policy.policy.rules[miss->rule];
+    const struct policy_clause *clause = &rule->clauses[miss->clause];
+    const struct policy_view *view = &checker->facts->view.view;
+    struct text joined = text_begin(text, POLICY_TEXT_SIZE);
+    char part[POLICY_TEXT_SIZE];
+
+    if (miss->lack == POLICY_LACK_APPROVALS) {
+        facts->lack = LACK_COUNT;
+        facts->found = (uint32_t)miss->have;
+        facts->needed = (uint32_t)miss->need;
+    } else if (miss->lack == POLICY_LACK_REQUEST) {
+        facts->lack = LACK_REQUEST;
+    } else {
+        facts->lack =
+            policy_lack_is_threshold(clause, view, miss) ? LACK_THRESHOLD : LACK_OTHER;
+    }
+    facts->by_class = rule->match.classes != 0;
+    text_put(&joined, "%s", policy_text_lack(clause, view, miss, part));
+    if (facts->by_class)
+        text_put(&joined, "; it is required because %s", policy_text_class(rule, view, part));
+    return text;
 }
 
 /* Return true if the approval counts for some approvals clause. Otherwise *ret_clause is the
@@ -280,20 +297,69 @@ static bool counts_for_a_clause(const struct approval_check *checker,
     return false;
 }
 
-/* Append a demand with copies of both texts. */
+/* Append a demand with copies of both texts. The texts of `facts` are not copied. */
 static enum tally_err add_demand(struct approval_check *checker,
-                                 struct tally_approval *approval, const char *text,
+                                 struct tally_approval *approval,
+                                 struct tally_demand_facts facts, const char *text,
                                  const char *lack)
 {
     struct arena *arena = checker->govern.entries.arena;
     struct tally_demand *demands = (struct tally_demand *)approval->demands;
     const struct tally_demand demand = {arena_strdup(arena, text), arena_strdup(arena, lack)};
+    size_t facts_count = approval->demands_count;
 
     if (demand.text == NULL || demand.lacks == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = ARENA_APPEND(arena, demands, approval->demands_count, demand);
+    enum tally_err err = ARENA_APPEND(arena, checker->demand_facts, facts_count, facts);
 
+    if (err == TALLY_OK) err = ARENA_APPEND(arena, demands, approval->demands_count, demand);
     approval->demands = demands;
     return err;
+}
+
+/* The ledger's built-in requirements are listed only while they are not met. */
+static enum tally_err put_built_in(struct approval_check *checker,
+                                   struct tally_approval *approval)
+{
+    struct tally_demand_facts finding = DEMAND_FACTS(DEMAND_FINDING);
+    struct tally_demand_facts proof_size = DEMAND_FACTS(DEMAND_PROOF_SIZE);
+    struct obstacle obstacle;
+    enum tally_err err = eligibility_obstacle_find(&checker->govern.entries, approval->version,
+                                                   checker->govern.time_ms, &obstacle);
+
+    finding.lack = proof_size.lack = LACK_OTHER;
+    finding.subject = obstacle.input;
+    if (obstacle.text == NULL)
+        obstacle.text = checker->facts->failure_text; /* only under its clauses */
+    if (err == TALLY_OK && obstacle.text != NULL)
+        err = add_demand(checker, approval, finding,
+                         "no finding against its weights or inputs, under any name",
+                         obstacle.text);
+    if (err == TALLY_OK && checker->facts->facts.stage.answer_cost > ANSWER_BUDGET)
+        err =
+            add_demand(checker, approval, proof_size, "an answer that fits into a status proof",
+                       rule_info(RULE_ANSWER_LIMIT)->text);
+    return err;
+}
+
+static enum tally_err put_clause(struct approval_check *checker,
+                                 struct tally_approval *approval, uint32_t rule_index,
+                                 uint32_t clause_index)
+{
+    const struct policy *policy = &checker->govern.policy.policy;
+    const struct policy_rule *rule = &policy->rules[rule_index];
+    const struct policy_clause *clause = &rule->clauses[clause_index];
+    const struct policy_miss *miss = miss_of(checker->misses, rule_index, clause_index);
+    struct tally_demand_facts facts = DEMAND_FACTS(policy_clause_kind(clause->type));
+    char text[POLICY_TEXT_SIZE], lack[POLICY_TEXT_SIZE];
+    const char *lacks = miss == NULL ? "" : state_lack(checker, miss, &facts, lack);
+
+    facts.rule = rule->id;
+    facts.clause = clause_index;
+    if (clause->type == POLICY_CLAUSE_VALID_FOR) facts.valid_for_ms = clause->valid_for_ms;
+    if (clause->type == POLICY_CLAUSE_APPROVALS)
+        approval->votes_needed += clause->approvals.count;
+    return add_demand(checker, approval, facts, policy_text_clause(policy, clause, text),
+                      lacks);
 }
 
 static enum tally_err put_demands(struct approval_check *checker,
@@ -301,33 +367,15 @@ static enum tally_err put_demands(struct approval_check *checker,
 {
     const struct policy *policy = &checker->govern.policy.policy;
     const struct policy_view *view = &checker->facts->view.view;
-    const char *obstacle = NULL;
-    char text[POLICY_TEXT_SIZE], lack[POLICY_TEXT_SIZE];
-    bool final = false;
-    enum tally_err err = eligibility_obstacle(&checker->govern.entries, approval->version,
-                                              checker->govern.time_ms, &obstacle, &final);
+    enum tally_err err = put_built_in(checker, approval);
 
-    if (obstacle == NULL) obstacle = checker->facts->failure_text; /* only under its clauses */
-    /* The ledger's built-in requirement is listed only while it is not met. */
-    if (err == TALLY_OK && obstacle != NULL)
-        err = add_demand(checker, approval,
-                         "no finding against its weights or inputs, under any name", obstacle);
-    if (err == TALLY_OK && checker->facts->facts.stage.answer_cost > ANSWER_BUDGET)
-        err = add_demand(checker, approval, "an answer that fits into a status proof",
-                         rule_info(RULE_ANSWER_LIMIT)->text);
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         const struct policy_rule *rule = &policy->rules[i];
 
         if (rule->effect != POLICY_EFFECT_REQUIRE || !policy_matches(policy, rule, view))
             continue;
-        for (uint32_t k = 0; k < rule->clauses_count && err == TALLY_OK; k++) {
-            const struct policy_clause *clause = &rule->clauses[k];
-
-            err = add_demand(checker, approval, policy_text_clause(policy, clause, text),
-                             lacks(checker, i, k, lack));
-            if (clause->type == POLICY_CLAUSE_APPROVALS)
-                approval->votes_needed += clause->approvals.count;
-        }
+        for (uint32_t k = 0; k < rule->clauses_count && err == TALLY_OK; k++)
+            err = put_clause(checker, approval, i, k);
     }
     return err;
 }
@@ -391,6 +439,7 @@ enum tally_err approval_check_try(struct approval_check *checker,
     bool voted = false;
     enum tally_err err = gather_facts(checker, approval);
 
+    checker->demand_facts = NULL;
     if (err == TALLY_OK && checker->govern.policy.version == 0)
         approval->waits = may_approve(checker, approval);
     if (err != TALLY_OK || checker->facts->facts.governed.policy == NULL ||
@@ -464,41 +513,61 @@ enum tally_err approval_check_lapse(const struct approval_check *checker,
     return *ret_text == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
+enum { NOTICE_SIZE = 1024 };
+
+static enum tally_err add_tier(struct approval_check *checker, struct tally_approval *approval,
+                               enum policy_tier tier)
+{
+    struct tally_demand_facts facts = DEMAND_FACTS(DEMAND_TIER);
+    char notice[NOTICE_SIZE];
+
+    facts.tier = policy_word_text(POLICY_WORD_TIER, tier);
+    (void)snprintf(notice, sizeof notice, NOTICE_TIER "%s", facts.tier);
+    return add_demand(checker, approval, facts, notice, "");
+}
+
+/* The text must live as long as the arena of the checker's entries. */
+static enum tally_err add_warning(struct approval_check *checker,
+                                  struct tally_approval *approval, struct tally_cause cause,
+                                  const char *text)
+{
+    struct arena *arena = checker->govern.entries.arena;
+    struct tally_demand_facts facts = DEMAND_FACTS(DEMAND_WARNING);
+    struct tally_cause *copy = arena_alloc(arena, sizeof *copy);
+    char notice[NOTICE_SIZE];
+
+    if (copy == NULL || cause_copy(arena, cause, copy) != TALLY_OK) return TALLY_E_NO_MEMORY;
+    facts.warning = copy;
+    facts.warning_text = text;
+    (void)snprintf(notice, sizeof notice, NOTICE_WARNING "%s: %s", cause.kind, text);
+    return add_demand(checker, approval, facts, notice, "");
+}
+
 enum tally_err approval_check_add_notices(struct approval_check *checker,
                                           struct tally_approval *approval)
 {
     const struct decide_governed *governed = &checker->facts->facts.governed;
     const enum policy_tier tier = checker->facts->view.view.tier;
     const struct tally_warning *warnings = NULL;
+    const struct tally_cause *causes = NULL;
     const char *lapse = NULL;
     struct cautions cautions = {.count = 0};
-    char text[1024];
     size_t count = 0;
-    enum tally_err err = eligibility_review(&checker->govern.entries, approval->version,
-                                            text_bytes(approval->environment),
-                                            checker->govern.time_ms, &warnings, NULL, &count);
+    enum tally_err err = eligibility_review(
+        &checker->govern.entries, approval->version, text_bytes(approval->environment),
+        checker->govern.time_ms, &warnings, &causes, &count);
 
     if (err == TALLY_OK) err = approval_check_lapse(checker, approval, &lapse);
-    if (err == TALLY_OK && governed->policy != NULL && !governed->too_many && tier != 0) {
-        (void)snprintf(text, sizeof text, NOTICE_TIER "%s",
-                       policy_word_text(POLICY_WORD_TIER, tier));
-        err = add_demand(checker, approval, text, "");
-    }
-    if (err == TALLY_OK && lapse != NULL) {
-        (void)snprintf(text, sizeof text, NOTICE_WARNING "coming_policy: %s", lapse);
-        err = add_demand(checker, approval, text, "");
-    }
-    for (size_t i = 0; i < count && err == TALLY_OK; i++) {
-        (void)snprintf(text, sizeof text, NOTICE_WARNING "%s: %s", warnings[i].type,
-                       warnings[i].text);
-        err = add_demand(checker, approval, text, "");
-    }
+    if (err == TALLY_OK && governed->policy != NULL && !governed->too_many && tier != 0)
+        err = add_tier(checker, approval, tier);
+    if (err == TALLY_OK && lapse != NULL)
+        err = add_warning(checker, approval, cause_of_kind("coming_policy"), lapse);
+    for (size_t i = 0; i < count && err == TALLY_OK; i++)
+        err = add_warning(checker, approval, causes[i], warnings[i].text);
     if (err == TALLY_OK)
         err = cautions_find(&checker->govern.entries, checker->facts, &cautions);
-    for (uint32_t i = 0; i < cautions.count && err == TALLY_OK; i++) {
-        (void)snprintf(text, sizeof text, NOTICE_WARNING "%s: %s", cautions.items[i].type,
-                       cautions.items[i].text);
-        err = add_demand(checker, approval, text, "");
-    }
+    for (uint32_t i = 0; i < cautions.count && err == TALLY_OK; i++)
+        err = add_warning(checker, approval, cause_of_kind(cautions.items[i].type),
+                          cautions.items[i].text);
     return err;
 }

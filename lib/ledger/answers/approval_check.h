@@ -17,6 +17,9 @@ struct approval_check {
     struct tally_hash digest; /* of that policy; zeros: none is in force */
     struct facts *facts;
     struct policy_misses *misses;
+    /* One for each demand of the approval that was tried last. A later try leaves the array
+     * alone, and makes a new one. */
+    struct tally_demand_facts *demand_facts;
     const char *person;         /* principal/<id> of the requester, or NULL */
     struct principal principal; /* the requester; zeros if not registered */
 };

@@ -35,7 +35,8 @@ struct asking {
     struct approval_check checker;
     struct arena *scratch; /* of one leaf */
     struct tally_approval rows[PAGE + 1];
-    struct tally_approval_metrics metrics[PAGE + 1]; /* of each row */
+    struct tally_approval_metrics metrics[PAGE + 1];         /* of each row */
+    const struct tally_demand_facts *demand_facts[PAGE + 1]; /* of each row */
     size_t count;
     struct judged_results judged; /* of the row that was added last */
 };
@@ -85,6 +86,8 @@ static enum tally_err add_row(struct asking *asking, const char *version,
         err = approval_check_try(&asking->checker, row, votes);
     if (err == TALLY_OK && row->stuck[0] == '\0')
         err = approval_check_add_notices(&asking->checker, row);
+    asking->demand_facts[asking->count] =
+        row->demands_count == 0 ? NULL : asking->checker.demand_facts;
     if (err == TALLY_OK) err = put_metrics(asking, row);
     if (err == TALLY_OK) asking->count++;
     return err;
@@ -462,6 +465,7 @@ enum tally_err ledger_approvals_replayed(
                                                    : add_all(asking, &result);
     result.approvals = asking->rows;
     result.metrics = asking->metrics;
+    result.demand_facts = asking->demand_facts;
     result.approvals_count = asking->count;
     result.size = applied.size;
     memcpy(result.policy_digest, asking->checker.digest.bytes, sizeof result.policy_digest);

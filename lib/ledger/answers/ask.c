@@ -7,6 +7,7 @@
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/fact_kinds.h"
 #include "formats/event/miss_phrases.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_monitor.h"
@@ -18,7 +19,55 @@
 #include "ledger/remarks/remarks.h"
 #include "ledger/storage/entries.h"
 
-enum { TRIES = 8 };
+enum { TRIES = 8, WHY_SIZE = 2048 };
+
+/* ---- why an event is denied ---- */
+
+/* The parts of `why`, and the text that is joined from them. */
+struct why {
+    struct arena *arena;
+    struct tally_why_part *parts;
+    size_t parts_count;
+    struct text text;
+    bool out_of_memory;
+};
+
+static void add_part(struct why *why, struct tally_why_part part)
+{
+    if (part.text == NULL || part.detail == NULL || part.rule_name == NULL) {
+        why->out_of_memory = true;
+        return;
+    }
+    text_put(&why->text, "%s%s", why->parts_count == 0 ? "" : "; ", part.text);
+    if (why->parts_count < WHY_PARTS_MAX &&
+        ARENA_APPEND(why->arena, why->parts, why->parts_count, part) != TALLY_OK)
+        why->out_of_memory = true;
+}
+
+/* Add a part that is about no rule of the policy, unless `text` is NULL. */
+static void add_fact(struct why *why, const char *kind, const char *text)
+{
+    if (text == NULL) return;
+    add_part(why, (struct tally_why_part){
+                      .kind = kind, .text = text, .detail = "", .rule_name = ""});
+}
+
+/* `link` comes between the rule's name and the detail. Released clients search for it, so it
+ * must not change. */
+static void add_of_rule(struct why *why, const char *kind, const struct policy_rule *rule,
+                        uint32_t clause, const char *link, const char *detail)
+{
+    const struct tally_why_part part = {
+        .kind = kind,
+        .text = arena_printf(why->arena, "%s%s%s", rule->name, link, detail),
+        .detail = arena_strdup(why->arena, detail),
+        .rule_name = arena_strdup(why->arena, rule->name),
+        .rule = rule->id,
+        .clause = clause,
+    };
+
+    add_part(why, part);
+}
 
 /* Does the miss have a cause that the text of its clause does not tell? */
 static bool has_cause(const struct policy_clause *clause, const struct policy_view *view,
@@ -38,7 +87,7 @@ static bool has_cause(const struct policy_clause *clause, const struct policy_vi
 }
 
 /* Name the data for whose class a failed rule applies, or a needed PERMIT does not. */
-static void put_classes(struct text *text, const struct decide_governed *governed,
+static void add_classes(struct why *why, const struct decide_governed *governed,
                         const struct policy_decision *decision)
 {
     const struct policy *policy = governed->policy;
@@ -50,8 +99,8 @@ static void put_classes(struct text *text, const struct decide_governed *governe
         const struct policy_rule *rule = policy_rule_of(policy, decision->failed[i]);
 
         if (rule != NULL && rule->effect != POLICY_EFFECT_PERMIT && rule->match.classes != 0)
-            text_put(text, "%s%s applies because %s", text->at == 0 ? "" : "; ", rule->name,
-                     policy_text_class(rule, view, cause));
+            add_of_rule(why, WHY_CLASS_APPLIES, rule, 0, " applies because ",
+                        policy_text_class(rule, view, cause));
     }
     for (uint32_t i = 0; decision->permitted_by == 0 && i < policy->rules_count; i++) {
         const struct policy_rule *rule = &policy->rules[i];
@@ -60,80 +109,95 @@ static void put_classes(struct text *text, const struct decide_governed *governe
         for_any_class.match.classes = 0;
         if (rule->effect == POLICY_EFFECT_PERMIT && !policy_matches(policy, rule, view) &&
             policy_matches(policy, &for_any_class, view))
-            text_put(text, "%s%s does not apply because %s", text->at == 0 ? "" : "; ",
-                     rule->name, policy_text_class(rule, view, cause));
+            add_of_rule(why, WHY_CLASS_EXCLUDES, rule, 0, " does not apply because ",
+                        policy_text_class(rule, view, cause));
     }
 }
 
-/* Name the metrics, test data and licences that are refused, and what a permitting rule lacks.
- * Returns false if out of memory. */
-static bool put_causes(struct text *text, const char *joined,
-                       const struct decide_governed *governed, struct arena *arena)
+/* Name the metrics, test data and licences that are refused, and what a permitting rule
+ * lacks. */
+static void add_causes(struct why *why, const struct decide_governed *governed)
 {
-    struct policy_misses *misses = arena_alloc(arena, sizeof *misses);
+    struct policy_misses *misses = arena_alloc(why->arena, sizeof *misses);
     struct policy_decision decision;
     char lack[POLICY_TEXT_SIZE];
 
-    if (misses == NULL) return false;
+    if (misses == NULL) {
+        why->out_of_memory = true;
+        return;
+    }
     policy_decide(governed->policy, governed->view, &decision, misses);
     for (uint32_t i = 0; i < misses->count; i++) {
         const struct policy_miss *miss = &misses->items[i];
         const struct policy_rule *rule = &governed->policy->rules[miss->rule];
         const struct policy_clause *clause = &rule->clauses[miss->clause];
 
-        if (rule->effect == POLICY_EFFECT_PERMIT) /* the console reads this (sign/offer.js) */
-            text_put(text, "%s%s would permit it with %s", joined[0] == '\0' ? "" : "; ",
-                     rule->name, policy_text_clause(governed->policy, clause, lack));
+        if (rule->effect == POLICY_EFFECT_PERMIT)
+            add_of_rule(why, WHY_PERMIT, rule, miss->clause, " would permit it with ",
+                        policy_text_clause(governed->policy, clause, lack));
         if (has_cause(clause, governed->view, miss))
-            text_put(text, "%s%s: %s", joined[0] == '\0' ? "" : "; ", rule->name,
-                     policy_text_lack(clause, governed->view, miss, lack));
+            add_of_rule(why, WHY_LACK, rule, miss->clause, ": ",
+                        policy_text_lack(clause, governed->view, miss, lack));
     }
-    put_classes(text, governed, &decision);
-    return true;
+    add_classes(why, governed, &decision);
 }
 
-/* Join the causes that the failed rules report. Returns NULL if out of memory. */
-static const char *why_of(const struct facts *all, const struct decide_verdict *verdict,
-                          struct arena *arena)
-{
-    char joined[2048];
-    struct text text = text_begin(joined, sizeof joined);
-    const struct decide_facts *facts = &all->facts;
-
-    if (all->failure_text != NULL) text_put(&text, "%s", all->failure_text);
-    for (uint32_t i = 0; i < verdict->failed_count; i++) {
-        const char *fault = recipes_fault(&facts->recipe, verdict->failed[i]);
-
-        if (fault != NULL) text_put(&text, "%s%s", joined[0] == '\0' ? "" : "; ", fault);
-    }
-    if (verdict->failed_count > 0 &&
-        verdict->failed[verdict->failed_count - 1] >= RULES_OF_POLICY &&
-        facts->governed.policy != NULL && facts->governed.view != NULL &&
-        !put_causes(&text, joined, &facts->governed, arena))
-        return NULL;
-    /* A client may ask before it has added the other signers. */
-    if (all->recheck == RECHECK_MISSED)
-        text_put(&text, "%sif it is allowed, this result counts " MISS_FAILS,
-                 joined[0] == '\0' ? "" : "; ");
-    return arena_strdup(arena, joined);
-}
-
-/* Tell whether a threshold makes an allowed event a failure or a breach. Returns "" if none
- * does, and NULL if out of memory. */
-static const char *overruling_of(const struct event *event, const struct facts *facts,
-                                 struct arena *arena)
+/* Set result->why and its parts to the causes that the failed rules report. */
+static enum tally_err explain_denial(struct store *store, const struct govern *govern,
+                                     const struct event *event, const struct facts *facts,
+                                     struct ledger_event_result *result)
 {
     const struct decide_governed *governed = &facts->facts.governed;
-    char joined[2048], missed[THRESHOLD_TEXT_SIZE];
+    const size_t count = result->failed_rules_count;
+    const char *inputs = NULL;
+    char joined[WHY_SIZE];
+    struct why why = {.arena = govern->entries.arena,
+                      .text = text_begin(joined, sizeof joined)};
+    const enum tally_err err =
+        remarks_name_inputs(store, govern, event, facts, result, &inputs);
+
+    if (err != TALLY_OK) return err;
+    add_fact(&why, WHY_BUILT_IN, inputs);
+    add_fact(&why, facts->failure_of_emergency ? WHY_EMERGENCY : WHY_BUILT_IN,
+             facts->failure_text);
+    for (size_t i = 0; i < count; i++)
+        add_fact(&why, WHY_BUILT_IN,
+                 recipes_fault(&facts->facts.recipe, result->failed_rules[i]));
+    if (count > 0 && result->failed_rules[count - 1] >= RULES_OF_POLICY &&
+        governed->policy != NULL && governed->view != NULL)
+        add_causes(&why, governed);
+    /* A client may ask before it has added the other signers. */
+    if (facts->recheck == RECHECK_MISSED) {
+        result->miss = MISS_KIND_FAILURE;
+        add_fact(&why, WHY_MISS, "if it is allowed, this result counts " MISS_FAILS);
+    }
+    result->why = arena_strdup(why.arena, joined);
+    result->why_parts = why.parts;
+    result->why_parts_count = why.parts_count;
+    return why.out_of_memory || result->why == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* ---- the decision ---- */
+
+/* Set result->miss and result->why if a threshold makes an allowed event a failure or a breach.
+ * A report that was recorded before sets only `why`. */
+static enum tally_err explain_allowed(const struct event *event, const struct facts *facts,
+                                      struct arena *arena, struct ledger_event_result *result)
+{
+    const struct decide_governed *governed = &facts->facts.governed;
+    char joined[WHY_SIZE], missed[THRESHOLD_TEXT_SIZE];
     struct text text = text_begin(joined, sizeof joined);
     struct threshold_miss miss;
 
-    if (event->type == EVENT_EVALUATION_RECORDED && facts->recheck == RECHECK_MISSED)
+    if (event->type == EVENT_EVALUATION_RECORDED && facts->recheck == RECHECK_MISSED) {
+        result->miss = MISS_KIND_FAILURE;
+        result->miss_of_approval = !facts->recheck_by_policy;
         text_put(&text, "this result %s, so the ledger counts it " MISS_FAILS ": %s",
-                 facts->recheck_by_policy ? "misses a threshold of the policy"
-                                          : MISS_OF_APPROVAL,
+                 result->miss_of_approval ? MISS_OF_APPROVAL
+                                          : "misses a threshold of the policy",
                  facts->recheck_text);
-    else if (event->type == EVENT_EVALUATION_RECORDED && !hash_is_zero(&facts->result.reuses))
+    } else if (event->type == EVENT_EVALUATION_RECORDED &&
+               !hash_is_zero(&facts->result.reuses)) {
         text_put(&text,
                  "this report was already recorded for %s, which behaves differently, so the "
                  "result gives a warning%s",
@@ -141,15 +205,17 @@ static const char *overruling_of(const struct event *event, const struct facts *
                  facts->result.may_coincide
                      ? "; to avoid that, add the version or the time to the file"
                      : " and does not count for a recipe");
-    else if (event->type == EVENT_MONITORING_REPORTED && governed->policy != NULL &&
-             policy_monitor(governed->policy, governed->view, &miss) == POLICY_REPORT_BREACH)
-        text_put(&text, "the ledger counts this report as %s %s breach: %s",
+    } else if (event->type == EVENT_MONITORING_REPORTED && governed->policy != NULL &&
+               policy_monitor(governed->policy, governed->view, &miss) ==
+                   POLICY_REPORT_BREACH) {
+        result->miss = MISS_KIND_BREACH;
+        text_put(&text, "the ledger " MISS_BREACHES " %s %s breach: %s",
                  event->monitoring.kind == POLICY_MONITORING_AVAILABILITY ? "an" : "a",
                  policy_word_text(POLICY_WORD_MONITORING, event->monitoring.kind),
                  threshold_miss_text(&miss, missed));
-    else
-        return "";
-    return arena_strdup(arena, joined);
+    }
+    result->why = arena_strdup(arena, joined);
+    return result->why == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 static enum tally_err decide_now(struct store *store, struct govern *govern,
@@ -176,13 +242,12 @@ static enum tally_err decide_now(struct store *store, struct govern *govern,
                                            .allowed = verdict->allowed,
                                            .failed_rules = verdict->failed,
                                            .failed_rules_count = verdict->failed_count,
-                                           .policy_version = govern->policy.version};
-    result->why = verdict->allowed ? overruling_of(batch->events, facts, arena)
-                                   : why_of(facts, verdict, arena);
-    if (result->why == NULL) return TALLY_E_NO_MEMORY;
-    err = precondition_failure_alone(&facts->facts, verdict, arena, ret_precondition_failure);
+                                           .policy_version = govern->policy.version,
+                                           .miss = MISS_KIND_NONE};
+    err = verdict->allowed ? explain_allowed(batch->events, facts, arena, result)
+                           : explain_denial(store, govern, batch->events, facts, result);
     if (err != TALLY_OK) return err;
-    return remarks_name_inputs(store, govern, batch->events, facts, result);
+    return precondition_failure_alone(&facts->facts, verdict, arena, ret_precondition_failure);
 }
 
 enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time_ms,

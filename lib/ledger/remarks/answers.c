@@ -274,10 +274,9 @@ static enum tally_err tell_refused(struct remarks *remarks, const char *version,
 static enum tally_err find_failure(const struct remarks *remarks, const char **ret_hint)
 {
     const struct event *event = remarks->event;
-    const char *suite = event->judged.suite == NULL ? "" : event->judged.suite,
-               *obstacle = NULL;
+    const char *suite = event->judged.suite == NULL ? "" : event->judged.suite;
     struct findings findings = {.count = 0};
-    bool final;
+    struct obstacle obstacle;
 
     *ret_hint = NULL;
     enum tally_err err =
@@ -299,9 +298,9 @@ static enum tally_err find_failure(const struct remarks *remarks, const char **r
     }
     if (err != TALLY_OK || *ret_hint != NULL || suite[0] == '\0') return err;
     /* The failure may be that of a source version. */
-    err = eligibility_obstacle(&remarks->before, event->subject, remarks->govern->time_ms,
-                               &obstacle, &final);
-    if (err == TALLY_OK && obstacle != NULL && strstr(obstacle, suite) != NULL) *ret_hint = "";
+    err = eligibility_obstacle_find(&remarks->before, event->subject, remarks->govern->time_ms,
+                                    &obstacle);
+    if (err == TALLY_OK && strcmp(obstacle.suite, suite) == 0) *ret_hint = "";
     return err;
 }
 

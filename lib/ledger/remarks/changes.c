@@ -42,16 +42,28 @@ static bool is_listed(struct search *search, bool stops)
     return listed;
 }
 
+/* The facts of a change to the stage that is being examined. */
+static struct tally_remark_facts change_of(const struct search *search, const char *kind,
+                                           bool stops)
+{
+    return (struct tally_remark_facts){.kind = kind,
+                                       .stops = stops,
+                                       .subject = search->version,
+                                       .environment = search->environment};
+}
+
 /* ---- approved versions ---- */
 
 static void tell_approved(struct search *search, bool stops, const char *what, const char *why)
 {
     const bool later = search->pairs.time_ms != search->pairs.overlay->time_ms;
+    const struct tally_remark_facts facts = change_of(search, REMARK_APPROVAL_CHANGE, stops);
 
     if (is_listed(search, stops))
-        remarks_add(search->remarks, "%s is approved for %s, and %s it %s%s", search->version,
-                    search->environment,
-                    later ? "when the policy takes effect" : "after this event", what, why);
+        remarks_add_change(search->remarks, &facts, "%s is approved for %s, and %s it %s%s",
+                           search->version, search->environment,
+                           later ? "when the policy takes effect" : "after this event", what,
+                           why);
 }
 
 /* A new policy or risk assessment gives a warning another index, even if its cause stays. */
@@ -165,22 +177,27 @@ static enum tally_err find_prospect(const struct search *search, struct approval
 
 static void tell_request(struct search *search, const char *what, const char *why)
 {
+    const struct tally_remark_facts facts = change_of(search, REMARK_REQUEST_CHANGE, false);
+
     if (is_listed(search, false))
-        remarks_add(search->remarks, "the event %s the open request of %s for %s: %s", what,
-                    search->version, search->environment, why);
+        remarks_add_change(search->remarks, &facts,
+                           "the event %s the open request of %s for %s: %s", what,
+                           search->version, search->environment, why);
 }
 
 static void tell_ended(struct search *search, const struct tally_approval *row, const char *why)
 {
     const bool by_policy = search->remarks->event->type == EVENT_POLICY_PUBLISHED;
+    const struct tally_remark_facts facts = change_of(search, REMARK_REQUEST_CHANGE, true);
     char voters[VOTERS_TEXT_SIZE];
     struct text text = text_begin(voters, sizeof voters);
 
     for (size_t i = 0; i < row->votes_count; i++)
         text_put(&text, "%s%s", i == 0 ? " by " : ", ", row->votes[i].by);
     if (is_listed(search, false))
-        remarks_add(
-            search->remarks, "%s ends the open request of %s for %s, with its %zu vote%s%s; %s",
+        remarks_add_change(
+            search->remarks, &facts,
+            "%s ends the open request of %s for %s, with its %zu vote%s%s; %s",
             by_policy ? "when the policy takes effect, it" : "the event", row->version,
             row->environment, row->votes_count, row->votes_count == 1 ? "" : "s", voters,
             by_policy ? "promote the version before that, or request again afterwards" : why);
@@ -198,6 +215,7 @@ static bool is_unmet(const struct tally_approval *row, const char *demand)
 static void tell_setbacks(struct search *search, const struct tally_approval *before,
                           const struct tally_approval *after)
 {
+    const struct tally_remark_facts facts = change_of(search, REMARK_REQUEST_CHANGE, false);
     const uint32_t changes = search->changes;
 
     for (size_t i = 0; i < after->votes_count && i < before->votes_count; i++)
@@ -209,9 +227,10 @@ static void tell_setbacks(struct search *search, const struct tally_approval *be
 
         if (demand->lacks[0] != '\0' && !is_unmet(before, demand->text) &&
             is_listed(search, false))
-            remarks_add(search->remarks,
-                        "after this event, the open request of %s for %s lacks %s: %s",
-                        search->version, search->environment, demand->text, demand->lacks);
+            remarks_add_change(search->remarks, &facts,
+                               "after this event, the open request of %s for %s lacks %s: %s",
+                               search->version, search->environment, demand->text,
+                               demand->lacks);
     }
 }
 
@@ -332,6 +351,7 @@ static bool is_local(enum event_type type)
 
 static enum tally_err scan_all(struct search *search)
 {
+    const struct tally_remark_facts unlisted = {.kind = REMARK_UNLISTED_CHANGES, .stops = true};
     struct remarks *remarks = search->remarks;
     const char *subject = remarks->event->subject;
     enum tally_err err = TALLY_OK;
@@ -342,12 +362,13 @@ static enum tally_err scan_all(struct search *search)
     if (err == TALLY_OK && !is_local(remarks->event->type))
         err = scan_stages(search, text_bytes("model/"), false);
     if (search->unlisted > 0)
-        remarks_add(remarks,
-                    "%u more change%s for approved or requested versions %s not listed; %u of "
-                    "all %u %s a yes",
-                    search->unlisted, search->unlisted == 1 ? "" : "s",
-                    search->unlisted == 1 ? "is" : "are", search->stops, search->changes,
-                    search->stops == 1 ? "ends or shortens" : "end or shorten");
+        remarks_add_change(
+            remarks, &unlisted,
+            "%u more change%s for approved or requested versions %s not listed; %u of "
+            "all %u %s a yes",
+            search->unlisted, search->unlisted == 1 ? "" : "s",
+            search->unlisted == 1 ? "is" : "are", search->stops, search->changes,
+            search->stops == 1 ? "ends or shortens" : "end or shorten");
     if (search->expired)
         remarks_add(remarks, "the event may change more, because the node had no time to "
                              "examine every approved or requested version");

@@ -136,10 +136,12 @@ static void tell_changes(struct claim_search *search, const struct side *before,
     if (changes.text.at == 0) return;
     if (changes.unlisted > 0) text_put(&changes.text, "; and %u more", changes.unlisted);
     search->remarks->changes_approved |= is_approved;
+    const struct tally_remark_facts facts = {.kind = REMARK_CLAIM_CHANGE,
+                                             .subject = before->provenance.items[0].subject};
+
     if (search->changed++ < VERSIONS_LISTED)
-        remarks_add(search->remarks, "the event changes %s%s: %s",
-                    before->provenance.items[0].subject,
-                    is_approved ? ", which is approved" : "", line);
+        remarks_add_change(search->remarks, &facts, "the event changes %s%s: %s", facts.subject,
+                           is_approved ? ", which is approved" : "", line);
 }
 
 enum tally_err claim_search_compare(struct claim_search *search, const char *version,
@@ -284,6 +286,7 @@ static bool visit_registration(void *context, struct bytes key, struct bytes val
 
 enum tally_err claim_search_end(struct claim_search *search)
 {
+    const struct tally_remark_facts summary = {.kind = REMARK_CLAIM_CHANGE};
     struct remarks *remarks = search->remarks;
     const bool retracts = event_retracts_registration(remarks->event);
     bool has_classes = false;
@@ -297,8 +300,9 @@ enum tally_err claim_search_end(struct claim_search *search)
     if (err == TALLY_OK) err = search->err;
     if (err != TALLY_OK) return err;
     if (search->changed > VERSIONS_LISTED)
-        remarks_add(remarks, "the event changes %u versions, of which only %d are listed",
-                    search->changed, VERSIONS_LISTED);
+        remarks_add_change(remarks, &summary,
+                           "the event changes %u versions, of which only %d are listed",
+                           search->changed, VERSIONS_LISTED);
     if (search->expired)
         remarks_add(
             remarks,
@@ -307,7 +311,8 @@ enum tally_err claim_search_end(struct claim_search *search)
             "that use the content of %s",
             remarks->event->subject);
     else if (retracts && search->changed == 0 && search->lowered == 0)
-        remarks_add(remarks, "the event changes no input, licence or risk tier of another "
-                             "version, and no data class");
+        remarks_add_change(remarks, &summary,
+                           "the event changes no input, licence or risk tier of another "
+                           "version, and no data class");
     return TALLY_OK;
 }

@@ -257,6 +257,7 @@ enum tally_err remarks_of_training_class(struct remarks *remarks)
 
 enum tally_err remarks_of_lost_class(struct claim_search *search, const char *data_set)
 {
+    const struct tally_remark_facts facts = {.kind = REMARK_CLAIM_CHANGE, .subject = data_set};
     struct remarks *remarks = search->remarks;
     struct entries stored = remarks->before;
     struct overlay_view view = {.overlay = search->overlay, .stored = &stored};
@@ -277,8 +278,9 @@ enum tally_err remarks_of_lost_class(struct claim_search *search, const char *da
     if (err != TALLY_OK || !remarks_class_falls(&before.classes.value, &after.classes.value))
         return err;
     if (search->lowered++ < SUBJECTS_EXAMINED)
-        remarks_add(remarks, "the event changes %s: its data class goes from %s to %s",
-                    data_set, word_of(&before.classes.value), word_of(&after.classes.value));
+        remarks_add_change(remarks, &facts,
+                           "the event changes %s: its data class goes from %s to %s", data_set,
+                           word_of(&before.classes.value), word_of(&after.classes.value));
     else if (search->lowered == SUBJECTS_EXAMINED + 1)
         remarks_add(remarks, "the event lowers the class of further data sets");
     return TALLY_OK;

@@ -518,7 +518,8 @@ static enum tally_err put_unknown(const struct remarks *remarks,
 
 enum tally_err remarks_name_inputs(struct store *store, const struct govern *govern,
                                    const struct event *event, const struct facts *facts,
-                                   struct ledger_event_result *result)
+                                   const struct ledger_event_result *result,
+                                   const char **ret_text)
 {
     const struct remarks remarks = {.store = store,
                                     .govern = govern,
@@ -536,32 +537,64 @@ enum tally_err remarks_name_inputs(struct store *store, const struct govern *gov
         err = put_unknown(&remarks, &event->derived_from, &text);
         if (err == TALLY_OK) err = put_unknown(&remarks, &event->shares_files_with, &text);
     }
+    *ret_text = NULL;
     if (err != TALLY_OK || text.at == 0) return err;
-    if (result->why[0] != '\0') text_put(&text, "; %s", result->why);
-    result->why = arena_strdup(govern->entries.arena, joined);
-    return result->why == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    *ret_text = arena_strdup(govern->entries.arena, joined);
+    return *ret_text == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 /* ---- collecting ---- */
 
 enum { REMARK_SIZE = 960, TRIES = 8 };
 
-void remarks_add(struct remarks *remarks, const char *format, ...)
+/* Returns a copy that lives as long as the result. NULL becomes "". */
+static const char *keep(struct remarks *remarks, const char *text)
 {
-    char text[REMARK_SIZE];
-    va_list arguments;
-
-    if (remarks->count++ >= REMARKS_MAX) return;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
-    struct bytes whole = text_bytes(text);
+    struct bytes whole = text_bytes(text == NULL ? "" : text);
 
     while (!bytes_utf8(whole.data, whole.size)) whole.size--; /* a character was cut */
     const char *copy = (const char *)arena_copy(remarks->govern->entries.arena, whole).data;
 
-    remarks->items[remarks->count - 1] = copy;
     if (copy == NULL) remarks->out_of_memory = true;
+    return copy;
+}
+
+__attribute__((format(printf, 3, 0))) static void
+add_remark(struct remarks *remarks, const struct tally_remark_facts *facts, const char *format,
+           va_list arguments)
+{
+    const uint32_t index = remarks->count++;
+    char text[REMARK_SIZE];
+
+    if (index >= REMARKS_MAX) return;
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    remarks->items[index] = keep(remarks, text);
+    remarks->item_facts[index] = (struct tally_remark_facts){
+        .kind = facts->kind,
+        .stops = facts->stops,
+        .subject = keep(remarks, facts->subject),
+        .environment = keep(remarks, facts->environment),
+    };
+}
+
+void remarks_add(struct remarks *remarks, const char *format, ...)
+{
+    const struct tally_remark_facts facts = {.kind = REMARK_ADVICE};
+    va_list arguments;
+
+    va_start(arguments, format);
+    add_remark(remarks, &facts, format, arguments);
+    va_end(arguments);
+}
+
+void remarks_add_change(struct remarks *remarks, const struct tally_remark_facts *facts,
+                        const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    add_remark(remarks, facts, format, arguments);
+    va_end(arguments);
 }
 
 enum tally_err remarks_scan(const struct remarks *remarks, char tag, struct bytes prefix,
@@ -730,6 +763,7 @@ enum tally_err remarks_find(struct store *store, const struct ledger_effects_opt
     }
     if (remarks->out_of_memory) return TALLY_E_NO_MEMORY;
     result->remarks = remarks->items;
+    result->remark_facts = remarks->item_facts;
     result->remarks_count = remarks->count;
     result->changes_approved = remarks->changes_approved;
     return TALLY_OK;

@@ -8,14 +8,17 @@
 #ifndef REMARKS_REMARKS_H
 #define REMARKS_REMARKS_H
 
+#include <tally/client.h>
+
 #include "base/text/text.h"
+#include "formats/event/fact_kinds.h"
 #include "governance/rules/govern.h"
 #include "ledger/effects/overlay.h"
 #include "ledger/ledger.h"
 #include "store/store.h"
 
-/* Set result->remarks, in govern's arena. `govern` reads the stored state, and `facts` are
- * those by which it allowed the batch's event. `options` may be NULL. Errors:
+/* Set result->remarks and their facts, in govern's arena. `govern` reads the stored state, and
+ * `facts` are those by which it allowed the batch's event. `options` may be NULL. Errors:
  * TALLY_E_NO_MEMORY; any other becomes a remark. */
 TALLY_NODISCARD enum tally_err remarks_find(struct store *store,
                                             const struct ledger_effects_options *options,
@@ -24,12 +27,11 @@ TALLY_NODISCARD enum tally_err remarks_find(struct store *store,
                                             const struct facts *facts,
                                             struct ledger_event_result *result);
 
-/* Start result->why with the inputs for which its failed rules deny the event, if any. */
-TALLY_NODISCARD enum tally_err remarks_name_inputs(struct store *store,
-                                                   const struct govern *govern,
-                                                   const struct event *event,
-                                                   const struct facts *facts,
-                                                   struct ledger_event_result *result);
+/* Name the inputs for which the result's failed rules deny the event, in govern's arena.
+ * *ret_text is NULL if there are none. */
+TALLY_NODISCARD enum tally_err remarks_name_inputs(
+    struct store *store, const struct govern *govern, const struct event *event,
+    const struct facts *facts, const struct ledger_event_result *result, const char **ret_text);
 
 /* ---- shared by the files of this folder ---- */
 
@@ -48,12 +50,18 @@ struct remarks {
     struct entries after;  /* with the event */
     uint32_t count;        /* of all remarks, including those that did not fit */
     const char *items[REMARKS_MAX];
+    struct tally_remark_facts item_facts[REMARKS_MAX];
     bool changes_approved; /* as in struct tally_ask_result */
     bool out_of_memory;
 };
 
+/* Add a remark of the kind REMARK_ADVICE. */
 void remarks_add(struct remarks *remarks, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Add a remark that reports a change. The subject and the environment are copied, and may be
+ * NULL. */
+void remarks_add_change(struct remarks *remarks, const struct tally_remark_facts *facts,
+                        const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* Visit the stored entries whose keys are `tag` followed by `prefix`. */
 TALLY_NODISCARD enum tally_err remarks_scan(const struct remarks *remarks, char tag,
                                             struct bytes prefix, store_visit *visit,

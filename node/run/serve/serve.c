@@ -19,6 +19,7 @@
 #include "base/trap.h"
 #include "client/barrier.h"
 #include "crypto/hash.h"
+#include "formats/event/fact_kinds.h"
 #include "governance/state/subject.h"
 #include "ledger/read/search.h"
 #include "program/allocated.h"
@@ -558,6 +559,11 @@ static enum tally_err find_decision(void *context)
     response->ask.remarks = result.remarks;
     response->ask.remarks_count = result.remarks_count;
     response->ask.changes_approved = result.changes_approved;
+    response->ask.miss = result.miss != NULL ? result.miss : MISS_KIND_NONE;
+    response->ask.miss_of_approval = result.miss_of_approval;
+    response->ask.remark_facts = result.remark_facts;
+    response->ask.why_parts = result.why_parts;
+    response->ask.why_parts_count = result.why_parts_count;
     return TALLY_OK;
 }
 

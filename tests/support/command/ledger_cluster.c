@@ -4,6 +4,7 @@
 
 #include "auditor/log/cluster.h"
 #include "base/assert.h"
+#include "formats/event/fact_kinds.h"
 #include "formats/event/level.h"
 #include "formats/record/batch.h"
 #include "formats/record/validity.h"
@@ -322,6 +323,11 @@ static enum tally_err ask(struct tally_client *client, const uint8_t *event, siz
     result->remarks = said.remarks;
     result->remarks_count = said.remarks_count;
     result->changes_approved = said.changes_approved;
+    result->miss = said.miss == NULL ? MISS_KIND_NONE : said.miss;
+    result->miss_of_approval = said.miss_of_approval;
+    result->remark_facts = said.remark_facts;
+    result->why_parts = said.why_parts;
+    result->why_parts_count = said.why_parts_count;
     result->outcome =
         result_of(&said, said.outcome == LEDGER_REPEATED, TALLY_ACK_COMMITTED)->outcomes[0];
     *ret_result = result;

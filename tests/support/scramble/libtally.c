@@ -109,7 +109,7 @@ enum tally_err __wrap_eligibility_obstacle(const struct entries *entries, const 
 
 /* The string fields of proto/rpc.proto that hold sentences. */
 static const char sentence_fields[] =
-    "lacks lost message note remarks stuck text trouble warning why ";
+    "detail lacks lost message note remarks stuck text trouble warning warning_text why ";
 
 /* NOLINTNEXTLINE(misc-no-recursion): no message of the schema contains itself */
 static void scramble_message(struct arena *arena, const ProtobufCMessage *message)

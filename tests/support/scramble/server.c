@@ -102,6 +102,7 @@ enum tally_err __wrap_ledger_approvals_replayed(
         for (size_t k = 0; k < approval->demands_count; k++) {
             scramble_in(arena, &approval->demands[k].text);
             scramble_in(arena, &approval->demands[k].lacks);
+            scramble_in(arena, &ret_result->demand_facts[i][k].warning_text);
         }
     }
     for (size_t i = 0; i < ret_result->judged_count; i++)

@@ -2,6 +2,7 @@
  * gets a suggestion; and a key's owner can be found. Method: commands against a ledger in
  * memory. */
 #include <check.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/text/text.h"
@@ -200,6 +201,45 @@ START_TEST(whoami_follows_keys_and_roles)
 }
 END_TEST
 
+/* The JSON, without its spaces and line breaks, must contain the fragment. Single quotes in the
+ * fragment stand for double ones. */
+static void json_has(const char *fragment)
+{
+    char *compact = strdup(cli_run_out);
+    size_t size = 0;
+
+    ck_assert_ptr_nonnull(compact);
+    for (const char *at = cli_run_out; *at != '\0'; at++)
+        if (*at != ' ' && *at != '\n') compact[size++] = *at == '"' ? '\'' : *at;
+    compact[size] = '\0';
+    ck_assert_msg(strstr(compact, fragment) != NULL, "no %s in %.3000s", fragment, compact);
+    free(compact);
+}
+
+START_TEST(a_dry_run_marks_the_unmet_clauses_of_a_permit)
+{
+    govern();
+    cli_as("author", TALLY_E_DENIED, "retire m/1 --cause=age --dry-run --json");
+    json_has("'effect':'permit','clauses':[{'kind':'actor_role','roles':['approver'],'unmet':"
+             "true}]");
+    json_has("'clauses':[{'kind':'actor_role','roles':['author']},{'kind':'approvals','unmet':"
+             "true}]");
+    json_has("'miss':'none','miss_of_approval':false");
+}
+END_TEST
+
+START_TEST(requirements_and_remarks_have_facts)
+{
+    govern();
+    ck_assert_int_eq(cli_run("pending --cluster=u --version=m/1 --json"), 0);
+    json_has("'policy_facts':[{'kind':'approvals','lack':'count','found':0,'needed':1},{'kind':"
+             "'evidence'}]");
+    cli_as("approver", 0, "retire m/1 --cause=age --dry-run --json");
+    json_has("'remark_facts':[{'kind':'request_change','stops':true,'subject':'model/m/version/"
+             "1','environment':'production'}]");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli denials");
@@ -211,6 +251,8 @@ int main(void)
     tcase_add_test(all, a_missing_signer_is_named);
     tcase_add_test(all, a_mistyped_environment);
     tcase_add_test(all, whoami_follows_keys_and_roles);
+    tcase_add_test(all, a_dry_run_marks_the_unmet_clauses_of_a_permit);
+    tcase_add_test(all, requirements_and_remarks_have_facts);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

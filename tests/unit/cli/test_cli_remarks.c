@@ -230,7 +230,8 @@ static enum tally_err without_time(struct tally_client *client, const uint8_t *e
                                    size_t size, const struct tally_ask_result **ret_result,
                                    struct tally_diag *diag)
 {
-    static struct tally_ask_result result = {.outcome.allowed = true, .why = ""};
+    static struct tally_ask_result result = {
+        .outcome.allowed = true, .why = "", .miss = "none"};
     struct ledger_run *run = &ledger_cluster.run;
     struct ledger_event_result said = {0};
 
@@ -241,6 +242,7 @@ static enum tally_err without_time(struct tally_client *client, const uint8_t *e
                                           run->fixture.arena, &said, &result.slip, diag);
 
     result.remarks = said.remarks;
+    result.remark_facts = said.remark_facts;
     result.remarks_count = said.remarks_count;
     *ret_result = &result;
     return err;

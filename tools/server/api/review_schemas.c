@@ -246,6 +246,8 @@ SCHEMA(concern, "Concern", "Something that an approver must not overlook.",
               "The number of inputs, files, decisions or questions that it stands for.",
               MAYBE));
 
+SCHEMA(demand_facts, "RequirementFacts", "What a requirement states.", DEMAND_FACT_FIELDS);
+
 SCHEMA(request, "ApprovalRequest", "A request for approval.",
        HASH("request", "The hash of the request's event."),
        TEXT("version", "The subject of the version."),
@@ -259,6 +261,7 @@ SCHEMA(request, "ApprovalRequest", "A request for approval.",
        TEXT("policy_asks", "The requirements of the policy.", .list = true, MAYBE),
        TEXT("policy_lacks", "For each requirement, the unmet part or an empty string.",
             .list = true, MAYBE),
+       LIST("policy_facts", &demand_facts, "The facts of each requirement.", MAYBE),
        LIST("warnings", &check_warning_schema, "The warnings for approvers.", MAYBE),
        LIST("concerns", &concern,
             "Everything that an approver must not overlook, including `warnings`.", MAYBE),

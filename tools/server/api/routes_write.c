@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "auditor/status/denial.h"
+#include "auditor/status/facts_json.h"
 #include "base/text/base64.h"
 #include "client/read/units.h"
 #include "client/workflow/once.h"
@@ -68,8 +69,8 @@ static enum tally_err refuse_unsent(struct call *call, enum tally_err err,
 
 static json_t *failed_rules(const struct write_draft *draft)
 {
-    return member_words_rules(denial_json(draft->call->client, draft->call->arena,
-                                          &draft->event, &draft->dry_run->outcome));
+    return member_words_rules(denial_json_of_dry_run(draft->call->client, draft->call->arena,
+                                                     &draft->event, draft->dry_run));
 }
 
 static json_t *why_of(const struct write_draft *draft)
@@ -89,20 +90,24 @@ static json_t *describe_expected(const struct write_draft *draft, bool follows)
         event_is_stop(&draft->event) && !units_stops_nothing(&draft->event, draft->dry_run);
 
     if (draft->dry_run == NULL)
-        return json_pack("{s:s, s:[], s:b, s:s, s:o, s:[], s:b, s:b}", "verdict", "unknown",
-                         "failed_rules", "precondition", 0, "why", "", "effects",
-                         write_effects_expected(NULL, false), "remarks", "changes_approved", 0,
-                         "stop", is_stop);
+        return json_pack("{s:s, s:[], s:b, s:s, s:o, s:[], s:[], s:b, s:b, s:s, s:b}",
+                         "verdict", "unknown", "failed_rules", "precondition", 0, "why", "",
+                         "effects", write_effects_expected(NULL, false), "remarks",
+                         "remark_facts", "changes_approved", 0, "stop", is_stop, "miss",
+                         "unknown", "miss_of_approval", 0);
     json_t *why = why_of(draft), *remarks = json_array();
 
     for (size_t i = 0; i < draft->dry_run->remarks_count; i++)
         out_push(remarks, member_words_remark(draft->dry_run->remarks[i]));
-    return json_pack("{s:s, s:o, s:b, s:o, s:o, s:o, s:b, s:b}", "verdict",
-                     draft->dry_run->outcome.allowed ? "allow" : "deny", "failed_rules",
-                     failed_rules(draft), "precondition", draft->dry_run->slip, "why",
-                     why == NULL ? json_string("") : why, "effects",
-                     write_effects_expected(draft->dry_run, follows), "remarks", remarks,
-                     "changes_approved", draft->dry_run->changes_approved, "stop", is_stop);
+    json_t *expected = json_pack(
+        "{s:s, s:o, s:b, s:o, s:o, s:o, s:o, s:b, s:b}", "verdict",
+        draft->dry_run->outcome.allowed ? "allow" : "deny", "failed_rules", failed_rules(draft),
+        "precondition", draft->dry_run->slip, "why", why == NULL ? json_string("") : why,
+        "effects", write_effects_expected(draft->dry_run, follows), "remarks", remarks,
+        "remark_facts", facts_json_remarks(draft->dry_run), "changes_approved",
+        draft->dry_run->changes_approved, "stop", is_stop);
+
+    return facts_json_put_miss(expected, draft->dry_run);
 }
 
 /* The response has no hash and no decoded fields, so that a caller cannot sign or check
@@ -443,6 +448,16 @@ SCHEMA(denial_schema, "Denial", "Further members of a denial.",
        EFFECTS(.optional = true));
 
 SCHEMA(
+    remark_schema, "RemarkFacts", "What a remark states.",
+    TEXT("kind", "This is advice if the event may miss its purpose. The kinds claim_change, "
+                 "approval_change, request_change and unlisted_changes report changes. Treat "
+                 "any other as advice."),
+    FLAG("stops",
+         "The change ends or shortens a yes, or ends a request. Unlisted changes may do so."),
+    TEXT("subject", "The version or data set that changes.", MAYBE),
+    TEXT("environment", "The environment of its approval or request.", MAYBE));
+
+SCHEMA(
     expected_schema, "ExpectedDecision",
     "The decision that the event would get now. It is not a promise.",
     TEXT("verdict",
@@ -451,6 +466,11 @@ SCHEMA(
     TEXT("why", "The facts behind the decision, or an empty string."),
     EFFECTS(.optional = false),
     TEXT("remarks", "How an allowed event misses its purpose, for people.", .list = true),
+    LIST("remark_facts", &remark_schema, "The facts of each remark, in the same order."),
+    TEXT("miss", "What a missed threshold makes of the event: none, failure (a failed "
+                 "evaluation) or breach. It is unknown if the verdict is."),
+    FLAG("miss_of_approval", "The event is allowed, and misses a threshold of a current "
+                             "approval but none of the policy."),
     FLAG("changes_approved",
          "The event changes the inputs or the risk tier of another version that is approved."),
     FLAG("stop", "The event is a stop, or has metrics that may miss a threshold."));

@@ -19,6 +19,23 @@
 #define MAYBE               .optional = true
 #define OR_NULL             .nullable = true
 
+/* The keys of facts_json_put_demand(). */
+#define DEMAND_FACT_FIELDS                                                                     \
+    TEXT("kind", "The key of a clause in the policy language, such as approvals; finding or "  \
+                 "proof_size for a built-in requirement; or other."),                          \
+        TEXT("lack",                                                                           \
+             "The kind of the shortfall: count, request, threshold or other. It is absent if " \
+             "the requirement is met.",                                                        \
+             MAYBE),                                                                           \
+        NUMBER("found", "With the lack count, the approvals that count.", MAYBE),              \
+        NUMBER("needed", "With the lack count, the approvals that the clause requires.",       \
+               MAYBE),                                                                         \
+        FLAG("by_class",                                                                       \
+             "The text of the shortfall says which data class makes the rule apply.", MAYBE),  \
+        NUMBER("valid_for_ms", "For valid_for, the lifetime of the approval.", MAYBE),         \
+        TEXT("subject", "For a finding, the input through which it reaches the version.",      \
+             MAYBE)
+
 /* Defines the schema `id` with these fields. Only SHARED_SCHEMA has external linkage. */
 #define SCHEMA(id, name, text, ...)                                                            \
     static const struct api_field id##_fields[] = {__VA_ARGS__};                               \

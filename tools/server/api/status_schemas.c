@@ -189,9 +189,17 @@ SHARED_SCHEMA(effects_schema, "Effects",
 
 /* ---- denials ---- */
 
+SCHEMA(rule_clause, "RuleClause", "A clause of a rule of the policy.",
+       TEXT("kind", "Its key in the policy language, such as actor_role or approvals."),
+       TEXT("roles", "For actor_role, the roles, of which one suffices.", .list = true, MAYBE),
+       FLAG("unmet", "The node reports that a permit lacks this clause.", MAYBE));
+
 SHARED_SCHEMA(rule_schema, "FailedRule", "A rule that denied an event.",
               NUMBER("id", "The number of the rule."), TEXT("name", "The name of the rule."),
               TEXT("text", "Why the rule failed."),
               TEXT("remedy", "What to do about it.", MAYBE),
               TEXT("details", "Why no delegation covers the event, or why votes have lapsed.",
-                   .list = true, MAYBE));
+                   .list = true, MAYBE),
+              TEXT("effect",
+                   "In a dry run, for a rule of the policy: permit, require or forbid.", MAYBE),
+              LIST("clauses", &rule_clause, "With `effect`, the clauses of the rule.", MAYBE));

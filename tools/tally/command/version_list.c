@@ -46,9 +46,10 @@ static const char *const state_words[STATES] = {"ready",    "recorded", "unchang
 
 /* What the table and --json say about a row. Each examination starts them again. */
 struct row_facts {
-    const char *why;            /* the reason for its state, or NULL */
-    struct dossier_texts notes; /* from comparing its cells and from building its event */
-    const char *causes;         /* the text of a dry run that denied it, or NULL */
+    const char *why;                /* the reason for its state, or NULL */
+    struct dossier_texts notes;     /* from comparing its cells and from building its event */
+    const char *causes;             /* the text of a dry run that denied it, or NULL */
+    struct denial_why causes_parts; /* the parts of that text */
     struct dossier_texts reasons, remedies; /* of its denial; only the table has them */
 
     bool has_needs;             /* the next two are known */
@@ -289,7 +290,7 @@ static void take_needs(struct row *row, const struct demands *demands)
 
         if (demand->by_votes) continue;
         /* The new request starts the wait, which its dry run reports to hear(). */
-        if (row->is_new && text_ends(demand->text, ": there is no approval request")) continue;
+        if (row->is_new && demand->by_request) continue;
         dossier_texts_add(&row->facts.needs, row->region, "%s", demand->text);
     }
 }
@@ -416,7 +417,7 @@ static void deny(struct list *list, struct row *row, const struct tally_outcome 
         if (overtaken != NULL) hear(row, TALLY_OK, overtaken);
     } else {
         const struct denial denial = {
-            .event = &row->event, .outcome = outcome, .why = row->facts.causes};
+            .event = &row->event, .outcome = outcome, .why = row->facts.causes_parts};
         const struct denial_words words =
             denial_words(list->submit.client, &denial, row->region);
 
@@ -472,6 +473,7 @@ static enum tally_err try_event(struct list *list, struct row *row, struct workf
         hear(row, TALLY_OK, result->why);
         if (!result->outcome.allowed)
             row->facts.causes = region_strdup(row->region, result->why);
+        row->facts.causes_parts = denial_why_copy(result, region_arena(row->region));
     }
     for (size_t i = 0; i < result->remarks_count; i++) hear(row, TALLY_OK, result->remarks[i]);
     if (result->outcome.allowed && list->signs) err = workflow_store_staged(run, false);

@@ -6,6 +6,7 @@
 #include "auditor/review/concerns.h"
 #include "auditor/status/denial.h"
 #include "auditor/status/effects.h"
+#include "auditor/status/facts_json.h"
 #include "auditor/status/policy_outlook.h"
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
@@ -81,19 +82,21 @@ json_t *preview_json(const struct preview *preview)
 {
     const struct tally_ask_result *result = preview->result;
     const struct tally_outcome *outcome = &result->outcome;
+    json_t *object = json_pack(
+        "{s:s, s:b, s:s*, s:o, s:o, s:o*}", "verdict", outcome->allowed ? "allow" : "deny",
+        "repeated", outcome->repeated, "why", text_or_null(result->why), "failed_rules",
+        denial_json_of_dry_run(preview->client, preview->arena, preview->event, result),
+        "effects", preview_effects(result), "notes", preview_notes(result));
 
-    return json_pack("{s:s, s:b, s:s*, s:o, s:o, s:o*}", "verdict",
-                     outcome->allowed ? "allow" : "deny", "repeated", outcome->repeated, "why",
-                     text_or_null(result->why), "failed_rules",
-                     denial_json(preview->client, preview->arena, preview->event, outcome),
-                     "effects", preview_effects(result), "notes", preview_notes(result));
+    if (result->remarks_count > 0) out_put(object, "remark_facts", facts_json_remarks(result));
+    return facts_json_put_miss(object, result);
 }
 
 void preview_explain(struct output *output, const struct preview *preview)
 {
     const struct denial denial = {.event = preview->event,
                                   .outcome = &preview->result->outcome,
-                                  .why = preview->result->why};
+                                  .why = denial_why_of(preview->result)};
 
     denial_tell(output, preview->client, &denial);
 }

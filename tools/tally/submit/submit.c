@@ -53,7 +53,7 @@ static enum tally_err refuse_precondition(struct submit *submit,
 {
     struct output *output = submit->output;
     struct denial denial = {
-        .event = &submit->pending.event, .outcome = outcome, .why = submit->causes};
+        .event = &submit->pending.event, .outcome = outcome, .why = submit->causes_parts};
     enum tally_err err = TALLY_OK;
 
     if (output->json && !submit->options.is_step)
@@ -139,6 +139,7 @@ static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask
     if (text_or_null(result->why) != NULL) {
         if (result->outcome.allowed) output_note(submit->output, "%s", result->why);
         submit->causes = arena_strdup(submit->arena, result->why);
+        submit->causes_parts = denial_why_copy(result, submit->arena);
     }
     for (size_t i = 0; i < result->remarks_count; i++)
         output_note(submit->output, "%s", result->remarks[i]);

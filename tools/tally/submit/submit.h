@@ -21,6 +21,7 @@
 #include <tally/err.h>
 
 #include "auditor/log/cluster.h"
+#include "auditor/status/denial.h"
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/os/disk.h"
@@ -93,8 +94,9 @@ struct submit {
     bool yielded;         /* it must do so, because another attempt took the id or OUT */
     bool unasked;         /* the dry run failed */
     bool unheard;         /* the dry run timed out, so the event is not sent */
-    struct tally_diag why;   /* the dry run's error, and before it that of `unreadable` */
-    const char *causes;      /* the facts behind the dry run's denial, in the arena; or NULL */
+    struct tally_diag why; /* the dry run's error, and before it that of `unreadable` */
+    const char *causes;    /* the facts behind the dry run's denial, in the arena; or NULL */
+    struct denial_why causes_parts; /* their parts, in the arena */
     struct json_t *notes;    /* the remarks of the dry run, for --json; NULL: it had none */
     struct json_t *warnings; /* of submit_warn(), for --json; owned */
     bool expects_repeat;     /* the dry run found the event's record */

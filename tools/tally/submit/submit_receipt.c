@@ -430,7 +430,9 @@ static enum tally_err print_outcome(struct submit *submit, const struct tally_ou
         denial_tell(output, submit->client,
                     &(struct denial){.event = &submit->pending.event,
                                      .outcome = outcome,
-                                     .why = submit->expects_denial ? submit->causes : NULL});
+                                     .why = submit->expects_denial
+                                                ? submit->causes_parts
+                                                : (struct denial_why){.count = 0}});
     if (submit->options.is_step) {
         if (outcome->allowed) still_running_print(submit); /* it prints only warnings */
         return outcome->allowed ? TALLY_OK : TALLY_E_DENIED;

@@ -20,6 +20,7 @@
 #include "client/workflow/remote.h"
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
+#include "formats/event/fact_kinds.h"
 
 enum { WORDS_SIZE = 1024 };
 
@@ -358,7 +359,8 @@ static enum tally_err foresee(struct workflow_run *run, const char **ret_changes
     if (err == TALLY_OK) err = cluster_foresee(run->cluster, event, false, &result, NULL);
     if (err != TALLY_OK) return err;
     for (size_t i = 0; result->changes_approved && i < result->remarks_count; i++)
-        if (*ret_changes != NULL && text_begins(result->remarks[i], "the event changes "))
+        if (*ret_changes != NULL &&
+            text_same(result->remark_facts[i].kind, REMARK_CLAIM_CHANGE))
             *ret_changes = arena_printf(run->arena, "%s%s", *ret_changes, result->remarks[i]);
     run->cluster.calls->free_result(result);
     return *ret_changes == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;

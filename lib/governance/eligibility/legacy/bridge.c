@@ -154,15 +154,17 @@ static enum tally_err find_revocation(const struct entries *entries,
 }
 
 enum tally_err bridge_obstacle(const struct entries *entries, const struct tally_hash *root,
-                               const char **ret_text, bool *ret_final)
+                               struct obstacle *obstacle)
 {
     struct legacy_result result;
-    enum tally_err err = find_revocation(entries, root, ret_text);
+    enum tally_err err = find_revocation(entries, root, &obstacle->text);
 
-    *ret_final = *ret_text != NULL;
-    if (err != TALLY_OK || *ret_final) return err;
+    obstacle->is_final = obstacle->text != NULL;
+    if (err != TALLY_OK || obstacle->is_final) return err;
     err = legacy_obstacle(entries, root, &result);
     if (err != TALLY_OK || result.answer == REASON_NONE) return err;
-    *ret_text = legacy_text(entries->arena, &result);
-    return *ret_text == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    obstacle->text = legacy_text(entries->arena, &result);
+    if (result.answer == REASON_EVALUATION_FAILED)
+        obstacle->suite = (const char *)arena_copy(entries->arena, result.result.suite).data;
+    return obstacle->text == NULL || obstacle->suite == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

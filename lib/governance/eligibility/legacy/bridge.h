@@ -11,9 +11,9 @@
 TALLY_NODISCARD enum tally_err bridge_choose(struct inquiry *inquiry,
                                              const struct eligibility_question *question,
                                              struct candidate *ret_candidate);
-/* As eligibility_obstacle(), for the artifact with this root. */
+/* As eligibility_obstacle_find(), for the artifact with this root. `obstacle` starts empty. */
 TALLY_NODISCARD enum tally_err bridge_obstacle(const struct entries *entries,
                                                const struct tally_hash *root,
-                                               const char **ret_text, bool *ret_final);
+                                               struct obstacle *obstacle);
 
 #endif

@@ -162,6 +162,7 @@ static enum tally_err gather_use(const struct event *event, struct facts *facts)
             "the emergency covers only what is approved or in use in its environment";
     else
         emergency->used = true;
+    facts->failure_of_emergency = !emergency->used;
     emergency->counted = emergency->used || (is_limited && open);
     if (is_limited && emergency->used) emergency->only_in = named->environment;
     return err;

@@ -1,6 +1,7 @@
 /* /v1/requests and /v1/endpoints. */
 #include <jansson.h>
 
+#include "auditor/status/facts_json.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/rules/release/requests.h"
 #include "ledger/answers/approval_check.h"
@@ -20,6 +21,7 @@ static const char *const request_states[] = {"open",      "promoted",   "rejecte
 struct judged {
     struct request_subject subject;
     struct tally_approval row;
+    const struct tally_demand_facts *demand_facts; /* one for each demand of `row` */
     struct tally_vote votes[REQUEST_APPROVALS_MAX];
     enum state state;
 };
@@ -69,6 +71,7 @@ static enum tally_err judge(struct view *view, const char *version, struct judge
         err = request_row_fill(&view->checker, &request->name, subject, row, judged->votes);
     if (err != TALLY_OK || judged->state != OPEN) return err;
     if (row->stuck[0] == '\0') err = approval_check_try(&view->checker, row, judged->votes);
+    judged->demand_facts = view->checker.demand_facts;
     if (row->stuck[0] != '\0') judged->state = STUCK;
     return err;
 }
@@ -128,10 +131,12 @@ static void accept_request(struct view *view, const struct judged *judged)
                               is_counted ? json_boolean(vote->lost[0] == '\0') : json_null(),
                               "lost", resource_text(text_bytes(vote->lost))));
     }
-    for (size_t i = 0; open && i < row->demands_count; i++)
-        view_append(view, demands,
-                    json_pack("{s:s, s:o}", "text", row->demands[i].text, "lacks",
-                              resource_text(text_bytes(row->demands[i].lacks))));
+    for (size_t i = 0; open && i < row->demands_count; i++) {
+        json_t *demand = json_pack("{s:s, s:o}", "text", row->demands[i].text, "lacks",
+                                   resource_text(text_bytes(row->demands[i].lacks)));
+
+        view_append(view, demands, facts_json_put_demand(demand, &judged->demand_facts[i]));
+    }
     view_accept(
         view,
         json_pack("{s:s, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "environment",
@@ -190,7 +195,7 @@ SCHEMA(vote, "RequestApproval", "An approval that was not withdrawn.", TEXT("by"
        TEXT("lost", "Why it has stopped counting.", OR_NULL));
 SCHEMA(demand, "RequestRequirement", "A condition of the promotion.",
        TEXT("text", "The requirement, for people."),
-       TEXT("lacks", "What is missing, or null if it is met.", OR_NULL));
+       TEXT("lacks", "What is missing, or null if it is met.", OR_NULL), DEMAND_FACT_FIELDS);
 static const struct api_field requests_fields[] = {
     ITEM_FIELDS,
     TEXT("environment", "The name of the environment."),

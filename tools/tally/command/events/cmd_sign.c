@@ -46,7 +46,7 @@ static enum tally_err show(struct cli *cli, const struct preview *preview, json_
 {
     const struct denial denial = {.event = preview->event,
                                   .outcome = &preview->result->outcome,
-                                  .why = preview->result->why};
+                                  .why = denial_why_of(preview->result)};
     enum tally_err err = TALLY_OK;
 
     if (!denial.outcome->allowed) denial_tell(cli->output, preview->client, &denial);
