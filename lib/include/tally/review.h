@@ -102,8 +102,6 @@ struct tally_approval_metrics {
     uint32_t omitted;                 /* At most this many more items did not fit. */
 };
 
-struct tally_cause;
-
 /* What a struct tally_demand states. Read these fields, and never search its texts. A text that
  * does not apply is "". Treat an unknown kind or lack as "other". */
 struct tally_demand_facts {
