@@ -326,6 +326,11 @@ enum tally_err gate_assess(struct cluster cluster, const struct tally_gate *gate
 
     if (gate->cache != NULL && asked.check.manifest_root == NULL &&
         asked.check.version != NULL) {
+        err = gate_check_cache(gate, &asked.check, &why);
+        if (err != TALLY_OK) {
+            *ret_assessment = assessment_of_error(err, why.text);
+            return fail(diag, err, "%s", why.text);
+        }
         name_version(&cache, path);
         if (read_root(path, &root)) asked.check.manifest_root = root.bytes;
     }

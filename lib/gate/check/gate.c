@@ -155,29 +155,34 @@ enum tally_err tally_gate_limit_proof_age(struct tally_client *client, uint64_t 
     return TALLY_OK;
 }
 
-static enum tally_err check_arguments(struct cluster cluster, const struct tally_gate *gate,
-                                      const struct tally_question *question,
-                                      struct tally_diag *diag)
+enum tally_err gate_check_cache(const struct tally_gate *gate,
+                                const struct tally_check_query *query, struct tally_diag *diag)
 {
-    const struct tally_check_query *query = &question->check;
-
-    if ((gate->needs_proof || gate_proof_age_ms(cluster) != 0) && gate->trust == NULL)
-        tally_diag_set(diag, "a verified answer requires a trust file");
-    else if (gate->cache == NULL)
-        return TALLY_OK;
-    else if (gate->cache[0] == '\0' || strlen(gate->cache) > CACHE_PATH_MAX)
+    if (gate->cache[0] == '\0' || strlen(gate->cache) > CACHE_PATH_MAX)
         tally_diag_set(diag, "the path of the cache must have 1 to %d characters",
                        CACHE_PATH_MAX);
     else if (gate->trust == NULL || gate->max_age_ms == 0)
         tally_diag_set(diag, "a cache requires a trust file and a maximum age above zero");
     else if ((query->endpoint == NULL) == (query->environment == NULL))
         tally_diag_set(diag, "a cache requires exactly one of an environment and an endpoint");
-    else if (query->manifest_root == NULL)
-        tally_diag_set(diag, "a cache requires the artifact's directory or manifest root, "
-                             "because only a node can look up the artifact of a version");
     else
         return TALLY_OK;
     return TALLY_E_INVALID;
+}
+
+static enum tally_err check_arguments(struct cluster cluster, const struct tally_gate *gate,
+                                      const struct tally_question *question,
+                                      struct tally_diag *diag)
+{
+    if ((gate->needs_proof || gate_proof_age_ms(cluster) != 0) && gate->trust == NULL)
+        return fail(diag, TALLY_E_INVALID, "a verified answer requires a trust file");
+    if (gate->cache == NULL) return TALLY_OK;
+    const enum tally_err err = gate_check_cache(gate, &question->check, diag);
+
+    if (err != TALLY_OK || question->check.manifest_root != NULL) return err;
+    return fail(diag, TALLY_E_INVALID,
+                "a cache requires the artifact's directory or manifest root, "
+                "because only a node can look up the artifact of a version");
 }
 
 /* The nodes, during the questions of one check. */

@@ -49,6 +49,12 @@ void gate_remember(const struct tally_gate *gate, struct gate_result *result);
 void gate_remember_error(const struct cache *cache, enum tally_err err,
                          const struct gate_trace *trace, const char *why);
 
+/* Checks the arguments that a gate with a cache needs, except the root. Errors:
+ * TALLY_E_INVALID. */
+TALLY_NODISCARD enum tally_err gate_check_cache(const struct tally_gate *gate,
+                                                const struct tally_check_query *query,
+                                                struct tally_diag *diag);
+
 /* Returns the question with NULL for each empty name. */
 struct tally_question gate_question_normalised(const struct tally_question *question);
 

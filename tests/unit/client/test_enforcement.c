@@ -119,6 +119,25 @@ START_TEST(a_lost_file_is_never_more_tolerant)
 }
 END_TEST
 
+/* The cache also keeps the root of a version, and an empty path would put it below "/". */
+START_TEST(a_question_about_a_version_needs_a_valid_cache)
+{
+    const struct tally_gate gate = {.trust = "t",
+                                    .trust_size = 1,
+                                    .cache = "",
+                                    .max_age_ms = 1,
+                                    .source = TALLY_CACHE_OFFLINE};
+    const struct tally_question question = {
+        .check = {.environment = "e", .version = "model/m/version/1"}};
+    struct tally_gate_result *result = NULL;
+    struct tally_assessment found;
+
+    ck_assert_int_eq(tally_gate_assess(NULL, &gate, &question, &found, &result, NULL),
+                     TALLY_E_INVALID);
+    ck_assert(!runs(TALLY_FAIL_OPEN, found));
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("enforcement");
@@ -128,6 +147,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, tolerance_ends_by_itself);
     tcase_add_loop_test(all, a_file_gives_a_schedule, 0, COUNT(files));
     tcase_add_test(all, a_lost_file_is_never_more_tolerant);
+    tcase_add_test(all, a_question_about_a_version_needs_a_valid_cache);
     suite_add_tcase(suite, all);
     return suite;
 }
