@@ -75,7 +75,7 @@ void disclosure_put_remarks(struct driver *driver, struct bytes event);
 void disclosure_put_requests(struct driver *driver);
 void disclosure_close(struct driver *driver);
 
-/* End the process unless the causes of a present answer agree with the log and with its text. */
+/* End the process unless the causes of an answer agree with the log and with its text. */
 void causes_check(struct driver *driver, const struct tally_answer *answer);
 
 /* Reply to `caps`. */

@@ -76,6 +76,8 @@ static const char *find_subject(const char *kind, const char *text)
     const char *about = after_last(text, ", about ");
     const char *covering = after_last(text, " was withdrawn with that of ");
 
+    /* These two warnings quote the text of a no, which is about another record. */
+    if (text_same(kind, "next_level")) return NULL;
     if (text_same(kind, "stopped_application")) return after_last(text, "the caller may be ");
     if (about != NULL) return about;
     if (covering != NULL) return covering;
@@ -106,8 +108,12 @@ enum tally_err wording_read_causes(struct arena *arena, struct tally_answer *ans
     enum tally_err err = causes == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
     for (size_t i = 0; i < answer->warnings_count && err == TALLY_OK; i++) {
-        err = read_cause(arena, answer->warnings[i].type, answer->warnings[i].text, &causes[i]);
-        causes[i].record = answer->warnings[i].index;
+        const struct tally_warning *warning = &answer->warnings[i];
+
+        err = read_cause(arena, warning->type, warning->text, &causes[i]);
+        causes[i].record = warning->index;
+        /* Other warnings can quote the deadline of a no. */
+        if (!text_same(warning->type, "data_withdrawal")) causes[i].deadline_ms = 0;
     }
     if (err != TALLY_OK) return err;
     answer->warning_causes = causes;

@@ -10,7 +10,7 @@
 
 #include "base/arena.h"
 
-/* The kinds that say more than their reason. Every other kind is a reason or a warning's type. */
+/* The kinds that say more than their reason. Any other is a reason or a warning's type. */
 #define CAUSE_NEVER_APPROVED         "never_approved"
 #define CAUSE_APPROVAL_WITHDRAWN     "approval_withdrawn"
 #define CAUSE_OTHER_VERSION          "other_version"

@@ -480,6 +480,7 @@ static uint32_t require_rows(const char *files, const char *expression)
 START_TEST(every_reason_and_warning_has_a_row)
 {
     static const char sources[] = "lib/governance/eligibility/*.c";
+    static const char in_table[] = "\n[|] `([a-z_]+)`(,| [|])";
     static const char added[] = "[( ]CAUSE[(]\"([a-z_]+)\"";
 
     ck_assert_uint_eq(require_rows(sources, "REASON_[A-Z_]+] = [{]\"([a-z_]+)\""), REASON_NONE);
@@ -488,7 +489,7 @@ START_TEST(every_reason_and_warning_has_a_row)
     ck_assert_uint_ge(require_rows(sources, added), 8);
     ck_assert_uint_ge(require_rows(sources, "_cause[(][a-z, ]+\"([a-z_]+)\""), 3);
     ck_assert_uint_ge(require_rows("lib/governance/eligibility/legacy/*.c", added), 2);
-    ck_assert_uint_ge(require_rows("docs/spec/eligibility.md", "\n[|] `([a-z_]+)`(,| [|])"), 40);
+    ck_assert_uint_ge(require_rows("docs/spec/eligibility.md", in_table), 40);
 }
 END_TEST
 

@@ -9,6 +9,7 @@
 #include "base/os/file.h"
 #include "client/rpc/rpc.h"
 #include "gate/check/last_answer.h"
+#include "gate/check/result.h"
 #include "rpc.pb-c.h"
 #include "support/check_main.h"
 #include "support/folder.h"
@@ -153,6 +154,49 @@ START_TEST(each_warning_has_one_cause)
 }
 END_TEST
 
+/* ---- proofs ---- */
+
+/* Describes the warnings of a yes with one proven warning, after a node has listed these. */
+static const char *warnings_after(const struct tally_warning *listed, size_t count)
+{
+    static const struct tally_warning proven = {"incident", "an incident is open", 0};
+    static const struct tally_cause proven_cause = {"incident", .subject = "incident/proven"};
+    static const struct tally_cause listed_causes[2] = {{.subject = "incident/claimed"}};
+    static char text[64];
+    struct tally_status status = {.feature_level = 4};
+    const struct tally_answer answer = {.check.warning = "an inc",
+                                        .warnings = listed,
+                                        .warnings_count = count,
+                                        .warning_causes = listed_causes};
+    struct gate_reply reply = {.answer = &answer};
+    struct gate_result proof = {.status = &status,
+                                .answer = {.check.warning = proven.text,
+                                           .warnings = &proven,
+                                           .warnings_count = 1,
+                                           .warning_causes = &proven_cause}};
+
+    ck_assert_int_eq(arena_open(0, &proof.arena), TALLY_OK);
+    gate_result_add_details(&proof, &reply);
+    ck_assert_str_eq(proof.answer.warning_causes[0].subject, "incident/proven");
+    (void)snprintf(text, sizeof text, "%zu: %s", proof.answer.warnings_count,
+                   proof.answer.check.warning);
+    arena_close(proof.arena);
+    return text;
+}
+
+/* A node cuts the text that joins its warnings, and may word a warning differently. */
+START_TEST(a_node_may_add_warnings_but_not_replace_one)
+{
+    static const struct tally_warning listed[] = {{"incident", "in other words", 0},
+                                                  {"rolled_back", "it was rolled back", 0}};
+
+    ck_assert_str_eq(warnings_after(listed, 2), "2: an incident is open; it was rolled back");
+    ck_assert_str_eq(warnings_after(listed + 1, 1),
+                     "2: an incident is open; it was rolled back");
+    ck_assert_str_eq(warnings_after(listed, 0), "1: an incident is open");
+}
+END_TEST
+
 /* ---- the cache ---- */
 
 static void replace_record(const char *folder, const char *json)
@@ -206,6 +250,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(all, an_older_node_gives_the_cause_as_text, 0, COUNT(released));
     tcase_add_test(all, the_fields_of_a_new_node_win_over_its_text);
     tcase_add_loop_test(all, each_warning_has_one_cause, 0, 6);
+    tcase_add_test(all, a_node_may_add_warnings_but_not_replace_one);
     tcase_add_test(all, a_stored_withdrawal_stays_a_stop);
     suite_add_tcase(suite, all);
     return suite;

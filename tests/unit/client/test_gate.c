@@ -931,47 +931,6 @@ START_TEST(a_strict_mismatch_removes_the_cached_yes)
 }
 END_TEST
 
-/* Describes the warnings of a yes with one proven warning, after a node has listed these. */
-static const char *warnings_after(const struct tally_warning *listed, size_t count)
-{
-    static const struct tally_warning proven = {"incident", "an incident is open", 0};
-    static const struct tally_cause proven_cause = {"incident", .subject = "incident/proven"};
-    static const struct tally_cause listed_causes[2] = {{.subject = "incident/claimed"}};
-    static char text[64];
-    struct tally_status status = {.feature_level = 4};
-    const struct tally_answer answer = {.check.warning = "an inc",
-                                        .warnings = listed,
-                                        .warnings_count = count,
-                                        .warning_causes = listed_causes};
-    struct gate_reply reply = {.answer = &answer};
-    struct gate_result proof = {.status = &status,
-                                .answer = {.check.warning = proven.text,
-                                           .warnings = &proven,
-                                           .warnings_count = 1,
-                                           .warning_causes = &proven_cause}};
-
-    ck_assert_int_eq(arena_open(0, &proof.arena), TALLY_OK);
-    gate_result_add_details(&proof, &reply);
-    ck_assert_str_eq(proof.answer.warning_causes[0].subject, "incident/proven");
-    (void)snprintf(text, sizeof text, "%zu: %s", proof.answer.warnings_count,
-                   proof.answer.check.warning);
-    arena_close(proof.arena);
-    return text;
-}
-
-/* A node cuts the text that joins its warnings, and may word a warning differently. */
-START_TEST(a_node_may_add_warnings_but_not_replace_one)
-{
-    static const struct tally_warning listed[] = {{"incident", "in other words", 0},
-                                                  {"rolled_back", "it was rolled back", 0}};
-
-    ck_assert_str_eq(warnings_after(listed, 2), "2: an incident is open; it was rolled back");
-    ck_assert_str_eq(warnings_after(listed + 1, 1),
-                     "2: an incident is open; it was rolled back");
-    ck_assert_str_eq(warnings_after(listed, 0), "1: an incident is open");
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("gate");
@@ -1003,7 +962,6 @@ int main(void)
     tcase_add_loop_test(tc, only_a_finding_removes_the_yes_of_another_environment, 0, ARRIVALS);
     tcase_add_test(tc, an_online_check_of_prompts_does_not_read_the_cache);
     tcase_add_loop_test(tc, a_strict_mismatch_removes_the_cached_yes, 0, 2 * OUTAGES);
-    tcase_add_test(tc, a_node_may_add_warnings_but_not_replace_one);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }

@@ -5,7 +5,7 @@
 #include "formats/event/feature.h"
 #include "governance/state/legacy/weights.h"
 
-/* The state of these levels keeps the record of a result, but that of no other stop, and it does
+/* The state of these levels keeps the record of a result, but that of no other stop. It does
  * not tell a withdrawn approval from one that was never given. */
 static struct tally_cause cause_of(const struct legacy_result *result, const char *suite)
 {
