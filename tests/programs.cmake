@@ -60,7 +60,7 @@ endfunction()
 set(threaded test_audit_files test_client test_client_connect test_dialer test_documents test_index_buffer test_listener
   test_manifest test_memory_budget test_mirror test_peer_net test_queue test_schedule test_service test_sidecar_state
   test_state_tree test_state_tree_keeper test_store_threads test_tile_folder test_watch test_objection
-  test_client_reads)
+  test_client_reads test_trust_holder)
 # These replace functions or start themselves again, so each is a program of its own.
 set(separate test_client_connect test_gate test_memory_budget test_no_memory test_state_tree_keeper test_store_kill
   test_store_sync test_tile_folder test_trial)

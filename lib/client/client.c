@@ -140,6 +140,7 @@ void tally_client_close(struct tally_client *client)
     reach_close(client->reach);
     trust_memo_clear(&client->trust_memo);
     free(client->tls.path);
+    buffer_release(client->tls.content);
     free(client);
 }
 

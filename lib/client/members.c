@@ -6,10 +6,10 @@
 #include "base/count.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
-#include "base/os/file.h"
 #include "client/perform.h"
 #include "formats/receipt/receipt.h"
 #include "wire/identity.h"
+#include "wire/trust_holder.h"
 
 enum {
     LOOK_MS = 20,   /* how often to look for a failed handshake while connecting */
@@ -97,45 +97,51 @@ static bool follow_selected(struct members_tls *tls, struct reach *reach, uint64
     struct watched_file read = {.path = tls->path};
     struct trust_chain *chain = NULL;
     struct tally_client *client = NULL;
+    struct buffer *content = NULL;
     bool refused = false;
-    uint8_t *text = NULL;
-    size_t size = 0;
 
     (void)watched_files_differ(&read, 1);
-    const bool is_trust_file =
-        file_read_input(tls->path, LIMIT_TRUST_FILE_SIZE, &text, &size, NULL) == TALLY_OK &&
-        trust_chain_open(bytes_of(text, size), &chain, NULL) == TALLY_OK;
+    /* A file that holds certificates by now takes precedence over the last trust file. */
+    const bool is_valid = trust_holder_read(tls->path, &content, NULL) == TALLY_OK;
 
-    free(text);
-    if (!is_trust_file) return false;
+    if (content == NULL || (!is_valid && identity_ca_is_usable(tls->path)) ||
+        trust_chain_open(buffer_bytes(content), &chain, NULL) != TALLY_OK) {
+        buffer_release(content);
+        return false;
+    }
     const struct trust *now = trust_chain_now(chain);
 
     if (tally_client_open_as(&options, &certificate, &client, NULL) == TALLY_OK &&
         follow_all(client, chain, &refused) && now->tls_count > 0 && is_newer(chain, tls) &&
         reach_trust(reach, identity_keys_of(now))) {
         tls->followed = read;
+        buffer_release(tls->content);
+        tls->content = buffer_hold(content);
         tls->recovered_ms = trust_chain_recovered_ms(chain);
         tls->version = now->config_version;
     }
     tally_diag_set(&tls->trouble, "%s", refused ? MEMBERS_REFUSED : trust_chain_trouble(chain));
     tally_client_close(client);
     trust_chain_close(chain);
+    buffer_release(content);
     return refused;
 }
 
-/* A replaced file takes precedence over what was followed from the previous one, unless it is
- * damaged. */
+/* A replaced file takes precedence over what was followed from the previous one. An unusable
+ * file does so only if the process has seen another valid content in between. */
 static void notice_new_file(struct members_tls *tls, struct reach *reach)
 {
-    const struct wire_tls files = {.ca = tls->path};
     struct watched_file now = tls->followed;
-    struct identity *identity = NULL;
+    const bool differs = watched_files_differ(&now, 1), is_missing = now.seen.st_nlink == 0;
 
-    if (watched_files_differ(&now, 1) &&
-        identity_open(false, reach_url(reach), &files, &identity, NULL) == TALLY_OK &&
+    if (!differs && !is_missing) return;
+    struct buffer *content = buffer_hold(tls->content);
+
+    (void)trust_holder_read(tls->path, &content, NULL);
+    if ((content != tls->content || identity_ca_is_usable(tls->path)) &&
         reach_trust(reach, strdup(tls->path)))
         tls->recovered_ms = tls->version = 0;
-    identity_close(identity);
+    buffer_release(content);
 }
 
 enum tally_err members_connect(struct members_tls *tls, struct reach *reach, uint64_t until_ms,

@@ -32,10 +32,12 @@ struct links members_fetch(struct tally_client *client, struct arena *arena);
     "a node that is not in the trust file refused access, so it cannot prove that it is a "    \
     "member; set TALLY_CERT to a valid reader certificate"
 
-/* Which TLS keys a client trusts. Start with a zeroed struct and set `path`. */
+/* Which TLS keys a client trusts. Start with a zeroed struct and set `path`. In the end,
+ * release `content`. */
 struct members_tls {
     char *path;                     /* the client's `ca_file`, or NULL; owned by the caller */
     struct watched_file followed;   /* the file, when a change was last followed */
+    struct buffer *content;         /* its last valid content then, or NULL */
     uint64_t recovered_ms, version; /* of that change; zeros while the file itself is used */
     uint64_t again_ms;              /* the earliest time of the next attempt (monotonic) */
     uint64_t refused_until_ms;      /* `again_ms` after the last attempt that a node refused */

@@ -15,6 +15,7 @@
 #include "base/text/text.h"
 #include "crypto/secret.h"
 #include "wire/dialer.h"
+#include "wire/identity.h"
 
 /* Each node has one dialer, which is opened at first use and kept. A dialer's callbacks acquire
  * only `lock`, and `lock` is never held during a call to a dialer. */
@@ -56,8 +57,8 @@ struct reach {
     uint64_t approached_ms; /* when reach_approach() last changed the node, or 0 */
     uint64_t stay_ms;       /* the pause of reach_approach() after `left_ms` */
     atomic_bool interrupted;
-    char *ca;
-    char *cert, *key; /* paths, or PEM texts; both NULL: no certificate */
+    struct identity *identity; /* of all dialers; it outlasts them */
+    char *cert, *key;          /* paths, or PEM texts; both NULL: no certificate */
     struct watched_file cert_file;
     char trouble[DIALER_TROUBLE_SIZE];
     pthread_mutex_t lock;   /* also guards the fields below */
@@ -195,7 +196,6 @@ enum tally_err reach_open(const char *urls, const char *ca_file,
     clock_condition_init(&reach->changed);
     reach->number = 1;
     reach->stay_ms = STAY_MS_MIN;
-    if (ca_file != NULL && !reach_trust(reach, strdup(ca_file))) err = TALLY_E_NO_MEMORY;
     for (const char *at = urls, *end; err == TALLY_OK; at = end + 1) {
         end = strchrnul(at, ',');
         err = add_url(reach, at, (size_t)(end - at), diag);
@@ -203,7 +203,10 @@ enum tally_err reach_open(const char *urls, const char *ca_file,
     }
     reach->named = reach->count;
     if (err == TALLY_OK && wire_url_tls(urls)) err = take_certificate(reach, certificate, diag);
-    /* Dial the first node at once, so that an unusable certificate file is reported here. */
+    const struct wire_tls tls = {reach->cert, reach->key, ca_file};
+
+    if (err == TALLY_OK)
+        err = identity_open(false, reach->nodes[0].url, &tls, &reach->identity, diag);
     if (err == TALLY_OK) err = reach_connect(reach, 0, &connected, diag);
     if (err != TALLY_OK) {
         reach_close(reach);
@@ -217,7 +220,7 @@ void reach_close(struct reach *reach)
 {
     if (reach == NULL) return;
     for (size_t i = 0; i < reach->count; i++) dialer_close(reach->nodes[i].dialer);
-    free(reach->ca);
+    identity_close(reach->identity);
     if (reach->key != NULL) secret_wipe(reach->key, strlen(reach->key));
     free(reach->cert);
     free(reach->key);
@@ -300,8 +303,7 @@ bool reach_trust(struct reach *reach, char *ca)
 {
     if (ca == NULL) return false;
     close_dialers(reach);
-    free(reach->ca);
-    reach->ca = ca;
+    identity_trust(reach->identity, ca);
     return true;
 }
 
@@ -387,20 +389,12 @@ bool reach_want(struct reach *reach, const char *url)
 
 /* ---- connections ---- */
 
-static struct dialer *any_dialer(const struct reach *reach)
-{
-    for (size_t i = 0; i < reach->count; i++)
-        if (reach->nodes[i].dialer != NULL) return reach->nodes[i].dialer;
-    return NULL;
-}
-
 /* Starts dialling the node, unless it already has a dialer. */
 static enum tally_err dial(struct node *node, uint64_t now_ms, struct tally_diag *diag)
 {
     const struct reach *reach = node->reach;
     const struct dialer_config config = {.url = node->url,
-                                         .tls = {reach->cert, reach->key, reach->ca},
-                                         .sibling = any_dialer(reach),
+                                         .identity = reach->identity,
                                          .message_max = LIMIT_RESPONSE_SIZE,
                                          .patience_ms = PATIENCE_MS_MIN,
                                          .patience_ms_max = PATIENCE_MS_MAX,

@@ -87,8 +87,7 @@ bool reach_interrupted(const struct reach *reach);
 
 /* Waits until the selected node connects, or another node does and becomes the selected one.
  * The wait ends at `until_ms` (monotonic); *ret_connected is false if no node connected.
- * Errors: TALLY_E_NO_MEMORY; TALLY_E_TIMEOUT after reach_interrupt(); and those of reach_open()
- * if reach_trust() or reach_renew() has closed the connections. */
+ * Errors: TALLY_E_NO_MEMORY; TALLY_E_TIMEOUT after reach_interrupt(). */
 TALLY_NODISCARD enum tally_err reach_connect(struct reach *reach, uint64_t until_ms,
                                              bool *ret_connected, struct tally_diag *diag);
 

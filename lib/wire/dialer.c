@@ -24,6 +24,7 @@
 #include "base/os/clock.h"
 #include "wire/identity.h"
 #include "wire/timer.h"
+#include "wire/tls/session.h"
 
 /* ---- resolving a host name ------------------------------------------------------------- */
 
@@ -161,10 +162,11 @@ struct dialer {
     char address[LIMIT_URL_SIZE + 1]; /* HOST:PORT */
     nng_aio *dialing;
     struct timer *timer;
+    struct identity *identity; /* owned, unless it is that of `config` */
+    bool is_tls;
 
     pthread_mutex_t lock; /* guards all fields below */
     pthread_cond_t quiet; /* for dialer_close */
-    struct identity *identity;
     struct connector connectors[CONNECTORS];
     struct lookup *lookup;         /* NULL: none; a slow one serves several attempts */
     struct lookup_addresses tried; /* in this round */
@@ -355,7 +357,7 @@ static void on_up(void *context, struct link *link)
 
     pthread_mutex_lock(&dialer->lock);
     /* TCP, TLS and the greeting each take one round trip. */
-    const uint32_t round_trips = identity_config(dialer->identity) != NULL ? 3 : 2;
+    const uint32_t round_trips = dialer->is_tls ? 3 : 2;
 
     dialer->round_trip_ms = (uint32_t)(clock_monotonic_ms() - dialer->dialled_ms) / round_trips;
     dialer->phase = UP;
@@ -411,12 +413,6 @@ static const struct link_events events = {on_up, on_message, NULL, on_down};
 /* Under the lock: create a link on the connected stream. Returns NULL if that fails. */
 static struct link *create_link(struct dialer *dialer, int rv)
 {
-    const struct link_config config = {.dialed = true,
-                                       .message_max = dialer->config.message_max,
-                                       .tls = identity_config(dialer->identity),
-                                       .events = &events,
-                                       .context = dialer};
-
     /* The output decides, because a late abort can overwrite the result. */
     nng_stream *stream = nng_aio_get_output(dialer->dialing, 0);
 
@@ -426,7 +422,14 @@ static struct link *create_link(struct dialer *dialer, int rv)
         pthread_cond_signal(&dialer->quiet);
         return NULL;
     }
+    const struct link_config config = {.dialed = true,
+                                       .message_max = dialer->config.message_max,
+                                       .tls = identity_hold_config(dialer->identity),
+                                       .events = &events,
+                                       .context = dialer};
+
     if (stream != NULL) dialer->link = link_new(stream, &config);
+    tls_config_release(config.tls);
     if (dialer->link == NULL) {
         end_attempt(dialer,
                     stream != NULL           ? "out of memory"
@@ -466,21 +469,6 @@ static enum tally_err connectors_open(struct dialer *dialer, const char *url,
     return rv == NNG_ENOMEM ? TALLY_E_NO_MEMORY : TALLY_E_INVALID;
 }
 
-static enum tally_err load_identity(const struct dialer_config *config,
-                                    struct identity **ret_identity, struct tally_diag *diag)
-{
-    struct dialer *sibling = config->sibling;
-    struct tally_diag why = {""};
-    enum tally_err err = identity_open(false, config->url, &config->tls, ret_identity, &why);
-
-    if (err == TALLY_OK) return err;
-    if (sibling == NULL || !wire_url_tls(config->url)) return fail(diag, err, "%s", why.text);
-    pthread_mutex_lock(&sibling->lock);
-    err = identity_copy(sibling->identity, ret_identity);
-    pthread_mutex_unlock(&sibling->lock);
-    return err;
-}
-
 enum tally_err dialer_open(const struct dialer_config *config, struct dialer **ret_dialer,
                            struct tally_diag *diag)
 {
@@ -492,7 +480,12 @@ enum tally_err dialer_open(const struct dialer_config *config, struct dialer **r
     dialer->patience_ms = config->patience_ms;
     (void)pthread_mutex_init(&dialer->lock, NULL);
     (void)pthread_cond_init(&dialer->quiet, NULL);
-    enum tally_err err = load_identity(config, &dialer->identity, diag);
+    dialer->identity = config->identity;
+    dialer->is_tls = wire_url_tls(config->url);
+    enum tally_err err = TALLY_OK;
+
+    if (dialer->identity == NULL)
+        err = identity_open(false, config->url, &config->tls, &dialer->identity, diag);
     if (err == TALLY_OK) err = connectors_open(dialer, config->url, diag);
     if (err != TALLY_OK) {
         dialer_close(dialer);
@@ -522,7 +515,7 @@ void dialer_close(struct dialer *dialer)
     for (size_t i = 0; i < CONNECTORS; i++)
         if (dialer->connectors[i].nng != NULL)
             nng_stream_dialer_free(dialer->connectors[i].nng);
-    identity_close(dialer->identity);
+    if (dialer->config.identity == NULL) identity_close(dialer->identity);
     (void)pthread_cond_destroy(&dialer->quiet);
     (void)pthread_mutex_destroy(&dialer->lock);
     free(dialer);

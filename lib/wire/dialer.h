@@ -20,13 +20,14 @@
 #include "wire/wire.h"
 
 struct dialer;
+struct identity;
 
 struct dialer_config {
     const char *url;
     struct wire_tls tls; /* changed files apply to the next attempt */
-    /* NULL, or a dialer with the same `tls`, which is borrowed during dialer_open(). While the
-     * files are unusable, the new dialer uses the sibling's TLS configuration. */
-    struct dialer *sibling;
+    /* NULL, or an identity for the URL's scheme, which replaces `tls`. It is borrowed until
+     * dialer_close(), and keeps its last usable files for all dialers that share it. */
+    struct identity *identity;
     size_t message_max;
     uint32_t patience_ms, patience_ms_max; /* first and largest attempt timeout */
     const struct link_events *events;      /* only for established links */
@@ -34,8 +35,7 @@ struct dialer_config {
 };
 
 /* Start connecting immediately. Errors: TALLY_E_INVALID (a bad URL, or TLS files that do not
- * suit its scheme), TALLY_E_IO (a TLS file is unusable, and there is no sibling),
- * TALLY_E_NO_MEMORY. */
+ * suit its scheme), TALLY_E_IO (a TLS file is unusable), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err dialer_open(const struct dialer_config *config,
                                            struct dialer **ret_dialer, struct tally_diag *diag);
 /* Close the link, wait until it is down, and free the dialer, which may be NULL. Must not be

@@ -1,5 +1,6 @@
 #include "wire/identity.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,14 +16,26 @@
 #include "crypto/x509/reader_credential.h"
 #include "formats/note/trust.h"
 #include "wire/tls/session.h"
+#include "wire/trust_holder.h"
 
 enum { FILES = 3 };
 
+/* The contents of the files as PEM, or NULL. */
+struct texts {
+    char *cert, *key, *ca;
+};
+
 struct identity {
     bool server;
-    struct wire_tls tls; /* copies */
+
+    /* Held while the files are read, so that an older content never replaces a newer one. */
+    pthread_mutex_t reading; /* guards the next four fields */
+    struct wire_tls tls;     /* copies */
     struct watched_file files[FILES];
-    bool stale;                /* the last attempt to reload failed */
+    bool stale;        /* a file was unusable at the last attempt to reload */
+    struct texts used; /* those of a client's `config` */
+
+    pthread_mutex_t lock; /* guards `config`, which only the holder of `reading` replaces */
     struct tls_config *config; /* NULL: tcp:// */
 };
 
@@ -114,18 +127,17 @@ char *identity_keys_of(const struct trust *trust)
     return keys;
 }
 
-/* If *text is a trust file, replace it with its TLS keys in PEM. */
-static enum tally_err take_keys(const char *path, char **text, struct tally_diag *diag)
+/* Return the TLS keys of the trust file `text` as PEM. */
+static enum tally_err keys_of_text(const char *path, struct bytes text, char **ret_keys,
+                                   struct tally_diag *diag)
 {
-    struct trust *trust = NULL;
+    struct trust *trust = malloc(sizeof *trust);
     struct tally_diag fault = {""};
     enum tally_err err = TALLY_OK;
 
-    if (strstr(*text, "-----BEGIN ") != NULL) return TALLY_OK;
-    trust = malloc(sizeof *trust);
     if (trust == NULL) {
         err = TALLY_E_NO_MEMORY;
-    } else if (trust_parse(*text, strlen(*text), trust, &fault) != TALLY_OK) {
+    } else if (trust_parse(text.data, text.size, trust, &fault) != TALLY_OK) {
         err = fail(diag, TALLY_E_IO,
                    "%.100s is neither a PEM certificate file nor a trust file: %.80s", path,
                    fault.text);
@@ -135,12 +147,55 @@ static enum tally_err take_keys(const char *path, char **text, struct tally_diag
                    "certificates instead",
                    path);
     } else {
-        free(*text);
-        *text = identity_keys_of(trust);
-        if (*text == NULL) err = TALLY_E_NO_MEMORY;
+        *ret_keys = identity_keys_of(trust);
+        if (*ret_keys == NULL) err = TALLY_E_NO_MEMORY;
     }
     free(trust);
     return err;
+}
+
+/* Return a PEM source as it is, or the TLS keys of a trust file. *ret_outdated says whether
+ * they come from the last valid content of a file that is unusable now. */
+static enum tally_err ca_read(const char *path, char **ret_text, bool *ret_outdated,
+                              struct tally_diag *diag)
+{
+    struct tally_diag why = {""};
+    struct buffer *held = NULL;
+    char *text = NULL;
+    enum tally_err err = pem_read(path, &text, &why);
+
+    *ret_outdated = false;
+    if (err == TALLY_OK && strstr(text, "-----BEGIN ") != NULL) {
+        *ret_text = text;
+        return TALLY_OK;
+    }
+    const bool is_valid = !is_text(path) && trust_holder_read(path, &held, NULL) == TALLY_OK;
+
+    if (held != NULL) {
+        *ret_outdated = !is_valid;
+        err = keys_of_text(path, buffer_bytes(held), ret_text, &why);
+    } else if (err == TALLY_OK) { /* a file that names no ledger still has keys */
+        err = keys_of_text(path, text_bytes(text), ret_text, &why);
+    }
+    buffer_release(held);
+    pem_free(text);
+    return err == TALLY_OK ? err : fail(diag, err, "%s", why.text);
+}
+
+bool identity_ca_is_usable(const char *path)
+{
+    struct tls_config *config = NULL;
+    struct tls_fault fault;
+    bool outdated = false;
+    char *ca = NULL;
+
+    if (ca_read(path, &ca, &outdated, NULL) == TALLY_OK && !outdated)
+        config = tls_config_new(false, &(struct tls_texts){.ca = ca}, &fault);
+    const bool is_usable = config != NULL;
+
+    tls_config_release(config);
+    pem_free(ca);
+    return is_usable;
 }
 
 /* Check that the files suit the URL's scheme and the side. A TLS client must always specify
@@ -177,34 +232,97 @@ static bool files_differ(struct identity *identity)
     return watched_files_differ(identity->files, FILES);
 }
 
-static enum tally_err configure(const struct identity *identity, struct tls_config **ret_config,
-                                struct tally_diag *diag)
+static void texts_free(struct texts *texts)
+{
+    pem_free(texts->cert);
+    pem_free(texts->key);
+    pem_free(texts->ca);
+}
+
+static bool asks(const struct identity *identity)
+{
+    const char *ca = identity->tls.ca;
+
+    return identity->server && ca != NULL && strcmp(ca, WIRE_ASK) == 0;
+}
+
+static bool verifies_peer(const struct identity *identity)
+{
+    const char *ca = identity->tls.ca;
+
+    return ca != NULL && !asks(identity) && strcmp(ca, WIRE_ANYONE) != 0;
+}
+
+/* Read all files, and return the first error. The text of an unusable file stays NULL. */
+static enum tally_err texts_read(const struct identity *identity, struct texts *texts,
+                                 bool *ret_outdated, struct tally_diag *diag)
 {
     const struct wire_tls *tls = &identity->tls;
-    const bool asks = identity->server && tls->ca != NULL && strcmp(tls->ca, WIRE_ASK) == 0;
-    const bool checks = tls->ca != NULL && !asks && strcmp(tls->ca, WIRE_ANYONE) != 0;
-    char *cert = NULL, *key = NULL, *ca = NULL;
     enum tally_err err = TALLY_OK;
 
-    if (tls->cert != NULL) err = pem_read(tls->cert, &cert, diag);
-    if (err == TALLY_OK && tls->key != NULL) err = pem_read(tls->key, &key, diag);
-    if (err == TALLY_OK && checks) err = pem_read(tls->ca, &ca, diag);
-    if (err == TALLY_OK && checks) err = take_keys(tls->ca, &ca, diag);
-    if (err == TALLY_OK) {
-        const struct tls_texts texts = {cert, key, ca, asks};
-        struct tls_fault fault;
+    *ret_outdated = false;
+    if (tls->cert != NULL) err = pem_read(tls->cert, &texts->cert, diag);
+    if (err == TALLY_OK && tls->key != NULL) err = pem_read(tls->key, &texts->key, diag);
+    if (!verifies_peer(identity)) return err;
+    const enum tally_err ca_err =
+        ca_read(tls->ca, &texts->ca, ret_outdated, err == TALLY_OK ? diag : NULL);
 
-        *ret_config = tls_config_new(identity->server, &texts, &fault);
-        if (*ret_config == NULL) {
-            const char *file = fault.in_ca ? tls->ca : tls->cert;
+    return err == TALLY_OK ? ca_err : err;
+}
 
-            err = fail(diag, TALLY_E_IO, "cannot use %.120s: %s",
-                       file == NULL ? "TLS" : name_of(file), fault.why);
-        }
+static void swap_texts(char **a, char **b)
+{
+    char *const first = *a;
+
+    *a = *b;
+    *b = first;
+}
+
+/* Replace the configuration with one that has the certificate of `own` and the `ca` of
+ * `anchors`. A client moves those texts to `used`, and their predecessors to the arguments. */
+static enum tally_err adopt(struct identity *identity, struct texts *own, struct texts *anchors,
+                            struct tally_diag *diag)
+{
+    const struct wire_tls *tls = &identity->tls;
+    const struct tls_texts texts = {own->cert, own->key, anchors->ca, asks(identity)};
+    struct tls_fault fault;
+
+    /* Without its text, a `ca` would trust anyone, and a certificate would not be presented. */
+    if (verifies_peer(identity) && texts.ca == NULL) return TALLY_E_IO;
+    if (tls->cert != NULL && texts.key == NULL) return TALLY_E_IO;
+    struct tls_config *config = tls_config_new(identity->server, &texts, &fault);
+
+    if (config == NULL) {
+        const char *file = fault.in_ca ? tls->ca : tls->cert;
+
+        return fail(diag, TALLY_E_IO, "cannot use %.120s: %s",
+                    file == NULL ? "TLS" : name_of(file), fault.why);
     }
-    pem_free(cert);
-    pem_free(key);
-    pem_free(ca);
+    pthread_mutex_lock(&identity->lock);
+    tls_config_release(identity->config);
+    identity->config = config;
+    pthread_mutex_unlock(&identity->lock);
+    if (identity->server) return TALLY_OK;
+    swap_texts(&identity->used.cert, &own->cert);
+    swap_texts(&identity->used.key, &own->key);
+    swap_texts(&identity->used.ca, &anchors->ca);
+    return TALLY_OK;
+}
+
+/* The caller holds `reading`, or is the only user. */
+static enum tally_err configure(struct identity *identity, struct tally_diag *diag)
+{
+    struct texts read = {0};
+    bool outdated = false;
+    enum tally_err err = texts_read(identity, &read, &outdated, diag);
+
+    if (err == TALLY_OK) err = adopt(identity, &read, &read, diag);
+    /* One of the two parts may be usable. */
+    if (err != TALLY_OK && !identity->server && identity->config != NULL &&
+        adopt(identity, &identity->used, &read, NULL) != TALLY_OK)
+        (void)adopt(identity, &read, &identity->used, NULL);
+    identity->stale = err != TALLY_OK || outdated;
+    texts_free(&read);
     return err;
 }
 
@@ -217,6 +335,8 @@ static struct identity *identity_new(bool server, const struct wire_tls *tls)
 
     if (identity == NULL) return NULL;
     identity->server = server;
+    (void)pthread_mutex_init(&identity->reading, NULL);
+    (void)pthread_mutex_init(&identity->lock, NULL);
     if (copy(tls->cert, &identity->tls.cert) && copy(tls->key, &identity->tls.key) &&
         copy(tls->ca, &identity->tls.ca))
         return identity;
@@ -236,24 +356,13 @@ enum tally_err identity_open(bool server, const char *url, const struct wire_tls
     if (identity == NULL) return TALLY_E_NO_MEMORY;
     if (wire_url_tls(url)) {
         (void)files_differ(identity);
-        err = configure(identity, &identity->config, diag);
+        err = configure(identity, diag);
     }
     if (err == TALLY_OK)
         *ret_identity = identity;
     else
         identity_close(identity);
     return err;
-}
-
-enum tally_err identity_copy(const struct identity *original, struct identity **ret_identity)
-{
-    struct identity *identity = identity_new(original->server, &original->tls);
-
-    if (identity == NULL) return TALLY_E_NO_MEMORY;
-    identity->config = tls_config_hold(original->config);
-    identity->stale = true;
-    *ret_identity = identity;
-    return TALLY_OK;
 }
 
 void identity_close(struct identity *identity)
@@ -263,33 +372,35 @@ void identity_close(struct identity *identity)
     pem_free(identity->tls.cert);
     pem_free(identity->tls.key);
     pem_free(identity->tls.ca);
+    texts_free(&identity->used);
+    (void)pthread_mutex_destroy(&identity->reading);
+    (void)pthread_mutex_destroy(&identity->lock);
     free(identity);
 }
 
-struct tls_config *identity_config(struct identity *identity)
+struct tls_config *identity_hold_config(struct identity *identity)
 {
-    return identity->config;
-}
+    pthread_mutex_lock(&identity->lock);
+    struct tls_config *config =
+        identity->config == NULL ? NULL : tls_config_hold(identity->config);
 
-static void reconfigure(struct identity *identity)
-{
-    struct tls_config *config = NULL;
-
-    identity->stale = configure(identity, &config, NULL) != TALLY_OK;
-    if (identity->stale) return;
-    tls_config_release(identity->config);
-    identity->config = config;
+    pthread_mutex_unlock(&identity->lock);
+    return config;
 }
 
 void identity_renew(struct identity *identity)
 {
+    pthread_mutex_lock(&identity->reading);
     if (identity->config != NULL && (files_differ(identity) || identity->stale))
-        reconfigure(identity);
+        (void)configure(identity, NULL);
+    pthread_mutex_unlock(&identity->reading);
 }
 
 void identity_trust(struct identity *identity, char *ca)
 {
+    pthread_mutex_lock(&identity->reading);
     free((char *)(uintptr_t)identity->tls.ca);
     identity->tls.ca = ca;
-    if (identity->config != NULL) reconfigure(identity);
+    if (identity->config != NULL) (void)configure(identity, NULL);
+    pthread_mutex_unlock(&identity->reading);
 }

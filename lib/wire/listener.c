@@ -17,6 +17,7 @@
 #include "base/os/clock.h"
 #include "wire/identity.h"
 #include "wire/timer.h"
+#include "wire/tls/session.h"
 
 enum {
     LOOK_MS = 1000, /* interval of the certificate and timeout checks */
@@ -180,12 +181,13 @@ static struct link *next_turn(struct listener *listener)
     }
     const struct link_config config = {.message_max = listener->config.message_max,
                                        .apart = listener->config.apart,
-                                       .tls = identity_config(listener->identity),
+                                       .tls = identity_hold_config(listener->identity),
                                        .events = &events,
                                        .context = guest};
     listener->turned_ms = guest->began_ms = now_ms;
     leave(guest);
     guest->link = link_new(guest->stream, &config);
+    tls_config_release(config.tls);
     guest->stream = NULL;
     if (guest->link == NULL) { /* out of memory; try the next guest later */
         guest_free(guest);

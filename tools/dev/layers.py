@@ -60,7 +60,7 @@ MAY = {
     "lib/governance/rules": FORMATS | GOVERNANCE | below("lib/governance", "proof rule_table"),
     "lib/store": CRYPTO,
     "lib/ledger": FORMATS | GOVERNANCE | below("lib/governance", "proof rule_table rules") | below("lib", "formats/state_tree store"),
-    "lib/wire": MERKLE | {"lib/formats/note"},
+    "lib/wire": MERKLE | below("lib/formats", "note receipt"),
     "lib/http_server": CRYPTO | {"lib/wire"},
     "lib/client": CLIENT,
     "lib/client/read": FORMATS | below("lib", "governance/policy governance/eligibility client"),
@@ -135,7 +135,7 @@ CORE_USES = {
     *below("tally", "err.h verify.h event.h client.h"),  # errors, hashes, signers and the terms of an append
     *below("formats/record", "batch.h block.h"),
     *below("formats/event", "feature.h ledger_config.h level.h"),  # the members and the feature level
-    *below("formats/receipt", "config_proof.h links.h trust_file.h"),
+    *below("formats/receipt", "config_proof.h links.h trust_chain.h trust_file.h"),
     *below("config", "config.h node_config.h"),
     "client/rpc/proto.h",  # this and the next are helpers for protocol buffers
     "formats/event/canon.h",

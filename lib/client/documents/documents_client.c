@@ -28,6 +28,7 @@
 #include "formats/note/trust_edit.h"
 #include "wire/http/session.h"
 #include "wire/http/token_file.h"
+#include "wire/trust_holder.h"
 
 enum { DOCUMENTS_URL_SIZE = 256, NAMED_TIMEOUT_MS = 2000 };
 
@@ -90,8 +91,8 @@ static enum tally_err read_trust(const char *path, struct ledger *ledger,
     if (arena_open(0, &arena) != TALLY_OK) return TALLY_E_NO_MEMORY;
     struct trust *trust = arena_alloc(arena, sizeof *trust);
     enum tally_err err = trust == NULL ? TALLY_E_NO_MEMORY : TALLY_E_NOT_FOUND;
-    const bool was_read = trust != NULL && disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, arena,
-                                                           &text, NULL) == TALLY_OK;
+    const bool was_read =
+        trust != NULL && trust_holder_copy(path, arena, &text, NULL) == TALLY_OK;
 
     if (was_read &&
         (trust_parse(text.data, text.size, trust, &why) != TALLY_OK || !trust->has_ledger)) {

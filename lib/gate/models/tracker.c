@@ -10,12 +10,12 @@
 #include "crypto/hash.h"
 #include "gate/check/gate.h"
 #include "gate/check/last_answer.h"
-#include "gate/check/trust_file.h"
 #include "gate/enforcement/assessment.h"
 #include "gate/models/thread.h"
 #include "gate/models/tracker_internal.h"
 #include "governance/eligibility/mismatch.h"
 #include "program/allocated.h"
+#include "wire/trust_holder.h"
 
 /* ---- questions ---- */
 
@@ -192,31 +192,14 @@ struct attempt {
     struct tally_gate_result *result; /* or NULL */
 };
 
-/* One thread may not have read the file for days, so it begins with the other's content. */
-static enum tally_err read_shared_trust(struct tracker *tracker, struct buffer **ret_trust,
-                                        struct tally_diag *diag)
-{
-    (void)pthread_mutex_lock(&tracker->lock);
-    *ret_trust = tracker->trust == NULL ? NULL : buffer_hold(tracker->trust);
-    (void)pthread_mutex_unlock(&tracker->lock);
-    const enum tally_err err =
-        trust_file_reload(tracker->options.cluster.trust_file, ret_trust, diag);
-
-    if (err != TALLY_OK) return err;
-    (void)pthread_mutex_lock(&tracker->lock);
-    buffer_release(tracker->trust);
-    tracker->trust = buffer_hold(*ret_trust);
-    (void)pthread_mutex_unlock(&tracker->lock);
-    return TALLY_OK;
-}
-
 static enum tally_err reload_trust(struct checker *checker, struct tally_diag *diag)
 {
     struct tracker *tracker = checker->tracker;
-    struct buffer *before = checker->trust;
+    const char *path = tracker->options.cluster.trust_file;
 
-    if (tracker->options.cluster.trust_file == NULL) return TALLY_OK;
-    const enum tally_err err = read_shared_trust(tracker, &checker->trust, diag);
+    if (path == NULL) return TALLY_OK;
+    struct buffer *before = checker->trust == NULL ? NULL : buffer_hold(checker->trust);
+    const enum tally_err err = trust_holder_read(path, &checker->trust, diag);
     const bool changed = before != checker->trust;
 
     buffer_release(before);

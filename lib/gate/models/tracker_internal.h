@@ -42,7 +42,6 @@ struct tracker {
 
     pthread_mutex_t lock;   /* guards the rest, and is never held during I/O */
     pthread_cond_t changed; /* a check may be due earlier */
-    struct buffer *trust;   /* the last valid content of the trust file, or NULL */
     struct followed **items;
     size_t count, capacity;
     const char *urls[REACH_NODES_MAX]; /* of the listeners */

@@ -35,9 +35,9 @@
 #include "gate/check/last_answer.h"
 #include "gate/check/layers.h"
 #include "gate/check/result.h"
-#include "gate/check/trust_file.h"
 #include "gate/enforcement/assessment.h"
 #include "gate/watch/lease.h"
+#include "wire/trust_holder.h"
 
 /* One thread of a watch. */
 struct worker {
@@ -143,6 +143,9 @@ struct tally_watch {
 
     /* The newest valid content, or NULL. The confirming thread replaces it under the lock. */
     struct buffer *trust;
+    /* What the holder had if the file was unusable when the watch was opened, or NULL. The
+     * caller has read the file itself, so this may be older than `trust`. */
+    struct buffer *earlier_trust;
 
     pthread_mutex_t lock; /* guards the rest, and is never held during I/O */
     pthread_cond_t changed;
@@ -168,6 +171,7 @@ static void watch_free(struct tally_watch *watch)
     tally_client_close(watch->workers[1].client);
     tally_gate_result_free(watch->news);
     buffer_release(watch->trust);
+    buffer_release(watch->earlier_trust);
     arena_close(watch->arena);
     (void)pthread_cond_destroy(&watch->changed);
     (void)pthread_mutex_destroy(&watch->lock);
@@ -249,25 +253,21 @@ enum {
 
 /* ---- confirming ------------------------------------------------------------------------ */
 
-struct buffer *watch_hold_trust(struct tally_watch *watch)
-{
-    pthread_mutex_lock(&watch->lock);
-    struct buffer *trust = watch->trust == NULL ? NULL : buffer_hold(watch->trust);
-
-    pthread_mutex_unlock(&watch->lock);
-    return trust;
-}
-
-/* Reads `trust_file`, and adopts its content if that is valid. The caller does not hold the
- * lock. Errors: those of trust_file_reload(). */
+/* Reads `trust_file`, and adopts its last valid content. The caller does not hold the lock.
+ * Errors: those of trust_holder_read(). */
 static enum tally_err load_trust(struct tally_watch *watch, struct tally_diag *diag)
 {
-    struct buffer *content = watch_hold_trust(watch);
-    const enum tally_err err = trust_file_reload(watch->trust_file, &content, diag);
+    struct buffer *content = watch->trust == NULL ? NULL : buffer_hold(watch->trust);
+    const enum tally_err err = trust_holder_read(watch->trust_file, &content, diag);
 
+    if (content == NULL || (err != TALLY_OK && content == watch->earlier_trust)) {
+        buffer_release(content);
+        return err;
+    }
     pthread_mutex_lock(&watch->lock);
     /* Another trust file may date the ledger's history differently. */
-    if (watch->trust != content) {
+    if (watch->trust == NULL ||
+        !bytes_equal(buffer_bytes(watch->trust), buffer_bytes(content))) {
         watch->lease.newest = (struct lease_position){0};
         watch->lease.unchanged = false;
     }
@@ -704,9 +704,23 @@ static enum tally_err start_workers(struct tally_watch *watch,
     return err;
 }
 
-enum tally_err tally_watch_open(const struct tally_watch_options *options,
-                                const struct tally_gate_result *yes,
-                                struct tally_watch **ret_watch, struct tally_diag *diag)
+static enum tally_err begin_trust(struct tally_watch *watch, bool is_held,
+                                  struct tally_diag *diag)
+{
+    if (watch->trust_file == NULL) return TALLY_OK;
+    if (watch->trust == NULL) return load_trust(watch, diag);
+    if (is_held) return TALLY_OK;
+    watch->earlier_trust = buffer_hold(watch->trust);
+    if (trust_holder_read(watch->trust_file, &watch->earlier_trust, NULL) == TALLY_OK) {
+        buffer_release(watch->earlier_trust);
+        watch->earlier_trust = NULL;
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err open_watch(const struct tally_watch_options *options,
+                                 const struct tally_gate_result *yes, bool is_held,
+                                 struct tally_watch **ret_watch, struct tally_diag *diag)
 {
     sigset_t all, before;
     enum tally_err err = forks_check(diag);
@@ -727,8 +741,7 @@ enum tally_err tally_watch_open(const struct tally_watch_options *options,
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* the threads inherit the mask */
     if (!keep_inputs(watch, options, yes)) err = TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK && watch->trust == NULL && watch->trust_file != NULL)
-        err = load_trust(watch, diag);
+    if (err == TALLY_OK) err = begin_trust(watch, is_held, diag);
     if (err == TALLY_OK) err = start_workers(watch, options, yes->max_proof_age_ms, diag);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (err != TALLY_OK) {
@@ -737,6 +750,20 @@ enum tally_err tally_watch_open(const struct tally_watch_options *options,
     }
     *ret_watch = watch;
     return TALLY_OK;
+}
+
+enum tally_err tally_watch_open(const struct tally_watch_options *options,
+                                const struct tally_gate_result *yes,
+                                struct tally_watch **ret_watch, struct tally_diag *diag)
+{
+    return open_watch(options, yes, false, ret_watch, diag);
+}
+
+enum tally_err watch_open_held(const struct tally_watch_options *options,
+                               const struct tally_gate_result *yes,
+                               struct tally_watch **ret_watch, struct tally_diag *diag)
+{
+    return open_watch(options, yes, true, ret_watch, diag);
 }
 
 /* ---- waiting --------------------------------------------------------------------------- */

@@ -4,9 +4,11 @@
 
 #include <tally/watch.h>
 
-#include "base/buffer.h"
-
-/* Returns the last valid content of the trust file, or NULL. The caller releases it. */
-struct buffer *watch_hold_trust(struct tally_watch *watch);
+/* Works like tally_watch_open(), for a gate whose trust file came from trust_holder_read(). Any
+ * other content that the holder has is then known to be newer. */
+TALLY_NODISCARD enum tally_err watch_open_held(const struct tally_watch_options *options,
+                                               const struct tally_gate_result *yes,
+                                               struct tally_watch **ret_watch,
+                                               struct tally_diag *diag);
 
 #endif

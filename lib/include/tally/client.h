@@ -53,7 +53,8 @@ struct tally_client_options {
     /* A PEM file with the certificates of the nodes or of their issuer, or a trust file that
      * lists the nodes' keys. A node's certificate must have the name "tally". The file is
      * required with tls+tcp and refused with tcp. With a trust file, the client follows signed
-     * membership changes to nodes that joined later. */
+     * membership changes to nodes that joined later. While a trust file is missing or invalid,
+     * the last valid content that the library has read from that path applies. */
     const char *ca_file;
     /* The time limit of each call, from 1 to 3600000 ms. 0 selects the default, 30000. */
     uint32_t timeout_ms;

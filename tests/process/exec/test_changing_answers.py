@@ -4,16 +4,19 @@
 Method: one real node, and a proxy that can become busy or silent. Most cases run for one artifact and for a store.
 """
 
+import contextlib
 import os
 import shutil
 import sys
 from pathlib import Path
 from unittest import mock
+from urllib.parse import urlsplit
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.mock_node import CHECK, CODE, Message, Question, Silence, decode, forward, responder
 from runner.release import approve, ledger, promote, record, register_root
 from runner.store_gate import gate, logs, serving, starts
+from runner.tile_server import Log
 from support import check, good, until
 
 LIVE = "--environment=live"
@@ -74,6 +77,33 @@ def the_last_valid_trust_stays(kind: str) -> None:
         logs(yes, 2)
 
 
+def trust_that_only_the_metrics_saw_applies(kind: str) -> None:
+    """The file is valid only while the proxy holds a request of the gate, and the metrics read it then."""
+    prepare(name := f"seen-{kind}")
+    approve(name)
+    valid = Path(os.environ["TALLY_TRUST"]).read_text()
+    expired = valid + "# tally expires 1\n"
+    monitoring = f"{urlsplit(os.environ['TALLY_CLUSTER']).hostname}:7780"
+    contents: list[str] = []
+
+    def respond(request: Message) -> Message:
+        with contextlib.suppress(IndexError):
+            Path("changing").write_text(contents.pop())
+            Log(f"http://{monitoring}/").get("metrics")
+            Path("changing").write_text("damaged")
+        return forward(os.environ["TALLY_CLUSTER"], request)
+
+    Path("changing").write_text(expired)
+    options = f"{REPORT} --trust=changing --max-age=6s --monitoring={monitoring} {source(name, kind)}"
+    with responder(respond) as url, mock.patch.dict(os.environ, TALLY_CA=""), gate(f"--cluster={url} {options}"):
+        logs("tolerated")
+        contents.append(valid)
+        logs(f"kept: model/assistant/version/{name}" if kind == "store" else "approved as")
+        tolerated = Path("log").read_text().count("tolerated")
+        contents.append(expired)
+        logs("tolerated", tolerated + 1)
+
+
 def roots_with_leftovers_are_recognised(kind: str) -> None:
     prepare(name := f"old-{kind}")
     Path("store", name, ".DS_Store").touch()
@@ -102,5 +132,6 @@ with ledger(1):
         only_silence_is_an_outage(each, "busy")
         only_silence_is_an_outage(each, "silent")
         the_last_valid_trust_stays(each)
+        trust_that_only_the_metrics_saw_applies(each)
         roots_with_leftovers_are_recognised(each)
     a_late_yes_is_observed()

@@ -24,9 +24,8 @@
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "crypto/sign.h"
-#include "formats/note/trust.h"
 #include "program/allocated.h"
-#include "wire/identity.h"
+#include "wire/trust_holder.h"
 
 /* ---- log watch ------------------------------------------------------------------------- */
 
@@ -84,7 +83,7 @@ enum tally_err log_watch_extend(struct api *api, uint32_t wait_ms, struct tally_
 
 enum { TLS_FILE_SIZE_MAX = 16 * 1024 * 1024 };
 
-/* The caller of the next four functions holds the lock. */
+/* The caller of the next three functions holds the lock. */
 static void note_content(struct api *api, struct api_file *file, struct bytes content)
 {
     struct tally_hash digest;
@@ -94,32 +93,16 @@ static void note_content(struct api *api, struct api_file *file, struct bytes co
     file->digest = digest;
 }
 
-static void note_node_keys(struct api *api)
-{
-    struct trust *trust = alloc_or_stop(sizeof *trust);
-
-    if (trust_parse(api->trust.data, api->trust.size, trust, NULL) == TALLY_OK) {
-        free(api->node_keys);
-        api->node_keys = trust->tls_count == 0 ? NULL : identity_keys_of(trust);
-    }
-    free(trust);
-}
-
 static enum tally_err refresh_trust(struct api *api, struct tally_diag *diag)
 {
     struct watched_file *file = &api->trust_file.watched;
 
     if (file->path == NULL || !watched_file_changed(file)) return TALLY_OK;
-    arena_reset(api->trust_arena);
-    const enum tally_err err =
-        disk_read_trust(file->path, LIMIT_TRUST_FILE_SIZE, api->trust_arena, &api->trust, diag);
-    if (err != TALLY_OK) {
-        file->settled = false;
-        return err;
-    }
-    note_content(api, &api->trust_file, api->trust);
-    note_node_keys(api);
-    return TALLY_OK;
+    const enum tally_err err = trust_holder_read(file->path, &api->trust, diag);
+
+    if (err != TALLY_OK) file->settled = false;
+    if (api->trust != NULL) note_content(api, &api->trust_file, buffer_bytes(api->trust));
+    return err;
 }
 
 /* A setting may also be a pipe or a PEM text, which cannot be read here and never changes. */
@@ -144,7 +127,7 @@ bool api_has_trust(struct api *api)
     const char *path = api->trust_file.watched.path;
 
     (void)pthread_mutex_lock(&api->lock);
-    const bool was_read = !hash_is_zero(&api->trust_file.digest);
+    const bool was_read = api->trust != NULL;
     (void)pthread_mutex_unlock(&api->lock);
     return was_read || (path != NULL && disk_exists(path));
 }
@@ -168,7 +151,7 @@ enum tally_err api_trust(struct api *api, struct arena *arena, struct bytes *ret
                     "the server has no trust file; start it with --trust=FILE");
     (void)pthread_mutex_lock(&api->lock);
     const enum tally_err err = refresh_trust(api, diag);
-    if (err == TALLY_OK) *ret_trust = arena_copy(arena, api->trust);
+    if (err == TALLY_OK) *ret_trust = arena_copy(arena, buffer_bytes(api->trust));
     (void)pthread_mutex_unlock(&api->lock);
     if (err != TALLY_OK) return TALLY_E_IO;
     return ret_trust->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
@@ -206,27 +189,6 @@ static struct tally_client *take_idle(struct api *api, uint64_t generation)
     return client;
 }
 
-/* Returns a client that trusts the nodes of the last valid trust file, or NULL. It cannot
- * follow a change of the members, so it does not join the pool. */
-static struct tally_client *connect_with_last_keys(struct api *api)
-{
-    struct cluster_options cluster = api->settings.cluster;
-    const char *ca = cluster_ca(&cluster);
-    struct tally_client *client = NULL;
-
-    if (ca == NULL || cluster.trust_file == NULL || strcmp(ca, cluster.trust_file) != 0)
-        return NULL;
-    (void)pthread_mutex_lock(&api->lock);
-    char *keys = api->node_keys == NULL ? NULL : strdup(api->node_keys);
-    (void)pthread_mutex_unlock(&api->lock);
-    cluster.ca_file = keys;
-    const bool opened =
-        keys != NULL && cluster_connect(&cluster, true, &client, NULL) == TALLY_OK;
-
-    free(keys);
-    return opened ? client : NULL;
-}
-
 enum tally_err api_take_client(struct api *api, struct tally_client **ret_client,
                                struct tally_diag *diag)
 {
@@ -241,7 +203,6 @@ enum tally_err api_take_client(struct api *api, struct tally_client **ret_client
         add_client(api, *ret_client, generation);
     else
         *ret_client = take_idle(api, 0);
-    if (*ret_client == NULL) *ret_client = connect_with_last_keys(api);
     if (*ret_client != NULL) return TALLY_OK;
     return fail(diag, err, "%s", why.text);
 }
@@ -283,7 +244,6 @@ struct api *api_open(struct output *output, const struct api_settings *settings)
                                       {.watched.path = cluster->certificate.cert_file},
                                       {.watched.path = cluster->certificate.key_file}}};
     ALLOCATED(sign_init() == TALLY_OK);
-    api->trust_arena = arena_or_stop();
     return api;
 }
 
@@ -345,7 +305,6 @@ void api_close(struct api *api)
     json_decref(api->known_keys.entries);
     json_decref(api->uploads.entries);
     json_decref(api->erased.entries);
-    arena_close(api->trust_arena);
-    free(api->node_keys);
+    buffer_release(api->trust);
     free(api);
 }

@@ -15,6 +15,7 @@
 #include "auditor/log/cluster.h"
 #include "auditor/log/source/source.h"
 #include "base/arena.h"
+#include "base/buffer.h"
 #include "base/os/watched_file.h"
 #include "client/documents/documents.h"
 #include "http_server/server.h"
@@ -82,9 +83,7 @@ struct api {
     struct documents store;
     pthread_mutex_t lock;
     struct api_file trust_file, tls_files[3];
-    struct arena *trust_arena;
-    struct bytes trust;
-    char *node_keys;          /* the TLS keys of the last valid trust file as PEM, or NULL */
+    struct buffer *trust;     /* from the trust holder, or NULL */
     uint64_t generation;      /* see api_generation() */
     uint64_t pool_generation; /* that of the clients in the pool */
     /* The pool. The first `idle_count` clients are idle, and the others are lent. */
@@ -98,7 +97,7 @@ struct api {
  * out. */
 struct api *api_open(struct output *output, const struct api_settings *settings);
 /* Checks the settings now, and not at the first request. No node is contacted. Errors,
- * reported through output_fail: those of cluster_open() and disk_read_trust(). */
+ * reported through output_fail: those of cluster_open() and trust_holder_read(). */
 TALLY_NODISCARD enum tally_err api_check(struct api *api);
 /* Sets `documents` to the store that the settings name, if any. Neither
  * $TALLY_DOCUMENTS nor the default store is used, so that a server never publishes a store by
@@ -115,14 +114,14 @@ TALLY_NODISCARD enum tally_err api_take_client(struct api *api,
                                                struct tally_diag *diag);
 void api_return_client(struct api *api, struct tally_client *client);
 /* Copies the current text of the trust file to the arena. Errors: TALLY_E_NOT_FOUND (the server
- * has no --trust), TALLY_E_IO (the file cannot be read now), TALLY_E_NO_MEMORY. */
+ * has no --trust), TALLY_E_IO (the file is unusable now), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err api_trust(struct api *api, struct arena *arena,
                                          struct bytes *ret_trust, struct tally_diag *diag);
 /* Returns whether the trust file exists, or did when the server last read it. */
 bool api_has_trust(struct api *api);
-/* Returns a number that increases whenever the content of the trust file or of a certificate
- * changes. Errors, after which the number is still set: TALLY_E_IO (the trust file cannot be
- * read now). */
+/* Returns a number that increases whenever a certificate or the last valid content of the trust
+ * file changes. Errors, after which the number is still set: TALLY_E_IO (the trust file is
+ * unusable now). */
 enum tally_err api_generation(struct api *api, uint64_t *ret_generation,
                               struct tally_diag *diag);
 

@@ -33,6 +33,7 @@
 #include "server/api/routes.h"
 #include "server/api/uploads.h"
 #include "server/api/write_draft.h"
+#include "wire/trust_holder.h"
 
 /* ---- errands --------------------------------------------------------------------------- */
 
@@ -248,7 +249,8 @@ static json_t *failed_rules(struct call *call, const struct event *event,
     struct bytes trust = {0};
 
     if (is_allowed(recorded) || call_client(call) != TALLY_OK) return json_array();
-    if (api_trust(call->api, call->arena, &trust, NULL) == TALLY_OK &&
+    if (trust_holder_copy(call->api->settings.cluster.trust_file, call->arena, &trust, NULL) ==
+            TALLY_OK &&
         tally_receipt_verify_members(trust.data, trust.size, recorded->receipt.data,
                                      recorded->receipt.size, &verdict, &receipt,
                                      NULL) == TALLY_OK)
@@ -515,21 +517,24 @@ static void *close_service(void *service)
     return NULL;
 }
 
-/* Makes the service use the current files. If only the certificates are unusable, the previous
- * service stays. The caller has exclusive access to the service. */
+/* Makes the service use the current certificates and the last valid trust file. If only the
+ * certificates are unusable, the previous service stays. The caller has exclusive access to the
+ * service. */
 static enum tally_err renew_service(struct api *api, struct writer *writer, struct arena *arena,
                                     struct tally_diag *diag)
 {
     struct tally_hash digest;
     struct bytes trust = {0};
     uint64_t generation = 0;
-    enum tally_err err = api_generation(api, &generation, diag);
-
-    if (err != TALLY_OK || (writer->service != NULL && generation == writer->generation))
-        return err;
-    err = api_trust(api, arena, &trust, diag);
-    if (err != TALLY_OK) return err;
     const struct cluster_options *cluster = &api->settings.cluster;
+
+    (void)api_generation(api, &generation, NULL);
+    if (writer->service != NULL && generation == writer->generation) return TALLY_OK;
+    enum tally_err err = writer->service == NULL
+                             ? api_trust(api, arena, &trust, diag)
+                             : trust_holder_copy(cluster->trust_file, arena, &trust, diag);
+
+    if (err != TALLY_OK) return err;
     const struct tally_service_options options = {.urls = cluster->urls,
                                                   .ca_file = cluster_ca(cluster),
                                                   .trust = trust.data,
@@ -561,10 +566,13 @@ static enum tally_err apply_files(struct call *call, struct tally_diag *diag)
     enum tally_err err = api_generation(call->api, &generation, diag);
 
     (void)pthread_rwlock_rdlock(&writer->service_lock);
-    if (err == TALLY_OK && generation > writer->generation) {
+    if (generation > writer->generation) {
         (void)pthread_rwlock_unlock(&writer->service_lock);
         (void)pthread_rwlock_wrlock(&writer->service_lock);
-        err = renew_service(call->api, writer, call->arena, diag);
+        const enum tally_err renewal =
+            renew_service(call->api, writer, call->arena, err == TALLY_OK ? diag : NULL);
+
+        if (err == TALLY_OK) err = renewal;
     }
     call->ledger_id = *recorder_ledger_id(writer->service);
     (void)pthread_rwlock_unlock(&writer->service_lock);

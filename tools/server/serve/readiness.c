@@ -21,6 +21,7 @@
 #include "server/runtime/metrics.h"
 #include "server/serve/access_watch.h"
 #include "server/sign_in/sign_in.h"
+#include "wire/trust_holder.h"
 
 /* ---- readiness ------------------------------------------------------------------------- */
 
@@ -139,15 +140,13 @@ static bool is_writable(const char *folder)
 static bool is_trust_usable(const char *path, const struct tally_hash *ledger_id)
 {
     struct trust_chain *chain = NULL;
-    struct arena *arena = arena_or_stop();
-    struct bytes text = {0};
-    const bool usable =
-        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, arena, &text, NULL) == TALLY_OK &&
-        trust_chain_open(text, &chain, NULL) == TALLY_OK &&
-        hash_equal(&trust_chain_now(chain)->ledger_id, ledger_id);
+    struct buffer *content = NULL;
+    const bool usable = trust_holder_read(path, &content, NULL) == TALLY_OK &&
+                        trust_chain_open(buffer_bytes(content), &chain, NULL) == TALLY_OK &&
+                        hash_equal(&trust_chain_now(chain)->ledger_id, ledger_id);
 
     trust_chain_close(chain);
-    arena_close(arena);
+    buffer_release(content);
     return usable;
 }
 

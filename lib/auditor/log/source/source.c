@@ -28,6 +28,7 @@
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
 #include "program/allocated.h"
+#include "wire/trust_holder.h"
 #include "wire/wire.h"
 
 /* ---- pages from nodes ------------------------------------------------------------------ */
@@ -278,11 +279,15 @@ enum tally_err source_load_trust(struct output *output, const char *path, struct
 
     if (source->arena == NULL) source->arena = arena_or_stop();
     if (path == NULL) return TALLY_OK;
-    enum tally_err err =
-        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, source->arena, &text, &diag);
+    struct buffer *content = NULL;
+    enum tally_err err = trust_holder_read(path, &content, &diag);
+
+    if (err == TALLY_OK) text = arena_copy(source->arena, buffer_bytes(content));
+    buffer_release(content);
+    if (err == TALLY_OK)
+        err = text.data == NULL ? TALLY_E_NO_MEMORY
+                                : trust_chain_open(text, &source->chain, &diag);
     if (err != TALLY_OK) return output_fail(output, err, &diag);
-    err = trust_chain_open(text, &source->chain, &diag);
-    if (err != TALLY_OK) return output_failf(output, err, "%s: %s", path, diag.text);
     source->trust_file = path;
     source->trust_text = text;
     source->trust = trust_chain_now(source->chain);

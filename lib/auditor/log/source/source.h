@@ -148,7 +148,7 @@ TALLY_NODISCARD enum tally_err source_require_witnessed(struct output *output,
                                                         const struct source *source);
 /* Loads a trust file, unless `path` is NULL, into a zeroed source or an open one that has none.
  * The checkpoint is not verified. Errors, reported through output_fail: those of
- * disk_read_trust() and trust_chain_open(). */
+ * trust_holder_read(). */
 TALLY_NODISCARD enum tally_err source_load_trust(struct output *output, const char *path,
                                                  struct source *source);
 /* Checks the checkpoint's signatures, and follows membership changes until the members that

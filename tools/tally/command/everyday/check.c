@@ -31,6 +31,7 @@
 #include "gate/check/tile_servers.h"
 #include "gate/enforcement/assessment.h"
 #include "submit/submit_receipt.h"
+#include "wire/trust_holder.h"
 
 /* ---- the mode ---- */
 
@@ -582,8 +583,7 @@ enum tally_err check_read_trust(struct check *check)
 
     if (path == NULL) return TALLY_OK;
     check->gate.needs_proof = cli_flag(check->cli, "out");
-    const enum tally_err err =
-        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, check->cli->arena, &trust, &diag);
+    const enum tally_err err = trust_holder_copy(path, check->cli->arena, &trust, &diag);
     if (err == TALLY_E_NOT_FOUND)
         return cli_failf(check->cli, err,
                          "the trust file '%s' does not exist, so no answer can be verified; "

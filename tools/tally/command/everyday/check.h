@@ -39,7 +39,7 @@ TALLY_NODISCARD enum tally_err check_run(struct cli *cli, const char *directory,
  * --max-age into the gate. check_run() does both. Errors: TALLY_E_INVALID. */
 TALLY_NODISCARD enum tally_err check_shared_options(struct cli *cli);
 TALLY_NODISCARD enum tally_err check_read_cache_options(struct check *check, bool watches);
-/* Reads the file of --trust, if any, into the gate. Errors: those of disk_read_trust(). */
+/* Reads the file of --trust, if any, into the gate. Errors: those of trust_holder_copy(). */
 TALLY_NODISCARD enum tally_err check_read_trust(struct check *check);
 /* Returns the gate with the checked files, or their copies. It borrows from the check. */
 struct tally_gate check_gate_with_files(const struct check *check);

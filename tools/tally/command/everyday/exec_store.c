@@ -17,9 +17,9 @@
 #include "command/everyday/check.h"
 #include "command/everyday/exec.h"
 #include "command/everyday/gate_metrics.h"
-#include "gate/check/trust_file.h"
 #include "gate/models/models.h"
 #include "output/relay.h"
+#include "wire/trust_holder.h"
 
 enum {
     QUIET_MS = 300,    /* one record can change many models, which then share a restart */
@@ -261,9 +261,10 @@ static void observe(struct store_gate *gate)
 
     if (gate->server.observer == NULL) return;
     /* Only the trust file keeps the key from signing for another ledger. */
-    if (trust_file != NULL && gate->trust == NULL &&
-        trust_file_reload(trust_file, &gate->trust, NULL) != TALLY_OK)
-        return;
+    if (trust_file != NULL && gate->trust == NULL) {
+        (void)trust_holder_read(trust_file, &gate->trust, NULL);
+        if (gate->trust == NULL) return;
+    }
     for (size_t i = 0; i < gate->view.count && count < COUNT(roots); i++) {
         const struct store_model *model = &gate->view.models[i];
         const bool is_tolerated =

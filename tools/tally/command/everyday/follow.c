@@ -114,10 +114,10 @@ static void keep_no(struct follow *follow, struct tally_gate_result *no)
     follow->no = no;
 }
 
-static void keep_trust(struct follow *follow, struct buffer *trust)
+static void forget_trust(struct follow *follow)
 {
     buffer_release(follow->trust);
-    follow->trust = trust;
+    follow->trust = NULL;
 }
 
 /* ---- with a yes ---- */
@@ -136,7 +136,7 @@ static void open_watch(struct follow *follow)
         options.gate.trust = follow->trust->data;
         options.gate.trust_size = follow->trust->size;
     }
-    const enum tally_err err = tally_watch_open(&options, check->result, &follow->watch, &why);
+    const enum tally_err err = watch_open_held(&options, check->result, &follow->watch, &why);
 
     if (err != TALLY_OK) learn(follow, assessment_of_error(err, why.text));
 }
@@ -191,7 +191,6 @@ static void open_recheck(struct follow *follow)
         options.question = last->question;
         options.other_root = last->other_root;
     }
-    if (follow->watch != NULL) keep_trust(follow, watch_hold_trust(follow->watch));
     close_watch(follow);
     follow->recheck = recheck_open(&options);
 }
@@ -281,7 +280,7 @@ enum tally_err follow_check(struct follow *follow)
 
     close_recheck(follow);
     close_watch(follow);
-    keep_trust(follow, NULL);
+    forget_trust(follow);
     check_close(check);
     const enum tally_err err = check_run(cli, cli->arguments[0], use, check);
 
@@ -322,7 +321,7 @@ bool follow_close(struct follow *follow)
     (void)fflush(output->out);
     close_watch(follow);
     if (!recheck_close(follow->recheck, false)) return false;
-    keep_trust(follow, NULL);
+    forget_trust(follow);
     tally_switch_close(follow->mode_switch);
     tally_gate_result_free(follow->no);
     check_close(&follow->check);

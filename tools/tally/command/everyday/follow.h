@@ -21,7 +21,7 @@ struct follow {
     struct relay *out, *err;
     struct tally_watch *watch;
     struct recheck *recheck;
-    struct buffer *trust; /* what those two pass to each other; NULL: that of the check */
+    struct buffer *trust; /* with which the recheck verified; NULL: that of the check */
     bool watch_ended, monitored;
     /* What follow_report() prints: a no that has not been printed, or else an error. */
     struct tally_gate_result *no;

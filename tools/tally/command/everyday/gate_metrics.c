@@ -7,9 +7,9 @@
 #include "base/text/inert.h"
 #include "crypto/hash.h"
 #include "formats/receipt/trust_chain.h"
-#include "gate/check/trust_file.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
+#include "wire/trust_holder.h"
 
 static const char prefix[] = "tally_gate";
 
@@ -70,13 +70,12 @@ static const char *unready(void *context)
     return published ? "the gate blocks the artifact" : "the gate is checking the artifact";
 }
 
-/* The gate adopts each valid content of its trust file, and so does the fingerprint. */
 static void read_fingerprint(void)
 {
     const char *path = gate.monitored.expiring.files[EXPIRY_TRUST];
 
-    if (path != NULL && trust_file_reload(path, &gate.trust, NULL) == TALLY_OK)
-        (void)trust_fingerprint(buffer_bytes(gate.trust), gate.fingerprint);
+    if (path != NULL) (void)trust_holder_read(path, &gate.trust, NULL);
+    if (gate.trust != NULL) (void)trust_fingerprint(buffer_bytes(gate.trust), gate.fingerprint);
 }
 
 /* Ends a list of labels, with the model's name if it has one. */

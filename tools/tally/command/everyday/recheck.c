@@ -9,9 +9,9 @@
 #include "client/workflow/register/folder.h"
 #include "gate/check/gate.h"
 #include "gate/check/layers.h"
-#include "gate/check/trust_file.h"
 #include "gate/enforcement/assessment.h"
 #include "program/allocated.h"
+#include "wire/trust_holder.h"
 
 enum {
     TIMEOUT_MS = 5000,   /* like that of a watch, so that a node's own no is found soon */
@@ -47,7 +47,7 @@ static enum tally_err read_trust(struct recheck *recheck, struct tally_diag *dia
     struct tally_gate *gate = &recheck->options.gate;
 
     if (path == NULL) return TALLY_OK;
-    const enum tally_err err = trust_file_reload(path, recheck->options.trust, diag);
+    const enum tally_err err = trust_holder_read(path, recheck->options.trust, diag);
     const struct buffer *trust = *recheck->options.trust;
 
     if (trust == NULL) return gate->trust != NULL ? TALLY_OK : err;

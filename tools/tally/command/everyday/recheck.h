@@ -14,8 +14,8 @@
 struct recheck_options {
     struct cluster_options cluster;
     struct tally_gate gate;
-    /* The last valid content of the trust file, which the thread replaces. While *trust is
-     * NULL, that of the gate applies. */
+    /* Receives the content of the trust file that the last check used. While *trust is NULL,
+     * that of the gate applies. */
     struct buffer **trust;
     const struct tally_question *question;
     /* The folders that were checked, or NULL. Unlike their copies, they have the leftovers. */
