@@ -104,7 +104,7 @@ tally_area(gateway
   PROGRAMS http_peer)
 tally_area(console
   TESTS "unit/test_(cli_console|console_link)"
-  PROGRAMS parity)
+  PROGRAMS parity scrambled)
 tally_area(approvals
   PROGRAMS parity)
 tally_area(verifier

@@ -2,11 +2,12 @@
 // has checked it.
 
 // The API explains an error in `detail`. A proxy's error may have no text.
-function complaint(text, status) {
+function problemOf(text, status) {
   try {
-    return JSON.parse(text).detail ?? text;
+    const { detail = text, error } = JSON.parse(text);
+    return { detail, error };
   } catch {
-    return text.trim() || `the console answered with status ${status}`;
+    return { detail: text.trim() || `the console answered with status ${status}` };
   }
 }
 
@@ -23,8 +24,8 @@ async function get(path, parameters = {}) {
   if (status === 401) globalThis.dispatchEvent?.(new Event('refused')); // for session.js
   if (status === 401) throw new Error('your session has ended; reload the page');
   if (ok) return response;
-  const text = await response.text();
-  throw Object.assign(new Error(complaint(text, status)), { status, busy: /"error":"E_BUSY"/.test(text) });
+  const { detail, error } = problemOf(await response.text(), status);
+  throw Object.assign(new Error(detail), { status, busy: error === 'E_BUSY' });
 }
 
 const ask = async (what, parameters = {}) => (await get(`api/${what}`, parameters)).text();

@@ -294,6 +294,18 @@ def hashed(text):
     return hashlib.sha256(text.encode()).hexdigest()
 
 
+def only_concern(concern):
+    """Return a change that replaces the listed concerns, which must not remove those that follow from records."""
+
+    def change(body):
+        review = json.loads(body)
+        for request in review["requests"]:
+            request["concerns"] = [concern]
+        return json.dumps(review).encode()
+
+    return change
+
+
 def lies(browser):
     def without(marker):
         return lambda body: b"\n".join(line for line in body.split(b"\n") if marker not in line)
@@ -320,6 +332,11 @@ def lies(browser):
             visit(browser)
         shows(browser, ".review-concerns", message, "misses 2 thresholds", "auc is 0.85")
         shows(browser, "#review-status", "verification failed")
+    invented = {"kind": "of_a_later_release", "severity": "danger", "text": "a new concern"}
+    with browser.spoilt("api/review", only_concern(invented)):
+        visit(browser)
+    shows(browser, ".review-concerns .danger", "A new concern", "misses 2 thresholds")
+    shows(browser, ".review-concerns .warning", "may be about another model", "Earlier decisions against")
     for route, change, message in (
         ("api/review", replace(root, b"0" * 64), "another artifact"),
         ("api/review", replace(vote, b"0" * 64), "an approval that no record has"),

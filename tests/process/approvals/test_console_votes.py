@@ -60,8 +60,8 @@ def without_a_role(person):
     offers(person, "subject/model%2Fscorer%2Fversion%2F2", withheld=("release",))
     offers(person, VERSION, withheld=("quarantine", "revoke", "assess", "incident-open"))
     person.sees("main", "version", "Quarantine: only for people who have the approver")
-    with person.browser.spoilt("v1/drafts", lambda body: re.sub(rb'"why": ?"', b'"why":"' + b"x; " * 700, body)):
-        offers(person, VERSION, buttons=("quarantine",))  # the rule that permits it may have been cut off
+    with person.browser.spoilt("v1/drafts", lambda body: re.sub(rb'"effect": ?', b'"unknown":', body)):
+        offers(person, VERSION, buttons=("quarantine",))  # the server could not fetch the rule that denies it
     for fault in "broken", "stalled":
         person.browser.ask(f"window.{fault} = 'v1/drafts'")
         offers(person, VERSION, buttons=("quarantine", "revoke"))

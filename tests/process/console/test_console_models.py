@@ -187,7 +187,10 @@ def inventory(pages):
         check((len(whole["items"]), whole["next"]) == (2, None), "the JSON file has only one page")
         browser.click("#inventory .paged > .row button")
         browser.wait("document.activeElement.textContent === 'scorer-b'")
-    with pages.failing("v1/inventory", "E_BUSY", "the server has done 25 of 100 records; try again shortly"):
+    with (
+        pages.failing("v1/inventory", "E_BUSY", "the server is verifying its copy of the log"),
+        browser.spoilt("api/mirror", lambda _: b'{"verified": 25, "copied": 100}'),
+    ):
         browser.ask("location.hash = '#/inventory/tier=high'")
         browser.wait("document.querySelector('#inventory progress')?.value === 0.25")
         browser.click(".meanwhile summary")

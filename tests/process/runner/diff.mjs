@@ -121,7 +121,6 @@ const LIES = {
     Object.assign(view(diff, 'order.json'), { json: 'formatting', keys: [] });
   },
   'claims the same weights': (diff) => (diff.weights = { state: 'same', text: 'same weights' }),
-  'claims them in words': (diff) => (diff.weights.text = 'same weights'),
   'invents a tensor': (diff) => diff.weights.tensors.changes.push({ name: 'w', to: { dtype: 'F32', shape: [1] } }),
   'invents a header': (diff) => fileOf(diff, 'adapter_model.safetensors').metadata.keys.push({ key: 'a' }),
   'invents a provider': (diff) => (diff.hosted = { state: 'different', to: 'openai:x' }),
@@ -144,6 +143,14 @@ for (const [name, lie] of Object.entries(LIES)) {
   assert.ok(found.faults.length > 0, `no alarm for a server that ${name}`);
   assert.deepEqual(essence(found), essence(expected), name);
   assert.equal(found.weights.state, 'different', name);
+}
+// The browser words the state of the weights itself, and does not confirm what a server adds.
+for (const [words, text, confirmed] of [
+  [{ text: 'same weights' }, expected.weights.text, expected.weights.confirmed],
+  [{ qualifier: ' in name only' }, 'different weights in name only', false],
+]) {
+  const { weights } = await checkDiff(...quick, { ...brief, weights: { ...brief.weights, ...words } });
+  assert.deepEqual([weights.text, weights.confirmed], [text, confirmed]);
 }
 const alone = await checkDiff(...sides, undefined);
 assert.deepEqual([alone.faults, essence(alone)], [[], essence(truth)]);

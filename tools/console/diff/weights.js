@@ -103,17 +103,17 @@ export async function checkWeights(from, to, told, sameFiles, faults) {
       (hadWeights ? ['same', 'different', 'none'] : ['added', 'different', 'none']).includes(told?.state)) ||
     (told?.state === 'unknown' && state !== 'none') ||
     (told?.state === 'different' && state === 'same' && from?.artifact.manifest_root !== to.artifact.manifest_root);
-  const agrees = possible && String(told.text).startsWith(PHRASES[told.state]);
-  if (told && !agrees) faults.push('what the server reported about the weights contradicts the signed records');
+  if (told && !possible) faults.push('what the server reported about the weights contradicts the signed records');
   /** @type {Record<string, string>} */
   const own = {
     ...PHRASES,
     same: 'same weights, according to the registered digests',
     unknown: 'cannot tell whether the weights differ',
   };
-  const verdict = agrees ? { state: told.state, text: String(told.text) } : { state, text: own[state] };
-  // The browser does not check what a server adds to the phrase.
-  const isPlain = !agrees || (verdict.text === PHRASES[state] && (state !== 'same' || sameFiles));
+  // The browser words the state itself, and does not check what a server adds to that phrase.
+  const qualifier = String(told?.qualifier ?? '');
+  const verdict = possible ? { state: told.state, text: PHRASES[told.state] + qualifier } : { state, text: own[state] };
+  const isPlain = !possible || (qualifier === '' && (state !== 'same' || sameFiles));
   const listed = told?.tensors !== undefined || verdict.state === 'different';
   return {
     ...verdict,

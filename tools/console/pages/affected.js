@@ -11,6 +11,7 @@ import { groupsOf } from '../ui/groups.js';
  * @property {string} type The reason of a no, or the type of a warning.
  * @property {string} why
  * @property {number} index The record that causes it, or 0.
+ * @property {number} [ended] The deadline that has ended the yes, in milliseconds since 1970, or 0.
  */
 
 /** "model/scorer", or "" for an unregistered artifact. @param {Row} row @returns {string} */
@@ -60,12 +61,13 @@ export function shareText(rows, all) {
   return parts.filter(Boolean).join(' and ');
 }
 
-/** An answer names the record that causes a no only in its explanation. @param {Row} row @returns {Mention} */
+/** @param {Row} row @returns {Mention} */
 export const refusalOf = (row) => ({
   row,
   type: row.reason,
   why: row.why,
-  index: Number(/\(record (\d+)/.exec(row.why)?.[1] ?? 0),
+  index: row.cause?.record ?? 0,
+  ended: row.cause?.deadline_ms ?? 0,
 });
 
 /** @param {Row} row @returns {Mention[]} */

@@ -19,6 +19,9 @@ const CAUSES_SHOWN = 5;
 const MODELS_SHOWN = 5;
 const LINES_SHOWN = 3; // the versions of a model, and the places of a version
 
+/** The reasons whose record is the approval or the evaluation that has lapsed, and so precedes the no. */
+const EARLIER_RECORD = new Set(['approval_expired', 'key_compromised', 'evidence_retracted']);
+
 const STOP = 'Stop the servers, and roll back or retire each deployment or move each alias.';
 const RENEW = 'Request and give a new approval.';
 const RETEST = 'Repeat the test, and record its result.';
@@ -90,18 +93,17 @@ function commandsOf(rows) {
 }
 
 /**
- * When the answer became no. The node's explanation names either that time or the record that caused it.
+ * When the answer became no. Its cause has either that time or a record.
  * @param {Mention} mention
  */
-async function stoppedSince({ type, why, index }) {
-  const dated = (/** @type {number | string} */ time) => ['Since ', moment(time), ' (', ago(time), ')'];
-  const [, day, time] = why.match(/(?:expired|ended) at (\S+) (\S+) UTC$/) ?? [];
-  if (day) return dated(`${day}T${time}Z`);
-  // The record of retracted evidence is the evaluation, not its retraction.
-  if (!index || type === 'evidence_retracted')
+async function stoppedSince({ type, index, ended = 0 }) {
+  const dated = (/** @type {number} */ time) => ['Since ', moment(time), ' (', ago(time), ')'];
+  if (type === 'approval_expired' && ended) return dated(ended);
+  if (!index || EARLIER_RECORD.has(type))
     return type === 'unknown' ? 'It was never allowed to run.' : 'The history of the version has the date.';
   const record = /** @type {any} */ (rowOf(await askJson('record', { index })));
   const since = Math.max(record.time, record.payload?.effective_ms ?? 0);
+  if (ended > since) return dated(ended); // a grace period followed the record
   return [dated(since), `, ${word(record.type)} by `, personLink(record.actor), ' ', rowMark(record)];
 }
 

@@ -16,7 +16,7 @@ const LOOK_UPS_MAX = 4; // each takes two requests in turn, so a long chain is r
 
 /** @param {Place} place @param {string} incident */
 const warnsOf = (place, incident) =>
-  place.warnings.some((/** @type {any} */ one) => one.type === 'incident' && one.text.startsWith(`${incident} `));
+  place.warnings.some((/** @type {any} */ one) => one.type === 'incident' && one.subject === incident);
 
 /** @param {Place} place @param {string} subject An endpoint or an environment. */
 const isAt = (place, subject) => place.endpoint === subject || `environment/${place.environment}` === subject;

@@ -1,6 +1,7 @@
 // The start page: what must not run, then deadlines, then the requests that wait for the reader, then the rest.
 // A section without entries is omitted. The page is all clear only if attention.js found nothing and no query failed.
 import { askJson, askRoute, every, people } from '../api.js';
+import { shortfalls } from '../ui/concerns.js';
 import { readAttention, reviewAddress } from './attention.js';
 import { extentText, mentionsOfWarnings, refusalOf, shareText } from './affected.js';
 import { causeList, command } from './causes.js';
@@ -15,7 +16,7 @@ import { cosignAddress } from '../sign/signing.js';
 import { actOf } from '../sign/statement.js';
 import { severityBadge, stateBadge } from '../ui/state.js';
 import { badge, button, callout, capitalised, card, h, pageHeader, riskBadge } from '../ui/ui.js';
-import { ago, counted, moment, shortfalls, word } from '../ui/words.js';
+import { ago, counted, moment, word } from '../ui/words.js';
 
 /** @typedef {import('./attention.js').Json} Json */
 
@@ -120,7 +121,7 @@ function requestItem(request, mine) {
   const title = `${subjectName(request.version)} for ${request.environment}`;
   const href = reviewAddress(request);
   // The missing votes have a line of their own.
-  const lacks = shortfalls(request);
+  const lacks = shortfalls(request).map(({ text }) => text);
   const votes = request.approvals_missing;
   const warnings = request.warnings.map((/** @type {Json} */ one) => word(one.type));
   return item(

@@ -41,7 +41,7 @@ import { checkComplete, checkRow, receiptsAtOnce } from '../receipts.js';
  * @property {any} [decided] The output of `tally pending --decided --json` for `ended`.
  * @property {string} [unavailable] Why `decided` is absent.
  * @property {any} [told] `open`, or the same for the moment of `ended`.
- * @property {{type: string, text: string}[]} warnings
+ * @property {import('../ui/concerns.js').Concern[]} concerns Those of `told`, or else the warnings of `answer`.
  * @property {string} [why] The reason for which the request cannot be completed.
  * @property {any} [answer] The output of `tally check --json`, if the request is not open.
  * @property {Vote[]} votes
@@ -150,7 +150,8 @@ function stateOf(rows, environment, pending) {
   const [open, stuck] = [pending.requests.find(isAsked), pending.stuck.find(isAsked)];
   if (open) return { asked, open, state: open.ready && !open.policy_lacks.some(Boolean) ? 'ready' : 'open' };
   if (!asked) return { state: 'none' };
-  const expired = stuck ? stuck.why === 'the request expired' : asked.payload.expires_ms <= Date.now();
+  // If no new request could succeed either, the node's reason matters more than the date.
+  const expired = (!stuck || stuck.again) && asked.payload.expires_ms <= Date.now();
   return { asked, state: expired ? 'expired' : 'stuck', why: stuck?.why };
 }
 
@@ -247,6 +248,9 @@ function markUndoneThen(rows, setbacks) {
   }
 }
 
+/** @param {any} warning One of an answer. @returns {import('../ui/concerns.js').Concern} */
+const concernOf = (warning) => ({ ...warning, kind: 'named_warning', severity: 'warning', record: warning.index });
+
 /**
  * Returns null if the version is not registered.
  * @param {string} name @param {string} number @param {string} environment
@@ -307,7 +311,7 @@ export async function readReview(name, number, environment, record) {
     purpose,
     rejections: rejected.filter((row) => row.subject !== version && isEarlier(row)),
     incidentRows: incidents.filter(isEarlier),
-    warnings: (told || ended ? told : answer)?.warnings ?? [],
+    concerns: (told || ended ? told?.concerns : answer?.warnings?.map(concernOf)) ?? [],
     change: causes.find((row) => row.type === 'change.requested' && isEarlier(row)),
     votes: votesOf(rows, request),
     other,

@@ -1,6 +1,7 @@
 // The sidebar of the review page: the state of the request, the votes, what the policy still needs, and the buttons.
 import { voteButtons, withdrawButton } from '../sign/actions.js';
 import { reviewAddress } from './attention.js';
+import { shortfalls } from '../ui/concerns.js';
 import { copyButton } from '../ui/dom.js';
 import { decodedName, inert } from '../ui/inert.js';
 import { personLink, subjectLink } from '../ui/names.js';
@@ -8,12 +9,10 @@ import { promoteButton } from '../sign/promotion.js';
 import { rowMark } from '../ui/records.js';
 import { stateBadge } from '../ui/state.js';
 import { badge, capitalised, card, h, icon } from '../ui/ui.js';
-import { ago, counted, moment, policyText, said, shortfalls, word } from '../ui/words.js';
+import { ago, counted, moment, policyText, requirementsOf, said, word } from '../ui/words.js';
 
 /** @typedef {import('./review-data.js').Review} Review */
 /** @typedef {import('../ui/ui.js').Tone} Tone */
-
-const NO_FINDING = 'no finding against'; // a node lists this requirement only while a finding stops the version
 
 /** @type {Record<Review['state'], [Tone, string]>} */
 const STATES = {
@@ -82,7 +81,7 @@ export function stillNeeded({ open }) {
     open.approvals_missing > 0 && `needs ${counted(open.approvals_missing, 'more approval')}`,
     others > 0 && `fails ${counted(others, 'requirement')} that no vote can meet`,
   ].filter(Boolean);
-  const stop = open.policy_lacks[open.policy_asks.findIndex((/** @type {string} */ text) => text.startsWith(NO_FINDING))];
+  const stop = shortfalls(open).find(({ kind }) => kind === 'finding')?.text;
   if (parts.length > 0)
     return h.b({ class: others > 0 && 'no' }, `This request ${parts.join(', and ')}.`, stop && [' ', phrase(stop), '.']);
   return h.b(
@@ -90,11 +89,10 @@ export function stillNeeded({ open }) {
   );
 }
 
-/** @param {{text: string, lacks: string}} unmet */
-function unmetItem({ text, lacks }) {
-  const [, found, wanted] = (/^\d+ approvals? /.test(text) && /^(\d+) of (\d+) found$/.exec(lacks)) || [];
-  const missing = Number(wanted) - Number(found);
-  const title = missing > 0 ? h.b(counted(missing, 'more approval')) : requirement(lacks);
+/** @param {import('../ui/words.js').Requirement} unmet */
+function unmetItem({ text, lacks, kind, lack, found = 0, needed = 0, by_class: byClass }) {
+  const isCount = kind === 'approvals' && lack === 'count' && needed > found && !byClass;
+  const title = isCount ? h.b(counted(needed - found, 'more approval')) : requirement(lacks);
   return item('warning', title, h.div({ class: 'note' }, requirement(text)));
 }
 
@@ -108,11 +106,7 @@ function requirementsTitle({ ended }, lacks) {
 function requirements(review) {
   const { told, ended, state } = review;
   const unjudged = (told.metrics ?? []).filter((/** @type {any} */ metric) => metric.outcome === 'not_judged').length;
-  /** @type {{text: string, lacks: string}[]} */
-  const all = told.policy_asks.map((/** @type {string} */ text, /** @type {number} */ i) => ({
-    text,
-    lacks: told.policy_lacks[i],
-  }));
+  const all = requirementsOf(told);
   const [unmet, met] = [all.filter(({ lacks }) => lacks), all.filter(({ lacks }) => !lacks)];
   return [
     h.h3(requirementsTitle(review, unmet.length > 0)),
@@ -189,7 +183,6 @@ function closed(review) {
 /** @param {Review} review @param {import('../sign/actions.js').VerifyPage} verifyPage */
 function undecided(review, verifyPage) {
   const { open } = review;
-  const voted = open.not_for_you === 'you have already approved it';
   return [
     approvals(review),
     requirements(review),
@@ -199,7 +192,7 @@ function undecided(review, verifyPage) {
     ],
     h.div(
       { class: 'decision-buttons' },
-      open.not_for_you && !voted && h.p({ class: 'note' }, phrase(open.not_for_you), '.'),
+      open.not_for_you && !open.voted && h.p({ class: 'note' }, phrase(open.not_for_you), '.'),
       voteButtons(open, verifyPage),
     ),
   ];

@@ -26,12 +26,10 @@ const recordsOf = ({ evidence, related }) => [...evidence, ...related].sort((a, 
  * Warns about misses that a later run hides, unless a node has warned of that suite already.
  * @param {Review} review @param {import('./runs.js').Suite[]} suites
  */
-export function missesCallout({ warnings }, suites) {
+export function missesCallout({ concerns }, suites) {
   /** @param {import('./runs.js').Suite} suite */
   const isWarned = ({ name }) =>
-    warnings.some(
-      ({ type, text }) => type === 'passed_after_misses' && text.toLowerCase().includes(` ${name.toLowerCase()} was `),
-    );
+    concerns.some(({ type, suite }) => type === 'passed_after_misses' && suite?.toLowerCase() === name.toLowerCase());
   const lines = suites
     .filter((suite) => missesIn(allRuns(suite)).length > 0 && !allRuns(suite)[0].missed && !isWarned(suite))
     .map((suite) => h.li(`${suite.name}: ${countsText(suite)}.`));

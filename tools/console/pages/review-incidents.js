@@ -8,21 +8,20 @@ import { counted, moment, word } from '../ui/words.js';
 
 /** @typedef {import('./review-data.js').Review} Review */
 /** @typedef {ReturnType<typeof openIncidents>[number]} Incident */
-/** @typedef {{type: string, text: string}} Warning */
 
 const UNFOLDED = 3;
 
-/** A review's warning has no record, but names its incident. @param {Warning} warning @param {Incident} incident */
-export const warnsOf = ({ type, text }, { row }) => type === 'incident' && text.split(/[\s,;:()]+/).includes(row.subject);
+/** @param {import('../ui/concerns.js').Concern} concern @param {Incident} incident */
+export const warnsOf = ({ type, subject }, { row }) => type === 'incident' && subject === row.subject;
 
 /** The most severe come first. @param {Review} review @returns {Incident[]} */
-export function incidentsOf({ incidentRows, model, told, warnings }) {
+export function incidentsOf({ incidentRows, model, told, concerns }) {
   /** @param {Incident} incident */
   function isRelevant(incident) {
     const { about = '' } = incident.row.payload;
     if (about === model || about.startsWith(`${model}/`)) return true;
     if (about === told?.active?.endpoint) return true;
-    return warnings.some((warning) => warnsOf(warning, incident));
+    return concerns.some((concern) => warnsOf(concern, incident));
   }
   return openIncidents(incidentRows).filter(isRelevant);
 }

@@ -1,15 +1,14 @@
 // The review page, #/review/MODEL/VERSION/ENVIRONMENT: everything that an approver needs to decide on a request.
 // A decided request is shown as it was at its decision. A further /RECORD selects an earlier decision or a vote.
 import { Refused, hex, sha256 } from '../verify/bytes.js';
-import { compare, diffCard, diffConcerns, verifyComparison } from './diff.js';
+import { compare, diffCard, verifyComparison } from './diff.js';
 import { documentOf, documentView, loadDocument, reportsOf, showDocument } from '../ui/documents.js';
 import { later } from '../ui/dom.js';
-import { currentAndEarlier, evaluationsOf, isUnmet, outcomeOf, resultsOf } from './evaluations.js';
+import { currentAndEarlier, evaluationsOf, isUnmet, resultsOf } from './evaluations.js';
 import { fold, stepwiseList } from '../ui/folds.js';
-import { groupsOf } from '../ui/groups.js';
 import { inert } from '../ui/inert.js';
 import { listedFiles } from '../verify/manifest.js';
-import { evaluationSection, judgement, limitText, metricName } from './metrics.js';
+import { evaluationSection, judgement } from './metrics.js';
 import { personLink, subjectAddress, subjectLink } from '../ui/names.js';
 import { packButton } from './pack.js';
 import { purposeView } from './purpose.js';
@@ -17,19 +16,16 @@ import { trustNow } from '../receipts.js';
 import { rowMark } from '../ui/records.js';
 import { numberOf } from './registry.js';
 import { inputsCard } from './review-changes.js';
+import { concernsView } from './review-concerns.js';
 import { abridgedNote } from './long-history.js';
 import { contradictions, readReview, verifyReview } from './review-data.js';
 import { decisionCard, requestBadge, stillNeeded } from './review-decision.js';
-import { discussion, unansweredCallout } from './review-discussion.js';
-import { missesCallout, setbacksCallout } from './review-history.js';
-import { incidentsCallout, incidentsOf, warnsOf } from './review-incidents.js';
-import { retractionCallouts } from './retractions.js';
+import { discussion } from './review-discussion.js';
 import { renewalCard } from './review-renewal.js';
 import { decidedNotice, sinceCard } from './review-since.js';
 import { timeline } from './review-timeline.js';
 import { suitesOf } from './runs.js';
 import { runsCard, runsSummary } from './runs-view.js';
-import { warningList } from '../ui/state.js';
 import { recoveryWarnings } from './subject.js';
 import { failPage, reportFailure } from '../ui/trust.js';
 import { badge, button, callout, capitalised, card, fields, h, pageHeader, riskBadge } from '../ui/ui.js';
@@ -41,7 +37,6 @@ import { ago, counted, moment, word } from '../ui/words.js';
 /** @typedef {import('./evaluations.js').Row} Row */
 /** @typedef {Promise<import('../ui/documents.js').Loaded> | undefined} Card The model card, if the version has one. */
 
-const WARNINGS_MAX = 4;
 const RESULTS_FIRST = 10;
 
 /** The newest value of a field of the model. @param {Review} review @param {string} field */
@@ -84,58 +79,6 @@ function answerLine(review, evaluations) {
   const label = review.told?.metrics_omitted ? 'Listed thresholds' : 'Thresholds';
   const scores = limited.length > 0 && ` ${label}: ${parts.join(', ')}.`;
   return review.open && h.p({ id: 'review-answer' }, stillNeeded(review), scores);
-}
-
-/** The first warning of each type is never folded. @param {Review['warnings']} warnings */
-function warningsCallout(warnings) {
-  if (warnings.length <= WARNINGS_MAX)
-    return (
-      warnings.length > 0 && callout('warning', warnings.length === 1 ? 'Warning' : 'Warnings', warningList(warnings))
-    );
-  const groups = groupsOf(warnings, ({ type }) => type);
-  return callout(
-    'warning',
-    counted(warnings.length, 'warning'),
-    groups.map(([first, ...rest]) => [
-      warningList([first]),
-      rest.length > 0 && fold(`${rest.length} more of the type "${word(first.type)}"`, () => warningList(rest)),
-    ]),
-  );
-}
-
-/** What argues against the version, at the top of the page. @param {Review} review @param {Evaluation[]} evaluations */
-function concerns(review, evaluations) {
-  const { registered } = review;
-  const unmet = evaluations.flatMap(({ metrics }) => metrics.filter(isUnmet));
-  const failed = evaluations.map(({ row }) => row).filter((row) => outcomeOf(row) === 'failed');
-  const [own, shared] = [false, true].map((other) => failed.filter((row) => Boolean(row.judged?.version) === other));
-  const suites = (/** @type {Row[]} */ rows) => [...new Set(rows.map(({ payload }) => payload.suite))].join(', ');
-  const doubted = evaluations
-    .map(({ row }) => row)
-    .filter((row) => row.payload.measured_model?.includes(' (warning: '));
-  const incidents = incidentsOf(review);
-  const warnings = review.warnings.filter((warning) => !incidents.some((one) => warnsOf(warning, one)));
-  /** @param {import('./evaluations.js').Metric} metric */
-  function miss(metric) {
-    const { outcome, value, value_in_use: before, threshold } = metric;
-    const against = before && (threshold === 'max_drop' || threshold === 'max_rise') ? `, and was ${before}` : '';
-    const found =
-      outcome === 'lacking' || (outcome === 'too_few' && value === undefined)
-        ? 'was not measured'
-        : outcome === 'no_baseline'
-          ? 'has no baseline'
-          : `is ${value}${against}`;
-    return h.li(h.b(metricName(metric)), ` ${found}. Threshold: ${limitText(metric)}.`);
-  }
-  return [
-    unmet.length > 0 &&
-      callout('danger', `This version misses ${counted(unmet.length, 'threshold')}`, h.ul(unmet.map(miss))),
-    own.length > 0 && callout('danger', `This version failed ${suites(own)}`),
-    shared.length > 0 && callout('danger', `A version with the same weights, or a source, failed ${suites(shared)}`),
-    registered.payload.pickle && callout('danger', 'This artifact has a file that can execute code when it is loaded'),
-    doubted.length > 0 && callout('warning', `The result of ${suites(doubted)} may be about another model`),
-    warningsCallout(warnings),
-  ];
 }
 
 /** @param {Review} review */
@@ -218,11 +161,11 @@ function baselineText({ other, ended, unavailable, environment }) {
 
 /**
  * The page counts the version's own runs itself, so a node's bound on runs affects only the rest.
- * @param {string} text
+ * @param {string} text @param {any} facts
  */
-function limitNote(text) {
+function limitNote(text, facts) {
   const ofRuns = 'The warnings, and the runs under other names, cover only recent runs and the newest failures.';
-  return h.p({ class: 'note' }, text.startsWith('the history covers recent runs') ? ofRuns : capitalised(inert(text)));
+  return h.p({ class: 'note' }, text === facts.limit_of_runs ? ofRuns : capitalised(inert(text)));
 }
 
 /** @param {Review} review @param {Evaluation[]} evaluations @param {import('./runs.js').Suite[]} suites */
@@ -244,7 +187,7 @@ function results(review, evaluations, suites) {
     [...evaluations]
       .sort((a, b) => rank(a) - rank(b))
       .map((evaluation) => evaluationSection(evaluation, labels, reportsOf(evaluation.row), { brief: true })),
-    (review.facts?.limits ?? []).map(limitNote),
+    (review.facts?.limits ?? []).map((/** @type {string} */ text) => limitNote(text, review.facts)),
     evaluations.length === 0 && callout('warning', `No evaluation of this version ${ended ? 'was' : 'is'} recorded`),
     told?.metrics_omitted &&
       h.p(
@@ -468,13 +411,7 @@ export async function reviewPage(model = '', number = '', environment = '', reco
       decidedNotice(review),
       answerLine(review, evaluations),
       disagreement(misreported),
-      incidentsCallout(review),
-      !review.unavailable && diffConcerns(comparison),
-      concerns(review, evaluations),
-      missesCallout(review, suites),
-      setbacksCallout(review),
-      retractionCallouts(review.facts),
-      unansweredCallout(review),
+      concernsView(review, evaluations, suites, comparison),
     ),
     h.div(
       { class: 'review-evidence' },

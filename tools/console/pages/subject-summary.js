@@ -97,7 +97,7 @@ function decisions(subject, rows) {
 const concerns = (row, subject) =>
   row.endpoint === subject ||
   `environment/${row.environment}` === subject ||
-  [row.why, row.warning].some((text) => text.includes(`, about ${subject})`));
+  [row.cause, ...row.warnings].some((cause) => cause?.subject === subject);
 
 /**
  * @param {string} subject

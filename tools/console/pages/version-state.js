@@ -94,7 +94,7 @@ function requestLine({ request, version, environment }) {
 export function stateView(state, { detailed = false } = {}) {
   const { answer, version, places, rejection, setbacks } = state;
   const rejected = rejection && answer.reason === 'not_approved' && places.length === 0;
-  const repeatsBadge = answer.why === `not approved for this environment as ${version}`;
+  const repeatsBadge = answer.cause?.kind === 'never_approved';
   const isDecided = !state.request && (rejection || answer.reason !== 'not_approved');
   return h.div(
     { class: 'state', 'data-environment': state.environment },

@@ -15,7 +15,7 @@ import { commandLine, confirmAndSign, finish, foreseenDenial, requireUnexpired }
 import { runSteps } from './steps.js';
 import { isReadOnly } from './submit.js';
 import { callout, h } from '../ui/ui.js';
-import { moment, policyText, word } from '../ui/words.js';
+import { moment, policyText, requirementsOf, word } from '../ui/words.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
 /** @typedef {import('./steps.js').Steps} Steps */
@@ -31,7 +31,6 @@ import { moment, policyText, word } from '../ui/words.js';
  * @typedef {() => Promise<{outdated: boolean, abridged: boolean}>} VerifyPage
  */
 
-const LIFETIME = 'the approval to expire'; // how the text of a policy's `valid_for` clause begins
 
 // ---- the steps of a decision ----
 
@@ -214,7 +213,7 @@ const titleOf = (request) => `${subjectName(request.version)} for ${request.envi
 const approve = (request, comment, verifyPage) =>
   decide(`Approve ${titleOf(request)}`, commandOf('approve', request.options), async () => {
     const [intent, { outdated, abridged }] = await Promise.all([approval(request), verifyPage()]);
-    const limits = (request.policy_asks ?? []).filter((/** @type {string} */ text) => text.startsWith(LIFETIME));
+    const limits = requirementsOf(request).filter(({ kind }) => kind === 'valid_for');
     const notes = [
       outdated &&
         callout(
@@ -223,7 +222,7 @@ const approve = (request, comment, verifyPage) =>
           h.p('They were added after this page was loaded. To read them first, cancel and reload the page.'),
         ),
       abridged && abridgedWarning(),
-      limits.map((/** @type {string} */ text) => h.p(`The policy requires ${policyText(text)}, counted from the promotion.`)),
+      limits.map(({ text }) => h.p(`The policy requires ${policyText(text)}, counted from the promotion.`)),
       intent.expires && h.p('The request expires on ', moment(Number(intent.expires)), ' UTC.'),
     ];
     return { intent, comment, notes };

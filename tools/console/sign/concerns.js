@@ -1,16 +1,16 @@
-// The warnings and the open questions that the dialog shows before a vote or a promotion. They are read when the dialog
+// The concerns and the open questions that the dialog shows before a vote or a promotion. They are read when the dialog
 // opens, because the page may have been loaded long before. A failure to read them is shown, and prevents nothing.
 // Nothing is a link to another page, because it would leave the dialog.
 import { askJson, rowOf } from '../api.js';
 import { hex } from '../verify/bytes.js';
+import { concernCallouts, shortfalls } from '../ui/concerns.js';
 import { documentOf, documentView } from '../ui/documents.js';
 import { later } from '../ui/dom.js';
 import { inert } from '../ui/inert.js';
 import { person } from '../ui/names.js';
 import { checkRow } from '../receipts.js';
-import { warningList } from '../ui/state.js';
 import { callout, capitalised, h } from '../ui/ui.js';
-import { counted, policyText, said, shortfalls } from '../ui/words.js';
+import { counted, policyText, said } from '../ui/words.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
 
@@ -22,17 +22,17 @@ const PATIENCE = new Map([
 ]);
 
 /**
- * Returns the open request that the event is about. Without one, the answer of `tally check` has the warnings.
+ * Returns the open request that the event is about. Without one, the server reviews a promotion in its place.
  * @param {Message} event
  * @returns {Promise<Message>}
  */
 async function read({ subject: version, chosen, ...event }) {
   const { environment, request } = event[chosen]; // a rejection has no environment
   /** @type {{requests: Message[]}} */
-  const { requests } = await askJson('review', { version, environment });
+  const { requests } = await askJson('review', { version, environment, unrequested: Boolean(environment) });
   const open = requests.find((one) => environment || one.request === hex(request));
   if (open || !environment) return open ?? {};
-  return { warnings: (await askJson('check', { version, environment })).warnings, unrequested: true };
+  throw new Error('the node did not report on this version');
 }
 
 /** The author and the text come from the verified record. @param {string} hash @param {string} subject */
@@ -50,40 +50,26 @@ async function question(hash, subject) {
 
 /** @param {Message} event @param {Message} request */
 function view(event, request) {
-  const { warnings = [], discussion = [], facts = {}, unrequested } = request;
-  const questions = discussion.filter((/** @type {Message} */ one) => one.answered === false);
-  const findings = [
-    facts.pickle && 'A file can execute code when it is loaded.',
-    ...(facts.results ?? []).map(
-      (/** @type {Message} */ { suite, measured_model: measured }) =>
-        measured?.includes(' (warning: ') && `The result of ${inert(suite)} may be about another model.`,
-    ),
-  ].filter(Boolean);
-  const unmet = event.chosen === 'approval_granted' ? shortfalls(request) : [];
-  const count = warnings.length + findings.length;
+  /** @type {import('../ui/concerns.js').Concern[]} */
+  const concerns = (request.concerns ?? []).map((/** @type {Message} */ one) => ({ ...one, record: undefined }));
+  const questions = (request.discussion ?? []).filter((/** @type {Message} */ one) => one.answered === false);
+  const unmet = event.chosen === 'approval_granted' ? shortfalls({ concerns }) : [];
+  const rest = concerns.filter((one) => !unmet.includes(one) && one.kind !== 'open_questions');
   return [
     unmet.length > 0 &&
       callout(
         'warning',
         'Even with your approval, this version cannot be promoted yet',
-        h.ul(unmet.map((/** @type {string} */ text) => h.li(said(capitalised(policyText(text)))))),
+        h.ul(unmet.map(({ text }) => h.li(said(capitalised(policyText(text)))))),
       ),
-    count > 0 &&
-      callout(
-        'warning',
-        `A node reports ${counted(count, 'warning')} about this version`,
-        warningList(warnings.map((/** @type {Message} */ one) => ({ ...one, index: 0 }))),
-        findings.map((text) => h.p(text)),
-      ),
-    (facts.limits ?? []).map((/** @type {string} */ text) => h.p({ class: 'note' }, capitalised(inert(text)))),
+    concernCallouts(rest, (count) => `A node reports ${counted(count, 'warning')} about this version`),
+    rest.filter(({ kind }) => kind === 'incomplete').map(({ text }) => h.p({ class: 'note' }, capitalised(inert(text)))),
     questions.length > 0 &&
       callout(
         'warning',
         `${counted(questions.length, 'question')} ${questions.length === 1 ? 'has' : 'have'} no answer yet`,
         questions.map((/** @type {Message} */ one) => later(question(one.event, event.subject))),
       ),
-    unrequested &&
-      callout('info', 'No request is open', h.p("This dialog lacks a review's further warnings, and any earlier questions.")),
   ];
 }
 

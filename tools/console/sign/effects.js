@@ -16,9 +16,8 @@ const WAYS = new Map([
   ['observed', 'observed at'],
 ]);
 
-/** The remarks that report a change (lib/ledger/remarks). Any other may mean that the event misses its purpose. */
-const CHANGE =
-  /^(the event changes |\S+ is approved for \S+, and |(after this event,|the event [a-z ]+) the open request of |\d+ more changes? for )/;
+/** The kinds of remarks that report a change. Any other may mean that the event misses its purpose. */
+const CHANGES = new Set(['claim_change', 'approval_change', 'request_change', 'unlisted_changes']);
 
 /** @param {string} text */
 const nodeText = (text) => h.bdi(inert(plainProse(text)));
@@ -103,13 +102,16 @@ function content(effects) {
   );
 }
 
-/** @param {import('../ui/ui.js').Tone} tone @param {string} heading @param {string[]} texts */
-const remarksView = (tone, heading, texts) => texts.length > 0 && callout(tone, heading, h.ul(texts.map((text) => h.li(nodeText(text)))));
+/** @param {import('../ui/ui.js').Tone} tone @param {string} heading @param {Message[]} remarks */
+const remarksView = (tone, heading, remarks) =>
+  remarks.length > 0 && callout(tone, heading, h.ul(remarks.map(({ text }) => h.li(nodeText(text)))));
 
 /** @param {Message} expected The result of a dry run, or an empty object if there was none. */
-export function effectsView({ effects, remarks = [] }) {
-  const [changes, misses] = [true, false].map((is) => remarks.filter((/** @type {string} */ text) => CHANGE.test(text) === is));
-  const stops = changes.some((/** @type {string} */ text) => /may not run there|ends the open request|more change/.test(text));
+export function effectsView({ effects, remarks: texts = [], remark_facts: facts = [] }) {
+  /** @type {Message[]} */
+  const remarks = texts.map((/** @type {string} */ text, /** @type {number} */ i) => ({ ...facts[i], text }));
+  const [changes, misses] = [true, false].map((is) => remarks.filter(({ kind }) => CHANGES.has(kind) === is));
+  const stops = changes.some((change) => change.stops);
   return h.div(
     { class: 'effects' },
     content(effects),

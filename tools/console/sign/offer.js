@@ -25,8 +25,7 @@ import { h } from '../ui/ui.js';
 export const ANY_FILE = 'ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad';
 
 const PATIENCE_MS = 1500; // after which a control appears without an answer
-const WHY_CUT = 2000; // characters, from which a node may have cut the list of unmet clauses
-const ROLE = 'an actor with role ';
+const POLICY_RULES_FROM = 1024; // the lower ids are those of built-in rules
 
 /** Who can act, by the built-in rule that denies a person. */
 const OTHERS = new Map([
@@ -41,21 +40,17 @@ const OTHERS = new Map([
   ['passkey_forbidden', 'only with a key file'],
 ]);
 
-/** @param {string[]} clauses Texts that begin with ROLE. */
-function forRoles(clauses) {
-  const roles = new Set(clauses.flatMap((text) => text.slice(ROLE.length).split(' or ')));
-  return `only for people who have the ${new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(roles)} role for this subject`;
-}
+/** @param {string[]} roles */
+const anyOf = (roles) => new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(new Set(roles));
 
-/**
- * Returns who can act if the actor lacks a role for every rule that could permit an event, and otherwise null.
- * @param {string[][]} unmet The name of such a rule with one of its unmet clauses.
- */
-function permitted(unmet) {
-  const roles = unmet.filter(([, clause]) => clause.startsWith(ROLE));
-  const lacksRole = unmet.every(([rule]) => roles.some(([other]) => other === rule));
-  return lacksRole ? forRoles(roles.map(([, clause]) => clause)) : null;
-}
+/** @param {string[]} roles */
+const forRoles = (roles) => `only for people who have the ${anyOf(roles)} role for this subject`;
+
+/** The roles of a failed rule's clauses that are certainly its cause. @param {Message} rule @returns {string[]} */
+const rolesOf = ({ clauses = [] }) =>
+  clauses
+    .filter((/** @type {Message} */ { kind, unmet }) => kind === 'actor_role' && (unmet || clauses.length === 1))
+    .flatMap((/** @type {Message} */ { roles }) => roles);
 
 /**
  * Returns who can act if a dry run denies the event because of its actor, and otherwise null.
@@ -63,21 +58,21 @@ function permitted(unmet) {
  * @param {boolean} stop
  * @returns {string | null}
  */
-function whoElse({ failed_rules: rules = [], why = '' }, stop) {
-  // A failed `permit` has the same text as a failed `require`, but is only one of several alternatives. `why` tells them
-  // apart (lib/ledger/answers/ask.c), unless it was cut or comes from an older node.
-  const unmet = [...why.matchAll(/([^ ;]+) would permit it with ([^;]+)/g)].map((found) => found.slice(1));
-  const ofPolicy = rules.filter((/** @type {Message} */ { id }) => id >= 1024);
-  const isClear = why.length < WHY_CUT && (unmet.length > 0 || ofPolicy.length === 1);
+function whoElse({ failed_rules: rules = [] }, stop) {
+  // The permits are alternatives, so the actor is the cause only if she lacks a role for each of them.
+  const permits = rules.filter((/** @type {Message} */ { effect }) => effect === 'permit').map(rolesOf);
+  const lacksEveryRole = permits.every((/** @type {string[]} */ roles) => roles.length > 0);
   /** @param {Message} rule */
-  function others({ id, name, text }) {
+  function others(rule) {
+    const { id, name, effect, clauses } = rule;
+    const roles = rolesOf(rule);
     if (name === 'policy_permits_not') return stop ? null : 'only for people whom the policy permits to do this';
-    if (id < 1024) return OTHERS.get(name);
-    if (unmet.some(([rule]) => rule === name)) return isClear ? permitted(unmet) : null;
-    const required = new RegExp(`^the policy requires (${ROLE}[^;]+)$`).exec(text);
-    if (required) return isClear ? forRoles([required[1]]) : null;
-    const forbidden = new RegExp(`^the policy forbids it(?: when there is ${ROLE}([^;]+))?$`).exec(text);
-    return forbidden && (forbidden[1] ? `not for the role ${forbidden[1]}` : `the rule ${name} forbids it`);
+    if (id < POLICY_RULES_FROM) return OTHERS.get(name);
+    if (effect === 'permit') return lacksEveryRole ? forRoles(permits.flat()) : null;
+    if (effect === 'forbid' && clauses.length === 0) return `the rule ${name} forbids it`;
+    if (roles.length === 0) return null;
+    if (effect === 'forbid') return `not for the role ${anyOf(roles)}`;
+    return effect === 'require' ? forRoles(roles) : null;
   }
   /** @type {Message[]} The policy's rules have the highest ids, and name the roles. */
   const ordered = [...rules].sort((a, b) => b.id - a.id);

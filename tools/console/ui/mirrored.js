@@ -1,5 +1,6 @@
 // Parts of a page that come from the server's verified copy of the log. After its first start, the server builds that
 // copy, and answers only with its progress. A part then waits; if it fails, it says so, and never looks empty.
+import { askJson } from '../api.js';
 import { progressBar } from './progress.js';
 import { button, callout, capitalised, h } from './ui.js';
 import { moment } from './words.js';
@@ -24,8 +25,9 @@ export async function patiently(query, place) {
     } catch (error) {
       const { busy, message } = /** @type {Error & {busy?: boolean}} */ (error);
       if (!busy) throw error;
-      const [, done, total] = /(\d+) of (\d+) records/.exec(message) ?? [];
-      bar.show(`${capitalised(message.replace('; try again shortly', ''))}.`, total ? +done / +total : undefined);
+      const { verified, copied } = await askJson('mirror').catch(() => ({}));
+      const fraction = verified < copied ? verified / copied : undefined;
+      bar.show(`${capitalised(message.replace('; try again shortly', ''))}.`, fraction);
       if (!place.contains(bar.element))
         place.replaceChildren(h.p('The server is not ready yet. This page will continue by itself.'), bar.element);
       await new Promise((resume) => setTimeout(resume, RETRY_MS));

@@ -95,15 +95,16 @@ export function severityBadge(severity, closed = false) {
 /** The warnings that name a hosted model, a file or a base, whose underscores and slashes must stay. */
 const VERBATIM = new Set(['hosted', 'movable_identifier', 'stopped_prompts', 'other_base']);
 
-/** Returns false if there is no warning. @param {{type: string, text: string, index?: number}[]} warnings */
-export function warningList(warnings) {
-  const lines = warnings.map(({ type, text, index }) =>
-    h.li(
-      h.b(word(type)),
-      ': ',
-      VERBATIM.has(type) ? h.bdi(inert(text)) : said(inert(text)),
-      Boolean(index) && [' ', h.a({ href: `#/record/${index}` }, 'Show record')],
-    ),
+/** @typedef {{type: string, text: string, index?: number}} Warning */
+
+/** @param {Warning} warning */
+export const warningItem = ({ type, text, index }) =>
+  h.li(
+    h.b(word(type)),
+    ': ',
+    VERBATIM.has(type) ? h.bdi(inert(text)) : said(inert(text)),
+    Boolean(index) && [' ', h.a({ href: `#/record/${index}` }, 'Show record')],
   );
-  return lines.length > 0 && h.ul({ class: 'warnings' }, lines);
-}
+
+/** Returns false if there is no warning. @param {Warning[]} warnings */
+export const warningList = (warnings) => warnings.length > 0 && h.ul({ class: 'warnings' }, warnings.map(warningItem));

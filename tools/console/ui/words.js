@@ -83,12 +83,23 @@ export const policyText = (text) =>
     .replace(/(?<= )(\d+)d(?=$|[ ,])/g, (_, days) => `${days} ${days === '1' ? 'day' : 'days'}`);
 
 /**
- * The shortfalls of a request other than missing approvals, which no vote can remedy.
- * @param {Record<string, any>} request An element of the `requests` of `tally pending --json`.
- * @returns {string[]}
+ * @typedef {object} Requirement
+ * @property {string} text
+ * @property {string} lacks It is empty if the requirement is met.
+ * @property {string} [kind] This and the rest are as in `policy_facts`.
+ * @property {string} [lack]
+ * @property {number} [found]
+ * @property {number} [needed]
+ * @property {boolean} [by_class]
  */
-export const shortfalls = ({ policy_asks: asks = [], policy_lacks: lacks = [] }) =>
-  lacks.filter((/** @type {string} */ text, /** @type {number} */ i) => text && !/^\d+ approvals? /.test(asks[i]));
+
+/**
+ * Joins the parallel lists of a request.
+ * @param {Record<string, any>} request An element of the `requests` of `tally pending --json`.
+ * @returns {Requirement[]}
+ */
+export const requirementsOf = ({ policy_asks: asks = [], policy_lacks: lacks = [], policy_facts: facts = [] }) =>
+  asks.map((/** @type {string} */ text, /** @type {number} */ i) => ({ ...facts[i], text, lacks: lacks[i] }));
 
 // Where a row of `tally status` serves: "north", "north (replica gpu-1)", or "alias champion".
 export const placeName = (row) =>
