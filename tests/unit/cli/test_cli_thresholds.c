@@ -212,6 +212,10 @@ START_TEST(a_later_miss_is_a_failure)
     evaluate("m/1", "measured", "auc=0.9");
     team_approve("m/1");
     publish("  - {id: 1100, permit: all}\n");
+    team_do("eve",
+            EVALUATE "--version=m/1 --result=passed --metrics=auc=0.79 --dry-run --json");
+    cli_must_print("\"miss\": \"failure\"");
+    cli_must_print("\"miss_of_approval\": true");
     evaluate("m/1", "passed", "auc=0.79");
     cli_must_say("counts it as a failed evaluation: auc is 0.79, but must be at least 0.8");
     team_answer("a", "evaluation_failed");

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <tally/client.h>
+#include <tally/eligibility.h>
 
 #include "ledger/ledger.h"
 #include "support/check_main.h"
@@ -86,6 +87,12 @@ START_TEST(until_it_is_approved)
     ck_assert_ptr_nonnull(strstr(row->demands[2].text, "no_weight_digests"));
     ck_assert_ptr_nonnull(strstr(row->demands[1].text, "the rules of the risk tier "));
     ck_assert_str_eq(row->demands[0].lacks, "0 of 1 found");
+    const struct tally_demand_facts *facts = found.demand_facts[0];
+
+    ck_assert_str_eq(facts[0].kind, "approvals");
+    ck_assert_uint_eq(facts[0].needed - facts[0].found, 1);
+    ck_assert_str_eq(facts[1].kind, "tier");
+    ck_assert_str_eq(facts[2].warning->kind, "no_weight_digests");
 
     const struct tally_hash vote = approve(&asked);
     ck_assert_uint_eq(ask("principal/approver"), 1);
