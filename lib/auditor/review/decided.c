@@ -7,6 +7,7 @@
 #include "auditor/review/dossier_usage.h"
 #include "auditor/review/past_cluster.h"
 #include "auditor/review/review_work.h"
+#include "auditor/status/answer.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
 #include "governance/state/stage.h"
@@ -115,9 +116,13 @@ static void copy_answer(const struct tally_answer *answer, struct region *region
     since->may_run = answer->check.answer == TALLY_OK;
     since->why = region_strdup(region, answer->check.why);
     for (size_t i = 0; i < answer->warnings_count; i++) {
+        struct tally_cause *cause = region_alloc(region, sizeof *cause);
+
+        *cause = answer_keep_cause(region, &answer->warning_causes[i]);
         const struct review_warning warning = {
-            .type = region_strdup(region, answer->warnings[i].type),
+            .type = cause->kind,
             .text = region_strdup(region, answer->warnings[i].text),
+            .cause = cause,
         };
 
         REGION_APPEND(region, since->warnings, since->warnings_count, warning);
