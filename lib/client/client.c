@@ -67,7 +67,7 @@ struct call {
     size_t troubled;        /* responses that reported a fault of the node itself */
     enum tally_err refusal; /* the last refusal that did not end the call, or TALLY_OK */
     char last[sizeof(struct tally_diag)]; /* why the last attempt failed */
-    struct tally_diag unchecked;          /* the last response with RPC_UNCHECKED, or "" */
+    struct tally_diag unchecked; /* the last response with RPC_ERROR_UNCHECKED, or "" */
 };
 
 /* ---- forked processes ---- */
@@ -234,14 +234,12 @@ static bool try_next(struct call *call, const char *why)
 
 static void set_unconnected(struct call *call)
 {
-    static const char addressed[] = "no connection to ";
-
     reach_select_rejected(call->client->reach);
-    const char *why = reach_trouble(call->client->reach);
-    set_last(call, why);
+    set_last(call, reach_trouble(call->client->reach));
+    const char *tls_error = reach_tls_error(call->client->reach);
+
     /* A TLS error is long and already names the address. */
-    if (strncmp(why, addressed, sizeof addressed - 1) == 0)
-        (void)snprintf(call->last, sizeof call->last, "%.200s", why + sizeof addressed - 1);
+    if (tls_error != NULL) (void)snprintf(call->last, sizeof call->last, "%.200s", tls_error);
     if (call->client->tls.trouble.text[0] != '\0' && reach_rejected(call->client->reach))
         (void)snprintf(call->last, sizeof call->last, "%s", call->client->tls.trouble.text);
     call->cause = "cannot connect to any node";
@@ -356,7 +354,7 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
         return true;
     case TALLY_E_NOT_LEADER:
         call->unknown = unknown_before;
-        if (text_begins(response->message, RPC_UNCHECKED)) {
+        if (response->error_cause == RPC_ERROR_UNCHECKED) {
             tally_diag_set(&call->unchecked, "%.70s: %s", reach_url(reach), response->message);
             move_on(call);
         } else {
@@ -397,6 +395,7 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
     default:
         break;
     }
+    call->client->error_cause = (enum rpc_error_cause)response->error_cause;
     *ret_err = fail(diag, response->code, "%s", response->message);
     return true;
 }
@@ -526,6 +525,7 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
     };
     enum tally_err err = forks_check(diag);
 
+    client->error_cause = RPC_ERROR_UNSTATED;
     if (err == TALLY_OK && client->memo != NULL &&
         memo_answer(client->memo, request, ret_result, &err, diag))
         return err;
@@ -547,6 +547,11 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
         objections_note_handshakes(&client->objections, client->reach, call.began_ms);
     buffer_release(call.bytes);
     return err;
+}
+
+enum rpc_error_cause client_error_cause(const struct tally_client *client)
+{
+    return client->error_cause;
 }
 
 struct client_terms client_terms(const struct tally_client *client)

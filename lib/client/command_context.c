@@ -131,3 +131,8 @@ void context_tell(const struct command_context *context, enum note_level level,
     else
         context->say(context->context, TALLY_OK, line);
 }
+
+bool note_is_warning(const char *note)
+{
+    return text_begins(note, NOTE_WARNING_LABEL);
+}

@@ -61,6 +61,11 @@ void context_tell(const struct command_context *context, enum note_level level,
 #define context_note(context, ...)    context_tell(context, NOTE_ATTENTION, __VA_ARGS__)
 #define context_routine(context, ...) context_tell(context, NOTE_ROUTINE, __VA_ARGS__)
 
+/* A note that is a warning begins with this label. It is the note's severity and no part of its
+ * sentence, and it never changes (docs/reference/compatibility.md). */
+#define NOTE_WARNING_LABEL "warning: "
+bool note_is_warning(const char *note);
+
 /* ---- option words ---------------------------------------------------------------------- */
 
 /* Names the options in a message as its reader gave them: as flags, or as the

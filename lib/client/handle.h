@@ -31,6 +31,7 @@ struct tally_client {
     uint32_t pipeline_max;        /* 1 for an older node; 0 before the first success */
     bool has_approached;          /* it has moved to a nearer node, and sent nothing since */
     bool fresh, demands_newest;
+    enum rpc_error_cause error_cause; /* see client_error_cause() */
     struct objections objections;
     char leader_url[LIMIT_URL_SIZE + 1]; /* from the last response, if it was forwarded */
 };

@@ -255,6 +255,13 @@ const char *reach_trouble(struct reach *reach)
     return reach->trouble;
 }
 
+const char *reach_tls_error(struct reach *reach)
+{
+    struct dialer *dialer = reach->nodes[reach->wanted].dialer;
+
+    return dialer != NULL && dialer_tls_error(dialer, reach->trouble) ? reach->trouble : NULL;
+}
+
 void reach_select_rejected(struct reach *reach)
 {
     /* A whole round ends at the node where it began. */

@@ -35,6 +35,9 @@ size_t reach_count(const struct reach *reach);    /* the number of known nodes *
 const char *reach_url(const struct reach *reach); /* of the selected node; never NULL */
 /* Returns why the selected node has no connection. The text is valid until the next call. */
 const char *reach_trouble(struct reach *reach);
+/* If that cause is a TLS error, returns it as "ADDRESS: cause", and otherwise NULL. It replaces
+ * the text of reach_trouble(). */
+const char *reach_tls_error(struct reach *reach);
 /* Selects a node whose handshake failed, if there is one. Its trouble, such as an untrusted
  * key, explains more than that of a node that is down. */
 void reach_select_rejected(struct reach *reach);

@@ -7,6 +7,8 @@
 #include <stdint.h>
 #include <tally/eligibility.h>
 
+#include "client/rpc/error_cause.h"
+
 /* The options `timeout_ms` and `fresh`, which such a call changes for its duration. */
 struct client_terms {
     uint32_t timeout_ms;
@@ -25,6 +27,9 @@ void client_scope_end(struct tally_client *client);
 void client_scope_renew(struct tally_client *client);
 /* Makes the next call begin at another node. */
 void client_next_node(struct tally_client *client);
+/* Returns the cause of the node's error that ended the latest single request, such as an
+ * append; or RPC_ERROR_UNSTATED if the request ended in another way. */
+enum rpc_error_cause client_error_cause(const struct tally_client *client);
 /* Works like tally_client_answer(), but without mismatch_refuse(). */
 TALLY_NODISCARD enum tally_err client_answer(struct tally_client *client,
                                              const struct tally_question *question,

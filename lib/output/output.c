@@ -74,7 +74,6 @@ void progress_end(struct progress *progress)
 static bool says_little(enum tally_err err, const char *text)
 {
     if (err == TALLY_E_MALFORMED) return text_begins(text, "--");
-    if (err == TALLY_E_ACCESS) return strstr(text, "outside the scope") != NULL; /* no node's */
     if (err == TALLY_E_FAULT) return text_begins(text, "event "); /* a trial gives its cause */
     return err == TALLY_E_INVALID || err == TALLY_E_NOT_FOUND || err == TALLY_E_IO ||
            err == TALLY_E_CONFLICT || err == TALLY_E_SIGNERS;

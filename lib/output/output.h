@@ -61,6 +61,9 @@ struct output {
     /* The fingerprint of the trust file that a verdict rests on, or NULL. out_json() reports
      * it. */
     const char *trust;
+    /* `verify` sets it to a static name for a circumstance that its exit status does not tell,
+     * such as "not_a_pack"; or leaves it NULL. docs/reference/wasm.md lists the names. */
+    const char *cause;
     /* Shortens, in place, the parts of a message that may repeat a secret input; or NULL. */
     void (*shorten)(const void *context, char *text);
     const void *shorten_context;

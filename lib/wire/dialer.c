@@ -183,6 +183,7 @@ struct dialer {
     bool closing;
     char why[WIRE_REASON_SIZE]; /* why there is no link */
     char mismatch[WIRE_REASON_SIZE];
+    bool why_of_tls, mismatch_of_tls; /* see link_failed_in_tls() */
     uint64_t mismatch_until_ms;
 };
 
@@ -202,11 +203,12 @@ static uint32_t timeout_ms(const struct dialer *dialer)
 
 /* End an attempt. A failed handshake explains more than another address of the same name that
  * is down, so its reason is kept for the rest of the round. */
-static void end_attempt(struct dialer *dialer, const char *why, bool rejected)
+static void end_attempt(struct dialer *dialer, const char *why, bool rejected, bool of_tls)
 {
     if (rejected || !dialer->rejected || dialer->tried.count <= 1) {
         (void)snprintf(dialer->why, sizeof dialer->why, "%s", why);
         dialer->rejected = rejected;
+        dialer->why_of_tls = of_tls;
     }
     if (dialer->untried) {
         set_phase(dialer, RESTS, 0);
@@ -224,7 +226,8 @@ static void give_up(struct dialer *dialer)
 
     dialer->patience_ms = 2 * dialer->patience_ms < max_ms ? 2 * dialer->patience_ms : max_ms;
     if (dialer->phase == RESOLVES) {
-        end_attempt(dialer, "resolving the host name timed out; check the DNS server", false);
+        end_attempt(dialer, "resolving the host name timed out; check the DNS server", false,
+                    false);
     } else if (dialer->phase == DIALS) {
         dialer->current = (dialer->current + 1) % CONNECTORS;
         nng_aio_abort(dialer->dialing, NNG_ETIMEDOUT);
@@ -261,7 +264,7 @@ static void dial_address(struct dialer *dialer, const char *address)
     const int rv = connector_aim(connector, address);
 
     if (rv != 0) {
-        end_attempt(dialer, nng_strerror(rv), false);
+        end_attempt(dialer, nng_strerror(rv), false, false);
         return;
     }
     set_phase(dialer, DIALS, timeout_ms(dialer));
@@ -297,7 +300,7 @@ static bool dial_next_address(struct dialer *dialer)
     if (!done) return false;
     if (next_untried(dialer, found, 0) == found->count) tried->count = 0;
     if (found->count == 0) {
-        end_attempt(dialer, dialer->lookup->why, false);
+        end_attempt(dialer, dialer->lookup->why, false, false);
     } else {
         const size_t next = next_untried(dialer, found, 0);
 
@@ -321,7 +324,7 @@ static void dial(struct dialer *dialer)
     }
     if (dialer->lookup == NULL) dialer->lookup = lookup_open(dialer->address, dialer->timer);
     if (dialer->lookup == NULL)
-        end_attempt(dialer, "out of memory", false);
+        end_attempt(dialer, "out of memory", false, false);
     else if (!dial_next_address(dialer))
         set_phase(dialer, RESOLVES, dialer->patience_ms);
 }
@@ -390,10 +393,11 @@ static void on_down(void *context, struct link *link, const char *why)
     struct dialer *dialer = context;
 
     pthread_mutex_lock(&dialer->lock);
-    const bool was_up = dialer->phase == UP;
+    const bool was_up = dialer->phase == UP, of_tls = link_failed_in_tls(link);
     dialer->phase = ENDS;
     if (!was_up && link_mismatched(link)) {
         (void)snprintf(dialer->mismatch, sizeof dialer->mismatch, "%s", why);
+        dialer->mismatch_of_tls = of_tls;
         dialer->mismatch_until_ms = clock_monotonic_ms() + MISMATCH_MS;
     }
     pthread_mutex_unlock(&dialer->lock);
@@ -404,7 +408,7 @@ static void on_down(void *context, struct link *link, const char *why)
     if (dialer->closing)
         pthread_cond_signal(&dialer->quiet);
     else
-        end_attempt(dialer, was_up ? why : handshake_failure(why), !was_up);
+        end_attempt(dialer, was_up ? why : handshake_failure(why), !was_up, of_tls);
     pthread_mutex_unlock(&dialer->lock);
 }
 
@@ -436,7 +440,7 @@ static struct link *create_link(struct dialer *dialer, int rv)
                     : rv == NNG_ECONNREFUSED ? "nothing is listening at that address"
                     : rv == NNG_ETIMEDOUT    ? "the connection attempt timed out"
                                              : nng_strerror(rv),
-                    false);
+                    false, false);
         return NULL;
     }
     set_phase(dialer, BEGINS, timeout_ms(dialer));
@@ -598,8 +602,18 @@ void dialer_trouble(struct dialer *dialer, char ret_text[DIALER_TROUBLE_SIZE])
                           : "the connection was closed";
     /* A TLS error starts with "to ADDRESS", which continues the sentence. */
     (void)snprintf(ret_text, DIALER_TROUBLE_SIZE, "no connection%s%s",
-                   strncmp(why, "to ", 3) == 0 ? " " : ": ", why);
+                   dialer->why_of_tls ? " " : ": ", why);
     pthread_mutex_unlock(&dialer->lock);
+}
+
+bool dialer_tls_error(struct dialer *dialer, char ret_text[DIALER_TROUBLE_SIZE])
+{
+    pthread_mutex_lock(&dialer->lock);
+    const bool found = dialer->why_of_tls;
+
+    if (found) (void)snprintf(ret_text, DIALER_TROUBLE_SIZE, "%s", dialer->why + strlen("to "));
+    pthread_mutex_unlock(&dialer->lock);
+    return found;
 }
 
 bool dialer_mismatch(struct dialer *dialer, struct tally_diag *ret_why)
@@ -607,7 +621,7 @@ bool dialer_mismatch(struct dialer *dialer, struct tally_diag *ret_why)
     pthread_mutex_lock(&dialer->lock);
     const bool found = clock_monotonic_ms() < dialer->mismatch_until_ms;
 
-    if (found && strncmp(dialer->mismatch, "to ", 3) == 0)
+    if (found && dialer->mismatch_of_tls)
         tally_diag_set(ret_why, "no connection %s", dialer->mismatch);
     else if (found)
         tally_diag_set(ret_why, "no connection to %.70s: %s", dialer->address,

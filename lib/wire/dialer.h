@@ -60,6 +60,8 @@ void dialer_again(struct dialer *dialer);
 /* Describe why there is no link. The text starts with "no connection". */
 enum { DIALER_TROUBLE_SIZE = WIRE_REASON_SIZE + 32 };
 void dialer_trouble(struct dialer *dialer, char ret_text[DIALER_TROUBLE_SIZE]);
+/* If that cause is a TLS error, write it as "ADDRESS: cause" and return true. */
+bool dialer_tls_error(struct dialer *dialer, char ret_text[DIALER_TROUBLE_SIZE]);
 /* Return true if dialer_trouble() describes a failed handshake. */
 bool dialer_rejected(struct dialer *dialer);
 /* Return true, and set `ret_why`, if a handshake of the last 10 seconds ended with

@@ -40,7 +40,8 @@ struct link {
     pthread_mutex_t lock; /* guards all fields below */
     unsigned flows;
     bool secure, up, over;
-    bool foreign; /* the other side sent an invalid greeting or frame */
+    bool foreign;       /* the other side sent an invalid greeting or frame */
+    bool failed_in_tls; /* `why` is from tls_session_why() */
     char why[WIRE_REASON_SIZE];
     struct tls_session *tls; /* NULL: none */
     /* receiving */
@@ -85,6 +86,14 @@ static void mark_closed(struct link *link, const char *why)
     link->over = true;
     (void)snprintf(link->why, sizeof link->why, "%s", why);
     nng_stream_close(link->stream);
+}
+
+static void mark_tls_over(struct link *link)
+{
+    const char *why = tls_session_why(link->tls);
+
+    if (!link->over) link->failed_in_tls = why[0] != '\0';
+    mark_closed(link, why);
 }
 
 static void mark_foreign(struct link *link, const char *why)
@@ -149,7 +158,7 @@ static void queue_bytes(struct link *link, const uint8_t *data, size_t size)
     if (link->tls == NULL)
         byte_buffer_put(&link->waiting, data, size);
     else if (size > 0 && !tls_session_write(link->tls, data, size))
-        mark_closed(link, tls_session_why(link->tls));
+        mark_tls_over(link);
 }
 
 /* Indexed by whether the sender has dialed. */
@@ -165,7 +174,7 @@ static bool advance_handshake(struct link *link)
 
         if (progress == TLS_OVER) {
             send_queued(link); /* send the alert to the other side */
-            mark_closed(link, tls_session_why(link->tls));
+            mark_tls_over(link);
         }
         if (progress != TLS_GOES_ON) return false;
     }
@@ -191,7 +200,7 @@ static size_t read_bytes(struct link *link, uint8_t *to, size_t size)
         const enum tls_progress progress =
             tls_session_read(link->tls, to + done, size - done, &more);
 
-        if (progress == TLS_OVER) mark_closed(link, tls_session_why(link->tls));
+        if (progress == TLS_OVER) mark_tls_over(link);
         if (progress != TLS_GOES_ON) break;
         done += more;
     }
@@ -587,6 +596,14 @@ bool link_mismatched(struct link *link)
         link->foreign || (link->tls != NULL && tls_session_mismatched(link->tls));
     pthread_mutex_unlock(&link->lock);
     return mismatched;
+}
+
+bool link_failed_in_tls(struct link *link)
+{
+    pthread_mutex_lock(&link->lock);
+    const bool failed = link->failed_in_tls;
+    pthread_mutex_unlock(&link->lock);
+    return failed;
 }
 
 void link_end(struct link *link, const char *why)

@@ -74,6 +74,9 @@ size_t link_waiting(struct link *link);
 /* Return true if the link ended because of what the other side sent: another protocol, an
  * untrusted key or a refusal of our certificate. Silence and a closed socket do not count. */
 bool link_mismatched(struct link *link);
+/* Return true if the reason for the link's end is a TLS error. On a link that this side opened,
+ * that reason has the form "to ADDRESS: cause". */
+bool link_failed_in_tls(struct link *link);
 /* Close the link. The `down` callback follows with `why`, unless the link was never started. */
 void link_end(struct link *link, const char *why);
 

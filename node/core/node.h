@@ -286,9 +286,10 @@ struct node_action {
         struct {
             uint64_t handle;
             enum tally_err code;
-            uint32_t leader;   /* with E_NOT_LEADER */
-            const char *why;   /* with E_BUSY and E_NOT_LEADER; static */
-            bool rate_limited; /* with E_BUSY: the message from ingress is more precise */
+            uint32_t leader;      /* with E_NOT_LEADER */
+            const char *why;      /* with E_BUSY and E_NOT_LEADER; static */
+            bool rate_limited;    /* with E_BUSY: the message from ingress is more precise */
+            bool denials_limited; /* with E_SIGNERS: the limit on denials is the cause */
             struct node_answer_event *events; /* owned; NULL unless code is OK */
             uint32_t events_count;
             struct buffer *checkpoint; /* set when proofs are to be made from it */

@@ -388,6 +388,7 @@ static void answer_append(struct node *node, struct pending *pending, enum tally
     action->answer_append.leader = raft_leader(node->raft);
     action->answer_append.why = cause_of(node, code);
     action->answer_append.rate_limited = pending->rate_limited;
+    action->answer_append.denials_limited = pending->denials_limited;
     pending->handle = ANSWERED;
     if (code == TALLY_OK) {
         action->answer_append.events = pending->events;
@@ -516,6 +517,7 @@ void node_client_append(struct node *node, const struct node_event *event)
         answer_append(node, &pending, TALLY_E_BUSY, NULL);
     } else if (!denials_admit(&node->denials, &admission->barred)) {
         note_refusal(node, admission, ADMISSION_DENIALS);
+        pending.denials_limited = true;
         refuse_if_current(node, &pending, TALLY_E_SIGNERS);
     } else if (!rates_admit(&node->rates, &admission->charge, event->now_ms)) {
         note_refusal(node, admission, ADMISSION_RATE);

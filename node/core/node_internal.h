@@ -41,7 +41,7 @@ struct pending {
     struct buffer *batch; /* until it is proposed */
     uint32_t events_count;
     bool proof;
-    bool rate_limited;
+    bool rate_limited, denials_limited;
     uint64_t deadline_ms;
     uint64_t block, term;             /* where it was proposed */
     uint64_t index_max;               /* highest record of its results */

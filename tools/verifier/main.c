@@ -95,10 +95,9 @@ static enum tally_err run(struct cli *cli, const struct cli_command *command, ch
     return command->run(cli);
 }
 
-static int run_command(int argc, char **argv)
+static int run_command(struct output *output, int argc, char **argv)
 {
-    struct output output = {.out = stdout, .err = stderr, .command = command_verify.name};
-    struct cli cli = {.output = &output, .command = &command_verify, .region = region_open()};
+    struct cli cli = {.output = output, .command = &command_verify, .region = region_open()};
 
     json_set_alloc_funcs(alloc_or_stop, free);
     if (arena_open(command_verify.arena_size_max, &cli.arena) != TALLY_OK)
@@ -120,7 +119,7 @@ static int run_command(int argc, char **argv)
         return (int)run(&cli, &command_host_check, argv + 2);
     if (argc >= 2 && strcmp(argv[1], "verify") == 0)
         return (int)run(&cli, &command_verify, argv + 2);
-    output.command = NULL;
+    output->command = NULL;
     cli_note(&cli, "the command or its arguments are unknown; use 'interface', 'verify ...', "
                    "'check ...', 'receipts TRUST_FILE RECEIPT...', 'registration ... DIR', "
                    "'records RECOVERED_MS FILE', 'root PATH', 'trust FILE' or "
@@ -130,9 +129,19 @@ static int run_command(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-    if (argc < 2 || strcmp(argv[1], "--stops") != 0) return run_command(argc, argv);
+    struct output output = {.out = stdout, .err = stderr, .command = command_verify.name};
+    const char *option = argc < 2 ? "" : argv[1];
+
+    if (strcmp(option, "--cause") == 0) {
+        const int status = run_command(&output, argc - 1, argv + 1);
+
+        /* Every message begins with "tally", so no text from a file can pass for this line. */
+        if (output.cause != NULL) (void)fprintf(stderr, "cause: %s\n", output.cause);
+        return status;
+    }
+    if (strcmp(option, "--stops") != 0) return run_command(&output, argc, argv);
     host_memory_begin();
-    const int status = run_command(argc - 1, argv + 1);
+    const int status = run_command(&output, argc - 1, argv + 1);
 
     return host_memory_print() ? status : TALLY_E_IO;
 }

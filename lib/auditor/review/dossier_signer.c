@@ -13,6 +13,7 @@
 
 #include "artifact/statements/attest.h"
 #include "base/text/out_values.h"
+#include "client/older/wording.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/outcome.h"
@@ -80,7 +81,7 @@ void dossier_signer_add(struct dossier_result *result, const struct event *event
     struct region *scratch = region_open();
     json_t *payload = event_json_payload(event, region_arena(scratch));
 
-    if (strstr(event->judged.verifier, ATTEST_BY_KEY) != NULL)
+    if (wording_verified_by_key(event->judged.verifier))
         result->signer_note = by_key;
     else if (out_hash_in(payload, "trust_digest", &trusted))
         result->signer_note =

@@ -7,6 +7,7 @@
  * valid proof of a denial, of an internal record or of a fork never gives 0. */
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <tally/manifest.h>
 #include <tally/receipt.h>
@@ -293,6 +294,15 @@ static const char *directory_of(const struct cli *cli)
     return cli_text(cli, cli_flag(cli, "adapter") ? "adapter" : "dir");
 }
 
+/* Reports that a receipt or a status proof did not verify, and notes if it is another kind of
+ * file. */
+static enum tally_err fail_proof(struct cli *cli, enum tally_err err, struct bytes proof,
+                                 const struct tally_diag *diag)
+{
+    if (err == TALLY_E_MALFORMED && !tlogproof_is(proof)) cli->output->cause = "not_a_proof";
+    return cli_fail(cli, err, diag);
+}
+
 /* Fails if the trust file has expired. */
 static enum tally_err check_expiry(struct cli *cli, const struct tally_receipt *receipt)
 {
@@ -354,6 +364,9 @@ static enum tally_err compare_directory(struct cli *cli, const struct tally_rece
 
     if (directory == NULL) return TALLY_OK;
     const struct event_artifact *recorded = find_artifact(cli, receipt);
+
+    if (recorded == NULL || hash_is_zero(&recorded->files_root))
+        cli->output->cause = "no_files";
     if (recorded == NULL)
         return cli_failf(
             cli, TALLY_E_MISMATCH,
@@ -366,6 +379,7 @@ static enum tally_err compare_directory(struct cli *cli, const struct tally_rece
     const struct tally_manifest *same =
         folder_recorded(&cli->context, directory, manifest, recorded->files_root.bytes, &whole);
 
+    if (same == &whole) cli->output->cause = "whole_folder";
     if (same != NULL) folder_tell(&cli->context, same);
     tally_manifest_free(&whole);
     if (same != NULL) return TALLY_OK;
@@ -407,7 +421,7 @@ static enum tally_err check_receipt(struct cli *cli, struct bytes trust, struct 
     enum tally_err err = tally_receipt_verify(trust.data, trust.size, proof.data, proof.size,
                                               NULL, &verdict, &receipt, &diag);
 
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (err != TALLY_OK) return fail_proof(cli, err, proof, &diag);
     if (receipt_extra(receipt)->shown_count > 0) note_question(cli, receipt_extra(receipt));
     err = compare_directory(cli, receipt, manifest);
     if (err == TALLY_OK && cli_flag(cli, "json"))
@@ -493,14 +507,16 @@ static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
             question_with_leftovers(&proven.question.base, retry_base, &proven);
         err = proven.err;
         /* The text of TALLY_E_MISMATCH blames the artifact, which may well be the right one. */
-        if (err == TALLY_E_MISMATCH && strstr(proven.diag.text, "made for a different") != NULL)
+        if (err == TALLY_E_MISMATCH) {
+            cli->output->cause = "other_question";
             cli_note(cli,
                      "%s; use the arguments that were given to 'tally check', or create a new "
                      "proof with 'tally check --out'",
                      proven.diag.text);
-        else if (err != TALLY_OK)
-            (void)cli_fail(cli, err, &proven.diag);
-        if (err == TALLY_E_MISMATCH) suggest_environment(cli, proof);
+            suggest_environment(cli, proof);
+        } else if (err != TALLY_OK) {
+            (void)fail_proof(cli, err, proof, &proven.diag);
+        }
     }
     const struct tally_gate_result *result = proven.result;
     const struct answer_extras extras = {.saved_proof = true,
@@ -569,7 +585,43 @@ static enum tally_err read_input(struct cli *cli, const char *path, size_t size_
     struct tally_diag diag = {""};
     const enum tally_err err = disk_read(path, size_max, cli->arena, ret_data, &diag);
 
+    if (err == TALLY_E_TOO_LARGE) cli->output->cause = "file_too_large";
     return cli_status(cli, err, &diag) == TALLY_E_TOO_LARGE ? TALLY_E_MALFORMED : err;
+}
+
+static bool is_trust_file(struct bytes text)
+{
+    struct trust *trust = alloc_or_stop(sizeof *trust);
+    const bool valid = trust_parse(text.data, text.size, trust, NULL) == TALLY_OK;
+
+    free(trust);
+    return valid;
+}
+
+/* Verifies the file or folder as what it is. `present` asks whether an artifact may run. */
+static enum tally_err check_file(struct cli *cli, struct bytes trust, const char *file,
+                                 bool present)
+{
+    const char *directory = directory_of(cli);
+    struct tally_manifest manifest = {0};
+    struct bytes proof = {0};
+
+    if (!present && (pack_is_folder(file) || pack_archive_is(file)))
+        return check_pack(cli, trust, file);
+    const char *advice = pack_archive_advice(file, &cli->output->cause);
+
+    if (advice != NULL) {
+        cli_note(cli, "'%s' %s", file, advice);
+        return TALLY_E_MALFORMED;
+    }
+    enum tally_err err = read_input(cli, file, TLOGPROOF_SIZE_MAX, &proof);
+    if (err != TALLY_OK) return err;
+    if (present) return check_status_proof(cli, trust, proof);
+    if (directory == NULL && fork_file_is(proof)) return check_fork_proof(cli, trust, proof);
+    if (directory != NULL) err = folder_or_file_read(&cli->context, directory, &manifest);
+    if (err == TALLY_OK) err = check_receipt(cli, trust, proof, &manifest);
+    tally_manifest_free(&manifest);
+    return err;
 }
 
 static enum tally_err run(struct cli *cli)
@@ -586,8 +638,7 @@ static enum tally_err run(struct cli *cli)
     const char *directory = directory_of(cli), *root = cli_text(cli, "root");
     const bool at_endpoint = cli_flag(cli, "endpoint");
     const bool present = at_endpoint || cli_flag(cli, "environment");
-    struct tally_manifest manifest = {0};
-    struct bytes trust = {0}, proof = {0};
+    struct bytes trust = {0};
 
     if (cli_flag(cli, "adapter") && cli_flag(cli, "dir"))
         return cli_invalid(cli, "give either --adapter or --dir, but not both");
@@ -611,21 +662,9 @@ static enum tally_err run(struct cli *cli)
     if (err != TALLY_OK) return err;
     if (fingerprint == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     cli->output->trust = trust_fingerprint(trust, fingerprint);
-    if (!present && (pack_is_folder(file) || pack_archive_is(file)))
-        return check_pack(cli, trust, file);
-    const char *advice = pack_archive_advice(file);
-
-    if (advice != NULL) {
-        cli_note(cli, "'%s' %s", file, advice);
-        return TALLY_E_MALFORMED;
-    }
-    err = read_input(cli, file, TLOGPROOF_SIZE_MAX, &proof);
-    if (err != TALLY_OK) return err;
-    if (present) return check_status_proof(cli, trust, proof);
-    if (directory == NULL && fork_file_is(proof)) return check_fork_proof(cli, trust, proof);
-    if (directory != NULL) err = folder_or_file_read(&cli->context, directory, &manifest);
-    if (err == TALLY_OK) err = check_receipt(cli, trust, proof, &manifest);
-    tally_manifest_free(&manifest);
+    err = check_file(cli, trust, file, present);
+    if (err == TALLY_E_MALFORMED && !is_trust_file(trust))
+        cli->output->cause = "not_a_trust_file";
     return err;
 }
 

@@ -54,6 +54,7 @@ struct documents_server {
     bool out_of_scope;       /* of the latest download */
     bool admitted;           /* the server has accepted the credential */
     bool unreachable;        /* the latest request failed for that reason */
+    bool untrusted;          /* the latest request failed because of its certificate */
     bool lacks_batches;      /* the server has not understood a batch */
     struct download_cache cache;
 };
@@ -403,7 +404,8 @@ static enum tally_err send_once(struct documents_server *server, const struct re
                                           .bytes_per_ms = client->timeout_ms == 0
                                                               ? SLOWEST_BYTES_PER_MS
                                                               : SLOW_BYTES_PER_MS},
-                             .ret_unreachable = &server->unreachable};
+                             .ret_unreachable = &server->unreachable,
+                             .ret_untrusted = &server->untrusted};
 
     if (session == NULL) return TALLY_E_NO_MEMORY;
     if (is_json)
@@ -519,9 +521,8 @@ static enum tally_err exchange(struct documents_server *server, const struct req
     if (err == TALLY_E_IO && server->unreachable && timeout_ms >= ASK_TIMEOUT_MS)
         http_session_give_up(documents_client_session(server->client), server->base, &cause);
     tally_diag_set(&why, "cannot reach the document store: %.150s; %s", cause.text,
-                   strstr(cause.text, "certificate") != NULL
-                       ? "set TALLY_LOG_CA to trust a private authority"
-                       : "check its URL, or try again later");
+                   server->untrusted ? "set TALLY_LOG_CA to trust a private authority"
+                                     : "check its URL, or try again later");
     return fail_request(server, err == TALLY_E_INVALID ? err : TALLY_E_IO, true, &why, diag);
 }
 

@@ -355,3 +355,22 @@ enum tally_err wording_read_demand(const struct tally_demand *demand, struct are
     *ret_facts = facts;
     return TALLY_OK;
 }
+
+/* ---- errors up to release 0.7 ---- */
+
+enum rpc_error_cause wording_error_cause(enum tally_err code, const char *message)
+{
+    if (code == TALLY_E_NOT_LEADER &&
+        text_begins(message, "this node cannot check the certificate, because "))
+        return RPC_ERROR_UNCHECKED;
+    if (code == TALLY_E_SIGNERS && strstr(message, "recorded denials") != NULL)
+        return RPC_ERROR_DENIAL_LIMIT;
+    return RPC_ERROR_OTHER;
+}
+
+/* ---- recorded attestations ---- */
+
+bool wording_verified_by_key(const char *verifier)
+{
+    return strstr(verifier, "-by-key") != NULL;
+}

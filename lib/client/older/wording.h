@@ -12,6 +12,7 @@
 #include <tally/eligibility.h>
 
 #include "base/arena.h"
+#include "client/rpc/error_cause.h"
 
 /* ---- answers up to release 0.7 ---- */
 
@@ -35,5 +36,16 @@ TALLY_NODISCARD enum tally_err wording_read_dry_run(struct tally_ask_result *res
 TALLY_NODISCARD enum tally_err wording_read_demand(const struct tally_demand *demand,
                                                    struct arena *arena,
                                                    struct tally_demand_facts *ret_facts);
+
+/* ---- errors up to release 0.7 ---- */
+
+/* Returns the cause of a node's error, which is never RPC_ERROR_UNSTATED. */
+enum rpc_error_cause wording_error_cause(enum tally_err code, const char *message);
+
+/* ---- recorded attestations ---- */
+
+/* Does the signed field `verifier` say that `tally attest` trusted a public key, and so did not
+ * verify the certificate of the first signature? The event has no other field for this fact. */
+bool wording_verified_by_key(const char *verifier);
 
 #endif

@@ -61,12 +61,19 @@ const struct cluster_calls cluster_client_calls = {
     .take_objection = client_take_objection,
     .validity = client_validity,
     .search = client_search,
+    .error_cause = client_error_cause,
     .terms = client_terms,
     .set_terms = client_set_terms,
     .next_node = client_next_node,
     .trust_memo = client_trust_memo,
     .is_real = true,
 };
+
+enum rpc_error_cause cluster_error_cause(struct cluster cluster)
+{
+    return cluster.calls->error_cause != NULL ? cluster.calls->error_cause(cluster.client)
+                                              : RPC_ERROR_UNSTATED;
+}
 
 struct client_terms cluster_terms(struct cluster cluster)
 {

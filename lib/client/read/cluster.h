@@ -38,6 +38,7 @@ struct cluster_calls {
     __typeof__(client_take_objection) *take_objection;
     __typeof__(client_validity) *validity;
     __typeof__(client_search) *search;
+    __typeof__(client_error_cause) *error_cause;
     __typeof__(client_terms) *terms;
     __typeof__(client_set_terms) *set_terms;
     __typeof__(client_next_node) *next_node;
@@ -53,6 +54,7 @@ struct cluster {
 };
 
 /* Call the functions of client/terms.h, if the table has them. */
+enum rpc_error_cause cluster_error_cause(struct cluster cluster);
 struct client_terms cluster_terms(struct cluster cluster);
 void cluster_set_terms(struct cluster cluster, struct client_terms terms);
 void cluster_next_node(struct cluster cluster);

@@ -19,6 +19,7 @@
 #include "base/arena.h"
 #include "base/buffer.h"
 #include "base/bytes.h"
+#include "client/rpc/error_cause.h"
 #include "formats/record/log_filter.h"
 #include "formats/record/validity.h"
 
@@ -109,6 +110,7 @@ struct rpc_response {
     const char *leader_url;  /* as in proto/rpc.proto; NULL as for `message` */
     const char *member_urls; /* the same */
     uint32_t refused_event;  /* of an append with TALLY_E_FAULT, from 1; otherwise 0 */
+    uint32_t error_cause;    /* enum rpc_error_cause; decoding derives it for an older node */
     uint32_t pipeline_max;   /* as in proto/rpc.proto */
     enum rpc_kind kind;      /* RPC_NONE unless code is TALLY_OK */
     union {
@@ -174,9 +176,5 @@ struct buffer *rpc_error_encode(enum tally_err code, const char *message,
 /* Return the name of the field of the message Request that has this number (an enum rpc_kind),
  * or "unknown". The text is static. */
 const char *rpc_kind_name(unsigned kind);
-
-/* Begins the message of a TALLY_E_NOT_LEADER that is not about the leader. A client needs it
- * only to word its own error. */
-#define RPC_UNCHECKED "this node cannot check the certificate, because "
 
 #endif

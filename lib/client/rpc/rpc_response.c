@@ -783,6 +783,7 @@ static const struct binding_row response_rows[] = {
     TEXT(ENVELOPE, member_urls, member_urls),
     U32(ENVELOPE, refused_event, refused_event),
     U32(ENVELOPE, pipeline_max, pipeline_max),
+    U32(ENVELOPE, error_cause, error_cause),
 };
 static const struct binding envelope = {BINDING(response)};
 
@@ -827,6 +828,8 @@ static Tally__Response *message_of(const struct rpc_response *response, struct a
     /* A released recorder would retry a code that it does not know for ever. */
     if (response->code == TALLY_E_FAULT && response->refused_event > 0)
         message->code = TALLY_E_TOO_LARGE;
+    if (response->code != TALLY_OK && response->error_cause == RPC_ERROR_UNSTATED)
+        message->error_cause = RPC_ERROR_OTHER;
     if (response->kind == RPC_NONE) return message;
     message->body_case = body->field;
     message->append = binding_message(&body->binding, &response->append, arena);
@@ -878,6 +881,9 @@ enum tally_err rpc_response_decode(struct bytes bytes, struct arena *arena,
     err = binding_take(&envelope, message, &response, &reader);
     if (response.code == TALLY_E_TOO_LARGE && response.refused_event > 0)
         response.code = TALLY_E_FAULT;
+    if (err == TALLY_OK && response.code != TALLY_OK &&
+        response.error_cause == RPC_ERROR_UNSTATED)
+        response.error_cause = wording_error_cause(response.code, response.message);
     if (err == TALLY_OK && response.code == TALLY_OK)
         err = take_body(message, &response, &reader);
     if (err == TALLY_OK) *ret_response = response;

@@ -77,6 +77,13 @@ static enum tally_err parse_hashes(struct lines *lines, struct tlogproof *proof,
     }
 }
 
+bool tlogproof_is(struct bytes file)
+{
+    struct bytes line = {0};
+
+    return lines_take(&file, &line) && bytes_equal(line, bytes_of(magic, MAGIC_SIZE));
+}
+
 enum tally_err tlogproof_parse(const void *data, size_t size, struct tlogproof *ret_proof,
                                struct tally_diag *diag)
 {

@@ -24,6 +24,9 @@ struct tlogproof {
     struct bytes checkpoint;                          /* a signed note, not yet parsed */
 };
 
+/* Return true if the first line is that of a proof file. */
+bool tlogproof_is(struct bytes file);
+
 /* Parse a file. Only its own form is checked: the checkpoint is for
  * trust_check_checkpoint(), the path for tally_verify_inclusion().
  *

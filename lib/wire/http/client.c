@@ -470,12 +470,15 @@ enum tally_err http_call(const struct http_call *call, struct http_reply *ret_re
     enum tally_err err = prepare_exchange(&exchange, diag);
 
     if (call->ret_unreachable != NULL) *call->ret_unreachable = false;
+    if (call->ret_untrusted != NULL) *call->ret_untrusted = false;
     if (err != TALLY_OK) return err;
     err = send_request(&exchange);
     if (exchange.silent && call->liveness.ret_silent != NULL) *call->liveness.ret_silent = true;
     if (call->ret_unreachable != NULL)
         *call->ret_unreachable =
             err == TALLY_E_TIMEOUT || (err == TALLY_E_IO && exchange.unreachable);
+    if (call->ret_untrusted != NULL)
+        *call->ret_untrusted = err == TALLY_E_IO && exchange.untrusted;
     if (err == TALLY_OK) err = finish_reply(&exchange, ret_reply);
     if (err != TALLY_OK) explain_failure(&exchange, err, diag);
     free(exchange.body);

@@ -70,6 +70,8 @@ struct http_call {
      * name has no address, no connection is made, the connection ends before any reply, the
      * time runs out, or a proxy cannot open a tunnel to it. */
     bool *ret_unreachable;
+    /* If not NULL, it tells whether the call failed because of the server's certificate. */
+    bool *ret_untrusted;
 };
 struct http_reply {
     unsigned status;

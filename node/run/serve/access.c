@@ -337,6 +337,9 @@ static bool is_first(atomic_uint *kinds, enum rpc_kind kind)
     return (atomic_fetch_or(kinds, bit) & bit) == 0;
 }
 
+/* Released clients search for these words. */
+#define UNCHECKED "this node cannot check the certificate, because "
+
 /* After TALLY_E_NOT_LEADER, a client of any release knows that nothing was recorded, tries the
  * other nodes, and then times out as in an outage. */
 static enum tally_err report_own_fault(struct access *access, struct reader *reader,
@@ -346,9 +349,9 @@ static enum tally_err report_own_fault(struct access *access, struct reader *rea
     atomic_fetch_add(&access->run->counted.unchecked, 1);
     if (is_first(&reader->refused, kind) && may_log(access, RUN_LOG_WARNING, "reader_refused"))
         run_log(access->run, RUN_LOG_WARNING, "reader_refused",
-                "reader=%s from=\"%s\" request=%s why=\"" RPC_UNCHECKED "%s\"", reader->name,
+                "reader=%s from=\"%s\" request=%s why=\"" UNCHECKED "%s\"", reader->name,
                 reader->address, rpc_kind_name(kind), fault);
-    return fail(diag, TALLY_E_NOT_LEADER, RPC_UNCHECKED "%s; tell the node's operator", fault);
+    return fail(diag, TALLY_E_NOT_LEADER, UNCHECKED "%s; tell the node's operator", fault);
 }
 
 enum tally_err access_check(struct access *access, const struct client_request *client,

@@ -172,9 +172,9 @@ static void respond(void *context, void *held)
     char urls[URLS_SIZE];
     enum tally_err err = access_check(run->access, request->client, RPC_CHECK, &diag);
 
-    if (err == TALLY_OK)
-        err = ledger_check(run->store, region_arena(request->region), &request->rpc.question,
-                           clock_wall_ms(), &response.answer, NULL, &diag);
+    if (serve_if_refused(request, err, &diag)) return;
+    err = ledger_check(run->store, region_arena(request->region), &request->rpc.question,
+                       clock_wall_ms(), &response.answer, NULL, &diag);
     if (serve_if_error(run, request, err, &diag)) return;
     response.member_urls = other_members(run, urls);
     serve_answer(request, &response);

@@ -87,6 +87,15 @@ struct tally_bytes serve_lend(struct bytes bytes)
     return (struct tally_bytes){bytes.data, bytes.size};
 }
 
+/* Returns the response for an error of access_check() or access_check_answer(). */
+static struct rpc_response access_refusal(enum tally_err err, const struct tally_diag *diag)
+{
+    return (struct rpc_response){.code = err,
+                                 .message = diag->text,
+                                 .error_cause = err == TALLY_E_NOT_LEADER ? RPC_ERROR_UNCHECKED
+                                                                          : RPC_ERROR_OTHER};
+}
+
 void serve_answer(struct served_request *request, const struct rpc_response *response)
 {
     struct rpc_response sent = *response;
@@ -98,8 +107,9 @@ void serve_answer(struct served_request *request, const struct rpc_response *res
     if (response->code == TALLY_OK)
         err = access_check_answer(request->run->access, request->client, request->rpc.kind,
                                   &diag);
-    if (err == TALLY_OK) err = rpc_response_encode(&sent, &bytes, &diag);
-    if (err == TALLY_OK && response->code == TALLY_OK && response->kind == RPC_CHECK)
+    if (err != TALLY_OK) sent = access_refusal(err, &diag);
+    err = rpc_response_encode(&sent, &bytes, &diag);
+    if (err == TALLY_OK && sent.code == TALLY_OK && sent.kind == RPC_CHECK)
         atomic_fetch_add(&request->run->counted.checks[monitor_check_series(&response->answer)],
                          1);
     if (err != TALLY_OK) bytes = rpc_error_encode(err, diag.text, NULL);
@@ -115,6 +125,16 @@ bool serve_if_error(struct run *run, struct served_request *request, enum tally_
     if (err == TALLY_OK) return false;
     report_error(run, err, diag);
     serve_answer(request, &(struct rpc_response){.code = err, .message = diag->text});
+    return true;
+}
+
+bool serve_if_refused(struct served_request *request, enum tally_err refusal,
+                      const struct tally_diag *diag)
+{
+    if (refusal == TALLY_OK) return false;
+    const struct rpc_response response = access_refusal(refusal, diag);
+
+    serve_answer(request, &response);
     return true;
 }
 
@@ -396,6 +416,8 @@ void serve_append_answer(struct run *run, const struct node_action *action)
     case TALLY_E_UNKNOWN_KEY:
     case TALLY_E_SIGNERS:
         response.message = request->refused.text;
+        if (action->answer_append.denials_limited)
+            response.error_cause = RPC_ERROR_DENIAL_LIMIT;
         break;
     default: /* conflicts found by apply */
         response.message = tally_err_text(action->answer_append.code);
@@ -736,7 +758,7 @@ void serve_request(struct run *run, struct client_request *client)
         err = access_check_caught_up(run->access, kind, &diag);
     const enum tally_err refusal = access_check(run->access, client, kind, &diag);
 
-    if (refusal != TALLY_OK) err = refusal;
+    if (serve_if_refused(request, refusal, &diag)) return;
     if (err == TALLY_OK) err = check_pipelining(request, &diag);
     if (serve_if_error(run, request, err, &diag)) return;
     if (stuck_refuses(run, request))
@@ -778,7 +800,7 @@ void serve_wait_answer(struct run *run, const struct node_action *action)
             ? TALLY_OK
             : access_check(run->access, request->client, request->rpc.kind, &diag);
 
-    if (serve_if_error(run, request, refusal, &diag)) return;
+    if (serve_if_refused(request, refusal, &diag)) return;
     if (request->reading) {
         request->reading = false;
         if (action->answer_wait.code != TALLY_OK)

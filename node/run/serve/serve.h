@@ -28,6 +28,9 @@ void serve_answer(struct served_request *request, const struct rpc_response *res
 /* Unless `err` is TALLY_OK, send it as the response, free the request and return true. */
 bool serve_if_error(struct run *run, struct served_request *request, enum tally_err err,
                     const struct tally_diag *diag);
+/* The same for the result of access_check(). */
+bool serve_if_refused(struct served_request *request, enum tally_err refusal,
+                      const struct tally_diag *diag);
 struct tally_bytes serve_lend(struct bytes bytes);
 /* Have the node wait for something on the request's behalf, until `wait_ms` after its arrival.
  * This sets the wait's `handle`, `store_only` and `deadline_ms`. */

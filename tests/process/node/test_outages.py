@@ -117,7 +117,8 @@ def the_lists_expire() -> None:
     install_list("n2", "expired")
     install_list("n3", "expired")
     answered, cause = metric("checks_total"), "its revocation list has expired"
-    expect(f"{CHECK} --cert=gate.pem", TIMEOUT, cause)
+    # Released clients search for this beginning of the node's message; see released/test_phrases.py.
+    expect(f"{CHECK} --cert=gate.pem", TIMEOUT, f":7500: this node cannot check the certificate, because {cause}")
     expect(f"{CHECK} --cert=gate.pem --cache=cache --max-age=1h", 0, "cache")
     expect(f"{CHECK} --cert=stolen.pem --cache=cache --max-age=1h", ACCESS, "is revoked")
     expect(f"{CREATE} --cert=gate.pem --cluster=tls+tcp://{NET}.1:7500", TIMEOUT, cause)

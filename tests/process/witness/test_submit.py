@@ -195,6 +195,7 @@ def https_needs_a_trusted_certificate(cluster):
     folder, option = cluster.path("secure"), trust(cluster, "secure", [witness])
     with tile_server(folder, option) as server:
         until(lambda: "is not trusted" in server.said(), "the certificate is refused")
+        check("name its certificate's authority" in server.said(), server.said())
         check(not witness.requests, "a request was sent")
     with tile_server(folder, option, "--witness-ca=" + cluster.path("secure.crt")) as server:
         server.wait()

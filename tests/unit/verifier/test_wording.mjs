@@ -9,7 +9,7 @@ import test from 'node:test';
 const page = mkdtempSync(join(tmpdir(), 'tally-wording-'));
 cpSync(new URL('../../../tools/verifier/page', import.meta.url), page, { recursive: true });
 writeFileSync(join(page, 'package.json'), '{"type": "module"}');
-const { examine } = await import(join(page, 'examine.js'));
+const { examine, resultOf } = await import(join(page, 'examine.js'));
 const { verdictOf } = await import(join(page, 'verdict.js'));
 rmSync(page, { recursive: true });
 
@@ -24,7 +24,7 @@ const ANSWER = {
   warnings: [],
   valid_until: null,
 };
-const result = (json, status = 0, notes = []) => ({ json, status, notes });
+const result = (json, status = 0, notes = [], cause = undefined) => ({ json, status, notes, cause });
 const receipt = (more) => ({
   verdict: 'allow',
   time: TIME,
@@ -212,4 +212,19 @@ test('transport is blamed only if it explains every fault, whatever a fault quot
     assert.equal(verdict.tone, tone);
     assert.match(verdict.sentence, words);
   }
+});
+
+test('the cause of a rejection selects its verdict, and its message does not', async () => {
+  const notes = ["'pack.7z' is an archive of another program"];
+  const mistake = await shown(async () => result(null, 2, ['reworded'], 'foreign_archive'));
+  assert.deepEqual([mistake.tone, mistake.notes], ['warn', ['reworded']]);
+  assert.match(mistake.sentence, /Another program made this archive/);
+  assert.equal((await shown(async () => result(null, 2, notes))).tone, 'bad');
+});
+
+test('only a line of its own gives the cause', () => {
+  const outcome = (err) => resultOf({ status: 2, out: '', err });
+  const { notes, cause } = outcome('tally verify: a message\ncause: not_a_pack\n');
+  assert.deepEqual([notes, cause], [['a message'], 'not_a_pack']);
+  assert.equal(outcome('tally verify: cause: not_a_pack\n').cause, undefined);
 });

@@ -45,6 +45,7 @@ struct cosigning_call {
     struct cosigning_answer answer;
     struct add_checkpoint_cosignature cosignature; /* if answer.verified */
     struct tally_diag diag;                        /* why answer.status is 0 */
+    bool untrusted; /* `diag` is about the witness's certificate */
     struct bytes_writer request;
     struct http_reply reply;
 };
@@ -81,8 +82,10 @@ static enum tally_err post_to_witness(struct cosigning_call *call, struct http_c
     bool unreachable = false;
 
     request.ret_unreachable = &unreachable;
+    request.ret_untrusted = &call->untrusted;
     const enum tally_err err = post_trusting(call, request, call->by_key, &call->diag);
 
+    request.ret_untrusted = NULL; /* only the first attempt is reported */
     if (err == TALLY_OK || unreachable || strncasecmp(request.url, "https:", 6) != 0 ||
         post_trusting(call, request, !call->by_key, NULL) != TALLY_OK)
         return err;
@@ -217,7 +220,7 @@ static void report_failure(struct output *output, const struct cosigning_call *c
 
     if (answer->status == 0) {
         text_put(&text, "%s", call->diag.text);
-        if (strstr(call->diag.text, "is not trusted") != NULL)
+        if (call->untrusted)
             text_put(&text,
                      "; check its key and URL in the trust file, or name its certificate's "
                      "authority in tiles.witness_ca or --witness-ca");

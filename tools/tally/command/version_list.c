@@ -839,7 +839,7 @@ static void print_warnings(const struct list *list, const struct row *row)
         cli_note(list->cli, "%s in %s: warning: %s", row->version, row->environment,
                  facts->warnings.items[i]);
     for (size_t i = 0; i < facts->notes.count; i++)
-        if (text_begins(facts->notes.items[i], "warning: "))
+        if (note_is_warning(facts->notes.items[i]))
             cli_note(list->cli, "%s in %s: %s", row->version, row->environment,
                      facts->notes.items[i]);
 }

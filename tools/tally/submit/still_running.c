@@ -3,7 +3,6 @@
 #include <jansson.h>
 
 #include "auditor/status/next_steps.h"
-#include "base/text/text.h"
 #include "client/workflow/forms/running.h"
 #include "output/out.h"
 #include "program/region.h"
@@ -12,8 +11,8 @@
 static void warn_of_form(const struct submit *submit, const json_t *item)
 {
     const char *with = submit->options.with;
-    const bool needs_others = submit->pending.event.signers_count > 1 &&
-                              !text_begins(out_text_in(item, "command"), "tally quarantine ");
+    const bool needs_others =
+        submit->pending.event.signers_count > 1 && running_repeats_stop(&submit->pending.event);
     json_t *values = json_pack("{s:s}", "with", with != NULL ? with : "SIGNERS");
     struct region *region = region_open();
 

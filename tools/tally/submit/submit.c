@@ -651,13 +651,30 @@ struct json_t *submit_json_missing(const struct pending *pending)
 
 /* ---- sending ---- */
 
+/* After a node has refused one of the signers as unknown, finds out whether the user's own key
+ * is such a signer. Returns false if no node can tell. */
+static bool own_key_is_unknown(const struct submit *submit)
+{
+    const struct event *event = &submit->pending.event;
+    struct tally_hash own;
+    const char *owner = NULL;
+
+    if (!submit->has_key) return false;
+    pubkey_id(pubkey_unwrap(submit->actor.public_key), &own);
+    if (event->signers_count == 1) return hash_equal(&event->signers[0].key_id, &own);
+    struct region *region = region_open();
+    const bool unknown =
+        identity_owner(cluster_of(submit->client), &own, region, &owner, NULL) == TALLY_OK &&
+        owner == NULL;
+
+    region_close(region);
+    return unknown;
+}
+
 /* A node names an unknown key by its id, whereas the user knows it by its option. */
 static void tell_unknown_key(const struct submit *submit, const struct tally_diag *diag)
 {
-    struct tally_hash own = {{0}};
-
-    if (submit->has_key) pubkey_id(pubkey_unwrap(submit->actor.public_key), &own);
-    if (submit->has_key && strstr(diag->text, OUT_HEX(own.bytes)) != NULL)
+    if (own_key_is_unknown(submit))
         output_note(submit->output,
                     "the key in '%s' is not enrolled in this ledger, so nothing was recorded",
                     submit->options.key_file);
@@ -682,7 +699,8 @@ static enum tally_err send_failed(struct submit *submit, enum tally_err err,
         output_note(output, "%s", stop_fault_remedy(submit->pending.event.type));
     /* The limit on denials has the same code, and its message already gives the remedy. */
     const bool wrong_signers =
-        err == TALLY_E_SIGNERS && strstr(diag->text, "recorded denials") == NULL;
+        err == TALLY_E_SIGNERS &&
+        cluster_error_cause(cluster_of(submit->client)) != RPC_ERROR_DENIAL_LIMIT;
 
     if (wrong_signers && submit->pending.event.actor[0] == '\0') {
         output_note(output, "give one root key with --key, and the others with "

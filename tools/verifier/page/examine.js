@@ -6,8 +6,13 @@
 /**
  * Options of `tally verify` without their dashes; true is a flag.
  * @typedef {Record<string, string | true | undefined>} Options
- * The exit status of a run, its JSON output or null, and its messages.
- * @typedef {{status: number, json: any, notes: string[], scratch?: import('./system.js').Folder}} Result
+ * @typedef {object} Result
+ * @property {number} status The exit status of a run.
+ * @property {any} json Its JSON output, or null.
+ * @property {string[]} notes Its messages.
+ * @property {string} [cause] What its status does not tell; docs/reference/wasm.md lists the names.
+ * @property {import('./system.js').Folder} [scratch]
+ *
  * @typedef {(options: Options) => Promise<Result>} Verify
  *
  * @typedef {object} Findings
@@ -20,7 +25,8 @@
  * @property {Result & {matches: boolean}} [model] The result with the model's files.
  */
 
-export const STATUS = { OK: 0, INVALID: 1, MISMATCH: 15, STALE: 17, USAGE: 64 };
+export const STATUS = { OK: 0, INVALID: 1, MISMATCH: 15, STALE: 17, TOO_LARGE: 24, USAGE: 64 };
+const CAUSE_LABEL = 'cause: ';
 const ANY_AGE = { 'max-age': '36500d' };
 
 /**
@@ -28,10 +34,17 @@ const ANY_AGE = { 'max-age': '36500d' };
  * @returns {Result}
  */
 export function resultOf({ status, out, err, scratch }) {
-  const notes = err.split('\n').filter(Boolean);
+  const lines = err.split('\n').filter(Boolean);
+  const cause = lines.at(-1)?.startsWith(CAUSE_LABEL) ? lines.pop()?.slice(CAUSE_LABEL.length) : undefined;
   const json = out === '' ? null : JSON.parse(out);
-  return { status, json, notes: notes.map((note) => note.replace(/^tally verify: /, '')), scratch };
+  return { status, json, notes: lines.map((line) => line.replace(/^tally verify: /, '')), cause, scratch };
 }
+
+/**
+ * The label is a note's severity, and never changes.
+ * @type {(note: string) => boolean}
+ */
+export const isWarning = (note) => note.startsWith('warning: ');
 
 /**
  * @param {import('./command.js').Command} command
@@ -41,7 +54,7 @@ export function resultOf({ status, out, err, scratch }) {
 export const verifyWith = (command, always) => async (options) => {
   const given = Object.entries({ ...always, ...options }).filter(([, value]) => value !== undefined);
   const words = given.map(([name, value]) => (value === true ? `--${name}` : `--${name}=${value}`));
-  return resultOf(await command(['verify', '--json', ...words]));
+  return resultOf(await command(['--cause', 'verify', '--json', ...words]));
 };
 
 /**

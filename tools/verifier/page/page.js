@@ -1,6 +1,7 @@
 // The page: takes the user's files, runs the worker on them, and shows the verdict. What comes from a file is always
 // inserted as text. A former verdict disappears before anything else happens, so it cannot be taken for a new one.
 import { Unusable, checkLimits, choiceOf, evidenceOf, itemOfInput, itemsOfDrop } from './choice.js';
+import { isWarning } from './examine.js';
 import { launch } from './launch.js';
 import { showPack } from './reader.js';
 import { verdictOf } from './verdict.js';
@@ -35,7 +36,7 @@ let present = new AbortController();
 /** @type {(texts: string[]) => HTMLElement[]} */
 function bullets(texts) {
   const list = element('ul', '');
-  for (const text of texts) list.append(element('li', text.startsWith('warning:') ? 'warning' : '', text));
+  for (const text of texts) list.append(element('li', isWarning(text) ? 'warning' : '', text));
   return texts.length > 0 ? [list] : [];
 }
 
@@ -75,7 +76,7 @@ function readingButton() {
 /** @type {(verdict: Verdict, status?: number, skipped?: string[]) => void} */
 function showVerdict(verdict, status, skipped = []) {
   const { tone, label, sentence = '', statements, lines = [], notes, unverified = [], identity } = verdict;
-  const hasWarning = notes.some((note) => note.startsWith('warning:'));
+  const hasWarning = notes.some(isWarning);
   const box = element('div', `verdict ${tone}`, element('h2', '', label));
   box.append(statements ? statementList(statements) : element('p', 'sentence', sentence));
   box.append(...(hasWarning ? bullets(notes) : foldedBullets(notes)), ...skippedBox(skipped));

@@ -26,7 +26,7 @@ async function skippedOfModel(command, model, compared) {
   const paths = model.files.map(({ path }) => path);
   if (!compared) return paths;
   if (!compared.matches || !isFolder(model)) return []; // the verdict is about the whole model
-  const isOlder = compared.notes.some((note) => note.startsWith('an older release'));
+  const isOlder = compared.cause === 'whole_folder';
   const { json, notes } = resultOf(await command(['files', isOlder ? 'whole' : 'model', `model/${model.name}`]));
   if (!json) throw new Error(notes.join('; '));
   const covered = new Set(json.files);

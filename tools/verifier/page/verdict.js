@@ -1,7 +1,7 @@
 // Puts the findings into words. Only a proven, current yes without a warning is green, and only if the files matched.
 // A receipt is never green, because it may record a revocation, and does not show what happened later.
 import { filesClause, generalLimits, headlineOf, lineOf, predicateOf } from './answers.js';
-import { STATUS } from './examine.js';
+import { isWarning, STATUS } from './examine.js';
 import { ofPack } from './pack.js';
 import { nameOf, personOf, timeOf } from './words.js';
 
@@ -129,30 +129,18 @@ function ofReceipt(findings) {
   return { tone: 'plain', label: 'Recorded', sentence, notes, unverified };
 }
 
-/** @type {[RegExp, string][]} Messages that an honest mistake usually causes. */
-const MISTAKES = [
-  [
-    /^(malformed data: )?trust file: (trust file: )?line/,
-    'Your trust file is not a valid one; check that you chose the right file.',
-  ],
-  [/^malformed data: proof file: line 1:/, 'This file is not a proof; check that you chose the right file.'],
-  [
-    /: another program made it; |is an archive of another program/,
-    'Another program made this archive; extract it, and drop the folder here.',
-  ],
-  [
-    /^a size limit is exceeded: .* the limits of a pack's zip file/,
-    'This zip file exceeds the size limit; extract it, and drop the folder here.',
-  ],
-  [/^a size limit is exceeded: /, 'This file exceeds a size limit; check that you chose the right file.'],
-  [/is not a zip file as Tally writes it/, 'This zip file is not as Tally wrote it, so it could not be verified.'],
-  [/^the folder '.*' has \d+ evidence packs/, 'This folder has several evidence packs; choose one of them.'],
-  [
-    /is not an evidence pack; |is only the page of an evidence pack/,
-    'This is not an evidence pack; choose its zip file, or the folder that contains evidence.html.',
-  ],
-  [/^the status proof was made for a different/, 'This status proof was made for other files or another question.'],
-];
+/** @type {Record<string, string>} The causes that an honest mistake usually has. */
+const MISTAKES = {
+  not_a_trust_file: 'Your trust file is not a valid one; check that you chose the right file.',
+  not_a_proof: 'This file is not a proof; check that you chose the right file.',
+  foreign_archive: 'Another program made this archive; extract it, and drop the folder here.',
+  archive_too_large: 'This zip file exceeds the size limit; extract it, and drop the folder here.',
+  file_too_large: 'This file exceeds a size limit; check that you chose the right file.',
+  damaged_archive: 'This zip file is not as Tally wrote it, so it could not be verified.',
+  several_packs: 'This folder has several evidence packs; choose one of them.',
+  not_a_pack: 'This is not an evidence pack; choose its zip file, or the folder that contains evidence.html.',
+  other_question: 'This status proof was made for other files or another question.',
+};
 
 /**
  * Returns a sentence if every fault of a pack has a known cause. Such damage could also conceal an alteration.
@@ -166,13 +154,12 @@ function damageOf(faults) {
 }
 
 /** @type {(findings: Findings) => Verdict} */
-function ofRejection({ evidence: { status, notes, json } }) {
+function ofRejection({ evidence: { status, notes, json, cause } }) {
   if (status === STATUS.INVALID || status === STATUS.USAGE)
     return { tone: 'warn', label: 'Not verified', sentence: 'These files or this question cannot be used.', notes };
-  // A fault quotes the pack, whose text must not select a milder verdict.
   const mistake = json?.faults?.some((/** @type {any} */ { file }) => file !== 'trust file')
     ? damageOf(json.faults)
-    : MISTAKES.find(([message]) => message.test(notes[0] ?? ''))?.[1];
+    : MISTAKES[cause ?? (status === STATUS.TOO_LARGE ? 'file_too_large' : '')];
   if (mistake) return { tone: 'warn', label: 'Not verified', sentence: mistake, notes };
   const altered = json?.faults && status === STATUS.MISMATCH ? 'This evidence pack was altered.' : null;
   const sentence = altered ?? REJECTIONS[status] ?? 'This evidence could not be verified.';
@@ -233,11 +220,12 @@ function identityOf({ kind, evidence: { json } }) {
 /** @type {(findings: Findings) => Verdict} */
 export function verdictOf(findings) {
   const { kind, model, evidence } = findings;
-  const namesNoFiles = kind === 'receipt' && model?.notes.some((note) => note.endsWith('cannot be compared with it'));
+  const namesNoFiles = kind === 'receipt' && model?.cause === 'no_files';
   if (!model || model.matches || namesNoFiles) {
     const verdict = { ...KINDS[kind](findings), identity: identityOf(findings) };
-    const remarks = (model?.notes ?? []).filter((note) => /^(warning:|an older release)/.test(note));
-    const warned = verdict.tone === 'good' && remarks.some((note) => note.startsWith('warning:'));
+    const warnings = (model?.notes ?? []).filter(isWarning);
+    const warned = verdict.tone === 'good' && warnings.length > 0;
+    const remarks = model?.cause === 'whole_folder' ? model.notes : warnings;
     const notes = [...new Set([...verdict.notes, ...remarks])];
     return warned ? { ...verdict, tone: 'warn', label: 'Yes, but', notes } : { ...verdict, notes };
   }

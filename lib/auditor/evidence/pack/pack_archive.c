@@ -198,7 +198,7 @@ bool pack_archive_is(const char *path)
     return has_signature(path, 0, "PK\3\4");
 }
 
-const char *pack_archive_advice(const char *path)
+const char *pack_archive_advice(const char *path, const char **ret_cause)
 {
     /* gzip, bzip2, xz, Zstandard, 7-Zip and RAR */
     static const char *const signatures[] = {"\x1f\x8b",         "BZh",        "\3757zXZ",
@@ -210,10 +210,14 @@ const char *pack_archive_advice(const char *path)
 
     for (size_t i = 0; i < COUNT(signatures); i++)
         is_archive |= has_signature(path, 0, signatures[i]);
-    if (is_archive)
+    if (is_archive) {
+        *ret_cause = "foreign_archive";
         return "is an archive of another program; extract it and verify its content";
-    if (has_signature(path, 0, "<!doctype html>\n<!-- tally-pack"))
+    }
+    if (has_signature(path, 0, "<!doctype html>\n<!-- tally-pack")) {
+        *ret_cause = "not_a_pack";
         return "is only the page of an evidence pack; give the pack's whole folder or zip file";
+    }
     return NULL;
 }
 
@@ -296,8 +300,8 @@ static enum tally_err compare(int fd, uint64_t size, const char *directory,
     return same ? TALLY_OK : TALLY_E_MALFORMED;
 }
 
-/* Returns what happened to a refused file, and the remedy. */
-static const char *explain(int fd, uint64_t size)
+/* Returns what happened to a refused file, and the remedy. Sets *ret_cause. */
+static const char *explain(int fd, uint64_t size, const char **ret_cause)
 {
     /* The first header up to its checksum, as put_entry() writes it. */
     static const uint8_t own[] = {'P', 'K', 3, 4, 10, 0, 0, 0, 0, 0, 0, 0, 0x21, 0};
@@ -312,6 +316,7 @@ static const char *explain(int fd, uint64_t size)
         file_read_at(fd, start, sizeof start, 0) && memcmp(start, own, sizeof own) == 0;
 
     zip_close(&zip);
+    *ret_cause = has_directory && !begins_as_own ? "foreign_archive" : "damaged_archive";
     if (!has_directory && !has_end)
         return "it lacks its end, as after an interrupted download; get it again";
     if (!has_directory)
@@ -322,7 +327,8 @@ static const char *explain(int fd, uint64_t size)
     return "another program made it; extract it and verify the folder";
 }
 
-static enum tally_err unpack(const char *path, const char *directory, struct tally_diag *diag)
+static enum tally_err unpack(const char *path, const char *directory, const char **ret_cause,
+                             struct tally_diag *diag)
 {
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     struct stat info = {0};
@@ -336,6 +342,7 @@ static enum tally_err unpack(const char *path, const char *directory, struct tal
         err = extract(fd, (uint64_t)info.st_size, directory, diag);
         if (err == TALLY_OK) err = compare(fd, (uint64_t)info.st_size, directory, diag);
     }
+    if (err == TALLY_E_TOO_LARGE) *ret_cause = "archive_too_large";
     if (err == TALLY_E_TOO_LARGE)
         tally_diag_set(diag,
                        "'%.80s' has more than %d MiB or %d files, the limits of a pack's zip "
@@ -343,7 +350,7 @@ static enum tally_err unpack(const char *path, const char *directory, struct tal
                        path, PACK_ARCHIVE_SIZE_MAX >> 20, ENTRIES_MAX);
     if (err == TALLY_E_MALFORMED)
         tally_diag_set(diag, "'%.80s' is not a zip file as Tally writes it: %s", path,
-                       explain(fd, (uint64_t)info.st_size));
+                       explain(fd, (uint64_t)info.st_size, ret_cause));
     if (fd >= 0) (void)close(fd);
     return err;
 }
@@ -356,7 +363,7 @@ enum tally_err pack_archive_verify(struct output *output, const char *path, stru
     enum tally_err err = scratch_folder(directory, &diag);
 
     if (err != TALLY_OK) return output_fail(output, err, &diag);
-    err = unpack(path, directory, &diag);
+    err = unpack(path, directory, &output->cause, &diag);
     const bool is_too_large = err == TALLY_E_TOO_LARGE;
 
     if (err == TALLY_OK)

@@ -22,8 +22,9 @@ TALLY_NODISCARD enum tally_err pack_archive_write(const char *directory, int *re
 /* Return whether `path` is a regular file that begins like a zip file. */
 bool pack_archive_is(const char *path);
 /* If `path` is another kind of archive or a lone page, return a static text that follows its
- * name and says what to do. Otherwise return NULL. */
-const char *pack_archive_advice(const char *path);
+ * name and says what to do. Then also set *ret_cause, as for struct output. Otherwise return
+ * NULL. */
+const char *pack_archive_advice(const char *path, const char **ret_cause);
 /* Work like pack_verify() on an archive. Errors, reported: those of pack_verify(), and
  * TALLY_E_MALFORMED if pack_archive_write() cannot have written the file. */
 TALLY_NODISCARD enum tally_err pack_archive_verify(struct output *output, const char *path,

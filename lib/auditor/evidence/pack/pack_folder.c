@@ -171,7 +171,7 @@ static void descend(struct pack *pack, struct listing names, const char *inner)
     pack->directory = region_printf(pack->region, "%s%s%s", pack->directory, separator, inner);
 }
 
-enum tally_err pack_locate(struct pack *pack, struct tally_diag *diag)
+enum tally_err pack_locate(struct pack *pack, const char **ret_cause, struct tally_diag *diag)
 {
     const char *given = pack->directory;
 
@@ -184,16 +184,20 @@ enum tally_err pack_locate(struct pack *pack, struct tally_diag *diag)
                         strerror(errno));
         const struct listing found = find_candidates(pack, names, &are_packs);
 
-        if (are_packs && found.count > 1)
+        if (are_packs && found.count > 1) {
+            *ret_cause = "several_packs";
             return fail(diag, TALLY_E_IO,
                         "the folder '%.60s' has %u evidence packs, such as '%.40s' and "
                         "'%.40s'; give one of them",
                         pack->directory, found.count, found.items[0], found.items[1]);
-        if (found.count != 1 || depth == DEPTH_MAX)
+        }
+        if (found.count != 1 || depth == DEPTH_MAX) {
+            *ret_cause = "not_a_pack";
             return fail(diag, TALLY_E_IO,
                         "the folder '%.80s' is not an evidence pack; give the pack's zip file, "
                         "or the folder that contains " PACK_PAGE,
                         given);
+        }
         descend(pack, names, found.items[0]);
     }
     return pack->findings->faults_count == 0 ? TALLY_OK : TALLY_E_MISMATCH;

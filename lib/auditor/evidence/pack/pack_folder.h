@@ -13,8 +13,9 @@ bool pack_is_folder(const char *path);
 /* Move pack->directory down to the only pack in it, unless it is a pack itself, and set
  * pack->prefix. Errors: TALLY_E_MISMATCH, with a fault for each entry beside the pack;
  * TALLY_E_IO, with a text in the diag, if the folder is unreadable or has no pack or
- * several. */
-TALLY_NODISCARD enum tally_err pack_locate(struct pack *pack, struct tally_diag *diag);
+ * several. The last two set *ret_cause, as for struct output. */
+TALLY_NODISCARD enum tally_err pack_locate(struct pack *pack, const char **ret_cause,
+                                           struct tally_diag *diag);
 /* If an operating system or an editor adds such an entry, list it as ignored and return true.
  * `path` is below the pack, and must not be one of the pack's own files. */
 bool pack_ignore(const struct pack *pack, const char *path);

@@ -426,7 +426,7 @@ enum tally_err pack_verify(struct output *output, const char *directory, struct 
     check.pack.hunks = &check.hunks;
     check.result =
         (struct pack_result){.pack = &check.pack, .recoveries.region = check.pack.region};
-    enum tally_err err = pack_locate(&check.pack, &diag);
+    enum tally_err err = pack_locate(&check.pack, &output->cause, &diag);
 
     if (err == TALLY_E_IO)
         output_note(output, "%s", diag.text);

@@ -94,29 +94,31 @@ static const char *const verdicts[] = {
         "cannot tell which files hold weights; every file that differs is shown as text",
 };
 
-/* The verdict if a version consists of prompts. */
-static void put_verdict_on_sources(struct text *text, const struct version_side *from,
+/* The verdict if a version consists of prompts. Returns whether the weights are the same. */
+static bool put_verdict_on_sources(struct text *text, const struct version_side *from,
                                    const struct version_side *to)
 {
     if (to->source == NULL || (from->is_prompts && from->source == NULL)) {
         text_put(text, "cannot tell which weights the prompts are for");
-        return;
+        return false;
     }
     if (from->source == NULL) {
         text_put(text, "no weights of its own; it runs on %s", to->source->subject);
-        return;
+        return false;
     }
     const struct event_artifact *old = weights_of(from), *new = weights_of(to);
     const bool differ =
         old->primary_count > 0 && new->primary_count > 0 && !compare_same_primaries(old, new);
+    const bool same = hash_equal(&old->manifest_root, &new->manifest_root);
 
-    if (hash_equal(&old->manifest_root, &new->manifest_root))
+    if (same)
         text_put(text, "same weights, those of %s",
                  (to->is_prompts ? to : from)->source->subject);
     else
         text_put(text, "%s: those of %s replace those of %s",
                  differ ? "different weights" : "cannot tell whether the weights differ",
                  to->source->subject, from->source->subject);
+    return same;
 }
 
 struct verdict {
@@ -128,16 +130,21 @@ static struct verdict verdict_of(const struct version_pair *pair)
 {
     const struct version_side *from = &pair->sides[SIDE_FROM], *to = &pair->sides[SIDE_TO];
     const bool of_own = to->hosted == NULL && !from->is_prompts && !to->is_prompts;
-    struct verdict verdict;
+    struct verdict verdict = {.same = false};
     struct text text = text_begin(verdict.text, sizeof verdict.text);
 
-    if (of_own)
-        text_put(&text, "%s", verdicts[versions_judge_weights(pair)]);
-    else if (to->hosted != NULL)
+    if (of_own) {
+        const enum weights_verdict weights = versions_judge_weights(pair);
+
+        text_put(&text, "%s", verdicts[weights]);
+        verdict.same = weights == WEIGHTS_SAME || weights == WEIGHTS_SAME_BY_DIGESTS ||
+                       weights == WEIGHTS_SAME_BUT_AUXILIARY ||
+                       weights == WEIGHTS_SAME_IN_OTHER_FILES;
+    } else if (to->hosted != NULL) {
         text_put(&text, "no weights are registered, because a provider hosts the model");
-    else
-        put_verdict_on_sources(&text, from, to);
-    verdict.same = text_begins(verdict.text, "same weights");
+    } else {
+        verdict.same = put_verdict_on_sources(&text, from, to);
+    }
     verdict.lists_tensors = of_own && from->registered != NULL && !verdict.same;
     if (of_own && from->registered != NULL && verdict.same &&
         strcmp(from->registered->version_registered.base,

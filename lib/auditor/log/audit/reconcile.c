@@ -257,7 +257,10 @@ enum tally_err reconcile_copy(struct output *output, const struct inventory *inv
         progress_show(&progress, i + 1, inventory->count);
     }
     progress_end(&progress);
-    return err == TALLY_OK ? err : output_fail(output, err, &diag);
+    if (err == TALLY_OK) return TALLY_OK;
+    if (!documents_out_of_scope(from, err)) return output_fail(output, err, &diag);
+    output_note(output, "%s", diag.text); /* the text of the error code would blame a node */
+    return err;
 }
 
 enum tally_err reconcile_update(struct output *output, const struct inventory *inventory,

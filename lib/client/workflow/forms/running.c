@@ -68,6 +68,11 @@ static bool is_about_version(const struct event *stop)
 
 /* ---- one item ---- */
 
+bool running_repeats_stop(const struct event *stop)
+{
+    return is_about_version(stop) && stop->type != EVENT_VERSION_QUARANTINED;
+}
+
 /* The command is the same stop. Only a quarantine is as quick for an input's other forms. */
 static json_t *command_for(const struct listing *listing, const char *version)
 {

@@ -16,5 +16,7 @@ struct json_t;
  * list is a forecast. NULL: the event is no such stop, or memory ran out. */
 struct json_t *running_forms(struct cluster cluster, const struct event *event,
                              bool is_recorded);
+/* Return whether the commands in that list repeat the stop. Otherwise they are quarantines. */
+bool running_repeats_stop(const struct event *stop);
 
 #endif

@@ -712,6 +712,10 @@ static enum tally_err run_get(struct cli *cli)
     if (err == TALLY_E_NOT_FOUND)
         return cli_failf(cli, err, "%s; 'tally documents check' tells whether it was erased",
                          diag.text);
+    if (documents_out_of_scope(&store, err)) {
+        cli_note(cli, "%s", diag.text); /* the text of the error code would blame a node */
+        return err;
+    }
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = deliver(cli, &document);
     document_free(&document);

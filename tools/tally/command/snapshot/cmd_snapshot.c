@@ -221,11 +221,12 @@ static enum tally_err save_documents(struct save *save)
         return cli_failf(cli, err,
                          "copying the documents failed, so the snapshot was not changed; "
                          "correct the error above");
-    if (!tolerant && err == TALLY_E_ACCESS)
-        return cli_failf(
-            cli, err,
-            "the snapshot was not changed, because the caller is refused or a document is "
-            "outside the scope; use a key with a global role, or --server-config");
+    if (!tolerant && err == TALLY_E_ACCESS) { /* the text of this code would blame a node */
+        cli_note(cli,
+                 "the snapshot was not changed, because the caller is refused or a document is "
+                 "outside the scope; use a key with a global role, or --server-config");
+        return err;
+    }
     if (!tolerant && save->has_documents && err == TALLY_OK && missing > 0)
         return refuse_missing(save, missing);
     if (!tolerant && save->has_documents && err != TALLY_OK)
