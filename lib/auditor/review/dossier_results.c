@@ -8,7 +8,7 @@
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "client/older/results.h"
-#include "client/workflow/result_model.h"
+#include "client/older/wording.h"
 #include "crypto/hash.h"
 
 enum {
@@ -92,7 +92,7 @@ struct dossier_result dossier_result_of(const struct dossier_work *work,
         result.suite_digest = event->judged.suite_digest;
         result.samples = event->metrics.samples;
         result.measured_model = dossier_text(work, event->measured_model);
-        result.may_be_other_model = measured_model_has_warning(event->measured_model);
+        result.may_be_other_model = wording_doubts_measured_model(event->measured_model);
         add_metrics(&result, &event->metrics, work->region);
         if (judged != NULL) result.outcome = dossier_text(work, judged->outcome);
     }

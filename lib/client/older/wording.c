@@ -169,6 +169,8 @@ static struct tally_remark_facts facts_of_remark(const char *remark)
 
     if (text_begins(remark, "the event changes ")) {
         facts.kind = REMARK_CLAIM_CHANGE;
+    } else if (text_begins(remark, "the policy still requires ")) {
+        facts.kind = has(remark, " requires a wait of ") ? REMARK_WAIT : REMARK_REQUIREMENT;
     } else if (text_begins(after_word(remark), " is approved for ")) {
         facts.kind = REMARK_APPROVAL_CHANGE;
         facts.stops = has(remark, " it may not run there: ");
@@ -368,7 +370,12 @@ enum rpc_error_cause wording_error_cause(enum tally_err code, const char *messag
     return RPC_ERROR_OTHER;
 }
 
-/* ---- recorded attestations ---- */
+/* ---- records ---- */
+
+bool wording_doubts_measured_model(const char *measured_model)
+{
+    return measured_model != NULL && has(measured_model, " (warning: ");
+}
 
 bool wording_verified_by_key(const char *verifier)
 {

@@ -42,10 +42,13 @@ TALLY_NODISCARD enum tally_err wording_read_demand(const struct tally_demand *de
 /* Returns the cause of a node's error, which is never RPC_ERROR_UNSTATED. */
 enum rpc_error_cause wording_error_cause(enum tally_err code, const char *message);
 
-/* ---- recorded attestations ---- */
+/* ---- records, which have no field of their own for these facts ---- */
 
+/* Does the signed field `measured_model`, which may be NULL, have the warning that
+ * take_measured_model() appends? */
+bool wording_doubts_measured_model(const char *measured_model);
 /* Does the signed field `verifier` say that `tally attest` trusted a public key, and so did not
- * verify the certificate of the first signature? The event has no other field for this fact. */
+ * verify the certificate of the first signature? */
 bool wording_verified_by_key(const char *verifier);
 
 #endif

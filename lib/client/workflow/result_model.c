@@ -263,13 +263,8 @@ static enum tally_err refuse_service(struct workflow_run *run, const char *path,
 }
 
 /* Signed records contain this phrase, and released clients search for it, so never reword it.
- * tools/console/wording.js has it too. */
+ * client/older/wording.c and tools/console/wording.js read it. */
 #define MEASURED_RUN_WARNING " (warning: "
-
-bool measured_model_has_warning(const char *measured_model)
-{
-    return measured_model != NULL && strstr(measured_model, MEASURED_RUN_WARNING) != NULL;
-}
 
 enum tally_err take_measured_model(struct workflow_run *run, const struct result_values *file)
 {

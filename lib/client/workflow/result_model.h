@@ -11,8 +11,5 @@
  * service's result of the base or of another version. Unless
  * the caller is remote, this hashes the model folder that the file names, if it exists here. */
 enum tally_err take_measured_model(struct workflow_run *run, const struct result_values *file);
-/* Does the field `measured_model` of an evaluation, which may be NULL, have the warning that
- * take_measured_model() appends? Any thread. */
-bool measured_model_has_warning(const char *measured_model);
 
 #endif

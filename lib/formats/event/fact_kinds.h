@@ -13,6 +13,8 @@
 
 /* struct tally_remark_facts.kind */
 #define REMARK_ADVICE           "advice"
+#define REMARK_REQUIREMENT      "requirement"
+#define REMARK_WAIT             "wait"
 #define REMARK_CLAIM_CHANGE     "claim_change"
 #define REMARK_APPROVAL_CHANGE  "approval_change"
 #define REMARK_REQUEST_CHANGE   "request_change"

@@ -378,8 +378,9 @@ struct tally_approvals_result {
 
 /* What a remark of a dry run states. Read these fields, and never search the remark. */
 struct tally_remark_facts {
-    /* "advice" if the event may miss its purpose; treat an unknown kind in the same way. The
-     * others report a change: "claim_change" (of inputs, licences, tiers or data classes),
+    /* "advice" if the event may miss its purpose; treat an unknown kind in the same way.
+     * "wait" (a delay) and "requirement" name what the policy still requires, apart from votes.
+     * The others report a change: "claim_change" (of inputs, licences, tiers or data classes),
      * "approval_change" (of the answer for an approved version), "request_change" (of an open
      * request) and "unlisted_changes" (the number of changes without a remark). */
     const char *kind;

@@ -191,15 +191,17 @@ static enum tally_err judge_policy(struct remarks *remarks, struct approval_chec
         const struct policy_rule *rule = &policy->rules[miss->rule];
         const struct policy_clause *clause = &rule->clauses[miss->clause];
         const char *why = hindrance(clause, miss, checker, best, lack);
+        const struct tally_remark_facts unmet = {
+            .kind = clause->type == POLICY_CLAUSE_DELAY ? REMARK_WAIT : REMARK_REQUIREMENT};
 
         if (rule->effect != POLICY_EFFECT_REQUIRE) continue;
         if (why != NULL && is_for_any_actor(rule))
             remarks_add(remarks, NO_PROMOTION "the rule %s requires %s: %s", rule->name,
                         policy_text_clause(policy, clause, required), why);
         else if (clause->type != POLICY_CLAUSE_APPROVALS && clause->type != POLICY_CLAUSE_FIELD)
-            remarks_add(remarks, "the policy still requires %s: %s",
-                        policy_text_clause(policy, clause, required),
-                        policy_text_lack(clause, &facts->view, miss, lack));
+            remarks_add_change(remarks, &unmet, "the policy still requires %s: %s",
+                               policy_text_clause(policy, clause, required),
+                               policy_text_lack(clause, &facts->view, miss, lack));
     }
     return TALLY_OK;
 }

@@ -58,8 +58,8 @@ struct remarks {
 /* Add a remark of the kind REMARK_ADVICE. */
 void remarks_add(struct remarks *remarks, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Add a remark that reports a change. The subject and the environment are copied, and may be
- * NULL. */
+/* Add a remark of another kind, such as a change. The subject and the environment are copied,
+ * and may be NULL. */
 void remarks_add_change(struct remarks *remarks, const struct tally_remark_facts *facts,
                         const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* Visit the stored entries whose keys are `tag` followed by `prefix`. */

@@ -134,6 +134,8 @@ static const struct older_remark {
     const char *text, *kind;
     bool stops;
 } older_remarks[] = {
+    {"the policy still requires a wait of 1d: the wait ends in 1d", "wait", false},
+    {"the policy still requires quality evidence: there is none", "requirement", false},
     {"the event changes model/m/version/1, which is approved: it loses base/b", "claim_change",
      false},
     {"model/m/version/1 is approved for production, and after this event it may not run there: "

@@ -449,7 +449,9 @@ SCHEMA(denial_schema, "Denial", "Further members of a denial.",
 
 SCHEMA(
     remark_schema, "RemarkFacts", "What a remark states.",
-    TEXT("kind", "This is advice if the event may miss its purpose. The kinds claim_change, "
+    TEXT("kind", "This is advice if the event may miss its purpose, and wait or requirement "
+                 "for what the "
+                 "policy still requires of a request. The kinds claim_change, "
                  "approval_change, request_change and unlisted_changes report changes. Treat "
                  "any other as advice."),
     FLAG("stops",

@@ -34,6 +34,7 @@
 #include "command/options.h"
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
+#include "formats/event/fact_kinds.h"
 #include "governance/rule_table/rules.h"
 #include "program/allocated.h"
 #include "submit/submit_receipt.h"
@@ -201,19 +202,25 @@ static void settle(struct row *row, enum state state, const char *why)
 /* Receives the messages of the code that builds a row's event. */
 static void hear(void *context, enum tally_err err, const char *text)
 {
-    static const char required[] = "the policy still requires ";
     struct row *row = context;
 
-    if (err != TALLY_OK) {
+    if (err != TALLY_OK)
         settle(row, FAILED, text);
-        return;
-    }
-    for (size_t i = 0; i < row->facts.needs.count; i++)
-        if (text_ends(text, row->facts.needs.items[i])) return;
-    if (row->is_new && text_begins(text, required))
-        dossier_texts_add(&row->facts.needs, row->region, "%s", text + strlen(required));
     else
         dossier_texts_add(&row->facts.notes, row->region, "%s", text);
+}
+
+/* The row's needs have what the policy requires, except the wait that a new request starts. */
+static void hear_remark(struct row *row, const char *remark, const char *kind)
+{
+    static const char opening[] = "the policy still requires ";
+    const bool is_wait = text_same(kind, REMARK_WAIT);
+
+    if (is_wait && row->is_new)
+        dossier_texts_add(&row->facts.needs, row->region, "%s",
+                          text_begins(remark, opening) ? remark + strlen(opening) : remark);
+    else if (!row->facts.has_needs || !(is_wait || text_same(kind, REMARK_REQUIREMENT)))
+        hear(row, TALLY_OK, remark);
 }
 
 static void note_uncompared(void *context, const char *column)
@@ -289,7 +296,7 @@ static void take_needs(struct row *row, const struct demands *demands)
         const struct unmet_demand *demand = &demands->unmet[i];
 
         if (demand->by_votes) continue;
-        /* The new request starts the wait, which its dry run reports to hear(). */
+        /* The new request starts the wait, which its dry run reports to hear_remark(). */
         if (row->is_new && demand->by_request) continue;
         dossier_texts_add(&row->facts.needs, row->region, "%s", demand->text);
     }
@@ -475,7 +482,8 @@ static enum tally_err try_event(struct list *list, struct row *row, struct workf
             row->facts.causes = region_strdup(row->region, result->why);
         row->facts.causes_parts = denial_why_copy(result, region_arena(row->region));
     }
-    for (size_t i = 0; i < result->remarks_count; i++) hear(row, TALLY_OK, result->remarks[i]);
+    for (size_t i = 0; i < result->remarks_count; i++)
+        hear_remark(row, result->remarks[i], result->remark_facts[i].kind);
     if (result->outcome.allowed && list->signs) err = workflow_store_staged(run, false);
     if (!result->outcome.allowed &&
         (list->submit.options.dry_run ||
