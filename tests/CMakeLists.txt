@@ -251,7 +251,7 @@ set(main
   # the server, the console and the notifier
   console_files curl_example gateway gateway_keys notify officer_week serve serve_barriers sign_in_tokens
   # audits, witnesses and releases
-  export offline pack pending_updates release_signature release_tools report tile_server witness)
+  export offline pack pending_updates phrases release_signature release_tools report scrambled tile_server witness)
 # `--campaigns` has long runs of faults, and the ways to install that compile third-party code.
 set(campaigns install_llhttp site_loss wheel)
 # Process tests run what ships. Those that try commands, or input from strangers, also run with sanitizers.
@@ -262,7 +262,7 @@ set(threaded_nodes damage_running members)
 # Where nodes are what is tested, commands come from the release: a sanitized one takes ten times as long to start.
 set(nodes_alone ${threaded_nodes} disk_fault halt hostile recorder stop trial)
 set(long alerts chaos console_changes console_demo console_https damage enforcement_guide everything exec gate_files hostile
-  log_key_change lost notify officer_week path python readers review review_history routine_operations same_facts store story stuck watchers)
+  log_key_change lost notify officer_week path python phrases readers review review_history routine_operations same_facts scrambled store story stuck watchers)
 set(arguments_routine_operations lost-node)
 
 # A script's folder is its area (areas.cmake), and is not part of the test's name.

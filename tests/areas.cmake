@@ -120,7 +120,7 @@ tally_area(docs
   TESTS "unit/(tables|test_docs)" process/test_story)
 tally_area(released
   TESTS "released/.*"
-  PROGRAMS parity tally_shared)
+  PROGRAMS parity scrambled tally_shared)
 
 # Only `tests/run --thorough` has the static checks, the thread sanitizer, the comparison of builds and the peers.
 list(FILTER tests_without_area EXCLUDE REGEX "^(gate|threads/|mutation/|peers/|sim/replay$)")
