@@ -102,6 +102,7 @@ tally_test(gate/event_readers 60 THOROUGH COMMAND ${here}/gate/test_event_reader
 tally_test(gate/layers 60 THOROUGH COMMAND ${here}/gate/test_layers.py)
 tally_test(gate/lint_scripts 600 THOROUGH COMMAND ${here}/gate/test_lint_scripts.py)
 tally_test(gate/retired_words 60 THOROUGH COMMAND ${here}/gate/test_retired_words.py)
+tally_test(gate/wording_searches 60 THOROUGH COMMAND ${here}/gate/test_wording_searches.py)
 
 # Every mutant applies and compiles; tests/mutation/run without options shows that the tests kill them.
 tally_test(mutation/format 60 THOROUGH COMMAND ${here}/mutation/test_mutants.py)
