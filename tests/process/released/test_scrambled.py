@@ -24,13 +24,16 @@ SCRAMBLED = re.compile(r"[~_][b-t]{20}[~_]")  # a notification replaces the tild
 ACCIDENTS = re.compile(
     r"""\b[0-9a-f]{8,}\b                                       # hashes and ids
       | \d{4}-\d\d-\d\d([ T][\d:.]+Z?)? | \b(\d+[dhms])+\b     # times and durations
+      | \bd-\d{8}t\d+                                          # the default names of deployments
       | 127\.[\d.:]+ | \S*/tally-wording-\w+                   # addresses and folders
       | (?<=record\ )\d+ | (?<=--event=)\d+ | (?<=--index=)\d+ # the indexes of records""",
     re.VERBOSE,
 )
 RECORD_KEY = re.compile(r"(.*_)?(index|record|recorded)")
 # Of these values, only the presence is compared.
-VARYING_KEY = re.compile(r".*_(ms|s)|size|records|published|salt|signature|proof|receipt|vkey|id|trust_fingerprint")
+VARYING_KEY = re.compile(
+    r".*_(ms|s)|size|records|published|salt|signature|proof|receipt|vkey|id|incarnation|trust_fingerprint"
+)
 ORDERED_BY_HASH = {"refs", "required_signers", "signed_by", "signers"}
 NOTIFIER = """\
 state: notifier
