@@ -84,7 +84,8 @@ tally_area(python
   TESTS process/python_rest
   PROGRAMS record_command tally_archive tally-signer-pkcs11)
 tally_area(go
-  TESTS "process/go_.*")
+  TESTS "process/go_.*"
+  PROGRAMS scrambled)
 tally_area(cli
   TESTS unit/cli/
   PROGRAMS tally-signer-pkcs11)

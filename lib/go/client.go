@@ -2,6 +2,7 @@ package tally
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -172,10 +173,17 @@ func transportError(err error) error {
 
 // responseError converts the server's problem (RFC 9457), or the error page of a proxy.
 func responseError(path string, status int, body []byte) error {
-	var problem Error
+	var problem struct {
+		Error
+		Reason string                // of a check's no
+		Answer struct{ Cause Cause } // likewise; a server of release 0.7.0 or earlier gives no cause
+	}
 	if json.Unmarshal(body, &problem) == nil && problem.Code > 0 {
 		problem.HTTPStatus = status
-		return &problem
+		if errors.Is(problem.Code, ErrMayNotRun) {
+			problem.Cause = cmp.Or(problem.Answer.Cause, Cause{Kind: problem.Reason})
+		}
+		return &problem.Error
 	}
 	code := ErrIO
 	switch status {

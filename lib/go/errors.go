@@ -112,8 +112,10 @@ type Error struct {
 	Remedy string `json:"remedy"`
 	// FailedRules lists the rules that denied an event.
 	FailedRules []FailedRule `json:"failed_rules"`
+	// Cause is the cause of the no, if the error matches [ErrMayNotRun].
+	Cause Cause `json:"cause,omitzero"`
 
-	cause error
+	wrapped error
 }
 
 // A FailedRule is a rule of docs/spec/rules.md that denied an event.
@@ -137,14 +139,14 @@ func (e *Error) Error() string {
 
 // Unwrap returns the code and any underlying error, such as [context.Canceled].
 func (e *Error) Unwrap() []error {
-	if e.cause == nil {
+	if e.wrapped == nil {
 		return []error{e.Code}
 	}
-	return []error{e.Code, e.cause}
+	return []error{e.Code, e.wrapped}
 }
 
 // errorf returns an *Error. The format may have one %w.
 func errorf(code Code, format string, args ...any) error {
 	err := fmt.Errorf(format, args...)
-	return &Error{Code: code, Detail: err.Error(), cause: errors.Unwrap(err)}
+	return &Error{Code: code, Detail: err.Error(), wrapped: errors.Unwrap(err)}
 }

@@ -66,7 +66,8 @@ type EffectAnswer struct {
 	MayRun  bool   `json:"may_run"`
 	Reason  string `json:"reason"` // such as "not_approved"
 	Why     string `json:"why"`
-	Warning string `json:"warning"` // all warnings as one text
+	Warning string `json:"warning"`        // all warnings as one text
+	Cause   Cause  `json:"cause,omitzero"` // of a no; zero from a server of release 0.7.0 or earlier
 }
 
 // Refused reports whether a yes becomes a no, or the artifact starts serving with a no.

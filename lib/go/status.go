@@ -53,8 +53,9 @@ type Answer struct {
 	// Verified reports that Proof shows this answer. It is true for every yes. A no needs
 	// no proof, so its other fields may be only the server's claims.
 	Verified bool   `json:"verified"`
-	Reason   string `json:"reason"` // the name of the reason for a no, such as "revoked"
-	Why      string `json:"why"`    // the answer, for people
+	Reason   string `json:"reason"`         // the name of the reason for a no, such as "revoked"
+	Why      string `json:"why"`            // the answer, for people
+	Cause    Cause  `json:"cause,omitzero"` // of a no
 
 	Environment string    `json:"environment"`
 	Version     string    `json:"version"` // such as "model/scorer/version/1"
@@ -83,7 +84,30 @@ type Input struct {
 // A Warning is a fact that prevents a yes only in a strict check.
 type Warning struct {
 	Type string `json:"type"` // such as "incident"
-	Text string `json:"text"`
+	Text string `json:"text"` // for people
+
+	// These are zero if they do not apply.
+	Record   uint64    `json:"index,omitzero"`    // the index of the record that causes the warning
+	Subject  string    `json:"subject,omitzero"`  // of that record, such as "incident/17"
+	Deadline time.Time `json:"deadline,omitzero"` // when the fact ends the approval
+	Suite    string    `json:"suite,omitzero"`    // of the result that causes the warning
+	RunsOn   string    `json:"runs_on,omitzero"`  // the weights through which it reaches an application
+	Unmet    string    `json:"unmet,omitzero"`    // what the approval lacks under a stricter policy or tier, for people
+}
+
+// A Cause says what causes a no. Decide by its fields, because the texts of an answer can change.
+// Fields that are unknown or do not apply are zero, and so is the whole Cause of a yes.
+type Cause struct {
+	// Kind is the answer's reason, or a kind that says more. A "not_approved" can have the kinds
+	// "never_approved", "approval_withdrawn" and "other_version", and a "retired" the kind
+	// "registration_retracted". Later releases may add kinds.
+	Kind string `json:"kind"`
+	// Record is the index of the record that causes the no, such as a revocation.
+	Record uint64 `json:"record,omitzero"`
+	// Subject is that of the record, such as "base/llama", or else the version that the cause is about.
+	Subject  string    `json:"subject,omitzero"`
+	Deadline time.Time `json:"deadline,omitzero"` // when the approval ended, if time has ended it
+	Suite    string    `json:"suite,omitzero"`    // of the result that causes the no
 }
 
 // VerifyStatus answers a question from a saved status proof, as "tally verify" does.
@@ -203,7 +227,7 @@ func (out *answerOutput) answer(proof []byte, err error) (Answer, error) {
 		if code == ErrAbsent && errors.As(err, &notes) && notes.Detail != "" {
 			detail += "; " + notes.Detail
 		}
-		return answer, &Error{Code: code, Detail: detail}
+		return answer, &Error{Code: code, Detail: detail, Cause: answer.Cause}
 	case err != nil:
 		return Answer{}, err
 	case !out.Yes || !answer.Verified:

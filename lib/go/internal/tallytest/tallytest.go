@@ -45,6 +45,21 @@ func Start(t testing.TB) *Ledger {
 	return l
 }
 
+// UseScrambled makes the test's ledgers run the programs that scramble their sentences. It skips
+// the test unless they were built beside the tally on PATH, as the target "scrambled".
+func UseScrambled(t testing.TB) {
+	t.Helper()
+	plain, err := exec.LookPath("tally")
+	folder := filepath.Join(filepath.Dir(plain), "..", "scrambled", "bin")
+	if err == nil {
+		_, err = os.Stat(filepath.Join(folder, "tally"))
+	}
+	if err != nil {
+		t.Skip(err)
+	}
+	t.Setenv("PATH", folder+string(os.PathListSeparator)+os.Getenv("PATH"))
+}
+
 // New returns a ledger that the caller must close.
 func New() (*Ledger, error) {
 	temp, err := os.MkdirTemp("", "tally-go-")
