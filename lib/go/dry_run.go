@@ -43,9 +43,9 @@ var stopWait = 5 * time.Second
 // A prediction is the server's response to a dry run.
 type prediction struct {
 	Forecast
-	Verdict string
-	Remarks []string
-	Stop    *bool // nil for a server of release 0.6.0
+	Verdict     string
+	RemarkTexts []string `json:"remarks"`
+	Stop        *bool    // nil for a server of release 0.6.0
 }
 
 func (c *Client) dryRun(ctx context.Context, event *tallypb.Event, skipEffects bool) (prediction, error) {
@@ -59,6 +59,15 @@ func (c *Client) dryRun(ctx context.Context, event *tallypb.Event, skipEffects b
 	}
 	expected.Allowed = expected.Verdict == "allow"
 	expected.Known = expected.Allowed || expected.Verdict == "deny"
+	if expected.Miss == "" && saysMissFails(expected.Why) {
+		expected.Miss = missFailure
+	}
+	remarks := make([]Remark, len(expected.RemarkTexts))
+	copy(remarks, expected.Remarks)
+	for i, text := range expected.RemarkTexts {
+		remarks[i].Text = text
+	}
+	expected.Remarks = remarks
 	return expected, nil
 }
 
@@ -99,7 +108,7 @@ func (w *Writer) predict(ctx context.Context, d *draft, event *tallypb.Event) (e
 	if expected.Allowed {
 		d.note(expected.Why)
 	}
-	d.note(expected.Remarks...)
+	d.note(expected.RemarkTexts...)
 	for _, effect := range expected.Effects.Items {
 		if effect.Refused() {
 			d.notef("warning: with this event, %v", effect)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -81,6 +82,22 @@ func TestCauses(t *testing.T) {
 		failed := need(f.alice.Evaluate(ctx, harm))
 		no, err = f.client.Check(ctx, Question{Environment: "production", Dir: f.Path("live-adapter")})
 		wantCause(t, err, Cause{Kind: no.Reason, Record: failed.Index, Subject: "model/assistant/version/1", Suite: "harm"})
+	})
+}
+
+func TestRemarks(t *testing.T) {
+	inBothBuilds(t, func(t *testing.T, f *fixture) {
+		f.Run(t, "dataset", "register", "--dataset=scraped", "--licence=mit", f.variant(t, "", "rows.csv", "1,2\n"))
+		result := need(f.alice.Register(t.Context(), Registration{
+			Version: "scorer/copy", Base: "tiny-llama", TrainedOn: []string{"scraped"},
+			Dir: f.variant(t, "live-adapter", "README.md", "Another card."),
+		}, DryRun()))
+		isChange := func(r Remark) bool {
+			return r.Kind == "claim_change" && r.Subject == "model/assistant/version/1" && slices.Contains(result.Notes, r.Text)
+		}
+		if !slices.ContainsFunc(result.Forecast.Remarks, isChange) {
+			t.Errorf("got the remarks %+v", result.Forecast.Remarks)
+		}
 	})
 }
 

@@ -24,6 +24,30 @@ type Forecast struct {
 	// A server of release 0.6.0 reports only the Effects of such a change.
 	ChangesApproved bool    `json:"changes_approved"`
 	Effects         Effects `json:"effects"`
+
+	// Miss is "failure" if a missed threshold makes the result a failed evaluation, "breach" if one
+	// makes a monitoring report a breach, and otherwise "none". A server of release 0.7.0 or earlier
+	// reports only a failure, so Miss is otherwise empty.
+	Miss string `json:"miss"`
+	// MissOfApproval reports that the threshold is one of a current approval, and not of the policy.
+	MissOfApproval bool `json:"miss_of_approval"`
+	// Remarks are those of the notes that the dry run gave, with their facts.
+	Remarks []Remark `json:"remark_facts"`
+}
+
+const missFailure = "failure"
+
+// A Remark says how an event may miss its purpose, or what else it changes. A server of release
+// 0.7.0 or earlier gives only the Text.
+type Remark struct {
+	// Kind is "advice", or for a change "claim_change", "approval_change", "request_change" or
+	// "unlisted_changes". Later releases may add kinds.
+	Kind string `json:"kind"`
+	Text string `json:"text"` // for people
+	// Stops reports that the change ends or shortens a yes, ends a request, or may do so.
+	Stops       bool   `json:"stops"`
+	Subject     string `json:"subject"`     // that the change concerns, or empty
+	Environment string `json:"environment"` // likewise
 }
 
 // Effects are what an event changes for the artifacts that are serving.

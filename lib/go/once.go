@@ -68,7 +68,7 @@ func (w *Writer) sendOnce(ctx context.Context, d *draft) (Result, error) {
 			if err != nil || expected.Verdict == "unknown" {
 				return w.sendUnpredicted(ctx, d)
 			}
-			if saysMissFails(expected.Why) {
+			if expected.Miss == missFailure {
 				return w.send(ctx, d, w.stamp(d.event))
 			}
 		}
@@ -122,7 +122,7 @@ func (w *Writer) checkNotReplaced(ctx context.Context, same Record) error {
 	probe := proto.CloneOf(same.Event)
 	probe.EventId, probe.ClaimedTimeMs, probe.RequiredSigners = nil, 0, nil
 	probe.Payload = newest.Event.Payload
-	if expected, err := w.client.dryRun(ctx, w.stamp(probe), true); err == nil && saysMissFails(expected.Why) {
+	if expected, err := w.client.dryRun(ctx, w.stamp(probe), true); err == nil && expected.Miss == missFailure {
 		return nil
 	}
 	return errorf(ErrConflict, "record %d has the same result, but record %d has a newer result of the suite; "+

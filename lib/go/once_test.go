@@ -180,19 +180,6 @@ func TestOnce(t *testing.T) {
 		}
 	})
 
-	t.Run("a missed threshold is recorded again", func(t *testing.T) {
-		const rule = "\n  - {id: 1999, require: accuracy, events: [stage.transitioned], " +
-			"clauses: [{evidence: {kind: quality, metrics: [{name: acc, at_least: 0.99}]}}]}"
-		policy := strings.Replace(string(need(os.ReadFile(f.Path("policy.yaml")))), "\nrules:", "\nrules:"+rule, 1)
-		wantError(t, os.WriteFile(f.Path("policy.yaml"), []byte(policy), 0o600), nil)
-		f.Run(t, "policy", "publish", "--policy=sandbox", "--file=policy.yaml", "--delay=0s", "--with=bob")
-		for range 2 {
-			if need(f.alice.Evaluate(ctx, newEvaluation("scorer/2"), Once())).Repeated {
-				t.Error("the miss was not recorded")
-			}
-		}
-	})
-
 	t.Run("conflicts", func(t *testing.T) {
 		conflicts := func(w *Writer, r Registration) {
 			t.Helper()
@@ -208,5 +195,48 @@ func TestOnce(t *testing.T) {
 		wantError(t, os.WriteFile(f.Path("adapter", "notes.txt"), []byte("new"), 0o600), nil)
 		conflicts(f.alice, f.adapter("scorer/1"))
 		f.wantRecords(t, "model/scorer/version/1", 2)
+	})
+}
+
+// demandAccuracy makes an accuracy below 0.99 a failure.
+func (f *fixture) demandAccuracy(t *testing.T) {
+	const rule = "\n  - {id: 1999, require: accuracy, events: [stage.transitioned], " +
+		"clauses: [{evidence: {kind: quality, metrics: [{name: acc, at_least: 0.99}]}}]}"
+	policy := strings.Replace(string(need(os.ReadFile(f.Path("policy.yaml")))), "\nrules:", "\nrules:"+rule, 1)
+	wantError(t, os.WriteFile(f.Path("policy.yaml"), []byte(policy), 0o600), nil)
+	f.Run(t, "policy", "publish", "--policy=sandbox", "--file=policy.yaml", "--delay=0s", "--with=bob")
+}
+
+// testOnceWithMiss records a pass once, and a miss each time.
+func testOnceWithMiss(t *testing.T, f *fixture, wantMissOfPass string) {
+	ctx := t.Context()
+	need(f.alice.Register(ctx, f.adapter("scorer/1")))
+	f.demandAccuracy(t)
+	pass, miss := newEvaluation("scorer/1"), newEvaluation("scorer/1")
+	pass.Metrics = []Metric{{"acc", "", 0.995}}
+	first := need(f.alice.Evaluate(ctx, pass, Once()))
+	if first.Forecast.Miss != wantMissOfPass {
+		t.Errorf("a pass has the miss %q", first.Forecast.Miss)
+	}
+	for range 2 {
+		if result := need(f.alice.Evaluate(ctx, miss, Once())); result.Repeated || result.Forecast.Miss != "failure" {
+			t.Errorf("repeated: %v, miss: %q", result.Repeated, result.Forecast.Miss)
+		}
+	}
+	if need(f.alice.Evaluate(ctx, pass, Once())).Index != first.Index {
+		t.Error("the pass was recorded again, and could clear the failure")
+	}
+}
+
+func TestOnceWithMiss(t *testing.T) {
+	inBothBuilds(t, func(t *testing.T, f *fixture) { testOnceWithMiss(t, f, "none") })
+	t.Run("a server without the field", func(t *testing.T) {
+		f := newFixture(t)
+		f.alter(t, "/v1/dry-runs", func(response *httptest.ResponseRecorder) {
+			body := strings.ReplaceAll(response.Body.String(), `"miss"`, `"unheard_of"`)
+			response.Body.Reset()
+			response.Body.WriteString(body)
+		})
+		testOnceWithMiss(t, f, "")
 	})
 }

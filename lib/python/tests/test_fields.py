@@ -3,18 +3,27 @@
 
 import pickle
 import re
+import shutil
 import socket
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from support import BIN
+from conftest import POLICY
+from support import BIN, Cluster
 from test_eligibility import PRODUCTION, approved_version, people  # noqa: F401
 
 import tally_ledger
-from tally_ledger import AnswerWarning, Cause, errors
+from tally_ledger import AnswerWarning, Cause, DryRun, errors
 
+THRESHOLD = """
+  - id: 1102
+    require: accuracy
+    events: [stage.transitioned]
+    clauses:
+      - evidence: {kind: quality, metrics: [{name: accuracy, at_least: 0.85}]}
+"""
 pytestmark = pytest.mark.usefixtures("adapter")
 
 
@@ -80,3 +89,39 @@ def test_a_warning_has_facts_and_keeps_its_equality(people, ledger, tmp_path):
     strict = refusal(ledger.approved, folder, **PRODUCTION, strict=True)
     assert strict.cause == Cause("warning", opened.index, "incident/worry")
     assert replace(strict.answer, cause=None) == strict.answer
+
+
+def test_a_remark_names_what_the_event_changes(people, ledger, tmp_path):
+    copy = shutil.copytree(approved_version(people, "reclaimed", tmp_path), tmp_path / "copy")
+    (copy / "README.md").write_text("Another card.")
+    (tmp_path / "rows.csv").write_text("reclaimed")
+    ledger.command("dataset register", tmp_path / "rows.csv", dataset="reclaimed")
+    names = {"model": "reclaimed", "version": "2", "base": "base/tiny-llama"}
+    expected = ledger.register(copy, trained_on=["reclaimed"], dry_run=True, **names)
+    assert tuple(remark.text for remark in expected.remark_facts) == expected.remarks
+    facts = [(remark.kind, remark.subject) for remark in expected.remark_facts]
+    assert ("claim_change", "model/reclaimed/version/1") in facts
+    assert expected == DryRun(True, (), (), False, expected.why, expected.effects, expected.remarks)
+
+
+def test_once_repeats_a_miss_only_after_it_was_retracted(adapter, tmp_path, monkeypatch):
+    (policy := tmp_path / "policy.yaml").write_text(POLICY + THRESHOLD)
+    with Cluster(nodes=1, options=[f"--policy={policy}"]) as node:
+        for name in ("TALLY_CLUSTER", "TALLY_CA", "TALLY_TRUST"):
+            monkeypatch.setenv(name, node.env[name])
+        with tally_ledger.connect(key=node.key("author")) as ledger:
+            ledger.command("base register", adapter.folder.parent / "base", base="tiny-llama")
+            ledger.command("model create", model="m", owner="author", risk_tier="low")
+            ledger.register(adapter.folder, model="m", version="1", base="base/tiny-llama")
+
+            def evaluate(accuracy: float, **options: bool):
+                suite = {"category": "quality", "suite": "holdout", "tests": policy}
+                return ledger.evaluate("m/1", metrics={"accuracy": accuracy}, **suite, **options)
+
+            assert evaluate(0.9, dry_run=True).miss == "none"
+            missed = evaluate(0.8, dry_run=True)
+            assert (missed.miss, missed.miss_of_approval) == ("failure", False)
+            failure = evaluate(0.8, once=True)
+            assert evaluate(0.8, once=True).index == failure.index
+            ledger.command("evaluate retract", version="m/1", suite="holdout", cause="mistake")
+            assert evaluate(0.8, once=True).index > failure.index

@@ -13,7 +13,7 @@ Example:
 from . import errors
 from ._cause import Cause
 from ._command_types import Command
-from ._dry_run import DryRun
+from ._dry_run import DryRun, Remark
 from ._effects import Effect, Effects
 from ._folder import manifest_root
 from ._hosted import hosted_identifier
@@ -49,6 +49,7 @@ __all__ = [
     "Posted",
     "Receipt",
     "RefusedError",
+    "Remark",
     "Signer",
     "Status",
     "TallyError",

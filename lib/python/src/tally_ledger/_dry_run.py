@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Concatenate, Literal, ParamSpec, Protocol, cast, overload
 
 from ._calls import digest, text
@@ -22,10 +22,31 @@ WAYS = ("live", "rollout", "observed", "alias")  # in the order of enum tally_se
 
 
 @dataclass(frozen=True)
+class Remark:
+    """A remark of a dry run, with its facts.
+
+    Attributes:
+        kind: "advice" if the event may miss its purpose. "claim_change", "approval_change",
+            "request_change" and "unlisted_changes" say what else the event changes. Later releases
+            may add kinds.
+        text: The remark as human-readable text.
+        stops: True if the change ends or shortens a yes, ends a request, or may do so.
+        subject: The subject that the change concerns, or "".
+        environment: The environment that the change concerns, or "".
+    """
+
+    kind: str
+    text: str
+    stops: bool = False
+    subject: str = ""
+    environment: str = ""
+
+
+@dataclass(frozen=True)
 class DryRun:
     """The decision that an event would get now, and its effects. It is not a promise.
 
-    In a condition, it is `allowed`.
+    In a condition, it is `allowed`. The attributes after `remarks` have no effect on equality.
 
     Attributes:
         allowed: True if the rules would allow the event.
@@ -36,6 +57,11 @@ class DryRun:
         effects: Its effects. A denied event has none, and those of an event that is already
             recorded are unknown.
         remarks: Sentences that tell how an allowed event misses its purpose.
+        remark_facts: The same remarks, each with its kind and its subject.
+        miss: "failure" if a missed threshold makes the result a failed evaluation, "breach" if one
+            makes a monitoring report a breach, and otherwise "none".
+        miss_of_approval: True if that threshold is one of a current approval, and not of the
+            policy.
     """
 
     allowed: bool
@@ -45,6 +71,9 @@ class DryRun:
     why: str
     effects: Effects
     remarks: tuple[str, ...] = ()
+    remark_facts: tuple[Remark, ...] = field(default=(), compare=False)
+    miss: str = field(default="none", compare=False)
+    miss_of_approval: bool = field(default=False, compare=False)
 
     def __bool__(self) -> bool:
         return self.allowed
@@ -66,6 +95,16 @@ def _effect(found: Any) -> Effect:
     )
 
 
+def _remark(sentence: Any, facts: Any) -> Remark:
+    return Remark(
+        kind=text(facts.kind),
+        text=text(sentence),
+        stops=facts.stops,
+        subject=text(facts.subject),
+        environment=text(facts.environment),
+    )
+
+
 def dry_run_of(result: Any) -> DryRun:
     """Convert a struct tally_ask_result."""
     outcome, found, effects = result.outcome, result.effects, Effects()
@@ -79,8 +118,21 @@ def dry_run_of(result: Any) -> DryRun:
         )
     rules = failed(outcome.failed_rules_count, outcome.failed_rules)
     names = tuple(text(lib.tally_rule(rule).name) for rule in rules)
-    remarks = tuple(text(result.remarks[i]) for i in range(result.remarks_count))
-    return DryRun(outcome.allowed, rules, names, result.slip, text(result.why), effects, remarks)
+    remarks = tuple(
+        _remark(result.remarks[i], result.remark_facts[i]) for i in range(result.remarks_count)
+    )
+    return DryRun(
+        allowed=outcome.allowed,
+        failed_rules=rules,
+        rules=names,
+        precondition=result.slip,
+        why=text(result.why),
+        effects=effects,
+        remarks=tuple(remark.text for remark in remarks),
+        remark_facts=remarks,
+        miss=text(result.miss),
+        miss_of_approval=result.miss_of_approval,
+    )
 
 
 class Recording(Protocol[P]):
