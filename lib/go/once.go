@@ -77,7 +77,7 @@ func (w *Writer) sendOnce(ctx context.Context, d *draft) (Result, error) {
 		}
 		if result, err := w.client.findSame(ctx, d.event); result.Repeated || err != nil {
 			if err == nil {
-				err = w.checkNotReplaced(ctx, result.Record)
+				err = w.checkNotReplaced(ctx, result.Record, d.event.RequiredSigners)
 			}
 			if err != nil {
 				return Result{}, err
@@ -98,7 +98,7 @@ func (w *Writer) sendOnce(ctx context.Context, d *draft) (Result, error) {
 
 // checkNotReplaced fails if a newer result may have replaced a miss that is no failure. The module
 // does not read the policy, so it cannot tell which of two results is better.
-func (w *Writer) checkNotReplaced(ctx context.Context, same Record) error {
+func (w *Writer) checkNotReplaced(ctx context.Context, same Record, signers []*tallypb.RequiredSigner) error {
 	result := same.Event.GetEvaluationRecorded()
 	if len(result.GetMetrics()) == 0 {
 		return nil
@@ -120,7 +120,7 @@ func (w *Writer) checkNotReplaced(ctx context.Context, same Record) error {
 		return nil
 	}
 	probe := proto.CloneOf(same.Event)
-	probe.EventId, probe.ClaimedTimeMs, probe.RequiredSigners = nil, 0, nil
+	probe.EventId, probe.ClaimedTimeMs, probe.RequiredSigners = nil, 0, signers
 	probe.Payload = newest.Event.Payload
 	if expected, err := w.client.dryRun(ctx, w.stamp(probe), true); err == nil && expected.Miss == missFailure {
 		return nil
