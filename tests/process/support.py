@@ -12,6 +12,7 @@ import pty
 import secrets
 import select
 import shutil
+import signal
 import struct
 import subprocess
 import sys
@@ -52,6 +53,18 @@ def until(condition, what, seconds=60):
         if waited > seconds:
             fail("not within %d s: %s" % (seconds, what))
         select.select([], [], [], max(0.02, waited / 10))  # to ask costs more than most that is waited for
+
+
+def freeze(pid):
+    """Suspend a process with SIGSTOP, and wait for that: kill() returns while its threads still run."""
+
+    def is_stopped(task):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            return (task / "stat").read_text().rpartition(") ")[2][0] in "TZ"
+        return True
+
+    os.kill(pid, signal.SIGSTOP)
+    until(lambda: all(map(is_stopped, pathlib.Path(f"/proc/{pid}/task").iterdir())), "the process is suspended")
 
 
 class Result:

@@ -18,7 +18,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner import passkeys
 from runner.browser import Browser, has_chromium
-from support import BIN, SOURCE, check, good, run, until
+from support import BIN, SOURCE, check, freeze, good, run, until
 
 sys.path.insert(0, SOURCE + "/cluster")
 from demo_ledger import Ledger
@@ -70,7 +70,7 @@ def history(ledger):
 def one_pack_at_a_time(ledger, url):
     """The paused node keeps the first job from finishing."""
     node = int((ledger.cluster / "n1.pid").read_text())
-    os.kill(node, signal.SIGSTOP)
+    freeze(node)
     try:
         job = start_pack(url, VERSION)
         check(start_pack(url, VERSION) == job, "a second request for the same pack starts another job")

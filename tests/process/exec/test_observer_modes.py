@@ -19,7 +19,7 @@ from typing import Any
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import sandbox
 from runner.installation import tally
-from support import SOURCE, check, run
+from support import SOURCE, check, freeze, run
 
 CODE = runpy.run_path(f"{SOURCE}/cluster/observer")
 UNKNOWN = secrets.token_hex(32)
@@ -106,7 +106,7 @@ def main() -> None:
         approved = tally("adapter root --json adapter").json()["manifest_root"]
         deletions(approved)
         observations(approved)
-        os.kill(node, signal.SIGSTOP)
+        freeze(node)
         try:
             for mode, action in ("fail-open", "deleted"), ("report", "tolerated"):
                 log = visit(mode, pod(UNKNOWN), pod(approved, refused=True), outage=True)

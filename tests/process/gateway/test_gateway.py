@@ -17,7 +17,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import DESCRIPTION, Client, sandbox, serve, token
-from support import check, good, run
+from support import check, freeze, good, run
 
 INVALID, CONFLICT, REVOKED = 1, 13, 21
 LIVE = {"environment": "production", "version": "assistant/1"}
@@ -355,7 +355,7 @@ def the_console_reads():
 
 def revocations_and_outages_are_no(gate, node):
     with serve("--anonymous=gate", "--timeout=1") as address:
-        os.kill(node, signal.SIGSTOP)
+        freeze(node)
         try:
             Client(address).ask("/v1/check", LIVE, 504)
         finally:

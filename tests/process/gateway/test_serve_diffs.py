@@ -20,7 +20,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import sandbox, serve
-from support import check, good, until
+from support import check, freeze, good, until
 
 OK, BUSY = 200, 503
 RUNNING, SURPLUS = 2, 3
@@ -48,7 +48,7 @@ def together(address, node, waiting, bearers):
     total = RUNNING + waiting + SURPLUS
     questions = itertools.islice(itertools.cycle(itertools.product(PATHS, bearers)), total)
     with ThreadPoolExecutor(total) as pool:
-        os.kill(node, signal.SIGSTOP)
+        freeze(node)
         try:
             asked = {pool.submit(get, address, path, bearer): (path, bearer) for path, bearer in questions}
             answers = as_completed(asked)

@@ -29,7 +29,7 @@ from runner.histories import Histories
 from runner.http_api import Client, sandbox, token
 from runner.mock_s3 import REGION, ROOT, error, mock_s3
 from runner.tile_server import Log
-from support import Cluster, check, good, until
+from support import Cluster, check, freeze, good, until
 
 HOST = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3))
 SERVER, MONITORING = f"{HOST}:7700", Log(f"http://{HOST}:7790/")
@@ -162,7 +162,7 @@ def it_connects_without_the_trust_file(node):
     for setting, text in ("", None), ("", "damaged\n"), ("ca: server.trust", None):
         with serving(setting), replaced("server.trust", text):
             clients = [Client(SERVER) for _ in range(6)]
-            os.kill(node, signal.SIGSTOP)
+            freeze(node)
             try:
                 for client in clients:
                     client.send("GET", "/v1/ledger")
