@@ -108,6 +108,18 @@ TALLY_API bool tally_expiry_warning(const struct tally_certificate *certificate,
                                     const void *trust, size_t trust_size,
                                     struct tally_diag *ret_warning);
 
+/* Reads a trust file. If the file is unusable now, the result is the last valid content that
+ * the library has read from this path in this process, so that a service can still record a
+ * stop; `diag` then names the fault. Free the string with tally_trust_free(). Thread-safe.
+ *
+ * Errors, if the path never had a valid content: TALLY_E_NOT_FOUND, TALLY_E_IO,
+ * TALLY_E_TOO_LARGE, and those of a trust file in tally_receipt_verify(). */
+TALLY_API TALLY_NODISCARD enum tally_err tally_trust_read(const char *path, char **ret_text,
+                                                          struct tally_diag *diag);
+
+/* Frees a result of tally_trust_read(). NULL is accepted. */
+TALLY_API void tally_trust_free(char *text);
+
 /* Closes a client. Its results stay valid. NULL is accepted. */
 TALLY_API void tally_client_close(struct tally_client *client);
 

@@ -125,3 +125,18 @@ def test_once_repeats_a_miss_only_after_it_was_retracted(adapter, tmp_path, monk
             assert evaluate(0.8, once=True).index == failure.index
             ledger.command("evaluate retract", version="m/1", suite="holdout", cause="mistake")
             assert evaluate(0.8, once=True).index > failure.index
+
+
+@pytest.mark.parametrize("content", [None, "cut off"])
+def test_a_first_event_can_stop_while_the_trust_file_is_unusable(
+    cluster, people, tmp_path, content
+):
+    model, trust = f"untrusted-{content is None}".lower(), tmp_path / "trust"
+    folder = approved_version(people, model, tmp_path)
+    trust.write_bytes(Path(cluster.env["TALLY_TRUST"]).read_bytes())
+    with tally_ledger.connect(key=cluster.key("approver"), trust=trust) as stopper:
+        trust.unlink()
+        if content is not None:
+            trust.write_text(content)
+        stop = stopper.withdraw_approval(f"{model}/1", **PRODUCTION)
+    assert people.author.check(folder, **PRODUCTION).cause.record == stop.index

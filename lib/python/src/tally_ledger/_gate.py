@@ -13,7 +13,7 @@ from ._assessment import Assessment
 from ._calls import call, chars, setting, text
 from ._files import rereadable
 from ._present import answer_of
-from ._receipt import trusted
+from ._receipt import last_trusted, trusted
 from ._tally import ffi, lib
 from .errors import InvalidError, ProofError, TallyError
 
@@ -48,7 +48,7 @@ class ExpiryWarnings:
         certificate.cert_file = chars(rereadable(cert), keep)
         warning = ffi.new("struct tally_diag *")
         try:
-            data = trusted(trust)
+            data = last_trusted(trust)
         except (TallyError, OSError):
             data = b""  # the call that needs the file reports the error
         if lib.tally_expiry_warning(certificate, data, len(data), warning):

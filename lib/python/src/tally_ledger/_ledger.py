@@ -27,7 +27,7 @@ from ._options import Option, is_given, option
 from ._pages import Closure, Cursor, Pages
 from ._present import Answer, Question, is_root, refusal
 from ._present import subject as subject_of
-from ._receipt import Receipt, trusted, verify
+from ._receipt import Receipt, last_trusted, verify
 from ._reports import Report, as_file
 from ._runs import producer
 from ._seeds import hides_seeds
@@ -102,6 +102,8 @@ class Ledger:
         self._turns: dict[tuple[str, str], threading.Lock] = {}  # see _deployments.py
         self._opened: Service | None = None
         self._closure = Closure()
+        with contextlib.suppress(TallyError, OSError):  # a later call reports the fault
+            last_trusted(trust)  # a stop can then be recorded even if the file becomes unusable
         if outbox:
             self._service()  # sends the events that an earlier process left
 
@@ -397,7 +399,7 @@ class Ledger:
     @waits
     def _dry_run(self, event: Event, *, brief: bool = False) -> DryRun:
         self._signers.demand()
-        trust = self._opened.trust if self._opened else trusted(self._trust)
+        trust = self._opened.trust if self._opened else last_trusted(self._trust)
         batch = self._batch(lib.tally_batch_prepare, [event], trust)
         encoded = batch.events[0]
         with self._client(brief=brief) as client:
@@ -873,7 +875,7 @@ class Ledger:
                 self._opened = Service(
                     self._cluster,
                     self._ca,
-                    trusted(self._trust),
+                    last_trusted(self._trust),
                     self._signers,
                     self._outbox,
                     self._timeout_ms,

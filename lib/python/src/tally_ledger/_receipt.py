@@ -174,6 +174,18 @@ def trusted(trust: str | os.PathLike[str] | None) -> bytes:
         ) from None
 
 
+def last_trusted(trust: str | os.PathLike[str] | None) -> bytes:
+    """Like trusted(), but give the last valid content while the file is unusable."""
+    keep: list[Any] = []
+    path, found = rereadable(trust or setting("TALLY_TRUST") or None), ffi.new("char **")
+    if path is None or lib.tally_trust_read(chars(path, keep), found, ffi.NULL) != lib.TALLY_OK:
+        return trusted(trust)  # it, or the user of its content, names the fault
+    try:
+        return bytes(ffi.string(found[0]))
+    finally:
+        lib.tally_trust_free(found[0])
+
+
 def ledger_id(trust: str | os.PathLike[str] | None) -> str | None:
     """Return the id of a trust file's ledger, or None if there is no readable file."""
     try:
