@@ -23,7 +23,7 @@ enum { USES_MAX = 100 }; /* of an item in a page */
 
 SCHEMA(warning_schema, "InventoryWarning", "A warning that accompanies a yes.",
        TEXT("type", "Its identifier."), TEXT("text", "The warning for people."),
-       NUMBER("index", "The record that causes it, or 0."));
+       NUMBER("index", "The record that causes it, or 0."), WARNING_FACT_FIELDS);
 SCHEMA(input_schema, "InventoryInput", "Something that a version is built from.",
        TEXT("subject", "Its subject."), TEXT("kind", "This is base, dataset or version."),
        TEXT("link", "This is declared, by_maker or by_others."),

@@ -36,6 +36,16 @@
         TEXT("subject", "For a finding, the input through which it reaches the version.",      \
              MAYBE)
 
+/* The members of a warning that come from its cause. */
+#define WARNING_FACT_FIELDS                                                                    \
+    TEXT("subject", "The subject of that record, such as the incident.", MAYBE),               \
+        TEXT("suite", "The suite of the result that caused it.", MAYBE),                       \
+        TEXT("runs_on", "The weights through which it reaches an application.", MAYBE),        \
+        TEXT("unmet", "What the approval lacks under a stricter policy or tier, for people.",  \
+             MAYBE),                                                                           \
+        TIME("deadline", "When it ends the approval.", MAYBE),                                 \
+        NUMBER("deadline_ms", "The same in milliseconds since 1970.", MAYBE)
+
 /* Defines the schema `id` with these fields. Only SHARED_SCHEMA has external linkage. */
 #define SCHEMA(id, name, text, ...)                                                            \
     static const struct api_field id##_fields[] = {__VA_ARGS__};                               \

@@ -13,14 +13,7 @@ SHARED_SCHEMA(
     TEXT("type", "The kind of warning, such as incident, reused_report or missed_other_tests. "
                  "Later releases may add kinds."),
     TEXT("text", "The warning, for people."),
-    NUMBER("index", "The record that caused it, or 0.", MAYBE),
-    TEXT("subject", "The subject of that record, such as the incident.", MAYBE),
-    TEXT("suite", "The suite of the result that caused it.", MAYBE),
-    TEXT("runs_on", "The weights through which it reaches an application.", MAYBE),
-    TEXT("unmet", "What the approval lacks under a stricter policy or tier, for people.",
-         MAYBE),
-    TIME("deadline", "When it ends the approval.", MAYBE),
-    NUMBER("deadline_ms", "The same in milliseconds since 1970.", MAYBE));
+    NUMBER("index", "The record that caused it, or 0.", MAYBE), WARNING_FACT_FIELDS);
 
 SHARED_SCHEMA(cause_schema, "Cause", "What causes a no.",
               TEXT("kind",
