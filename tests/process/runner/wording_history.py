@@ -232,6 +232,8 @@ HISTORY = f"""\
 "tests": "{TESTS_DIGEST}", "metrics": "accuracy=0.1"}}}}
 200 POST /v1/dry-runs/commands/retire {{"event_id": "{EVENT_ID}", \
 "options": {{"version": "assistant/1", "cause": "age"}}}}
+200 POST /v1/dry-runs/commands/request {{"event_id": "{EVENT_ID}", \
+"options": {{"version": "slow/15", "environment": "production"}}}}
 422 POST /v1/commands/quarantine {{"event_id": "{EVENT_ID}", "options": {{"version": "scorer/16", "cause": "safety"}}}}
 0 incident open last --severity=low --kind=outage
 """
