@@ -166,7 +166,12 @@ static void add_stops(struct assembly *assembly)
     const struct dossier *facts = assembly->request->facts;
     const struct review_demand *finding = finding_of(assembly->request);
 
-    if (finding != NULL) ADD(assembly, CONCERN_FINDING, "%s", finding->lacks);
+    if (finding != NULL) {
+        struct review_concern *concern = ADD(assembly, CONCERN_FINDING, "%s", finding->lacks);
+
+        concern->record = finding->facts.record;
+        concern->has_record = concern->record != 0;
+    }
     if (facts == NULL) return;
     add_stopped_approval(assembly, finding);
     add_inputs(assembly, finding);
@@ -202,6 +207,21 @@ static bool is_missed(const struct tally_metric *metric)
            !text_same(metric->outcome, REVIEW_NOT_JUDGED);
 }
 
+/* A metric has a row for each of its thresholds, but is one concern. */
+static bool is_missed_earlier(const struct review_metrics *metrics, size_t at)
+{
+    const struct tally_metric *metric = &metrics->items[at];
+
+    for (size_t i = 0; i < at; i++) {
+        const struct tally_metric *other = &metrics->items[i];
+
+        if (is_missed(other) && text_same(other->suite, metric->suite) &&
+            text_same(other->name, metric->name) && text_same(other->group, metric->group))
+            return true;
+    }
+    return false;
+}
+
 static void add_missed_thresholds(struct assembly *assembly)
 {
     const struct review_metrics *metrics = &assembly->request->metrics;
@@ -209,7 +229,7 @@ static void add_missed_thresholds(struct assembly *assembly)
     for (size_t i = 0; i < metrics->count; i++) {
         const struct tally_metric *metric = &metrics->items[i];
 
-        if (!is_missed(metric)) continue;
+        if (!is_missed(metric) || is_missed_earlier(metrics, i)) continue;
         struct review_concern *concern =
             ADD(assembly, CONCERN_MISSED_THRESHOLD, "%s%s%s of %s does not meet its threshold",
                 metric->name, metric->group[0] == '\0' ? "" : " for ", metric->group,

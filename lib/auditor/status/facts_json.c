@@ -38,6 +38,7 @@ json_t *facts_json_put_demand(json_t *object, const struct tally_demand_facts *f
     if (facts->by_class) out_put(object, "by_class", json_true());
     if (facts->valid_for_ms != 0)
         out_put(object, "valid_for_ms", out_json_number(facts->valid_for_ms));
+    if (facts->record != 0) out_put(object, "record", out_json_number(facts->record));
     out_set_text(object, "subject", facts->subject);
     return object;
 }

@@ -11,7 +11,6 @@
 #include "auditor/status/nearness.h"
 #include "auditor/status/remedies.h"
 #include "base/text/text.h"
-#include "client/older/wording.h"
 #include "client/read/catalog.h"
 #include "client/read/demands.h"
 #include "client/read/search.h"
@@ -241,9 +240,9 @@ static enum tally_err choose_stage(struct plan *plan, const struct demands *dema
     const char *command = renewable ? demands->command : "cluster upgrade";
 
     if (err != TALLY_OK) return err;
-    if (renewable && demands->finding != NULL) {
+    if (renewable && demands->has_finding) {
         plan->stage = "outside_finding";
-        return set_record(query, wording_record(demands->finding), plan->stage_values);
+        return set_record(query, demands->finding_index, plan->stage_values);
     }
     if (renewable && demands->evidence != NULL) {
         plan->stage = "needs_result";

@@ -24,7 +24,8 @@ static const char *after_last(const char *text, const char *phrase)
 
 /* ---- answers up to release 0.7 ---- */
 
-uint64_t wording_record(const char *text)
+/* Returns the index of the record that a text about a finding names, or 0. */
+static uint64_t record_in(const char *text)
 {
     const char *record = after_last(text, " (record ");
 
@@ -92,7 +93,7 @@ static enum tally_err read_cause(struct arena *arena, const char *kind, const ch
 {
     struct tally_cause cause = cause_of_kind(kind);
 
-    cause.record = wording_record(text);
+    cause.record = record_in(text);
     cause.deadline_ms = deadline_in(text);
     cause.subject = subject_at(arena, find_subject(kind, text));
     cause.runs_on = subject_at(arena, after_last(text, "; this version runs on "));
@@ -353,6 +354,7 @@ enum tally_err wording_read_demand(const struct tally_demand *demand, struct are
 
     if (text_same(facts.kind, DEMAND_FINDING) && demand->lacks[first_size] == ',')
         facts.subject = arena_printf(arena, "%.*s", (int)first_size, demand->lacks);
+    if (text_same(facts.kind, DEMAND_FINDING)) facts.record = record_in(demand->lacks);
     if (facts.subject == NULL) return TALLY_E_NO_MEMORY;
     *ret_facts = facts;
     return TALLY_OK;

@@ -16,8 +16,6 @@
 
 /* ---- answers up to release 0.7 ---- */
 
-/* Returns the index of the record that a text about a finding names, or 0. */
-uint64_t wording_record(const char *text);
 /* Is `why` the text of a no for a withdrawn approval? */
 bool wording_is_withdrawal(enum tally_err code, const char *why);
 /* Sets `cause` and `warning_causes` from the answer's other members, none of which may be NULL.

@@ -74,8 +74,10 @@ static enum tally_err take(const struct tally_approvals_result *result, size_t i
         if (unmet.text == NULL) return TALLY_E_NO_MEMORY;
         if (ARENA_APPEND(arena, demands->unmet, demands->unmet_count, unmet) != TALLY_OK)
             return TALLY_E_NO_MEMORY;
-        if (text_same(facts->kind, DEMAND_FINDING))
-            demands->finding = arena_strdup(arena, demand->lacks);
+        if (text_same(facts->kind, DEMAND_FINDING)) {
+            demands->has_finding = true;
+            demands->finding_index = facts->record;
+        }
         if (clause == NULL || demands->command != NULL || demands->evidence != NULL) continue;
         if (clause->type == POLICY_CLAUSE_EVIDENCE) demands->evidence = &clause->evidence;
         demands->command = command_for(clause);

@@ -15,8 +15,9 @@ struct unmet_demand {
 struct demands {
     bool is_open, was_promoted;
     uint32_t votes_missing, votes_missing_then; /* as in struct tally_approval */
-    const char *stuck;   /* why a request cannot be completed, in the arena; or NULL */
-    const char *finding; /* the text of one that blocks the approval, in the arena; or NULL */
+    const char *stuck;      /* why a request cannot be completed, in the arena; or NULL */
+    bool has_finding;       /* one blocks the approval */
+    uint64_t finding_index; /* its record, or 0 */
     /* What must come first, before the votes: a result that the policy requires, or another
      * command. At least one of them is NULL. */
     const struct policy_evidence_need *evidence;

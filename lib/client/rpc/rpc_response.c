@@ -531,6 +531,7 @@ static const struct binding_row demand_facts_rows[] = {
     FLAG(FACTS, by_class, by_class),
     U64(FACTS, valid_for_ms, valid_for_ms),
     TEXT(FACTS, subject, subject),
+    U64(FACTS, record, record),
     TEXT(FACTS, tier, tier),
     NESTED_OR_NULL(FACTS, warning, warning, ORIGIN, cause),
     TEXT(FACTS, warning_text, warning_text),

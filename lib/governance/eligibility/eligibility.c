@@ -818,6 +818,7 @@ enum tally_err eligibility_obstacle_find(const struct entries *entries, const ch
     const enum reason reason = reason_first(reasons);
     const struct concern *concern = verdict.causes[reason];
 
+    ret_obstacle->record = verdict_cause(&verdict, reason).record;
     if (concern != NULL && concern->item != verdict.concerns.provenance.items)
         ret_obstacle->input = concern->item->subject;
     if (reason == REASON_EVALUATION_FAILED) {

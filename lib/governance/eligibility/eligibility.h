@@ -91,6 +91,7 @@ TALLY_NODISCARD enum tally_err eligibility_obstacle(const struct entries *entrie
 struct obstacle {
     const char *text; /* NULL if there is none */
     bool is_final;
+    uint64_t record;   /* 0 below feature level 4 */
     const char *input; /* through which it reaches the version; "" if there is none */
     const char *suite; /* of a failed result; otherwise "" */
 };

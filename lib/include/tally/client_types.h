@@ -427,8 +427,9 @@ struct tally_ask_result {
     size_t remarks_count;
     /* The event makes or retracts a claim that changes another, approved version. */
     bool changes_approved;
-    /* What a missed threshold makes of the event: "none", "failure" (a failed evaluation, also
-     * if the event is denied) or "breach" (of an allowed monitoring report). */
+    /* How the event counts because it misses a threshold: "none", "failure" (a failed
+     * evaluation, also if the event is denied) or "breach" (of an allowed monitoring
+     * report). */
     const char *miss;
     /* The event is allowed, and misses a threshold of a current approval but none of the
      * policy. */

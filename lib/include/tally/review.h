@@ -125,6 +125,8 @@ struct tally_demand_facts {
     uint64_t valid_for_ms;
     /* For "finding", the input through which it reaches the version, if there is one. */
     const char *subject;
+    /* For "finding", the index of its record; 0 below feature level 4. */
+    uint64_t record;
     /* For "tier", the risk tier that selects the requirements: "low", "medium" or "high". */
     const char *tier;
     /* For "warning", its cause (tally/eligibility.h), whose kind is the type of the warning;

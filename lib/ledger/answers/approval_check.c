@@ -328,6 +328,7 @@ static enum tally_err put_built_in(struct approval_check *checker,
 
     finding.lack = proof_size.lack = LACK_OTHER;
     finding.subject = obstacle.input;
+    finding.record = obstacle.record;
     if (obstacle.text == NULL)
         obstacle.text = checker->facts->failure_text; /* only under its clauses */
     if (err == TALLY_OK && obstacle.text != NULL)

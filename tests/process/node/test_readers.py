@@ -79,8 +79,9 @@ class Connection:
         response = self.response()
         if not response.startswith(field(1, ACCESS)):
             return None
-        message = response[response.index(b"access refused") :]
-        check(response == field(1, ACCESS) + field(2, message), f"it says more: {response}")
+        ordinary_cause = b"\x90\x02\x01"  # the field error_cause
+        message = response[response.index(b"access refused") :].removesuffix(ordinary_cause)
+        check(response == field(1, ACCESS) + field(2, message) + ordinary_cause, f"it says more: {response}")
         check(b"TALLY_CERT" in message, f"no remedy: {message}")
         return message.decode()
 

@@ -75,6 +75,10 @@ def main():
         register("c")
         check(answer(f"check --version=scorer/a {WHERE}")["cause"] is None, "a yes has a cause")
         everywhere("c", "never_approved", None)
+        tally(f"request --key=alice scorer/c {WHERE}")
+        stop = answer("quarantine --key=bob --cause=safety scorer/c")["index"]
+        concerns = answer("pending --all")["requests"][0]["concerns"]
+        check([one["record"] for one in concerns if one["kind"] == "finding"] == [stop], concerns)
         everywhere("a", "revoked", answer("revoke --key=bob --with=carol --cause=safety scorer/a")["index"])
         everywhere("b", "approval_withdrawn", answer(f"withdraw --key=bob --approval {WHERE} scorer/b")["index"])
 

@@ -469,7 +469,7 @@ SCHEMA(
     EFFECTS(.optional = false),
     TEXT("remarks", "How an allowed event misses its purpose, for people.", .list = true),
     LIST("remark_facts", &remark_schema, "The facts of each remark, in the same order."),
-    TEXT("miss", "What a missed threshold makes of the event: none, failure (a failed "
+    TEXT("miss", "How the event counts because it misses a threshold: none, failure (a failed "
                  "evaluation) or breach. It is unknown if the verdict is."),
     FLAG("miss_of_approval", "The event is allowed, and misses a threshold of a current "
                              "approval but none of the policy."),

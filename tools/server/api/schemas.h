@@ -33,6 +33,7 @@
         FLAG("by_class",                                                                       \
              "The text of the shortfall says which data class makes the rule apply.", MAYBE),  \
         NUMBER("valid_for_ms", "For valid_for, the lifetime of the approval.", MAYBE),         \
+        NUMBER("record", "For a finding, the index of its record.", MAYBE),                    \
         TEXT("subject", "For a finding, the input through which it reaches the version.",      \
              MAYBE)
 

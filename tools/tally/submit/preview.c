@@ -88,6 +88,9 @@ json_t *preview_json(const struct preview *preview)
         denial_json_of_dry_run(preview->client, preview->arena, preview->event, result),
         "effects", preview_effects(result), "notes", preview_notes(result));
 
+    out_put(object, "stop",
+            json_boolean(event_is_stop(preview->event) &&
+                         !units_stops_nothing(preview->event, result)));
     if (result->remarks_count > 0) out_put(object, "remark_facts", facts_json_remarks(result));
     return facts_json_put_miss(object, result);
 }
