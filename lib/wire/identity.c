@@ -166,6 +166,8 @@ static enum tally_err ca_read(const char *path, char **ret_text, bool *ret_outda
 
     *ret_outdated = false;
     if (err == TALLY_OK && strstr(text, "-----BEGIN ") != NULL) {
+        /* The certificates replace any earlier trust file, whose keys must not return. */
+        if (!is_text(path)) trust_holder_forget(path);
         *ret_text = text;
         return TALLY_OK;
     }

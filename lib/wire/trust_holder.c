@@ -75,7 +75,8 @@ static struct entry *lock_entry(const char *name)
 static struct buffer *hold_stored(const char *name)
 {
     const struct entry *entry = lock_entry(name);
-    struct buffer *content = entry == NULL ? NULL : buffer_hold(entry->content);
+    struct buffer *content =
+        entry == NULL || entry->content == NULL ? NULL : buffer_hold(entry->content);
 
     release_lock();
     return content;
@@ -113,6 +114,20 @@ static enum tally_err store(const char *name, const struct buffer *before,
     }
     release_lock();
     return err;
+}
+
+void trust_holder_forget(const char *path)
+{
+    char name[NAME_SIZE];
+
+    name_of(path, name);
+    struct entry *entry = lock_entry(name);
+
+    if (entry != NULL) {
+        buffer_release(entry->content);
+        entry->content = NULL;
+    }
+    release_lock();
 }
 
 /* ---- reading ---- */

@@ -22,6 +22,9 @@
 enum tally_err trust_holder_read(const char *path, struct buffer **content,
                                  struct tally_diag *diag);
 
+/* Drops the content of a path that now serves another purpose. Readers keep what they hold. */
+void trust_holder_forget(const char *path);
+
 /* Copies the last valid content to the arena, after reading the file. If the path never had
  * one, the result is the invalid text, so that whoever parses it can name the fault. Errors,
  * only in that case: those of disk_read_trust(). */

@@ -93,6 +93,19 @@ START_TEST(the_last_valid_content_outlasts_the_file)
 }
 END_TEST
 
+START_TEST(certificates_replace_a_trust_file_for_good)
+{
+    put_version(path, 1);
+    expect(path, TALLY_OK, 1);
+    put(path, "-----BEGIN CERTIFICATE-----\n");
+    (void)identity_ca_is_usable(path); /* reads it as a connection does */
+    ck_assert_int_eq(unlink(path), 0);
+    expect(path, TALLY_E_NOT_FOUND, 0);
+    put_version(path, 2);
+    expect(path, TALLY_OK, 2);
+}
+END_TEST
+
 START_TEST(a_relative_path_belongs_to_its_directory)
 {
     char before[4096];
@@ -183,6 +196,7 @@ int main(void)
 
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, the_last_valid_content_outlasts_the_file);
+    tcase_add_test(tests, certificates_replace_a_trust_file_for_good);
     tcase_add_test(tests, a_relative_path_belongs_to_its_directory);
     tcase_add_test(tests, no_thread_restores_an_older_content);
     tcase_add_loop_test(tests, a_client_renews_its_files_independently, 0, 2);
