@@ -161,9 +161,14 @@ static struct tally_assessment ask_cache(const struct unanswered *check)
     }
     /* A strict watch removes its own proof for a mismatch, which does not stop it. */
     if (check->watching && question.strict) return found;
-    const enum tally_err err = cache_find_doubt(&cache, &why);
+    struct tally_assessment stop = {.reason = "unspecified"};
+    const enum tally_err err = cache_find_doubt(&cache, &stop, &why);
 
-    return err == TALLY_OK ? found : assessment_of_no(err, "unspecified", why.text, 0);
+    if (err == TALLY_OK) return found;
+    struct tally_assessment no = assessment_of_no(err, stop.reason, why.text, 0);
+
+    no.withdrawn = stop.withdrawn;
+    return no;
 }
 
 static bool is_mere_no(const struct tally_assessment *found)

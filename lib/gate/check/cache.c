@@ -20,6 +20,8 @@
 #include "crypto/hash.h"
 #include "formats/note/tlogproof.h"
 #include "formats/receipt/receipt.h"
+#include "gate/check/layers.h"
+#include "gate/enforcement/assessment.h"
 #include "governance/eligibility/mismatch.h"
 
 enum { NAME_SIZE = 96 }; /* of a file in the subdirectory */
@@ -474,7 +476,8 @@ bool cache_saw_no(const struct cache *cache)
     return saw;
 }
 
-enum tally_err cache_find_doubt(const struct cache *cache, struct tally_diag *diag)
+enum tally_err cache_find_doubt(const struct cache *cache, struct tally_assessment *ret_stop,
+                                struct tally_diag *diag)
 {
     char environment[LIMIT_SUBJECT_SIZE + 1] = "";
     struct gate_result *newest = NULL;
@@ -488,6 +491,8 @@ enum tally_err cache_find_doubt(const struct cache *cache, struct tally_diag *di
     if (err == TALLY_OK) gate_result_refuse_mismatch(newest);
     if (err == TALLY_OK && !gate_is_yes(newest))
         err = fail(&why, newest->answer.check.answer, "%s", newest->answer.check.why);
+    if (newest != NULL && layers_answer_stops(&newest->answer))
+        *ret_stop = assessment_of_result(&newest->public);
     gate_result_free(newest);
     if (err == TALLY_E_NOT_FOUND && (disk_exists(slot.superseded) || disk_exists(slot.stop)))
         return fail(diag, TALLY_E_TIMEOUT,

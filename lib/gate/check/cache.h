@@ -26,6 +26,8 @@
 #ifndef GATE_CACHE_H
 #define GATE_CACHE_H
 
+#include <tally/enforcement.h>
+
 #include "base/os/disk.h"
 #include "gate/check/result.h"
 
@@ -56,8 +58,10 @@ bool cache_is_reversed(const struct cache *cache, const struct gate_result *yes)
 bool cache_saw_no(const struct cache *cache);
 /* Fails if the proofs, however old, speak against running the artifact: the newest is a no, is
  * invalid or has expired, or a no has removed it. A cache of an earlier release has no other
- * record of a no. The error is the no's code, that of the proof, or TALLY_E_TIMEOUT. */
+ * record of a no. The error is the no's code, that of the proof, or TALLY_E_TIMEOUT.
+ * If the newest proof is a stop (layers.h), *ret_stop becomes its assessment. */
 TALLY_NODISCARD enum tally_err cache_find_doubt(const struct cache *cache,
+                                                struct tally_assessment *ret_stop,
                                                 struct tally_diag *diag);
 /* Answers from the cache. `outage` says why no node answered. Errors: TALLY_E_TIMEOUT. */
 TALLY_NODISCARD enum tally_err cache_load(const struct cache *cache, const char *outage,

@@ -146,6 +146,9 @@ def a_stop_of_either_identity_wins(outage: str) -> None:
         tally(f"check {ASK} {CACHE} {outage} ollama:{name}", status)
         tally(f"check {WHERE} --roots=roots", status)
         tally(f"check {ASK} ollama:sales")
+    for record in Path("cache").glob(f"answers-{root_of('b')}/*"):  # only the proof of the withdrawal remains
+        record.unlink()
+    tally(f"check {model} {FAIL_OPEN} {outage}", NOT_APPROVED)
     with watch_ends(f"{ASK} ollama:hr", REVOKED):
         tally("revoke --key=bob --with=carol --cause=safety --version=scorer/hr")
     tally(f"check {ASK} ollama:sales")
