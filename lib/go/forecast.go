@@ -40,8 +40,8 @@ const missFailure = "failure"
 // A Remark says how an event may miss its purpose, or what else it changes. A server of release
 // 0.7.0 or earlier gives only the Text.
 type Remark struct {
-	// Kind is "advice", or for a change "claim_change", "approval_change", "request_change" or
-	// "unlisted_changes". Later releases may add kinds.
+	// Kind is "advice", "wait", "requirement", or for a change "claim_change", "approval_change",
+	// "request_change" or "unlisted_changes". Later releases may add kinds.
 	Kind string `json:"kind"`
 	Text string `json:"text"` // for people
 	// Stops reports that the change ends or shortens a yes, ends a request, or may do so.

@@ -26,9 +26,9 @@ class Remark:
     """A remark of a dry run, with its facts.
 
     Attributes:
-        kind: "advice" if the event may miss its purpose. "claim_change", "approval_change",
-            "request_change" and "unlisted_changes" say what else the event changes. Later releases
-            may add kinds.
+        kind: "advice" if the event may miss its purpose. "wait" and "requirement" say what the
+            policy still requires. "claim_change", "approval_change", "request_change" and
+            "unlisted_changes" say what else the event changes. Later releases may add kinds.
         text: The remark as human-readable text.
         stops: True if the change ends or shortens a yes, ends a request, or may do so.
         subject: The subject that the change concerns, or "".
