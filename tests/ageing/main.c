@@ -24,17 +24,23 @@ static const char usage[] =
     "  --people=N         14 to 200 (default: 20)\n"
     "  --train-every=N    train a model at most every N days, 1 to 30 (default: 1)\n"
     "  --test-every=N     evaluate and monitor every N nights, 1 to 13 (default: 1)\n"
-    "  --upgrade-after=N  begin at feature level 6, and upgrade near the end of year N\n"
+    "  --level=N          the last feature level, from 7 on (default: the newest)\n"
+    "  --upgrade-after=N  begin at feature level 6, upgrade near the end of year N, and then\n"
+    "                     every six months\n"
     "  --replay           replay the log at the end, as an audit does\n"
     "  --folder=DIR       write a node's files into this empty folder; the history ends now\n"
     "  --withhold=N       with --folder, sign N further days, up to 14, into withheld.txt\n";
 
 static struct {
-    unsigned years, models, people, train_every, test_every, upgrade_after, withhold;
+    unsigned years, models, people, train_every, test_every, level, upgrade_after, withhold;
     const char *folder;
     bool replays;
-} options = {
-    .years = 10, .models = MODEL_KINDS, .people = 20, .train_every = 1, .test_every = 1};
+} options = {.years = 10,
+             .models = MODEL_KINDS,
+             .people = 20,
+             .train_every = 1,
+             .test_every = 1,
+             .level = LEVEL_NEWEST};
 
 /* ---- the calendar ---- */
 
@@ -76,6 +82,14 @@ static unsigned schedule_day(void)
 static bool is_upgrade_month(struct date date)
 {
     return date.month + 1 == options.upgrade_after * MONTHS;
+}
+
+static bool is_later_upgrade_month(struct date date)
+{
+    const unsigned first = options.upgrade_after * MONTHS;
+
+    return date.month + 1 > first && (date.month + 1 - first) % 6 == 0 &&
+           recorder_level() < options.level;
 }
 
 static bool gets_new_version(const struct model *model, struct date date)
@@ -170,6 +184,10 @@ static void play_day(void)
     }
     if (is_upgrade_month(date) && date.day == UPGRADE_DAY) upgrade();
     if (is_upgrade_month(date) && date.day == RELEASE_DAY) catch_up();
+    if (is_later_upgrade_month(date) && date.day == UPGRADE_DAY) {
+        administration_upgrade();
+        oracle_survey(true); /* no approved model has lost its yes, and no stop has ended */
+    }
     if (date.day == SURVEY_DAY) oracle_survey(date.month % 3 == 0);
     if (today() % YEAR_DAYS == YEAR_DAYS - 1) oracle_measure();
     recorder_end_day();
@@ -204,6 +222,7 @@ static bool take_option(const char *word)
            take_number(word, "--people=", TEAMS + 4, PEOPLE_MAX, &options.people) ||
            take_number(word, "--train-every=", 1, MONTH_DAYS, &options.train_every) ||
            take_number(word, "--test-every=", 1, 13, &options.test_every) ||
+           take_number(word, "--level=", 7, LEVEL_NEWEST, &options.level) ||
            take_number(word, "--withhold=", 1, 14, &options.withhold) ||
            take_number(word, "--upgrade-after=", 1, 19, &options.upgrade_after);
 }
@@ -223,7 +242,7 @@ int main(int argc, char **argv)
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     must(sign_init());
     staff_name(options.people);
-    administration_begin(options.upgrade_after > 0 ? 6 : LEVEL_NEWEST,
+    administration_begin(options.upgrade_after > 0 ? 6 : options.level,
                          options.folder == NULL
                              ? FIXTURE_TIME_MS
                              : clock_wall_ms() - (days + options.withhold) * DAY_MS,

@@ -12,6 +12,7 @@ from transcripts import Build
 
 ROOT = Path(__file__).resolve().parents[2]
 RELEASE, COMMIT = "0.7.0", "55b3a786c40991f306b8a0359c853e54194bcd5e"
+AT_RELEASED_LEVEL = ("--level=7",)  # the release's `ageing` has no such option, and ends at its newest level
 FOLDER = ROOT / "build/decisions" / RELEASE
 PROGRAMS = ("eligibility_driver", "eligibility_driver_small", "ageing")
 
@@ -26,11 +27,11 @@ def build(source: Path, targets: tuple[str, ...] = PROGRAMS) -> Build:
 def checkout() -> Build:
     """Return the programs in TALLY_BIN_DIR if that is set, and otherwise update build/release."""
     if not (folder := os.environ.get("TALLY_BIN_DIR")):
-        return build(ROOT)
+        return build(ROOT)._replace(ageing_options=AT_RELEASED_LEVEL)
     for name in PROGRAMS:
         if not Path(folder, name).exists():
             sys.exit(f"decisions: {folder} has no program {name}; build that target, or unset TALLY_BIN_DIR")
-    return Build(Path(folder).resolve())
+    return Build(Path(folder).resolve(), AT_RELEASED_LEVEL)
 
 
 def extract_release() -> None:

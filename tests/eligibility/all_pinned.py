@@ -12,7 +12,8 @@ from pinned_lists import PINNED_LISTS
 from pinned_results import PINNED_RESULTS
 from pinned_retractions import PINNED_RETRACTIONS
 
-ALL_PINNED = [
+# The last release can play these, so tests/decisions compares them. They end at its feature level or below.
+RELEASED_PINNED = [
     *PINNED,
     *PINNED_ADVERSE,
     *PINNED_COMBINATIONS,
@@ -24,4 +25,7 @@ ALL_PINNED = [
     *PINNED_FORGERIES,
     *PINNED_CLAIMS,
     *PINNED_CLASSES,
+]
+ALL_PINNED = [
+    *RELEASED_PINNED,
 ]

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 START = 1_700_000_000_000  # the time of genesis; all times are in milliseconds
 DAY = 86_400_000
-NEWEST_LEVEL = 7
+NEWEST_LEVEL = 8
 TIERS = ("low", "medium", "high")  # a tier is an index into this tuple
 CLASSES = ("unknown", "public", "internal", "confidential", "personal")
 UNKNOWN, PUBLIC, INTERNAL, CONFIDENTIAL, PERSONAL = range(len(CLASSES))

@@ -415,5 +415,7 @@ FEATURE(OBSERVATIONS_DISPLACED, 7, "An endpoint with 1,024 observations denied a
 FEATURE(RETIRED_VERSIONS_NO_BASELINE, 7,
         "An observation kept even a retired version in use as a baseline.")
 
+/* Level 8. */
+
 /* clang-format on */
 #endif

@@ -257,7 +257,7 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
     /* The releases by the highest level that each supports. */
     static const struct release releases[LEVEL_NEWEST] = {
         [2] = {"0.1.0", "c1f8f20"}, [3] = {"0.2.0", "03c9530"}, [4] = {"0.3.0", "8c4dfcb"},
-        [5] = {"0.4.0", "d97317c"}, [6] = {"0.5.0", "fb83f7a"},
+        [5] = {"0.4.0", "d97317c"}, [6] = {"0.5.0", "fb83f7a"}, [7] = {"0.7.0", "55b3a78"},
     };
     struct tally_serving_query query = {.next_level = true};
     enum tally_err err = TALLY_OK;
