@@ -21,6 +21,7 @@
 #include "formats/event/canon.h"
 #include "formats/event/event_fields.h"
 #include "formats/event/event_types.h"
+#include "formats/event/outcome.h"
 #include "formats/event/prompts.h"
 
 /* ---- subjects -------------------------------------------------------------------------- */
@@ -542,7 +543,7 @@ bool event_is_stop(const struct event *event)
     case EVENT_VERSION_REVOKED:
         return true;
     case EVENT_ATTESTATION_ATTACHED:
-        return event->judged.verdict == TALLY__ATTESTATION_VERDICT__ATTESTATION_VERDICT_FAILED;
+        return event_attestation_failed(event);
     case EVENT_EVALUATION_RECORDED: /* only the ledger knows whether a metric misses a limit */
         return event->judged.verdict == TALLY__RESULT__RESULT_FAILED ||
                event->metrics.count > 0;

@@ -293,6 +293,8 @@ struct event {
             struct tally_hash report_digest; /* of an evaluation */
             uint32_t tier;                   /* RiskTier of a risk assessment */
             const char *verifier;            /* of an attestation */
+            const char *check;               /* of an attestation; "" unless it checks data */
+            uint32_t result;                 /* Result of that check; otherwise 0 */
         } judged; /* evaluation.recorded, risk.assessed, attestation.attached */
         struct {
             const char *site; /* organisation/<o>/site/<s>, or "" */

@@ -129,7 +129,7 @@ static void add_result(const struct event *event, struct arena *arena,
         terms->out_of_memory = true;
     else if (event_document(&named, "comment") != NULL)
         event_terms_add(terms, arena, term_of_text(TERM_COMMENT));
-    if (evaluates ? verdict == RESULT_FAILED : verdict == ATTESTATION_FAILED)
+    if (evaluates ? verdict == RESULT_FAILED : event_attestation_failed(event))
         event_terms_add(terms, arena, term_of_text(TERM_FAILED));
     if (!evaluates) return;
     if (verdict == RESULT_INCONCLUSIVE)

@@ -416,6 +416,9 @@ FEATURE(RETIRED_VERSIONS_NO_BASELINE, 7,
         "An observation kept even a retired version in use as a baseline.")
 
 /* Level 8. */
+FEATURE(INPUT_EVIDENCE, 8,
+        "The ledger recorded no checks of data sets, and a policy could not ask for evidence "
+        "about a version's inputs.")
 
 /* clang-format on */
 #endif

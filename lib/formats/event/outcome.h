@@ -6,8 +6,24 @@
 
 enum { RESULT_PASSED = 1, RESULT_FAILED = 2, RESULT_INCONCLUSIVE = 3 }; /* Result */
 enum { ATTESTATION_VERIFIED = 1, ATTESTATION_FAILED = 3 };              /* AttestationVerdict */
+enum { ATTESTATION_DATA_QUALITY = 12 };                                 /* AttestationKind */
 enum { OUTCOME_WARNING = 2, OUTCOME_BREACH = 3 };                       /* MonitoringOutcome */
 enum { STATUS_NONE = 0, STATUS_REVOKED = 3 };                           /* BaseStatus */
+
+/* Is the event an attestation that states the result of a check of a data set? */
+static inline bool event_checks_data(const struct event *event)
+{
+    return event->type == EVENT_ATTESTATION_ATTACHED &&
+           event->judged.kind == ATTESTATION_DATA_QUALITY;
+}
+
+/* Is it an attestation of a signature that does not verify, or of a check that failed? */
+static inline bool event_attestation_failed(const struct event *event)
+{
+    return event->type == EVENT_ATTESTATION_ATTACHED &&
+           (event->judged.verdict == ATTESTATION_FAILED ||
+            event->judged.result == RESULT_FAILED);
+}
 
 /* Does the event retire a version for a cause, which is any but `replaced` and `age`? */
 static inline bool event_retires(const struct event *event)

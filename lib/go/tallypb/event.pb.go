@@ -1498,18 +1498,19 @@ func (MergeMethod) EnumDescriptor() ([]byte, []int) {
 type AttestationKind int32
 
 const (
-	AttestationKind_ATTESTATION_KIND_UNSPECIFIED AttestationKind = 0
-	AttestationKind_ATTESTATION_KIND_OMS         AttestationKind = 1 // OpenSSF Model Signing
-	AttestationKind_ATTESTATION_KIND_IN_TOTO     AttestationKind = 2
-	AttestationKind_ATTESTATION_KIND_SLSA        AttestationKind = 3
-	AttestationKind_ATTESTATION_KIND_CYCLONEDX   AttestationKind = 4
-	AttestationKind_ATTESTATION_KIND_SPDX        AttestationKind = 5
-	AttestationKind_ATTESTATION_KIND_MODEL_CARD  AttestationKind = 6
-	AttestationKind_ATTESTATION_KIND_DATA_SHEET  AttestationKind = 7
-	AttestationKind_ATTESTATION_KIND_ANNEX_IV    AttestationKind = 8  // technical documentation of the AI Act
-	AttestationKind_ATTESTATION_KIND_DPIA        AttestationKind = 9  // data protection impact assessment
-	AttestationKind_ATTESTATION_KIND_FRIA        AttestationKind = 10 // fundamental rights impact assessment
-	AttestationKind_ATTESTATION_KIND_CONFORMITY  AttestationKind = 11 // declaration or certificate of conformity
+	AttestationKind_ATTESTATION_KIND_UNSPECIFIED  AttestationKind = 0
+	AttestationKind_ATTESTATION_KIND_OMS          AttestationKind = 1 // OpenSSF Model Signing
+	AttestationKind_ATTESTATION_KIND_IN_TOTO      AttestationKind = 2
+	AttestationKind_ATTESTATION_KIND_SLSA         AttestationKind = 3
+	AttestationKind_ATTESTATION_KIND_CYCLONEDX    AttestationKind = 4
+	AttestationKind_ATTESTATION_KIND_SPDX         AttestationKind = 5
+	AttestationKind_ATTESTATION_KIND_MODEL_CARD   AttestationKind = 6
+	AttestationKind_ATTESTATION_KIND_DATA_SHEET   AttestationKind = 7
+	AttestationKind_ATTESTATION_KIND_ANNEX_IV     AttestationKind = 8  // technical documentation of the AI Act
+	AttestationKind_ATTESTATION_KIND_DPIA         AttestationKind = 9  // data protection impact assessment
+	AttestationKind_ATTESTATION_KIND_FRIA         AttestationKind = 10 // fundamental rights impact assessment
+	AttestationKind_ATTESTATION_KIND_CONFORMITY   AttestationKind = 11 // declaration or certificate of conformity
+	AttestationKind_ATTESTATION_KIND_DATA_QUALITY AttestationKind = 12 // a check of a data set, with the verdict UNSIGNED; from feature level 8 on
 )
 
 // Enum value maps for AttestationKind.
@@ -1527,20 +1528,22 @@ var (
 		9:  "ATTESTATION_KIND_DPIA",
 		10: "ATTESTATION_KIND_FRIA",
 		11: "ATTESTATION_KIND_CONFORMITY",
+		12: "ATTESTATION_KIND_DATA_QUALITY",
 	}
 	AttestationKind_value = map[string]int32{
-		"ATTESTATION_KIND_UNSPECIFIED": 0,
-		"ATTESTATION_KIND_OMS":         1,
-		"ATTESTATION_KIND_IN_TOTO":     2,
-		"ATTESTATION_KIND_SLSA":        3,
-		"ATTESTATION_KIND_CYCLONEDX":   4,
-		"ATTESTATION_KIND_SPDX":        5,
-		"ATTESTATION_KIND_MODEL_CARD":  6,
-		"ATTESTATION_KIND_DATA_SHEET":  7,
-		"ATTESTATION_KIND_ANNEX_IV":    8,
-		"ATTESTATION_KIND_DPIA":        9,
-		"ATTESTATION_KIND_FRIA":        10,
-		"ATTESTATION_KIND_CONFORMITY":  11,
+		"ATTESTATION_KIND_UNSPECIFIED":  0,
+		"ATTESTATION_KIND_OMS":          1,
+		"ATTESTATION_KIND_IN_TOTO":      2,
+		"ATTESTATION_KIND_SLSA":         3,
+		"ATTESTATION_KIND_CYCLONEDX":    4,
+		"ATTESTATION_KIND_SPDX":         5,
+		"ATTESTATION_KIND_MODEL_CARD":   6,
+		"ATTESTATION_KIND_DATA_SHEET":   7,
+		"ATTESTATION_KIND_ANNEX_IV":     8,
+		"ATTESTATION_KIND_DPIA":         9,
+		"ATTESTATION_KIND_FRIA":         10,
+		"ATTESTATION_KIND_CONFORMITY":   11,
+		"ATTESTATION_KIND_DATA_QUALITY": 12,
 	}
 )
 
@@ -7955,6 +7958,8 @@ type AttestationAttached struct {
 	TrustDigest   []byte                 `protobuf:"bytes,5,opt,name=trust_digest,json=trustDigest,proto3" json:"trust_digest,omitempty"`    // 32 bytes; digest of the trusted public key or root; absent with UNSIGNED
 	ManifestRoot  []byte                 `protobuf:"bytes,6,opt,name=manifest_root,json=manifestRoot,proto3" json:"manifest_root,omitempty"` // the subject's artifact; absent if it has none
 	Predicate     string                 `protobuf:"bytes,7,opt,name=predicate,proto3" json:"predicate,omitempty"`                           // predicate type of an in-toto statement, or absent
+	Check         string                 `protobuf:"bytes,8,opt,name=check,proto3" json:"check,omitempty"`                                   // path segment: the name of the check; exactly with DATA_QUALITY
+	Result        Result                 `protobuf:"varint,9,opt,name=result,proto3,enum=tally.Result" json:"result,omitempty"`              // of the check, and never MEASURED; exactly with DATA_QUALITY
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8036,6 +8041,20 @@ func (x *AttestationAttached) GetPredicate() string {
 		return x.Predicate
 	}
 	return ""
+}
+
+func (x *AttestationAttached) GetCheck() string {
+	if x != nil {
+		return x.Check
+	}
+	return ""
+}
+
+func (x *AttestationAttached) GetResult() Result {
+	if x != nil {
+		return x.Result
+	}
+	return Result_RESULT_UNSPECIFIED
 }
 
 // refs[REL_CORRECTS] names the attestation.attached
@@ -11270,7 +11289,7 @@ const file_event_proto_rawDesc = "" +
 	"\vMergeRecipe\x12*\n" +
 	"\x06method\x18\x01 \x01(\x0e2\x12.tally.MergeMethodR\x06method\x12#\n" +
 	"\rrecipe_digest\x18\x02 \x01(\fR\frecipeDigest\x12,\n" +
-	"\asources\x18\x03 \x03(\v2\x12.tally.MergeSourceR\asources\"\x90\x02\n" +
+	"\asources\x18\x03 \x03(\v2\x12.tally.MergeSourceR\asources\"\xcd\x02\n" +
 	"\x13AttestationAttached\x12*\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x16.tally.AttestationKindR\x04kind\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\x123\n" +
@@ -11278,7 +11297,9 @@ const file_event_proto_rawDesc = "" +
 	"\bverifier\x18\x04 \x01(\tR\bverifier\x12!\n" +
 	"\ftrust_digest\x18\x05 \x01(\fR\vtrustDigest\x12#\n" +
 	"\rmanifest_root\x18\x06 \x01(\fR\fmanifestRoot\x12\x1c\n" +
-	"\tpredicate\x18\a \x01(\tR\tpredicate\"D\n" +
+	"\tpredicate\x18\a \x01(\tR\tpredicate\x12\x14\n" +
+	"\x05check\x18\b \x01(\tR\x05check\x12%\n" +
+	"\x06result\x18\t \x01(\x0e2\r.tally.ResultR\x06result\"D\n" +
 	"\x14AttestationRetracted\x12,\n" +
 	"\x05cause\x18\x01 \x01(\x0e2\x16.tally.RetractionCauseR\x05cause\"X\n" +
 	"\x06Metric\x12\x12\n" +
@@ -11698,7 +11719,7 @@ const file_event_proto_rawDesc = "" +
 	"\x11MERGE_METHOD_DARE\x10\x04\x12 \n" +
 	"\x1cMERGE_METHOD_TASK_ARITHMETIC\x10\x05\x12\x1e\n" +
 	"\x1aMERGE_METHOD_CONCATENATION\x10\x06\x12\x19\n" +
-	"\x15MERGE_METHOD_BAKED_IN\x10\a*\xf9\x02\n" +
+	"\x15MERGE_METHOD_BAKED_IN\x10\a*\x9c\x03\n" +
 	"\x0fAttestationKind\x12 \n" +
 	"\x1cATTESTATION_KIND_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14ATTESTATION_KIND_OMS\x10\x01\x12\x1c\n" +
@@ -11712,7 +11733,8 @@ const file_event_proto_rawDesc = "" +
 	"\x15ATTESTATION_KIND_DPIA\x10\t\x12\x19\n" +
 	"\x15ATTESTATION_KIND_FRIA\x10\n" +
 	"\x12\x1f\n" +
-	"\x1bATTESTATION_KIND_CONFORMITY\x10\v*\xc4\x01\n" +
+	"\x1bATTESTATION_KIND_CONFORMITY\x10\v\x12!\n" +
+	"\x1dATTESTATION_KIND_DATA_QUALITY\x10\f*\xc4\x01\n" +
 	"\x12AttestationVerdict\x12#\n" +
 	"\x1fATTESTATION_VERDICT_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cATTESTATION_VERDICT_VERIFIED\x10\x01\x12%\n" +
@@ -12146,50 +12168,51 @@ var file_event_proto_depIdxs = []int32{
 	103, // 132: tally.MergeRecipe.sources:type_name -> tally.MergeSource
 	26,  // 133: tally.AttestationAttached.kind:type_name -> tally.AttestationKind
 	27,  // 134: tally.AttestationAttached.verdict:type_name -> tally.AttestationVerdict
-	28,  // 135: tally.AttestationRetracted.cause:type_name -> tally.RetractionCause
-	93,  // 136: tally.Metric.value:type_name -> tally.Decimal
-	31,  // 137: tally.Threshold.kind:type_name -> tally.ThresholdKind
-	93,  // 138: tally.Threshold.limit:type_name -> tally.Decimal
-	29,  // 139: tally.EvaluationRecorded.category:type_name -> tally.Category
-	30,  // 140: tally.EvaluationRecorded.result:type_name -> tally.Result
-	107, // 141: tally.EvaluationRecorded.metrics:type_name -> tally.Metric
-	28,  // 142: tally.EvaluationRetracted.cause:type_name -> tally.RetractionCause
-	18,  // 143: tally.RiskAssessed.tier:type_name -> tally.RiskTier
-	20,  // 144: tally.RiskAssessed.substantial_modification:type_name -> tally.Answer
-	32,  // 145: tally.ApprovalRejected.cause:type_name -> tally.RejectionCause
-	33,  // 146: tally.DeploymentActivated.mode:type_name -> tally.ServingMode
-	34,  // 147: tally.DeploymentFailed.cause:type_name -> tally.DeploymentFault
-	34,  // 148: tally.DeploymentRolledBack.cause:type_name -> tally.DeploymentFault
-	35,  // 149: tally.DeploymentObserved.method:type_name -> tally.ObservationMethod
-	33,  // 150: tally.DeploymentObserved.mode:type_name -> tally.ServingMode
-	36,  // 151: tally.MonitoringReported.kind:type_name -> tally.MonitoringKind
-	37,  // 152: tally.MonitoringReported.outcome:type_name -> tally.MonitoringOutcome
-	107, // 153: tally.MonitoringReported.metrics:type_name -> tally.Metric
-	38,  // 154: tally.IncidentOpened.severity:type_name -> tally.Severity
-	39,  // 155: tally.IncidentOpened.kind:type_name -> tally.IncidentKind
-	38,  // 156: tally.IncidentUpdated.severity:type_name -> tally.Severity
-	40,  // 157: tally.IncidentUpdated.status:type_name -> tally.IncidentStatus
-	41,  // 158: tally.IncidentClosed.resolution:type_name -> tally.IncidentResolution
-	42,  // 159: tally.VersionDeprecated.cause:type_name -> tally.EndCause
-	14,  // 160: tally.VersionQuarantined.cause:type_name -> tally.QuarantineCause
-	42,  // 161: tally.VersionRevoked.cause:type_name -> tally.EndCause
-	42,  // 162: tally.VersionRetired.cause:type_name -> tally.EndCause
-	16,  // 163: tally.CorrectionRecorded.kind:type_name -> tally.EnvironmentKind
-	3,   // 164: tally.CorrectionRecorded.data_class:type_name -> tally.DataClass
-	43,  // 165: tally.ErasureRequested.ground:type_name -> tally.ErasureGround
-	44,  // 166: tally.ErasureExecuted.method:type_name -> tally.ErasureMethod
-	45,  // 167: tally.HoldPlaced.authority:type_name -> tally.HoldAuthority
-	2,   // 168: tally.RetentionSet.retention:type_name -> tally.Retention
-	3,   // 169: tally.RetentionSet.data_class:type_name -> tally.DataClass
-	29,  // 170: tally.RecipeSuite.category:type_name -> tally.Category
-	108, // 171: tally.RecipeSuite.thresholds:type_name -> tally.Threshold
-	18,  // 172: tally.RecipeProposed.risk_tier:type_name -> tally.RiskTier
-	143, // 173: tally.RecipeProposed.suites:type_name -> tally.RecipeSuite
-	174, // [174:174] is the sub-list for method output_type
-	174, // [174:174] is the sub-list for method input_type
-	174, // [174:174] is the sub-list for extension type_name
-	174, // [174:174] is the sub-list for extension extendee
-	0,   // [0:174] is the sub-list for field type_name
+	30,  // 135: tally.AttestationAttached.result:type_name -> tally.Result
+	28,  // 136: tally.AttestationRetracted.cause:type_name -> tally.RetractionCause
+	93,  // 137: tally.Metric.value:type_name -> tally.Decimal
+	31,  // 138: tally.Threshold.kind:type_name -> tally.ThresholdKind
+	93,  // 139: tally.Threshold.limit:type_name -> tally.Decimal
+	29,  // 140: tally.EvaluationRecorded.category:type_name -> tally.Category
+	30,  // 141: tally.EvaluationRecorded.result:type_name -> tally.Result
+	107, // 142: tally.EvaluationRecorded.metrics:type_name -> tally.Metric
+	28,  // 143: tally.EvaluationRetracted.cause:type_name -> tally.RetractionCause
+	18,  // 144: tally.RiskAssessed.tier:type_name -> tally.RiskTier
+	20,  // 145: tally.RiskAssessed.substantial_modification:type_name -> tally.Answer
+	32,  // 146: tally.ApprovalRejected.cause:type_name -> tally.RejectionCause
+	33,  // 147: tally.DeploymentActivated.mode:type_name -> tally.ServingMode
+	34,  // 148: tally.DeploymentFailed.cause:type_name -> tally.DeploymentFault
+	34,  // 149: tally.DeploymentRolledBack.cause:type_name -> tally.DeploymentFault
+	35,  // 150: tally.DeploymentObserved.method:type_name -> tally.ObservationMethod
+	33,  // 151: tally.DeploymentObserved.mode:type_name -> tally.ServingMode
+	36,  // 152: tally.MonitoringReported.kind:type_name -> tally.MonitoringKind
+	37,  // 153: tally.MonitoringReported.outcome:type_name -> tally.MonitoringOutcome
+	107, // 154: tally.MonitoringReported.metrics:type_name -> tally.Metric
+	38,  // 155: tally.IncidentOpened.severity:type_name -> tally.Severity
+	39,  // 156: tally.IncidentOpened.kind:type_name -> tally.IncidentKind
+	38,  // 157: tally.IncidentUpdated.severity:type_name -> tally.Severity
+	40,  // 158: tally.IncidentUpdated.status:type_name -> tally.IncidentStatus
+	41,  // 159: tally.IncidentClosed.resolution:type_name -> tally.IncidentResolution
+	42,  // 160: tally.VersionDeprecated.cause:type_name -> tally.EndCause
+	14,  // 161: tally.VersionQuarantined.cause:type_name -> tally.QuarantineCause
+	42,  // 162: tally.VersionRevoked.cause:type_name -> tally.EndCause
+	42,  // 163: tally.VersionRetired.cause:type_name -> tally.EndCause
+	16,  // 164: tally.CorrectionRecorded.kind:type_name -> tally.EnvironmentKind
+	3,   // 165: tally.CorrectionRecorded.data_class:type_name -> tally.DataClass
+	43,  // 166: tally.ErasureRequested.ground:type_name -> tally.ErasureGround
+	44,  // 167: tally.ErasureExecuted.method:type_name -> tally.ErasureMethod
+	45,  // 168: tally.HoldPlaced.authority:type_name -> tally.HoldAuthority
+	2,   // 169: tally.RetentionSet.retention:type_name -> tally.Retention
+	3,   // 170: tally.RetentionSet.data_class:type_name -> tally.DataClass
+	29,  // 171: tally.RecipeSuite.category:type_name -> tally.Category
+	108, // 172: tally.RecipeSuite.thresholds:type_name -> tally.Threshold
+	18,  // 173: tally.RecipeProposed.risk_tier:type_name -> tally.RiskTier
+	143, // 174: tally.RecipeProposed.suites:type_name -> tally.RecipeSuite
+	175, // [175:175] is the sub-list for method output_type
+	175, // [175:175] is the sub-list for method input_type
+	175, // [175:175] is the sub-list for extension type_name
+	175, // [175:175] is the sub-list for extension extendee
+	0,   // [0:175] is the sub-list for field type_name
 }
 
 func init() { file_event_proto_init() }

@@ -9,6 +9,7 @@
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
 #include "formats/event/level.h"
+#include "formats/event/outcome.h"
 #include "formats/event/prompts.h"
 #include "governance/rules/people/roots.h"
 #include "governance/state/governance.h"
@@ -153,6 +154,7 @@ uint32_t ingress_event_level(const struct event *event)
 {
     const struct event_type_info *info = event_type_info(event->type);
 
+    if (event_checks_data(event)) return FEATURE_LEVEL(FEATURE_INPUT_EVIDENCE);
     if (event_retracts_registration(event))
         return FEATURE_LEVEL(FEATURE_REGISTRATION_RETRACTION);
     if (event_stated_class(event) != 0) return FEATURE_LEVEL(FEATURE_DATA_CLASSES);
@@ -203,6 +205,7 @@ static enum tally_err types_known(const struct entries *entries, const struct ba
                         "repeat 'tally cluster recover' to create the new cluster");
         if (level > begins) begins = level;
         if (states_fairness(&batch->events[i])) what = "the cause 'fairness'";
+        if (event_checks_data(&batch->events[i])) what = "a check of a data set";
         if (ingress_enrols_typed_key(&batch->events[i]) && level > keys_begin)
             keys_begin = level;
     }

@@ -430,13 +430,46 @@ static const struct event_field attestation_attached[] = {
                "the subject's artifact, identified by its manifest root; absent if it has none",
                MAYBE, INTO(judged.manifest_root)),
     FIELD_TEXT("predicate", NULL, "the predicate type of an in-toto statement", MAYBE),
+    FIELD_SEGMENT("check", NULL,
+                  "the name of the check; only for the kind DATA_QUALITY, which needs feature "
+                  "level 8",
+                  MAYBE, INTO(judged.check)),
+    FIELD_ENUM("result", "the result of the check; only for the kind DATA_QUALITY", MAYBE,
+               INTO(judged.result)),
 };
+static const char *check_data_quality(const Tally__Event *event)
+{
+    const Tally__AttestationAttached *attached = event->attestation_attached;
+
+    if (event_subject_kind(event->subject, NULL) != SUBJECT_DATASET)
+        return "the subject of ATTESTATION_KIND_DATA_QUALITY must be dataset/<name>";
+    if (attached->check[0] == '\0')
+        return "attestation_attached.check is missing; ATTESTATION_KIND_DATA_QUALITY must name "
+               "its check";
+    if (attached->result == TALLY__RESULT__RESULT_UNSPECIFIED ||
+        attached->result == TALLY__RESULT__RESULT_MEASURED)
+        return "attestation_attached.result must be RESULT_PASSED, RESULT_FAILED or "
+               "RESULT_INCONCLUSIVE for ATTESTATION_KIND_DATA_QUALITY";
+    if (attached->verdict != TALLY__ATTESTATION_VERDICT__ATTESTATION_VERDICT_UNSIGNED)
+        return "attestation_attached.verdict must be ATTESTATION_VERDICT_UNSIGNED for "
+               "ATTESTATION_KIND_DATA_QUALITY";
+    return NULL;
+}
 static const char *check_attestation(const Tally__Event *event)
 {
     const Tally__AttestationAttached *attached = event->attestation_attached;
     const bool is_signed =
         attached->verdict != TALLY__ATTESTATION_VERDICT__ATTESTATION_VERDICT_UNSIGNED;
 
+    if (attached->kind == TALLY__ATTESTATION_KIND__ATTESTATION_KIND_DATA_QUALITY) {
+        const char *fault = check_data_quality(event);
+
+        if (fault != NULL) return fault;
+    } else if (attached->check[0] != '\0' ||
+               attached->result != TALLY__RESULT__RESULT_UNSPECIFIED) {
+        return "attestation_attached.check and attestation_attached.result must be absent "
+               "unless the kind is ATTESTATION_KIND_DATA_QUALITY";
+    }
     if (is_signed == (attached->trust_digest.len > 0)) return NULL;
     return is_signed ? "attestation_attached.trust_digest is missing; a verdict must name the "
                        "key or root certificate that was trusted independently of the bundle"

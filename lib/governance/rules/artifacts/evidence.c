@@ -47,6 +47,12 @@ struct test evidence_test(const struct event *event)
                          event->judged.suite_digest};
 }
 
+static uint8_t verdict_of_check(uint32_t result)
+{
+    if (result == RESULT_PASSED) return POLICY_VERDICT_PASSED;
+    return result == RESULT_FAILED ? POLICY_VERDICT_FAILED : POLICY_VERDICT_INCONCLUSIVE;
+}
+
 /* Convert Result and AttestationVerdict of event.proto. Anything other than a pass or a failure
  * is inconclusive. A risk assessment counts as passed because it was made. */
 uint8_t evidence_verdict(const struct event *event, const struct facts *facts)
@@ -55,6 +61,7 @@ uint8_t evidence_verdict(const struct event *event, const struct facts *facts)
     const uint32_t verdict = event->judged.verdict;
 
     if (event->type == EVENT_RISK_ASSESSED) return POLICY_VERDICT_PASSED;
+    if (event_checks_data(event)) return verdict_of_check(event->judged.result);
     /* The policy's limits take precedence over the verdict that the recorder states. */
     if (facts->recheck == RECHECK_MISSED) return POLICY_VERDICT_FAILED;
     /* An attestation that was not compared with the artifact may be about another one. */
