@@ -132,6 +132,27 @@ static bool find_stop_of_base(const struct cache *cache, uint64_t yes_size,
            ret_no->size > yes_size;
 }
 
+static bool is_mere_no(const struct tally_assessment *found)
+{
+    return found->outcome == TALLY_OUTCOME_NO && !layers_assessment_stops(found);
+}
+
+/* Returns `last`, what the last answers give, unless the proofs are worse. A process can end
+ * after it has stored the proof of a stop, and before it has stored the last answer. */
+static struct tally_assessment ask_proofs(const struct cache *cache,
+                                          const struct tally_assessment *last)
+{
+    struct tally_assessment stop = {.reason = "unspecified"};
+    struct tally_diag why = {""};
+    const enum tally_err err = cache_find_doubt(cache, &stop, &why);
+
+    if (err == TALLY_OK || (is_mere_no(last) && stop.outcome != TALLY_OUTCOME_NO)) return *last;
+    struct tally_assessment no = assessment_of_no(err, stop.reason, why.text, 0);
+
+    no.withdrawn = stop.withdrawn;
+    return no;
+}
+
 /* Returns a stored no, a failure, or else an outage. */
 static struct tally_assessment ask_cache(const struct unanswered *check)
 {
@@ -150,9 +171,10 @@ static struct tally_assessment ask_cache(const struct unanswered *check)
             question.check.manifest_root = root;
     }
     const struct tally_assessment found = last_answer_assess(&cache);
+    const bool is_outage = found.outcome == TALLY_OUTCOME_OUTAGE;
 
-    if (found.outcome != TALLY_OUTCOME_OUTAGE || root == NULL) return found;
-    if (find_stop_of_base(&cache, found.size, &base)) {
+    if (root == NULL || (!is_outage && !is_mere_no(&found))) return found;
+    if (is_outage && find_stop_of_base(&cache, found.size, &base)) {
         tally_diag_set(&why, "for the base model, %s", base.why.text);
         return assessment_of_no(TALLY_E_BLOCKED,
                                 base.code == TALLY_E_REVOKED ? "input_revoked"
@@ -160,20 +182,7 @@ static struct tally_assessment ask_cache(const struct unanswered *check)
                                 why.text, base.size);
     }
     /* A strict watch removes its own proof for a mismatch, which does not stop it. */
-    if (check->watching && question.strict) return found;
-    struct tally_assessment stop = {.reason = "unspecified"};
-    const enum tally_err err = cache_find_doubt(&cache, &stop, &why);
-
-    if (err == TALLY_OK) return found;
-    struct tally_assessment no = assessment_of_no(err, stop.reason, why.text, 0);
-
-    no.withdrawn = stop.withdrawn;
-    return no;
-}
-
-static bool is_mere_no(const struct tally_assessment *found)
-{
-    return found->outcome == TALLY_OUTCOME_NO && !layers_assessment_stops(found);
+    return check->watching && question.strict ? found : ask_proofs(&cache, &found);
 }
 
 static bool had_yes(const struct unanswered *check, const struct tally_assessment *found)

@@ -146,12 +146,25 @@ def a_stop_of_either_identity_wins(outage: str) -> None:
         tally(f"check {ASK} {CACHE} {outage} ollama:{name}", status)
         tally(f"check {WHERE} --roots=roots", status)
         tally(f"check {ASK} ollama:sales")
-    for record in Path("cache").glob(f"answers-{root_of('b')}/*"):  # only the proof of the withdrawal remains
-        record.unlink()
-    tally(f"check {model} {FAIL_OPEN} {outage}", NOT_APPROVED)
     with watch_ends(f"{ASK} ollama:hr", REVOKED):
         tally("revoke --key=bob --with=carol --cause=safety --version=scorer/hr")
     tally(f"check {ASK} ollama:sales")
+
+
+def the_cached_proof_of_a_withdrawal_is_a_stop(outage: str) -> None:
+    """The process may have ended after it stored that proof, and before it stored anything else."""
+    create("e")
+    approve("e", "--prompts-for=smol ollama:e")
+    tally(f"check {ASK} {CACHE} ollama:e")
+    shutil.copytree("cache", "interrupted")
+    approve("whole-e", "--base=smol ollama:e")
+    tally(f"withdraw --key=bob --approval {WHERE} --version=scorer/whole-e")
+    tally(f"check {ASK} {CACHE} ollama:e", NOT_APPROVED)
+    (slot,) = (path.name for path in Path("cache").glob(f"{root_of('e')}-*"))
+    shutil.rmtree(f"interrupted/{slot}")
+    shutil.copytree(f"cache/{slot}", f"interrupted/{slot}")
+    fail_open = FAIL_OPEN.replace("=cache", "=interrupted")
+    tally(f"check {ASK} {fail_open} {outage} ollama:e", NOT_APPROVED)
 
 
 def root_of(name: str) -> str:
@@ -215,6 +228,7 @@ def main() -> None:
         other_weights_are_refused()
         a_source_can_be_a_file_or_a_version()
         a_stop_of_either_identity_wins(outage)
+        the_cached_proof_of_a_withdrawal_is_a_stop(outage)
         the_registered_base_gives_the_other_identity(outage)
         half_a_check_gives_no_cached_yes(outage)
         a_stop_can_need_weight_digests()
