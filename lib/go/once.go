@@ -236,6 +236,13 @@ func withDerived(wanted, recorded *tallypb.Event) *tallypb.Event {
 	if lacksPickle(recorded, wanted) {
 		wanted.GetVersionRegistered().Pickle = false
 	}
+	// Further authors in the record are no difference, but a missing one is.
+	if v, had := wanted.GetVersionRegistered(), recorded.GetVersionRegistered().GetAuthors(); v != nil && includes(had, v.Authors) {
+		v.Authors = had
+	}
+	if r, had := wanted.GetRunStarted(), recorded.GetRunStarted().GetAuthors(); r != nil && includes(had, r.Authors) {
+		r.Authors = had
+	}
 	if wanted.GetEvaluationRecorded() != nil && !slices.ContainsFunc(wanted.Refs, namesTestData) {
 		for _, ref := range recorded.Refs {
 			if namesTestData(ref) {
@@ -244,6 +251,10 @@ func withDerived(wanted, recorded *tallypb.Event) *tallypb.Event {
 		}
 	}
 	return wanted
+}
+
+func includes(all, some []string) bool {
+	return !slices.ContainsFunc(some, func(item string) bool { return !slices.Contains(all, item) })
 }
 
 func lacksPickle(recorded, wanted *tallypb.Event) bool {

@@ -34,7 +34,13 @@ type Registration struct {
 	Kind     tallypb.VersionKind // detected from the files by default
 	AnyFiles bool                // register the folder even if files appear to be missing
 	Withhold []string            // patterns of files whose text stays out of the document store
+
+	// Authors are up to 8 registered principals who count as further authors without signing,
+	// such as the person who started the job. They need feature level 8.
+	Authors []string
 }
+
+const levelAuthors = 8 // the feature level from which a registration can name authors
 
 // Register records a version, with the facts that "tally register" reads from its files. It sends
 // the model card, the small text files and the lists of files and tensors to the server's
@@ -51,14 +57,36 @@ func (w *Writer) Register(ctx context.Context, r Registration, opts ...WriteOpti
 	if err != nil {
 		return Result{}, err
 	}
-	d, _, err := w.describe(ctx, r.Dir, append(r.options(), from.options...))
+	d, described, err := w.describe(ctx, r.Dir, append(r.options(), from.options...))
+	if err != nil {
+		return Result{}, err
+	}
+	authors, err := r.namedAuthors(described.level)
 	if err != nil {
 		return Result{}, err
 	}
 	d.event.Subject, d.event.Refs = subject, from.refs
 	payload := d.event.GetVersionRegistered()
 	payload.BaseModel, payload.Run, payload.Kind = from.base, r.Run, cmp.Or(payload.Kind, from.kind)
+	payload.Authors = authors
 	return w.record(ctx, d, opts)
+}
+
+// namedAuthors returns the sorted set of subjects that the event needs.
+func (r Registration) namedAuthors(level uint32) ([]string, error) {
+	if len(r.Authors) > 0 && level < levelAuthors {
+		return nil, errorf(ErrLevel, "the field Authors needs feature level %d, but the ledger is at level %d; "+
+			"an admin can raise the level with 'tally cluster upgrade'", levelAuthors, level)
+	}
+	var subjects []string
+	for _, name := range r.Authors {
+		if name == "" {
+			return nil, errorf(ErrInvalid, "the field Authors has an empty name; name a principal, or omit it")
+		}
+		subjects = append(subjects, withPrefix("principal/", name))
+	}
+	slices.Sort(subjects)
+	return slices.Compact(subjects), nil
 }
 
 // A description is the output of the module's command "registration".

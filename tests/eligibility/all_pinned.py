@@ -2,6 +2,7 @@
 
 from pinned import PINNED
 from pinned_adverse import PINNED_ADVERSE
+from pinned_authors import PINNED_AUTHORS
 from pinned_claims import PINNED_CLAIMS
 from pinned_classes import PINNED_CLASSES
 from pinned_combinations import PINNED_COMBINATIONS
@@ -28,4 +29,5 @@ RELEASED_PINNED = [
 ]
 ALL_PINNED = [
     *RELEASED_PINNED,
+    *PINNED_AUTHORS,
 ]

@@ -81,6 +81,7 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
     yield "metrics", ",".join(f"{name}{group and f'[{group}]'}={value}" for name, group, value in step.metrics)
     yield from (("tested-on", ",".join(map(short, step.tested_on))), ("licence", step.licence))
     yield "data-class", CLASSES[step.data_class] if step.data_class else ""
+    yield "authors", ",".join(step.authors)
     yield "samples", str(step.samples or "")
     yield "scope", ",".join(step.scopes)
     yield "events", ",".join(TYPES[each] for each in step.commands)

@@ -200,6 +200,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
     metrics = {"metrics": [each._asdict() | {"value": number(each.value)} for each in step.metrics]}
     identity = stated(hosted=step.artifact.hosted, files_root=digest(step.artifact.prompts)) if step.artifact else {}
     metrics |= stated(samples=step.samples)
+    authors = stated(authors=sorted("principal/" + each for each in step.authors))
     match step.command:
         case "principal update":
             return {"responsible": step.other and "principal/" + step.other}
@@ -251,12 +252,12 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
         case "model archive":
             return {"cause": "ARCHIVE_CAUSE_UNUSED"}
         case "run start":
-            return {"method": "METHOD_LORA", "hyper_parameters_digest": digest("report")}
+            return {"method": "METHOD_LORA", "hyper_parameters_digest": digest("report")} | authors
         case "run complete":
             return {"output_root": digest(step.root), "effort": {"compute_flop": {"value": 1}}}
         case "register":
             run = step.other.rpartition("/")[2]
-            return {"kind": "VERSION_KIND_" + word, "base_model": step.names[0], "run": run} | identity
+            return {"kind": "VERSION_KIND_" + word, "base_model": step.names[0], "run": run} | identity | authors
         case "evaluate" if step.test:
             test = {"category": "CATEGORY_" + step.test.category.upper(), "suite": step.test.suite}
             test |= stated(report_digest=digest(step.report))

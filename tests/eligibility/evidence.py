@@ -128,6 +128,11 @@ class Evidence(State):
     def authors(self, version: Subject, approved: bool = False) -> frozenset[str]:
         return self.lineage.authors(self.ancestors(version), approved)
 
+    def signing_authors(self, version: Subject, approved: bool = False) -> frozenset[str]:
+        """Return the authors who are not merely named. Only their results and retractions count for less."""
+        with self.lineage.without_named():
+            return self.authors(version, approved)
+
     def assessed_tier(self, version: Subject) -> int:
         relevant = (each.step for each in self.all("assess") if each.weights & version.contains)
         return max({(each.subject, each.by[0]): each.tier for each in relevant}.values(), default=0)
@@ -329,7 +334,7 @@ class Evidence(State):
                 values(limit, each.step.metrics)
                 for each in enough + [each for each in newest if not each.step.samples]
                 if each.step.test == result.step.test and not self.is_retracted(each)
-                if (each.step.word == "failed" or self.trusted(each)) and self.accepts_recorder(clause, each, version)
+                if (each.step.word == "failed" or self.trusted(each)) and self.sets_standard(clause, each, version)
             )
             yield next(filter(None, found), [])
 
@@ -445,6 +450,11 @@ class Evidence(State):
             "recorder is an author", bool(result.parties & self.authors(version, approved))
         )
 
+    def sets_standard(self, clause: Clause, result: Record, version: Subject, approved: bool = False) -> bool:
+        """Does a clause accept the recorder of a miss or of a baseline?"""
+        with self.lineage.without_named():
+            return self.accepts_recorder(clause, result, version, approved)
+
     def accepts(self, clause: Clause, result: Record, version: Subject, approved: bool = False) -> bool:
         """Does a clause accept the circumstances of a result, whatever its verdict, age and model are?"""
         if not self.is_valid(result) or lacks(clause.limits, result.step.metrics):
@@ -484,24 +494,24 @@ class Evidence(State):
         fresh = not 0 < clause.max_age < self.now - result.time
         return "counts" if fresh and is_for(clause, result, version) and self.accepts(clause, result, version) else ""
 
-    def replaces_miss(self, result: Record, miss: Record, clause: Clause, authors: frozenset[str]) -> bool:
+    def replaces_miss(self, result: Record, miss: Record, clause: Clause, version: Subject, approved: bool) -> bool:
         recorder = miss.step.by[0]
-        is_independent = not result.parties & authors or recorder in authors or recorder == result.step.by[0]
+        may_overrule = recorder in self.signing_authors(version, approved) or recorder == result.step.by[0]
+        is_independent = may_overrule or not result.parties & self.authors(version, approved)
         return result.step.test == miss.step.test and is_independent
 
     def meets(self, clause: Clause, version: Subject, environment: str, clauses: Iterable[Clause]) -> bool:
         """Does an `evidence` clause hold for a promotion that must meet all these clauses?"""
         passed: dict[tuple[str, ...], bool] = {}  # what the newest decisive result of each suite says
         missed: list[Record] = []  # results that missed a limit, and that no pass has replaced
-        authors = self.authors(version, False)
         for each in self.results(version):
             reading = is_about(clause, each.step) and self.reading(clause, each, version, environment, clauses)
             if reading:
                 passed[suite_of(each)] = reading == "counts"
             if reading == "counts":
-                missed = [miss for miss in missed if not self.replaces_miss(each, miss, clause, authors)]
+                missed = [miss for miss in missed if not self.replaces_miss(each, miss, clause, version, False)]
             elif reading and "miss" in self.faults(clause, each, version, environment):
-                if self.accepts_recorder(clause, each, version) and (self.level < 7 or each.step.word != "failed"):
+                if self.sets_standard(clause, each, version) and (self.level < 7 or each.step.word != "failed"):
                     missed.append(each)
         met = len(passed) >= clause.suites and all(passed.values()) and not missed
         return self.reach("evidence clause holds" + " with two suites" * (clause.suites > 1), met)
@@ -557,9 +567,9 @@ class Evidence(State):
         return bool(self.replacements(lost, clause, version, approval))
 
     def replacements(self, lost: Record, clause: Clause | None, version: Subject, approval: Approval) -> list[Record]:
-        authors = self.authors(version, approved=True)
+        authors, signing = self.authors(version, approved=True), self.signing_authors(version, approved=True)
         retractions = (each for each in lost.endings if each.step.command.endswith("retract"))
-        by_author = self.trusted(lost) and any(each.level < 5 or each.step.by[0] in authors for each in retractions)
+        by_author = self.trusted(lost) and any(each.level < 5 or each.step.by[0] in signing for each in retractions)
         by_author &= lost.place == "listed"
         is_plain, clause = not clause, clause or plain_clause(lost)
         results = self.results(version, lost.step.command)
@@ -569,7 +579,7 @@ class Evidence(State):
             for each in later
             if self.level > 5 and each.step.word != "failed"
             for ending in each.endings
-            if ending.step.command.endswith("retract") and ending.level >= 5 and ending.step.by[0] not in authors
+            if ending.step.command.endswith("retract") and ending.level >= 5 and ending.step.by[0] not in signing
         ]
         return [
             each

@@ -23,6 +23,8 @@ class NothingToChoose(Exception):
 
 
 class Registrations:
+    names_authors = True  # at random; a pinned history names its own
+
     def __init__(self, session: Session, random: Random) -> None:
         self.session, self.model, self.random = session, session.model, random
         self.steps = 0
@@ -80,6 +82,8 @@ class Registrations:
             fields["artifact"] = fields["artifact"]._replace(behaviour="")
         if "by" not in fields:
             fields["by"] = self.signers(command, subject, count)
+        if self.names_authors and self.model.level > 7 and command in ("run start", "register") and self.chance(0.15):
+            fields["authors"] = (self.pick(("gail", "gus", "gus", "val", "vic")),)
         self.steps += 1
         return self.steps if self.session.play(Step(self.steps, command, subject=subject, **fields)) else 0
 

@@ -143,6 +143,7 @@ class Step:
     word: str = ""  # the role, kind, status, result, cause or mode of the command
     artifact: Artifact | None = None
     names: tuple[str, ...] = ()  # the inputs of a run or a version, with the base first; the sources of a data set
+    authors: tuple[str, ...] = ()  # the people whom a run or a version names
     shares: tuple[str, ...] = ()  # the data sets with which a data set shares files
     other: str = ""  # a second subject: a run, a version, a scope, or what an incident is about
     environment: str = ""

@@ -105,7 +105,7 @@ class AllLevels(Level5):
         return "counts" if fresh and self.accepts(clause, result, version) else ""
 
     @below_level_5
-    def replaces_miss(self, result: Record, miss: Record, clause: Clause, authors: frozenset[str]) -> bool:
+    def replaces_miss(self, result: Record, miss: Record, clause: Clause, version: Subject, approved: bool) -> bool:
         if misses_absolute(clause.limits, miss.step.metrics):
             return result.step.test == miss.step.test
         return suite_of(result) == suite_of(miss)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any, NamedTuple, TypeVar
 
@@ -33,6 +34,7 @@ class Subject:
     output: frozenset[str] = frozenset()  # of a run: the weights, if they were registered before it completed
     licence: str = ""
     givers: frozenset[str] = frozenset()  # of the delegations that it and its run used: authors, but not makers
+    named_authors: frozenset[str] = frozenset()  # whom it and its run name, and the parties that completed the run
     behaviour: tuple[str, frozenset[str]] | None = None  # the digest, and the primary weights that it covers
     run: Subject | None = None  # of a version
     code: tuple[Subject, ...] = ()  # of a run, or of the run of a version
@@ -123,6 +125,7 @@ class Lineage:
         self.subjects: dict[str, Subject] = {}
         self.first: dict[str, Subject] = {}  # the first subject with each manifest root
         self.level = 0  # in force
+        self.counts_named = True  # named authors are authors; see without_named()
         self.relocated: dict[Subject, list[Subject]] = {}  # the further bases of an application during its answer
         self.forget()
 
@@ -148,6 +151,7 @@ class Lineage:
             subject.own |= first.own
         elif first and is_application and first.is_version:  # it keeps the authors of the identifier's owner
             subject.givers = subject.givers.union(*(each.parties | each.givers for each in (first, *first.code)))
+            subject.named_authors |= first.named_authors
         elif not subject.contains:
             subject.contains = subject.own = frozenset([artifact.root])
         if is_application:
@@ -437,7 +441,17 @@ class Lineage:
         for version in ancestors:
             if version.is_version and (not version.is_old or (version is ancestors[0] and not approved)):
                 records += [version, *(each for each in version.code if not each.is_old)]
-        return frozenset().union(*(each.parties | each.givers for each in records))
+        named = [each.named_authors for each in ancestors if each.is_version and self.counts_named]
+        return frozenset().union(*(each.parties | each.givers for each in records), *named)
+
+    @contextmanager
+    def without_named(self) -> Iterator[None]:
+        """Ignore named authors, for a rule in which being an author permits something."""
+        counted, self.counts_named = self.counts_named, False
+        try:
+            yield
+        finally:
+            self.counts_named = counted
 
     def reached_without(self, version: Subject, exempt: Container[str]) -> list[Subject]:
         """Return the inputs that exempt data sets do not hide. Here, anybody's claim leads to an input."""

@@ -146,7 +146,7 @@ class Model(Evidence, Monitoring):
     ) -> bool:
         authors = self.authors(version, approved=True)
         passes = [each for each in passes if self.may_clear(each, version, approval)]
-        if failure.step.by[0] not in authors:
+        if failure.step.by[0] not in self.signing_authors(version, approved=True):
             passes = [
                 each
                 for each in passes

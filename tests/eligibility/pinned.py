@@ -46,6 +46,7 @@ class Script:
 
     def __init__(self, session: Session) -> None:
         self.session, self.generator = session, Generator(session, Random(0))
+        self.generator.names_authors = False
 
     def do(self, command: str, subject: str, by: tuple[str, ...] = ("gail",), **fields: Any) -> int:
         step = self.generator.do(command, subject, by=by, **fields)

@@ -236,11 +236,10 @@ class Premises(Retractions):
                 return False
         passed: set[tuple[str, ...]] = set()
         missed: list[Record] = []
-        authors = self.authors(version, approved=True)
 
         def ends(result: Record, miss: Record) -> bool:
-            is_accepted = self.accepts_recorder(clause, miss, version, approved=True)
-            is_replaced = not is_accepted or self.replaces_miss(result, miss, clause, authors)
+            is_accepted = self.sets_standard(clause, miss, version, approved=True)
+            is_replaced = not is_accepted or self.replaces_miss(result, miss, clause, version, True)
             return suite_of(result) == suite_of(miss) and is_replaced
 
         for each in self.results(version):
@@ -364,11 +363,15 @@ class Premises(Retractions):
         def is_counted(clause: Clause, result: Record) -> bool:
             return is_for(clause, result, version) and self.counts(clause, result, version, approval)
 
+        def needs_replacing(clause: Clause, result: Record) -> bool:
+            with self.lineage.without_named():
+                return is_counted(clause, result)
+
         own = (each for each in self.results(version) if is_under(each, version) and self.is_valid(each))
         passes = [each for each in own if each.step.word in ("passed", "measured")]
         for position, each in enumerate(passes):
             if self.is_on_stopped_data(each, version, for_warning=True) and not any(
-                all(is_counted(clause, newer) for clause in approval.kept if is_counted(clause, each))
+                all(is_counted(clause, newer) for clause in approval.kept if needs_replacing(clause, each))
                 for newer in passes[position + 1 :]
                 if suite_of(newer) == suite_of(each)
             ):

@@ -20,6 +20,7 @@ from properties_inventory import inventory
 from properties_judgement import has_failure, judgement
 from properties_ledger import LEVEL, Trial, Violation
 from properties_limits import limits
+from properties_naming import can_name, naming
 from properties_premises import premises
 from properties_reports import has_past, past, reports
 from properties_results import form, order, packaging
@@ -50,6 +51,7 @@ PROPERTIES = {
     "Packaging": Property(packaging, at("evaluate"), 0.15),
     "Derivation": Property(derivation, at("request"), 0.15),
     "Independence": Property(independence, refusals, 0.3),
+    "Naming": Property(naming, can_name, 0.5),
     "Disclosure": Property(disclosure, at("deploy start", "observe", "alias set"), 0.2),
     "Announcement": Property(announcement, at("request"), 0.2),
     "Isolation": Property(isolation, has_application, 0.3),

@@ -173,7 +173,8 @@ def possible_authors(trial: Trial) -> set[str]:
     digests = set[str]().union(*map(digests_of, trial.earlier("register")))
     code = {each.code for each in steps}
     digests.update(*(digests_of(each) for each in steps if each.id in code))
-    return {each.by[0] for each in steps if each.command in MAKING or digests & digests_of(each)}
+    named = {person for each in steps for person in each.authors}
+    return named | {each.by[0] for each in steps if each.command in MAKING or digests & digests_of(each)}
 
 
 def certain_authors(trial: Trial, version: str) -> list[str]:

@@ -75,7 +75,7 @@ class Retractions(Rules):
     def allows_retract(self, step: Step) -> bool:
         subject = self.lineage.subjects[step.subject]
         signers = {each for each in step.by if holds(self.roles, each, ("reviewer",), "")}
-        authors = self.authors(subject)
+        authors = self.signing_authors(subject)
         if subject.level > 6:
             authors |= subject.parties | subject.givers
         elif subject.kind == "dataset":  # earlier levels stored only its actor, and nobody for a base

@@ -35,6 +35,8 @@ class Rules(Approvals):
             return False
         if self.level < 5 and needs_level_5(step):
             return False
+        if self.level < 8 and step.authors:
+            return False
         if self.level < 6 and command == "dataset register" and any("dataset/" not in each for each in step.names):
             return False
         if command in ("incident close", "breakglass open"):

@@ -232,6 +232,7 @@ class State:
         parties = frozenset(step.by[:1]).union(run.parties if run else ())
         subject = Subject(step.subject, kind, step.id, parties, named, licence=step.licence)
         subject.givers = frozenset(givers).union(run.givers if run else ())
+        subject.named_authors = frozenset(step.authors).union(run.named_authors if run else ())
         subject.shares = tuple(subjects[name] for name in step.shares)
         subject.run, subject.level, subject.is_old = run, self.level, self.level < 5
         code = self.code[step.code] if step.code and not subject.is_old else None
@@ -256,6 +257,8 @@ class State:
             self.code[step.id] = self.new_subject(step, givers)
         elif command == "run complete":
             self.lineage.complete(subjects[step.subject], step.root, step.id)
+            if self.level > 7:
+                subjects[step.subject].named_authors |= {step.by[0], *givers}
         elif command in ("model create", "model update"):
             self.tiers[step.subject] = step.tier
         elif command in ("model archive", "retire", "revoke", "incident close", "recipe withdraw"):

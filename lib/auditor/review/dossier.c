@@ -172,6 +172,22 @@ static void add_classes(struct dossier_work *work)
     if (dossier->data_class == NULL) dossier->data_class = class_word(0);
 }
 
+static void add_authors(struct dossier_work *work)
+{
+    const struct tally_approvals_result *known = work->known;
+    struct dossier *dossier = work->dossier;
+
+    dossier->authors = dossier_texts_of(work, known->authors, known->authors_count);
+    for (size_t i = 0; i < known->named_authors_count; i++) {
+        const struct dossier_named_author author = {
+            .principal = region_strdup(work->region, known->named_authors[i].principal),
+            .named_by = dossier_text(work, known->named_authors[i].named_by)};
+
+        REGION_APPEND(work->region, dossier->named_authors, dossier->named_authors_count,
+                      author);
+    }
+}
+
 /* Adds what the node's eligibility answer is based on, which the version's own records lack. */
 static enum tally_err add_known(struct dossier_work *work, const struct dossier_query *asked)
 {
@@ -185,8 +201,7 @@ static enum tally_err add_known(struct dossier_work *work, const struct dossier_
         err =
             cluster.calls->approvals(cluster.client, &query, &work->known, work->records.diag);
     if (err != TALLY_OK) return err;
-    work->dossier->authors =
-        dossier_texts_of(work, work->known->authors, work->known->authors_count);
+    add_authors(work);
     add_licences(work);
     add_classes(work);
     err = dossier_inputs_add(work, asked->only_base);

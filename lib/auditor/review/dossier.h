@@ -187,10 +187,18 @@ struct dossier_history {
 
 /* ---- the dossier ---- */
 
+/* See struct tally_named_author. */
+struct dossier_named_author {
+    const char *principal;
+    const char *named_by; /* NULL: it is a party to the completion of a run */
+};
+
 struct dossier {
-    const char *version;             /* model/<name>/version/<version> */
-    struct dossier_act registration; /* the event that registered it */
-    struct dossier_texts authors;    /* the principals that count as its authors */
+    const char *version;                        /* model/<name>/version/<version> */
+    struct dossier_act registration;            /* the event that registered it */
+    struct dossier_texts authors;               /* the principals that count as its authors */
+    struct dossier_named_author *named_authors; /* those among them who are only named */
+    size_t named_authors_count;
 
     struct tally_hash manifest_root;   /* of its artifact */
     const char *kind;                  /* a word, such as "adapter" */

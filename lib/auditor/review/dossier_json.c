@@ -295,6 +295,15 @@ static void put_history(json_t *object, const struct dossier_history *history)
 
 /* ---- the dossier ------------------------------------------------------------------------- */
 
+static json_t *named_author_json(const struct dossier_named_author *author)
+{
+    json_t *object = json_object();
+
+    out_set_text(object, "principal", author->principal);
+    out_set_text(object, "named_by", author->named_by);
+    return object;
+}
+
 json_t *dossier_json(const struct dossier *dossier)
 {
     json_t *object = json_object();
@@ -307,6 +316,8 @@ json_t *dossier_json(const struct dossier *dossier)
         out_put(object, "results_omitted", out_json_number(dossier->results_omitted));
     if (dossier->has_history) put_history(object, &dossier->history);
     out_put(object, "authors", texts_json(&dossier->authors));
+    for (size_t i = 0; i < dossier->named_authors_count; i++)
+        out_append(object, "named_authors", named_author_json(&dossier->named_authors[i]));
     if (dossier->limits.count > 0) out_put(object, "limits", texts_json(&dossier->limits));
     out_set_text(object, "limit_of_runs", dossier->limit_of_runs);
     return object;

@@ -208,6 +208,23 @@ static void print_artifact(struct output *output, const struct dossier *dossier)
         out_line(output, "  from", "%s, as its author states", dossier->location);
 }
 
+static bool is_named_author(const struct dossier *dossier, const char *principal)
+{
+    for (size_t i = 0; i < dossier->named_authors_count; i++)
+        if (text_same(dossier->named_authors[i].principal, principal)) return true;
+    return false;
+}
+
+static void print_named_author(struct output *output, const struct dossier_named_author *author)
+{
+    if (author->named_by == NULL)
+        out_line(output, "  author", "%s, for a part in completing a training run",
+                 author->principal);
+    else
+        out_line(output, "  author", "%s, as %s states (not signed by this author)",
+                 author->principal, author->named_by);
+}
+
 static void print_authors(struct output *output, const struct dossier *dossier)
 {
     const struct dossier_act *registration = &dossier->registration;
@@ -217,9 +234,11 @@ static void print_authors(struct output *output, const struct dossier *dossier)
     for (size_t i = 0; i < dossier->authors.count; i++) {
         const char *author = dossier->authors.items[i];
 
-        if (!text_same(author, registration->by))
+        if (!text_same(author, registration->by) && !is_named_author(dossier, author))
             out_line(output, "  author", "%s, for a part in making it or a source", author);
     }
+    for (size_t i = 0; i < dossier->named_authors_count; i++)
+        print_named_author(output, &dossier->named_authors[i]);
 }
 
 void dossier_print_origin(struct output *output, const struct dossier *dossier)

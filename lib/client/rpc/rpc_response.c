@@ -602,6 +602,12 @@ static const struct binding_row input_class_rows[] = {
     TEXT(INPUT_CLASS, stated_by, stated_by),
 };
 
+#define NAMED_AUTHOR Tally__NamedAuthor, struct tally_named_author
+static const struct binding_row named_author_rows[] = {
+    TEXT(NAMED_AUTHOR, principal, principal),
+    TEXT(NAMED_AUTHOR, named_by, named_by),
+};
+
 #define TRAINING Tally__TrainingContent, struct tally_training_content
 static const struct binding_row training_content_rows[] = {
     TEXT(TRAINING, data_set, data_set),
@@ -721,6 +727,8 @@ static const struct binding_row approvals_response_rows[] = {
     NESTED_LIST(APPROVALS, retractions, retractions, retractions_count, RETRACTION, retraction),
     TEXT(APPROVALS, data_class, data_class),
     NESTED_LIST(APPROVALS, classes, classes, classes_count, INPUT_CLASS, input_class),
+    NESTED_LIST(APPROVALS, named_authors, named_authors, named_authors_count, NAMED_AUTHOR,
+                named_author),
     {BINDING_CUSTOM, .fill = fill_approvals, .take = take_approvals},
     {BINDING_CUSTOM, .fill = fill_demand_facts, .take = take_demand_facts},
 };

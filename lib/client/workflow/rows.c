@@ -7,6 +7,7 @@
  * option. Callbacks named take_* run on every attempt, and those named find_* only on the
  * first. Command and option names are released, and must not change. */
 #include "base/count.h"
+#include "client/workflow/authors.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/notes.h"
 #include "client/workflow/register/contents.h"
@@ -315,6 +316,7 @@ static const struct workflow rows[] = {
          TEXT_OPTION("trained-on", "DATASET[,...]",
                      "registered data sets that the run trains on"),
          TEXT_OPTION("code", "NAME", "the registered code that the run executes")),
+     .take = authors_take,
      .find = find_run_inputs,
      .next = "tally run complete --run={run}, or tally run fail",
      .summary = "record the start of a training run, with its base and data sets",

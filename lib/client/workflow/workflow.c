@@ -30,6 +30,7 @@
 #include "base/text/text.h"
 #include "client/read/history.h"
 #include "client/stops.h"
+#include "client/workflow/authors.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/metrics.h"
 #include "client/workflow/notes.h"
@@ -913,7 +914,8 @@ static enum tally_err make_event(struct workflow_run *run)
 
     if (err == TALLY_OK) err = begin_event(run);
     if (err == TALLY_OK && run->row == &workflow_register) {
-        err = register_make(run);
+        err = authors_take(run);
+        if (err == TALLY_OK) err = register_make(run);
         if (err == TALLY_OK) err = once_find(run);
         if (err == TALLY_OK) keep_recorded_flag(run);
         if (err == TALLY_OK) err = same_weights_tell(run);

@@ -231,6 +231,7 @@ struct event {
     /* Of a base or a version; see event_is_hosted(). */
     const char *hosted;
     struct tally_hash files_root;
+    struct event_subjects authors; /* that a run.started or a version.registered names */
     /* The payload, as far as rules use it. An absent hash is zeros and an absent string is "".
      * A string that the payload has no field for is NULL. */
     union {

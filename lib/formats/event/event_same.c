@@ -46,22 +46,25 @@ static bool are_same_metrics(const json_t *earlier, const json_t *wanted)
     return includes(before, now) && includes(now, before);
 }
 
+/* If the earlier list has every wanted item, its further items are no difference. */
+static void ignore_further_items(json_t *earlier, const json_t *wanted, const char *key)
+{
+    json_t *given = json_object_get(wanted, key);
+
+    if (!includes(json_object_get(earlier, key), given)) return;
+    (void)(given == NULL ? json_object_del(earlier, key)
+                         : json_object_set(earlier, key, given));
+}
+
 /* Compares what the user stated, and not what the command looked up at the time. */
 static bool is_same_payload(enum event_type type, json_t *earlier, const json_t *wanted)
 {
-    static const char shares[] = "shares_files_with";
-
     if (type == EVENT_STAGE_TRANSITIONED)
         return agree(earlier, wanted, "environment") && agree(earlier, wanted, "recipe") &&
                (json_object_get(wanted, "request") == NULL ||
                 agree(earlier, wanted, "request"));
-    if (type == EVENT_DATASET_REGISTERED &&
-        includes(json_object_get(earlier, shares), json_object_get(wanted, shares))) {
-        json_t *given = json_object_get(wanted, shares);
-
-        (void)(given == NULL ? json_object_del(earlier, shares)
-                             : json_object_set(earlier, shares, given));
-    }
+    ignore_further_items(earlier, wanted, "shares_files_with");
+    ignore_further_items(earlier, wanted, "authors");
     json_t *now = json_object_get(wanted, "metrics");
 
     if (now != NULL && are_same_metrics(earlier, wanted))

@@ -105,9 +105,9 @@ bool event_value_possible(enum event_type type, const struct event_value *value)
     for (size_t i = 0; i < rows->fields_count; i++) {
         const ProtobufCFieldDescriptor *field = &rows->descriptor->fields[i];
 
-        if (field->label == PROTOBUF_C_LABEL_REPEATED ||
-            strcmp(rows->fields[i].name, value->name) != 0)
-            continue;
+        if (strcmp(rows->fields[i].name, value->name) != 0) continue;
+        if (field->label == PROTOBUF_C_LABEL_REPEATED)
+            return value->text == NULL && strcmp(value->name, EVENT_VALUE_AUTHORS) == 0;
         switch (rows->fields[i].form) {
         case FORM_ENUM:
             return value->text != NULL &&

@@ -25,8 +25,11 @@ TALLY_NODISCARD enum tally_err event_values(struct bytes event, struct arena *ar
                                             struct event_value *ret_values, uint32_t max,
                                             uint32_t *ret_count);
 
-/* Can event_values() list such a value for this type? The number is not compared, the text only
- * for an enum, and the text "" stands for any. */
+/* From feature level 8 on, a policy also sees the length of the list with this name. */
+#define EVENT_VALUE_AUTHORS "authors"
+
+/* Can a policy see such a value in an event of this type? The number is not compared, the text
+ * only for an enum, and the text "" stands for any. */
 bool event_value_possible(enum event_type type, const struct event_value *value);
 /* The `text` of one of those values, or NULL if it is absent or cannot be read. */
 const char *event_value_text(struct bytes event, const char *name, struct arena *arena);

@@ -7344,6 +7344,7 @@ type RunStarted struct {
 	ImageDigest           []byte                 `protobuf:"bytes,4,opt,name=image_digest,json=imageDigest,proto3" json:"image_digest,omitempty"` // 32 bytes or absent; digest of the container image or environment
 	Accelerator           string                 `protobuf:"bytes,5,opt,name=accelerator,proto3" json:"accelerator,omitempty"`                    // path segment, such as h100-80gb, or absent
 	AcceleratorsCount     uint32                 `protobuf:"varint,6,opt,name=accelerators_count,json=acceleratorsCount,proto3" json:"accelerators_count,omitempty"`
+	Authors               []string               `protobuf:"bytes,7,rep,name=authors,proto3" json:"authors,omitempty"` // sorted set of at most 8 principal/<id>, who do not sign; from feature level 8 on
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
 }
@@ -7418,6 +7419,13 @@ func (x *RunStarted) GetAcceleratorsCount() uint32 {
 		return x.AcceleratorsCount
 	}
 	return 0
+}
+
+func (x *RunStarted) GetAuthors() []string {
+	if x != nil {
+		return x.Authors
+	}
+	return nil
 }
 
 // The resources that a run consumed.
@@ -7730,6 +7738,7 @@ type VersionRegistered struct {
 	Merge         *MergeRecipe           `protobuf:"bytes,7,opt,name=merge,proto3" json:"merge,omitempty"`                                      // only with VERSION_KIND_MERGE
 	Hosted        string                 `protobuf:"bytes,8,opt,name=hosted,proto3" json:"hosted,omitempty"`                                    // canonical PROVIDER:ID of a model that runs at a provider; from feature level 5 on
 	FilesRoot     []byte                 `protobuf:"bytes,9,opt,name=files_root,json=filesRoot,proto3" json:"files_root,omitempty"`             // 32 bytes or absent; manifest root of its prompts; without `hosted`, for an input's weights
+	Authors       []string               `protobuf:"bytes,10,rep,name=authors,proto3" json:"authors,omitempty"`                                 // sorted set of at most 8 principal/<id>, who do not sign; from feature level 8 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7823,6 +7832,13 @@ func (x *VersionRegistered) GetHosted() string {
 func (x *VersionRegistered) GetFilesRoot() []byte {
 	if x != nil {
 		return x.FilesRoot
+	}
+	return nil
+}
+
+func (x *VersionRegistered) GetAuthors() []string {
+	if x != nil {
+		return x.Authors
 	}
 	return nil
 }
@@ -11232,7 +11248,7 @@ const file_event_proto_rawDesc = "" +
 	"\x04kind\x18\x02 \x01(\x0e2\x11.tally.ChangeKindR\x04kind\x124\n" +
 	"\rexpected_tier\x18\x03 \x01(\x0e2\x0f.tally.RiskTierR\fexpectedTier\x12H\n" +
 	"\x18substantial_modification\x18\x04 \x01(\x0e2\r.tally.AnswerR\x17substantialModification\x12)\n" +
-	"\x10rationale_digest\x18\x05 \x01(\fR\x0frationaleDigest\"\xf3\x01\n" +
+	"\x10rationale_digest\x18\x05 \x01(\fR\x0frationaleDigest\"\x8d\x02\n" +
 	"\n" +
 	"RunStarted\x12%\n" +
 	"\x06method\x18\x01 \x01(\x0e2\r.tally.MethodR\x06method\x126\n" +
@@ -11240,7 +11256,8 @@ const file_event_proto_rawDesc = "" +
 	"\x04seed\x18\x03 \x01(\x04R\x04seed\x12!\n" +
 	"\fimage_digest\x18\x04 \x01(\fR\vimageDigest\x12 \n" +
 	"\vaccelerator\x18\x05 \x01(\tR\vaccelerator\x12-\n" +
-	"\x12accelerators_count\x18\x06 \x01(\rR\x11acceleratorsCount\"y\n" +
+	"\x12accelerators_count\x18\x06 \x01(\rR\x11acceleratorsCount\x12\x18\n" +
+	"\aauthors\x18\a \x03(\tR\aauthors\"y\n" +
 	"\x06Effort\x121\n" +
 	"\fcompute_flop\x18\x01 \x01(\v2\x0e.tally.DecimalR\vcomputeFlop\x12\x1b\n" +
 	"\tenergy_wh\x18\x02 \x01(\x04R\benergyWh\x12\x1f\n" +
@@ -11269,7 +11286,7 @@ const file_event_proto_rawDesc = "" +
 	"\x04rank\x18\x06 \x01(\rR\x04rank\x12$\n" +
 	"\x05alpha\x18\a \x01(\v2\x0e.tally.DecimalR\x05alpha\x12%\n" +
 	"\x0etarget_modules\x18\b \x03(\tR\rtargetModules\x12%\n" +
-	"\x0etarget_pattern\x18\t \x01(\tR\rtargetPattern\"\xb7\x02\n" +
+	"\x0etarget_pattern\x18\t \x01(\tR\rtargetPattern\"\xd1\x02\n" +
 	"\x11VersionRegistered\x12&\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x12.tally.VersionKindR\x04kind\x12\x1d\n" +
 	"\n" +
@@ -11281,7 +11298,9 @@ const file_event_proto_rawDesc = "" +
 	"\x05merge\x18\a \x01(\v2\x12.tally.MergeRecipeR\x05merge\x12\x16\n" +
 	"\x06hosted\x18\b \x01(\tR\x06hosted\x12\x1d\n" +
 	"\n" +
-	"files_root\x18\t \x01(\fR\tfilesRoot\"t\n" +
+	"files_root\x18\t \x01(\fR\tfilesRoot\x12\x18\n" +
+	"\aauthors\x18\n" +
+	" \x03(\tR\aauthors\"t\n" +
 	"\vMergeSource\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12#\n" +
 	"\rmanifest_root\x18\x02 \x01(\fR\fmanifestRoot\x12&\n" +

@@ -33,7 +33,7 @@ TALLY_NODISCARD enum tally_err ancestry_provable_tier(const struct inquiry *inqu
 /* The first ancestor that is a merge or a quantised copy and names no source; or NULL. */
 const struct provenance_item *ancestry_untraced(const struct inquiry *inquiry,
                                                 const struct provenance *provenance);
-/* The parties that count as authors. Reads no entry. */
+/* The parties that count as authors, and the named authors (state/people.h). Reads no entry. */
 TALLY_NODISCARD enum tally_err ancestry_authors(const struct inquiry *inquiry,
                                                 const struct provenance *provenance,
                                                 struct names *ret_authors);

@@ -43,6 +43,7 @@ struct evidence {
     struct names authors;
     uint64_t model; /* owning_subject_of() the version */
     struct evidence_results results;
+    bool ignores_named; /* named authors do not count as authors */
 };
 /* Read the version's results. */
 TALLY_NODISCARD enum tally_err evidence_open(struct inquiry *inquiry,
@@ -50,7 +51,7 @@ TALLY_NODISCARD enum tally_err evidence_open(struct inquiry *inquiry,
                                              const struct terms *terms,
                                              struct evidence *ret_evidence);
 
-/* Is principal/<id> or giver/<id> among the version's authors? */
+/* Is principal/<id> or giver/<id> among the version's authors, including the named ones? */
 bool evidence_is_author(const struct evidence *evidence, struct bytes party);
 /* Does the clause count the version's result with this number, whatever its age? */
 TALLY_NODISCARD enum tally_err evidence_counts(const struct evidence *evidence,

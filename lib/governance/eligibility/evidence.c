@@ -27,7 +27,7 @@ enum tally_err evidence_open(struct inquiry *inquiry, const struct provenance *p
     struct evidence_results *results = &ret_evidence->results;
 
     *ret_evidence =
-        (struct evidence){inquiry, provenance, terms, {.count = 0}, 0, {.count = 0}};
+        (struct evidence){.inquiry = inquiry, .provenance = provenance, .terms = terms};
     enum tally_err err = results_count(entries, list, &results->count);
 
     if (err == TALLY_OK) err = ancestry_authors(inquiry, provenance, &ret_evidence->authors);
@@ -42,20 +42,36 @@ enum tally_err evidence_open(struct inquiry *inquiry, const struct provenance *p
 
 /* ---- people ---------------------------------------------------------------------------- */
 
-/* The id in principal/<id> or giver/<id>. */
+/* The id that ends the name of a party or of a named author, with its slash. */
 static struct bytes id_of(struct bytes party)
 {
-    const uint8_t *slash = party.size == 0 ? NULL : memchr(party.data, '/', party.size);
+    for (size_t i = party.size; i > 0; i--)
+        if (party.data[i - 1] == '/') return bytes_of(party.data + i - 1, party.size - i + 1);
+    return party;
+}
 
-    return slash == NULL ? party : bytes_of(slash, party.size - (size_t)(slash - party.data));
+static bool is_among_authors(const struct evidence *evidence, struct bytes party,
+                             bool with_named)
+{
+    for (uint32_t i = 0; i < evidence->authors.count; i++) {
+        const char *author = evidence->authors.items[i];
+
+        if (!with_named && author_is_named(author)) continue;
+        if (bytes_equal(id_of(text_bytes(author)), id_of(party))) return true;
+    }
+    return false;
 }
 
 bool evidence_is_author(const struct evidence *evidence, struct bytes party)
 {
-    for (uint32_t i = 0; i < evidence->authors.count; i++)
-        if (bytes_equal(id_of(text_bytes(evidence->authors.items[i])), id_of(party)))
-            return true;
-    return false;
+    return is_among_authors(evidence, party, !evidence->ignores_named);
+}
+
+/* May authors undo a failure, a miss or a retraction by this principal? Not if it is only a
+ * named author, because an author could otherwise overrule any evaluator by naming them. */
+static bool authors_may_overrule(const struct evidence *evidence, struct bytes principal)
+{
+    return is_among_authors(evidence, principal, false);
 }
 
 static bool has_author(const struct evidence *evidence, const struct parties *parties)
@@ -359,11 +375,14 @@ enum tally_err evidence_misses(const struct evidence *evidence,
     return err;
 }
 
-static bool accepts_recorder(const struct evidence *evidence, const struct requirement *clause,
-                             const struct result *result)
+/* The miss of a named author counts as that of an independent evaluator. */
+static bool accepts_miss(const struct evidence *evidence, const struct requirement *clause,
+                         const struct result *miss)
 {
-    if (clause->by.count > 0 && !had_role(result, &clause->by)) return false;
-    return !clause->exclude_author || !has_author(evidence, &result->by);
+    if (clause->by.count > 0 && !had_role(miss, &clause->by)) return false;
+    for (uint32_t i = 0; clause->exclude_author && i < miss->by.count; i++)
+        if (authors_may_overrule(evidence, miss->by.items[i])) return false;
+    return true;
 }
 
 /* An author's pass replaces only a miss that an author or the same principal recorded. */
@@ -371,7 +390,7 @@ static bool may_replace_miss(const struct evidence *evidence, const struct resul
                              const struct result *miss)
 {
     if (!has_author(evidence, &pass->by)) return true;
-    if (evidence_is_author(evidence, miss->by.items[0])) return true;
+    if (authors_may_overrule(evidence, miss->by.items[0])) return true;
     return bytes_equal(pass->by.items[0], miss->by.items[0]);
 }
 
@@ -386,7 +405,7 @@ enum tally_err evidence_ends_miss(const struct evidence *evidence,
     struct measurement passed, missed;
 
     *ret_ends = pass->index > miss->index && result_same_suite(pass, miss);
-    if (!*ret_ends || !accepts_recorder(evidence, clause, miss)) return TALLY_OK;
+    if (!*ret_ends || !accepts_miss(evidence, clause, miss)) return TALLY_OK;
     enum tally_err err = measurement_get(entries, pass, pass_number, &passed);
 
     if (err == TALLY_OK) err = measurement_get(entries, miss, miss_number, &missed);
@@ -437,7 +456,7 @@ static enum tally_err lost_by_author(const struct evidence *evidence,
 
         if (result->index != lost->index) continue;
         *ret_by_author = result->retractor[0] == '\0' ||
-                         evidence_is_author(evidence, text_bytes(result->retractor));
+                         authors_may_overrule(evidence, text_bytes(result->retractor));
     }
     return err;
 }
@@ -462,7 +481,8 @@ static uint64_t first_disputed(const struct evidence *evidence,
         if (!repeats(result, lost) || result->index >= first) continue;
         if (result->verdict == POLICY_VERDICT_FAILED) continue;
         if (result->retractor[0] == '\0') continue;
-        if (!evidence_is_author(evidence, text_bytes(result->retractor))) first = result->index;
+        if (!authors_may_overrule(evidence, text_bytes(result->retractor)))
+            first = result->index;
     }
     return first;
 }
@@ -565,7 +585,7 @@ static enum tally_err pass_clears(const struct evidence *evidence,
     const struct pass *pass = found->pass;
     const bool by_author = evidence_is_author(evidence, text_bytes(pass->actor)) ||
                            has_author(evidence, &pass->result.by);
-    const bool authors_may = evidence_is_author(evidence, text_bytes(failure->actor)) ||
+    const bool authors_may = authors_may_overrule(evidence, text_bytes(failure->actor)) ||
                              strcmp(failure->actor, pass->actor) == 0;
     struct policy_result facts = {.test_digest = failure->test_digest,
                                   .metrics = pass->metrics,
@@ -615,7 +635,8 @@ static bool needs_an_author(const struct evidence *evidence, const struct findin
         const struct bytes recorder = text_bytes(clause->recorder);
 
         if (recorder.size > 0 && is_about_failure(clause, failure) &&
-            evidence_is_author(evidence, recorder))
+            evidence_is_author(evidence, recorder) &&
+            !bytes_equal(recorder, text_bytes(failure->actor)))
             return true;
     }
     return false;
@@ -647,7 +668,7 @@ static enum tally_err passes_clear(const struct evidence *evidence,
     }
     ret_remedy->passes = used;
     ret_remedy->impossible = !ret_remedy->found && needs_an_author(evidence, failure) &&
-                             !evidence_is_author(evidence, text_bytes(failure->actor));
+                             !authors_may_overrule(evidence, text_bytes(failure->actor));
     return err;
 }
 

@@ -246,14 +246,17 @@ static enum tally_err replaces(const struct evidence *evidence, uint32_t newer, 
     const struct requirements *kept = &evidence->terms->requirements;
     const struct result *a = &evidence->results.items[newer],
                         *b = &evidence->results.items[older];
+    struct evidence unnamed = *evidence;
 
     if (a->index <= b->index || !result_same_suite(a, b)) return TALLY_OK;
     enum tally_err err = is_own_pass(evidence, a, ret_replaces);
 
+    /* Naming its recorder must not make the older pass easier to replace. */
+    unnamed.ignores_named = true;
     for (uint32_t i = 0; i < kept->count && *ret_replaces && err == TALLY_OK; i++) {
         bool counted = false;
 
-        err = evidence_counts(evidence, &kept->items[i], older, &counted);
+        err = evidence_counts(&unnamed, &kept->items[i], older, &counted);
         if (err == TALLY_OK && counted)
             err = evidence_counts(evidence, &kept->items[i], newer, ret_replaces);
     }

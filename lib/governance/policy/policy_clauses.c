@@ -99,7 +99,8 @@ static uint64_t excluded(const struct policy_view *view, uint32_t exclude)
     uint64_t persons = 0;
 
     if ((exclude >> POLICY_EXCLUDE_REQUESTER & 1) != 0) persons |= view->requesters;
-    if ((exclude >> POLICY_EXCLUDE_AUTHOR & 1) != 0) persons |= view->authors;
+    if ((exclude >> POLICY_EXCLUDE_AUTHOR & 1) != 0)
+        persons |= view->authors | view->named_authors;
     if ((exclude >> POLICY_EXCLUDE_EVALUATOR & 1) != 0) persons |= view->evaluators;
     if ((exclude >> POLICY_EXCLUDE_DEPLOYER & 1) != 0) persons |= view->deployers;
     if ((exclude >> POLICY_EXCLUDE_OWNER & 1) != 0) persons |= view->owners;

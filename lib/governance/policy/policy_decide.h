@@ -167,6 +167,9 @@ struct policy_view {
      * under whose responsibility, the action was taken. Evaluators are all who recorded a
      * result, even a retracted one. */
     uint64_t requesters, authors, evaluators, deployers, owners;
+    /* From feature level 8 on. Their votes and passes are excluded like those of `authors`, but
+     * their misses and baselines count as if they were independent. */
+    uint64_t named_authors;
 
     enum policy_input base, data; /* the worst status of each kind; 0: none is named */
     uint32_t licences_count;

@@ -9,16 +9,31 @@ bool policy_result_newer(const struct policy_result *a, const struct policy_resu
     return a->time_ms > b->time_ms || (a->time_ms == b->time_ms && a->index > b->index);
 }
 
-bool policy_recorder_accepted(const struct policy_evidence_need *need,
-                              const struct policy_view *view,
-                              const struct policy_result *result)
+/* `result` has a known recorder. */
+static bool has_party(const struct policy_result *result, uint64_t persons)
+{
+    return (persons >> result->by & 1) != 0 || (persons & result->behind) != 0;
+}
+
+/* Does the clause accept the recorder of a miss or of a baseline? It ignores named authors,
+ * because naming an evaluator must neither hide a miss nor lower a baseline. */
+static bool is_independent_enough(const struct policy_evidence_need *need,
+                                  const struct policy_view *view,
+                                  const struct policy_result *result)
 {
     /* An unknown person has no role, and could be the author. */
     if (result->by == POLICY_NOBODY) return need->by_roles == 0 && !need->exclude_author;
     if (need->by_roles != 0 && (view->persons[result->by].roles & need->by_roles) == 0)
         return false;
-    if (!need->exclude_author) return true;
-    return (view->authors >> result->by & 1) == 0 && (view->authors & result->behind) == 0;
+    return !need->exclude_author || !has_party(result, view->authors);
+}
+
+bool policy_recorder_accepted(const struct policy_evidence_need *need,
+                              const struct policy_view *view,
+                              const struct policy_result *result)
+{
+    if (!is_independent_enough(need, view, result)) return false;
+    return !need->exclude_author || !has_party(result, view->named_authors);
 }
 
 bool policy_too_few(const struct policy_evidence_need *need, const struct policy_view *view,
@@ -51,7 +66,7 @@ static const struct policy_result *baseline_of(uint32_t in_use,
         if (too_few && other->metrics.samples != 0) continue; /* it states too few samples */
         if (*newest != NULL && !policy_result_newer(other, *newest)) continue;
         if (!is_same_test(other, result)) continue;
-        if (!policy_recorder_accepted(need, view, other)) continue;
+        if (!is_independent_enough(need, view, other)) continue;
         if (metrics_find(&other->metrics, name, group) != NULL) *newest = other;
     }
     return enough != NULL ? enough : unstated;
@@ -208,7 +223,7 @@ bool policy_miss_persists(const struct policy_evidence_need *need,
             ? thresholds_judge(&need->thresholds, &result->metrics, NULL, NULL)
             : policy_thresholds_judge(need, view, result, NULL);
 
-    return outcome == THRESHOLD_MISSED && policy_recorder_accepted(need, view, result);
+    return outcome == THRESHOLD_MISSED && is_independent_enough(need, view, result);
 }
 
 static bool is_author(const struct policy_view *view, uint8_t person)
@@ -224,5 +239,5 @@ bool policy_miss_replaced(const struct policy_view *view, const struct policy_re
     if (view->any_pass_replaces_miss || is_author(view, miss->by)) return true;
     if (pass->by == POLICY_NOBODY) return false; /* an unknown person could be the author */
     if (pass->by == miss->by) return true;
-    return !is_author(view, pass->by) && (view->authors & pass->behind) == 0;
+    return !has_party(pass, view->authors | view->named_authors);
 }

@@ -5,7 +5,7 @@
 
 #include "governance/policy/policy_decide.h"
 
-/* Do `by` and `exclude_author` of the clause accept the person who recorded the result? */
+/* Do `by` and `exclude_author` of the clause accept the person who recorded a pass? */
 bool policy_recorder_accepted(const struct policy_evidence_need *need,
                               const struct policy_view *view,
                               const struct policy_result *result);
@@ -55,7 +55,7 @@ enum threshold_outcome policy_thresholds_judge(const struct policy_evidence_need
 bool policy_miss_persists(const struct policy_evidence_need *need,
                           const struct policy_view *view, const struct policy_result *result);
 /* Is the pass newer and of the same tests? From feature level 5 on, an author's pass replaces
- * only a miss that an author or the same principal recorded. */
+ * only a miss that the same principal recorded, or an author who is not merely named. */
 bool policy_miss_replaced(const struct policy_view *view, const struct policy_result *miss,
                           const struct policy_result *pass);
 

@@ -153,6 +153,7 @@ enum rule {
     RULE_RETRACTION_IN_USE = 160,
     RULE_RETRACTION_ENDS_FINDING = 161,
     RULE_POLICY_FORGED = 165,
+    RULE_AUTHOR_UNKNOWN = 167,
 };
 enum {
     RULES_MAX = 176, /* an upper bound on the count and on the numbers of built-in rules */

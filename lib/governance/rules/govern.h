@@ -52,6 +52,7 @@ struct facts_view {
     bool result_reuses[RESULTS_MAX];              /* so it does not count for a recipe */
     bool result_passed[RESULTS_MAX];              /* it was stored as RESULT_PASS */
     struct principal person;                      /* the one that is being looked up */
+    struct names authors;                         /* named_authors_of_event() */
     struct input_licences licences;
     struct input_classes classes; /* zeros unless the policy sees them */
     struct reviewed reviewed;     /* of the promotion that the event is or leads to */

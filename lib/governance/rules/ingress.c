@@ -155,6 +155,7 @@ uint32_t ingress_event_level(const struct event *event)
     const struct event_type_info *info = event_type_info(event->type);
 
     if (event_checks_data(event)) return FEATURE_LEVEL(FEATURE_INPUT_EVIDENCE);
+    if (event->authors.count > 0) return FEATURE_LEVEL(FEATURE_NAMED_AUTHORS);
     if (event_retracts_registration(event))
         return FEATURE_LEVEL(FEATURE_REGISTRATION_RETRACTION);
     if (event_stated_class(event) != 0) return FEATURE_LEVEL(FEATURE_DATA_CLASSES);
@@ -206,6 +207,7 @@ static enum tally_err types_known(const struct entries *entries, const struct ba
         if (level > begins) begins = level;
         if (states_fairness(&batch->events[i])) what = "the cause 'fairness'";
         if (event_checks_data(&batch->events[i])) what = "a check of a data set";
+        if (batch->events[i].authors.count > 0) what = "the field 'authors'";
         if (ingress_enrols_typed_key(&batch->events[i]) && level > keys_begin)
             keys_begin = level;
     }

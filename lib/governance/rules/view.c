@@ -26,6 +26,7 @@
 #include "governance/eligibility/training_data.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_monitor.h"
+#include "governance/rules/artifacts/named_authors.h"
 #include "governance/rules/artifacts/usage.h"
 #include "governance/rules/legacy/assertions.h"
 #include "governance/rules/legacy/view_parts.h"
@@ -451,7 +452,8 @@ static bool is_lineage_author(const struct view_maker *maker, const char *id)
         !stages_about(maker->event->type))
         return false;
     for (uint32_t i = 0; i < authors->count; i++) /* principal/<id> or giver/<id> */
-        if (strcmp(text_last_segment(authors->items[i]), text_last_segment(id)) == 0)
+        if (!author_is_named(authors->items[i]) &&
+            strcmp(text_last_segment(authors->items[i]), text_last_segment(id)) == 0)
             return true;
     return false;
 }
@@ -495,6 +497,7 @@ enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *re
     if (person->kind < POLICY_ACTOR_HUMAN || person->kind > POLICY_ACTOR_ROBOT)
         person->kind = POLICY_ACTOR_ROBOT;
     if (is_lineage_author(maker, id)) to->view.authors |= UINT64_C(1) << position;
+    if (named_authors_have(&to->authors, id)) to->view.named_authors |= UINT64_C(1) << position;
     to->view.persons_count++;
     *ret_position = (uint8_t)position;
     return err;
@@ -896,6 +899,12 @@ static enum tally_err gather_fields(struct view_maker *maker)
         to->fields[i] = (struct policy_field){
             .name = values[i].name, .text = values[i].text, .number = values[i].number};
     }
+    if (err == TALLY_OK &&
+        named_authors_offered(maker->event->type, maker->facts->governance.level)) {
+        ASSERT(to->view.fields_count < POLICY_FIELDS_MAX); /* these types have fewer */
+        to->fields[to->view.fields_count++] = (struct policy_field){
+            .name = EVENT_VALUE_AUTHORS, .number = maker->event->authors.count};
+    }
     return err == TALLY_OK || err == TALLY_E_NO_MEMORY ? err : TALLY_E_CORRUPT;
 }
 
@@ -926,6 +935,8 @@ enum tally_err view_gather(const struct event *event, struct facts *facts,
     to->classes = (struct input_classes){.count = 0};
     err = gather_subject(&maker);
     if (err == TALLY_OK && !is_stop(event)) err = put_class(&maker);
+    if (err == TALLY_OK)
+        err = named_authors_of_event(event, facts, maker.version, &to->authors);
     if (err == TALLY_OK) err = gather_persons(&maker);
     if (err == TALLY_OK && is_reviewed(&maker)) {
         to->reviewed.tier = (uint8_t)to->view.tier;

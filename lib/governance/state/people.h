@@ -115,6 +115,14 @@ static inline bool party_is_giver(const char *party)
 {
     return strncmp(party, PARTY_GIVER, sizeof PARTY_GIVER - 1) == 0;
 }
+/* A named author is no party, and only loses permissions (rules/artifacts/named_authors.h). A
+ * registration lists it as NAMED_AUTHOR "<actor's id>/<id>" if that actor's event names it, and
+ * as NAMED_AUTHOR "<id>" if it is a party to the completion of the run. */
+#define NAMED_AUTHOR "named/"
+static inline bool author_is_named(const char *author)
+{
+    return strncmp(author, NAMED_AUTHOR, sizeof NAMED_AUTHOR - 1) == 0;
+}
 enum { PARTIES_MAX = LIMIT_EVENT_SIGNERS };
 struct parties {
     uint32_t count;

@@ -64,7 +64,7 @@ struct registration {
     /* Empty if it was recorded below feature level 5: */
     struct tally_hash behaviour; /* behaviour_key(); zeros: it lists no behaviour digest */
     bool shares_results;         /* its results are stored under `behaviour` */
-    struct names authors;        /* the parties of it and of its origins */
+    struct names authors;        /* the parties and named authors of it and its origins */
     struct names origins;        /* the run of a version, and the code that the run names */
     const char *hosted;          /* the identifier of a hosted model; otherwise NULL */
     /* From feature level 6 on: it is prompts and settings that run on its first input. */

@@ -374,6 +374,9 @@ struct tally_approvals_result {
     size_t classes_count;
     /* demand_facts[i][k] has the facts of approvals[i].demands[k]. */
     const struct tally_demand_facts *const *demand_facts;
+    /* From feature level 8 on, those of `authors` that are named authors. */
+    const struct tally_named_author *named_authors;
+    size_t named_authors_count;
 };
 
 /* What a remark of a dry run states. Read these fields, and never search the remark. */

@@ -25,6 +25,15 @@ struct tally_input_class {
     const char *stated_by;  /* The data set that states it; "" if none does. */
 };
 
+/* A principal that counts as an author of a version although it is no party to any registration
+ * or to the start of any run. A principal has one entry for each reason. */
+struct tally_named_author {
+    const char *principal; /* The subject of the author. */
+    /* The actor whose event names the author, who did not sign that statement. It is "" if the
+     * author is instead a party to the completion of a training run. */
+    const char *named_by;
+};
+
 /* A base, a data set or a source version that a version is built from, directly or through
  * others. If the query names a data set in place of a version, it is instead a subject whose
  * revocation, quarantine or withdrawal that data set inherits. */

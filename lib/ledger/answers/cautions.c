@@ -12,7 +12,7 @@ static enum tally_err add(struct cautions *cautions, const char *type, const cha
     return TALLY_OK;
 }
 
-/* Completing a run does not make a person an author of its version. */
+/* Completing a run below feature level 8 did not make a person an author of its version. */
 static enum tally_err find_trainer(const struct entries *entries, const struct facts *facts,
                                    struct cautions *cautions)
 {
@@ -26,7 +26,7 @@ static enum tally_err find_trainer(const struct entries *entries, const struct f
         const struct policy_approval *vote = &view->approvals[i];
         const char *voter = view->persons[vote->person].id;
 
-        if (vote->stale || (view->authors >> vote->person & 1) != 0 ||
+        if (vote->stale || ((view->authors | view->named_authors) >> vote->person & 1) != 0 ||
             (vote->meaning != POLICY_MEANING_APPROVE &&
              vote->meaning != POLICY_MEANING_REVIEW) ||
             !text_same(voter, run.completed.actor))

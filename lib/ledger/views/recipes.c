@@ -222,6 +222,7 @@ static enum tally_err try_subject(const struct trial *trial, struct view_maker *
                                  .environment_kind = environment_kind_word(environment_kind),
                                  .persons = maker->to->persons,
                                  .now_ms = maker->facts->govern->time_ms};
+    maker->to->authors = (struct names){.count = 0};
     enum tally_err err = view_person(maker, transition->actor, &view->actor);
 
     if (err == TALLY_OK && view->actor == POLICY_NOBODY)

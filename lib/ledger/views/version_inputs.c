@@ -1,5 +1,6 @@
 #include "ledger/views/version_inputs.h"
 
+#include "base/text/text.h"
 #include <stdlib.h>
 
 #include "crypto/hash.h"
@@ -254,21 +255,48 @@ static enum tally_err put_inherited(struct arena *arena, const struct concerns *
     return TALLY_OK;
 }
 
+static const char *principal_of(struct inquiry *inquiry, const char *author)
+{
+    return inquiry_text(inquiry, "principal/%s", text_last_segment(author));
+}
+
+/* The actor in NAMED_AUTHOR "<actor's id>/<id>", or "" if the name has none. */
+static const char *namer_of(struct inquiry *inquiry, const char *author)
+{
+    const char *actor = author + strlen(NAMED_AUTHOR);
+    const int size = (int)strcspn(actor, "/");
+
+    return actor[size] == '\0' ? "" : inquiry_text(inquiry, "principal/%.*s", size, actor);
+}
+
+/* Somebody who is also a party is not listed as a named author. */
 static enum tally_err put_authors(struct inquiry *inquiry, const struct provenance *provenance,
                                   struct tally_approvals_result *result)
 {
-    struct names parties, authors = {.count = 0};
-    enum tally_err err = ancestry_authors(inquiry, provenance, &parties);
+    struct arena *arena = inquiry->entries->arena;
+    struct names all, authors = {.count = 0};
+    struct tally_named_author *named = NULL;
+    uint32_t named_count = 0;
+    enum tally_err err = ancestry_authors(inquiry, provenance, &all);
 
-    for (uint32_t i = 0; err == TALLY_OK && i < parties.count && i < LISTED_MAX; i++) {
-        const char *party = parties.items[i];
+    for (uint32_t i = 0; err == TALLY_OK && i < all.count && i < LISTED_MAX; i++)
+        if (!author_is_named(all.items[i]))
+            err = names_add(arena, &authors, principal_of(inquiry, all.items[i]));
+    const uint32_t parties_count = authors.count;
 
-        if (party_is_giver(party))
-            party = inquiry_text(inquiry, "principal/%s", party + strlen(PARTY_GIVER));
-        err = names_add(inquiry->entries->arena, &authors, party);
+    for (uint32_t i = 0; err == TALLY_OK && i < all.count && i < LISTED_MAX; i++) {
+        if (!author_is_named(all.items[i])) continue;
+        const struct tally_named_author author = {principal_of(inquiry, all.items[i]),
+                                                  namer_of(inquiry, all.items[i])};
+
+        if (text_among(author.principal, authors.items, parties_count)) continue;
+        err = names_add(arena, &authors, author.principal);
+        if (err == TALLY_OK) err = ARENA_APPEND(arena, named, named_count, author);
     }
     result->authors = authors.items;
     result->authors_count = authors.count;
+    result->named_authors = named;
+    result->named_authors_count = named_count;
     return inquiry->out_of_memory ? TALLY_E_NO_MEMORY : err;
 }
 

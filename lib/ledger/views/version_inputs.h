@@ -35,7 +35,7 @@ TALLY_NODISCARD enum tally_err input_reach_read(const struct entries *entries,
 const struct provenance_item *input_reach_find(const struct input_reach *reach,
                                                const struct provenance *provenance);
 
-/* Set the `inputs`, `authors`, `licences` and `training` of a response. For a data set, the
+/* Set the `inputs`, all authors, `licences` and `training` of a response. For a data set, the
  * inputs are the subjects whose findings it inherits. */
 TALLY_NODISCARD enum tally_err version_inputs_put(const struct entries *entries,
                                                   const char *version, uint64_t time_ms,

@@ -102,6 +102,18 @@ def test_a_version_names_its_sources(ledger, adapter, tmp_path, sources):
     assert refs["REL_MERGES"] == adapter.receipt.record["event"]["event_hash"]
 
 
+@pytest.mark.usefixtures("adapter")  # for its base
+def test_a_version_names_further_authors(ledger, tmp_path):
+    (tmp_path / "weights.bin").write_text("authored")
+    ledger.record(model("authored"))
+    version = {"model": "authored", "version": "1", "base": "base/tiny-llama"}
+    with pytest.raises(tally_ledger.InvalidError):
+        ledger.register(tmp_path, authors="", **version)
+    receipt = ledger.register(tmp_path, authors=["approver", "admin"], **version)
+    payload = receipt.record["event"]["event"]["version_registered"]
+    assert payload["authors"] == ["principal/admin", "principal/approver"]
+
+
 def test_a_person_signs_for_what_another_one_does(cluster):
     keys = [cluster.key("author"), (cluster.key("approver"), "responsibility")]
     with tally_ledger.connect(key=keys) as ledger:

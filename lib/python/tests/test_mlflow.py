@@ -647,6 +647,21 @@ def test_a_copy_has_a_record_of_its_own(server, source):
         server.client.set_model_version_tag("copy", "1", "tally.record", "1")
 
 
+def test_a_tag_names_authors(server, source):
+    client, name = server.client, "authored"
+    client.create_registered_model(name, {"tally.base": "tiny-llama"})
+    client.create_model_version(name, source.uri, source.run, {"tally.authors": "approver, admin"})
+    client.copy_model_version(f"models:/{name}/1", name)
+    named = [event["version_registered"]["authors"] for event in recorded(f"model/{name}")[1:]]
+    assert named == [["principal/admin", "principal/approver"]] * 2
+    with pytest.raises(MlflowException, match="because the ledger records"):
+        client.set_model_version_tag(name, "1", "tally.authors", "admin")
+    client.create_model_version(name, source.uri, source.run, {"tally.authors": "unregistered"})
+    assert client.get_model_version(name, "3").status == "FAILED_REGISTRATION"
+    client.set_model_version_tag(name, "3", "tally.authors", "admin")
+    assert client.get_model_version(name, "3").status == "READY"
+
+
 def test_no_tag_contradicts_the_ledger(server, source, logged, cluster):
     client, name = server.client, "tagged"
     add_model(server, source, name)

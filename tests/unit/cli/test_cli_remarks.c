@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "auditor/log/cluster.h"
+#include "formats/event/feature.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
@@ -652,7 +653,7 @@ START_TEST(a_voter_has_completed_the_run)
 {
     static const char remark[] = "principal/val completed model/m/run/r";
 
-    team_open(LEVEL_NEWEST);
+    team_open(FEATURE_LEVEL(FEATURE_NAMED_AUTHORS) - 1);
     team_adapter("a", 1, "");
     team_do(ADMINS, "role grant --principal=val --role=author");
     team_do(

@@ -10,7 +10,7 @@ import { personLink, subjectLink, subjectName } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { allowedRecords } from './review-data.js';
 import { badge, capitalised, card, fields, h } from '../ui/ui.js';
-import { artifactOf } from './version-facts.js';
+import { artifactOf, namedAuthors } from './version-facts.js';
 import { counted, hash, moment, word } from '../ui/words.js';
 
 /** @typedef {import('./evaluations.js').Row} Row */
@@ -191,6 +191,7 @@ export function inputsCard({ from: earlier, to, checked }, facts, end = Infinity
       h.p({ class: 'note' }, 'There may be more inputs: the server did not list those of the same weights.'),
     configuration(to, from, runsOn),
     trainingView(told?.training, Boolean(from)),
+    facts?.named_authors && [h.h3('Further authors'), namedAuthors(facts.named_authors)],
     h.footer(
       { class: 'note' },
       ['Artifact ', hash(root), files && ` with ${counted(files, 'file')}`, ', registered by ', personLink(to.actor)],

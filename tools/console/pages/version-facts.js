@@ -94,6 +94,20 @@ function licenceFact(licences) {
   return { label: 'Licences', view: names.length > 0 && names.map(line) };
 }
 
+/**
+ * One line for each author who only counts because an event names that person, or who completed a run.
+ * @param {{principal: string, named_by?: string}[]} [authors]
+ */
+export const namedAuthors = (authors = []) =>
+  authors.map(({ principal, named_by: actor }) =>
+    h.div(
+      personLink(principal),
+      actor
+        ? [', as ', personLink(actor), ' states (not signed by this author)']
+        : ', for a part in completing a training run',
+    ),
+  );
+
 /** The artifact that a registration names. @param {Row} registered */
 export const artifactOf = (registered) =>
   registered.event.artifacts.find((/** @type {any} */ { role }) => role === 'adapter');
@@ -103,6 +117,7 @@ export function factsOf({ facts, registered }) {
   const { kind, config = {}, merge, pickle, hosted, base_model: base } = registered.payload;
   const { size = 0, file_count: count = 0 } = artifactOf(registered);
   return [
+    { label: 'Further authors', view: facts.named_authors && namedAuthors(facts.named_authors) },
     textFact('Hosted model', hosted && `${hosted}. Its identity rests on the provider's word.`),
     inputFact('Base model', [{ subject: base, state: facts.base.state }]),
     inputFact('Training data', facts.data),

@@ -35,6 +35,12 @@ SCHEMA(licence, "FactLicence", "The licence of an input.",
        TEXT("input", "The subject of the input."),
        TEXT("licence", "The licence, if one is recorded.", MAYBE),
        TEXT("stated_by", "The subject whose record states it.", MAYBE));
+SCHEMA(named_author, "FactNamedAuthor", "An author who did not register or start anything.",
+       TEXT("principal", "The author."),
+       TEXT("named_by",
+            "Whose event names the author, who did not sign it. Absent if the author is "
+            "instead a party to the completion of a run.",
+            MAYBE));
 SCHEMA(input_class, "FactClass", "The data class of an input.",
        TEXT("input", "The subject of the data set."),
        TEXT("data_class", "This is public, internal, confidential, personal or unknown."),
@@ -120,6 +126,7 @@ SHARED_SCHEMA(facts_schema, "Facts", "The unverified facts about a version, for 
               FLAG("pickle", "The artifact contains a pickle.", MAYBE),
               PART("config", &adapter_config_schema, "Its configuration.", MAYBE),
               TEXT("authors", "The principals who count as its authors.", .list = true),
+              LIST("named_authors", &named_author, "Those of them who are only named.", MAYBE),
               PART("base", &input, "The base model that it names.", MAYBE),
               LIST("data", &input, "Its data sets, including inherited ones."),
               LIST("sources", &input, "The versions that it is made from, and their bases."),

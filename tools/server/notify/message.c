@@ -49,6 +49,15 @@ static void add_person(json_t *people, const struct event *event, struct bytes p
     json_decref(name);
 }
 
+/* `author` is a party or a named author (governance/state/people.h). */
+static void add_author(json_t *people, const struct event *event, const char *author)
+{
+    char principal[LIMIT_SUBJECT_SIZE + 1];
+
+    (void)snprintf(principal, sizeof principal, "principal/%s", text_last_segment(author));
+    add_person(people, event, text_bytes(author_is_named(author) ? principal : author));
+}
+
 static enum tally_err add_asker(struct notify_log *log, const struct event *event,
                                 const struct tally_hash *question, json_t *people)
 {
@@ -87,7 +96,7 @@ static enum tally_err describe_comment(struct notify_log *log, const struct even
         for (uint32_t i = 0; i < request.by.count && err == TALLY_OK; i++)
             add_person(people, event, request.by.items[i]);
         for (uint32_t i = 0; err == TALLY_OK && i < version.authors.count; i++)
-            add_person(people, event, text_bytes(version.authors.items[i]));
+            add_author(people, event, version.authors.items[i]);
     }
     if (err != TALLY_OK) return err;
     (void)snprintf(ret_environment, LIMIT_NAME_SIZE + 1, "%.*s", (int)request.environment.size,

@@ -296,7 +296,11 @@ void page_field(struct page *page, enum event_type type, const char *name, const
         page_put(page, "the ledger did not keep the rest of this denied event");
         return;
     }
-    put_label(page->to, name);
+    /* Only events of feature level 8 have this field, so no released page changes. */
+    if (strcmp(name, "authors") == 0)
+        page_put(page, "further authors (the actor's statement, not their signatures): ");
+    else
+        put_label(page->to, name);
     put_value(page, message, row, value);
 }
 

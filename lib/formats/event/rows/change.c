@@ -269,6 +269,14 @@ EVENT_TYPE(change_requested, "change.requested", "a change to a model was reques
            .head = HEAD_MOVES, .effect = EFFECT_REGISTERS, .policy = 31,
            .facts = FACT_ENVIRONMENT | FACT_TIER | FACT_KIND);
 
+#define AUTHORS                                                                                \
+    FIELD_SUBJECT(                                                                             \
+        "authors", SUBJECT_PRINCIPAL, NULL,                                                    \
+        "up to 8 registered principals who count as further authors without signing, "         \
+        "such as the person who started the job; needs feature level 8",                       \
+        MAYBE, SORTED, INTO_ITEMS(authors))
+enum { AUTHORS_MAX = 8 };
+
 static const struct event_field run_started[] = {
     FIELD_ENUM("method", "the training method"),
     FIELD_HASH("hyper_parameters_digest",
@@ -280,12 +288,18 @@ static const struct event_field run_started[] = {
         MAYBE),
     FIELD_SEGMENT("accelerator", "h100-80gb", "the type of accelerator", MAYBE),
     FIELD_NUMBER("accelerators_count", 0, 0, "8", "the number of accelerators"),
+    AUTHORS,
 };
+static const char *check_started(const Tally__Event *event)
+{
+    if (event->run_started->n_authors <= AUTHORS_MAX) return NULL;
+    return "run_started.authors must have at most 8 principals";
+}
 EVENT_TYPE(
     run_started, "run.started",
     "a training run started, with the base and the data that it references",
     .subject = SUBJECT_RUN, .roles = AUTHOR, .need = NEED_NEW, .head = HEAD_MOVES,
-    .effect = EFFECT_REGISTERS, .policy = 32, .facts = FACT_TIER,
+    .effect = EFFECT_REGISTERS, .policy = 32, .facts = FACT_TIER, .check = check_started,
     .refs = {
         REF(REL_BASE, REF_REQUIRED, "the base model or version that the run starts from",
             EVENT_BASE_MODEL_REGISTERED, EVENT_VERSION_REGISTERED),
@@ -376,11 +390,14 @@ static const struct event_field version_registered[] = {
                MAYBE),
     FIELD_PART("merge", &part_merge, "the merge recipe; only for VERSION_KIND_MERGE", MAYBE),
     HOSTED,
+    AUTHORS,
 };
 static const char *check_version(const Tally__Event *event)
 {
     const Tally__VersionRegistered *version = event->version_registered;
 
+    if (version->n_authors > AUTHORS_MAX)
+        return "version_registered.authors must have at most 8 principals";
     if (version->merge == NULL || version->kind == TALLY__VERSION_KIND__VERSION_KIND_MERGE) {
         return check_hosted(event, version->hosted, version->files_root);
     }

@@ -16,6 +16,7 @@
 #include "governance/rules/artifacts/applications.h"
 #include "governance/rules/artifacts/data_sets.h"
 #include "governance/rules/artifacts/findings.h"
+#include "governance/rules/artifacts/named_authors.h"
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/artifacts/usage.h"
 #include "governance/rules/govern.h"
@@ -91,6 +92,7 @@ static enum tally_err gather_origins(const struct event *event, struct facts *fa
     if (err != TALLY_OK || event->type == EVENT_BASE_MODEL_REGISTERED) return err;
     err = names_add_copies(facts->entries->arena, &to->authors, facts->parties.items,
                            facts->parties.count);
+    if (err == TALLY_OK) err = named_authors_gather(event, facts);
     if (err != TALLY_OK) return err;
     if (event->type == EVENT_RUN_STARTED) return add_code(facts->entries, event, to);
     return subject_run(event, run) ? add_origin(facts->entries, run, to) : TALLY_OK;
@@ -307,6 +309,7 @@ void artifacts_decide(const struct decide_assertion *assertion, const struct eve
     deny_if(failures, starts && assertion->discouraged, RULE_BASE_DEPRECATED);
     deny_if(failures, assertion->full, RULE_LINEAGE_LIMIT);
     deny_if(failures, assertion->data_unknown, RULE_DATASET_UNKNOWN);
+    deny_if(failures, assertion->author_unknown, RULE_AUTHOR_UNKNOWN);
     deny_if(failures, assertion->merged_other, RULE_MERGED_OTHER);
     deny_if(failures, assertion->named_absent, RULE_NAMED_ABSENT);
     deny_if(failures, artifacts_revokes(event) && assertion->persons < PERSONS_TO_REVOKE,
@@ -332,6 +335,8 @@ enum tally_err artifacts_change(const struct event *event, struct facts *facts)
 
     if (err == TALLY_OK) err = registrations_change(event, facts);
     if (err == TALLY_OK && event->type == EVENT_CODE_REGISTERED) err = put_code(event, facts);
+    if (err == TALLY_OK && event->type == EVENT_RUN_COMPLETED)
+        err = named_authors_complete(event, facts);
     if (err == TALLY_OK) err = applications_change(event, facts);
     if (err == TALLY_OK) err = findings_change(event, facts);
     if (err == TALLY_OK) err = data_sets_follow_findings(event, facts);

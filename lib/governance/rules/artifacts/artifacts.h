@@ -23,6 +23,8 @@ struct decide_assertion {
     bool data_unknown; /* a new data set names another one that is not registered */
     bool named_absent; /* the incident or successor that it names is not registered */
     uint32_t persons;  /* revocations: the number of distinct people who signed */
+    /* From feature level 8 on, it names an author who is not a registered principal. */
+    bool author_unknown;
     /* From feature level 3 on, for events that begin a new use: */
     bool withdrawn; /* an input is withdrawn or in quarantine */
     bool failed;    /* a test of the weights failed, and no newer one passed */

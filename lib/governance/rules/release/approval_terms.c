@@ -569,7 +569,7 @@ static enum tally_err make_premises(const struct event *event, const struct fact
                           .states = view->states,
                           .incidents = view->incidents,
                           .requesters = view->requesters,
-                          .authors = view->authors,
+                          .authors = view->authors | view->named_authors,
                           .evaluators = view->evaluators,
                           .deployers = view->deployers,
                           .owners = view->owners,

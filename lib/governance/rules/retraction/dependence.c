@@ -181,11 +181,15 @@ static enum tally_err add_ancestors(const struct facts *facts, const struct prov
     view->ancestors = all.items;
     view->ancestors_count = all.count;
     if (err == TALLY_OK) err = ancestry_authors(&inquiry, claimed, &authors);
-    for (uint32_t i = 0; i < authors.count; i++) /* principal/<id> or giver/<id> */
+    for (uint32_t i = 0; i < authors.count; i++) {
+        uint64_t *set =
+            author_is_named(authors.items[i]) ? &view->named_authors : &view->authors;
+
         for (uint32_t k = 0; k < view->persons_count; k++)
             if (strcmp(text_last_segment(authors.items[i]),
                        text_last_segment(view->persons[k].id)) == 0)
-                view->authors |= UINT64_C(1) << k;
+                *set |= UINT64_C(1) << k;
+    }
     return err;
 }
 

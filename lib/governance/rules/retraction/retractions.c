@@ -5,6 +5,7 @@
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
 #include "governance/eligibility/ancestry.h"
+#include "governance/rules/artifacts/named_authors.h"
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/govern.h"
@@ -156,6 +157,8 @@ static enum tally_err find_authors(const struct facts *facts, const char *path,
                                                  NULL, &provenance);
 
     if (err == TALLY_OK) err = ancestry_authors(&inquiry, &provenance, ret_authors);
+    /* Otherwise a false registration could name everybody who may retract it. */
+    if (err == TALLY_OK) named_authors_remove(ret_authors);
     if (err == TALLY_OK) err = registrations_add_authors(entries, path, ret_authors);
     if (err == TALLY_OK) err = stated_facts_get(entries, path, &stated);
     if (err == TALLY_OK) err = names_add_all(entries->arena, ret_authors, &stated.parties);

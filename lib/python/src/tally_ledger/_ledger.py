@@ -438,6 +438,7 @@ class Ledger:
         converts: str | None = None,
         prompts_for: str | None = None,
         run: str | None = None,
+        authors: Sequence[str] = (),
         source: str | None = None,
         root: str | None = None,
         weights: Mapping[str, Sequence[str]] | None = None,
@@ -472,6 +473,8 @@ class Ledger:
                 with the prompts and settings in `folder`. `check()` takes those weights as `base`.
             run: The training run that produced the artifact. If the run was repeated, the version
                 names the attempt whose output is `folder`.
+            authors: Up to 8 registered principals who count as further authors without signing,
+                such as the person who started the job. It needs feature level 8.
             source: Where the files came from. By default, a location is recorded with its commit or
                 digest and without credentials, and a path is not recorded.
             root: The manifest root, instead of `folder`. The version is recorded as uninspected,
@@ -503,6 +506,7 @@ class Ledger:
                 converts=converts,
                 prompts_for=prompts_for,
                 run=run,
+                authors=authors if authors == "" else authors or None,  # "" is refused
                 **more,
             )
 

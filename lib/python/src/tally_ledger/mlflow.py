@@ -25,10 +25,10 @@ from ._mlflow.events import named_base
 from ._mlflow.gate import PROMPT_SOURCES, BannedError, Refused, Unavailable
 from ._mlflow.names import environments, segment, stages
 from ._mlflow.outbox import Outbox, is_recorded, log
-from ._mlflow.recorded_tags import demand_base, demand_tier
+from ._mlflow.recorded_tags import demand_authors, demand_base, demand_tier
 from ._mlflow.resolver import Resolver
 from ._mlflow.tables import CHANGES, MODELS
-from ._mlflow.tags import BASE_TAG, ERROR_TAG, RECORD_TAG, TIER_TAG
+from ._mlflow.tags import AUTHORS_TAG, BASE_TAG, ERROR_TAG, RECORD_TAG, TIER_TAG
 from .errors import TallyError
 
 if TYPE_CHECKING:
@@ -41,6 +41,7 @@ __all__ = ["CHANGES", "MODELS", "Refused", "Store", "environments", "segment"]
 TIMEOUT_S = 10  # of one call to the ledger
 PATIENCE_S = 20  # how long a request waits for a version to be hashed and recorded
 OWN_TAGS = (RECORD_TAG, ERROR_TAG)
+USER_TAGS = (AUTHORS_TAG, BASE_TAG, TIER_TAG)
 
 
 class Store(Outbox):
@@ -83,10 +84,11 @@ class Store(Outbox):
         return super().copy_model_version(src_mv, dst_name)
 
     def set_model_version_tag(self, name: str, version: Any, tag: Any) -> None:
-        """Set a tag. Setting `tally.base` also registers a version that is not yet recorded."""
+        """Set a tag. `tally.base` and `tally.authors` also register an unrecorded version."""
         self._guard_tag(name, version, tag.key, tag.value)
         super().set_model_version_tag(name, version, tag)
-        if tag.key == BASE_TAG and self._version(name, version).source not in PROMPT_SOURCES:
+        registers = tag.key in (BASE_TAG, AUTHORS_TAG)
+        if registers and self._version(name, version).source not in PROMPT_SOURCES:
             self._begin_again(name, int(version), caller())
             self._register(name, int(version))
 
@@ -162,7 +164,7 @@ class Store(Outbox):
         """Keep a model's or a version's tags from contradicting the ledger. None deletes a tag."""
         if version is not None:
             _refuse_own_tag(key)
-        if key not in (BASE_TAG, TIER_TAG) or not (model := self._subject(name)):
+        if key not in USER_TAGS or not (model := self._subject(name)):
             return
         owner = self._model(name) if version is None else self._version(name, version)
         if owner.tags.get(key) == value:
@@ -173,9 +175,11 @@ class Store(Outbox):
                     if version is None or is_recorded(owner):
                         demand_tier(ledger, model, value)
                 elif version is None:
-                    self._keep_bases(ledger, name, model)
+                    if key == BASE_TAG:
+                        self._keep_bases(ledger, name, model)
                 elif is_recorded(owner):
-                    demand_base(ledger, model, version, value)
+                    demand = demand_base if key == BASE_TAG else demand_authors
+                    demand(ledger, model, version, value)
                 elif any(change.event for change in self._registrations(name, int(version))):
                     raise Unavailable(f"cannot change the tag {key} during the registration")
         except TallyError as error:
@@ -202,7 +206,7 @@ class Store(Outbox):
         """Return the tags that a copy needs from its original, which may be the model's tags."""
         original = self._original(source)
         tags = self._model(original.name).tags | original.tags if original else {}
-        return {key: tags[key] for key in (BASE_TAG, TIER_TAG) if key in tags}
+        return {key: tags[key] for key in USER_TAGS if key in tags}
 
     def _register(self, name: str, version: int) -> None:
         """Register a version, waiting up to PATIENCE_S. Its status then shows the outcome."""

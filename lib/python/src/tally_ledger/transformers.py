@@ -64,7 +64,7 @@ class Run(TrainerCallback):  # type: ignore[misc]
         base: The registered base model.
         method: The training method, such as "lora".
         check_base: If False, record `base` without comparing it with the loaded model.
-        more: Further options of `tally run start`, such as `code`, `image` and `accelerator`.
+        more: Further options of `tally run start`, such as `code`, `image` and `authors`.
 
     Attributes:
         name: The name of the current attempt, as "MODEL/RUN". It is set when training begins.

@@ -54,6 +54,9 @@ static const struct cli_option options[] = {
     OPTION_TEXT("run", "RUN",
                 "training run that produced the version; it must belong to the model and be "
                 "completed"),
+    OPTION_TEXT("authors", "PRINCIPAL[,...]",
+                "up to 8 registered principals who count as further authors without signing, "
+                "such as the person who started the job; needs feature level 8"),
     OPTION_TEXT(
         "kind", "KIND",
         "adapter, full, merge, quantised or distilled (default: detected from the files)"),

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from .._present import subject
 from ..errors import DeniedError, InvalidError, NotFoundError, StaleError
-from .tags import BASE_TAG, TAKEN, TIER_TAG
+from .tags import AUTHORS_TAG, BASE_TAG, TAKEN, TIER_TAG
 
 if TYPE_CHECKING:
     from .._ledger import Ledger
@@ -78,11 +78,18 @@ def named_base(ledger: Ledger, model: str, number: object, tags: dict[str, str])
     return base_of(found[1]) if found else None
 
 
+def named_authors(value: str | None) -> set[str]:
+    """Return the subjects of the principals in a value of the tag tally.authors."""
+    names = (name.strip() for name in (value or "").split(","))
+    return {subject("principal", name) for name in names if name}
+
+
 def draft_version(
     ledger: Ledger, folder: str, model: str, version: Any, tags: dict[str, str]
 ) -> dict[str, Any]:
     """Build a version's event, and record its model and the placeholder base if necessary."""
     options = version_options(folder, named_base(ledger, model, version.version, tags))
+    options["authors"] = sorted(named_authors(tags.get(AUTHORS_TAG))) or None
     about = {"name": version.name, "risk_tier": tags.get(TIER_TAG, DEFAULT_TIER)}
     creation = ledger.draft("model create", model=model, owner=ledger.signers[-1], **about)
     if options["base"] == NO_BASE:
@@ -93,6 +100,8 @@ def draft_version(
         )
     except (InvalidError, NotFoundError) as error:
         how = "in MLflow, the version's or the model's tag tally.base names the base model"
+        if options["authors"]:
+            how += f", and {AUTHORS_TAG} names registered principals"
         raise InvalidError(error.why, how) from error
     _create(ledger, creation)  # only now, so that an invalid version leaves no model behind
     return behalf(ledger, event)
@@ -106,6 +115,11 @@ def root_of(event: dict[str, Any]) -> str:
 def base_of(event: dict[str, Any]) -> str:
     """Return the base that a registration names."""
     return str(event["version_registered"]["base_model"])
+
+
+def authors_of(event: dict[str, Any]) -> set[str]:
+    """Return the authors that a registration names."""
+    return set(event["version_registered"].get("authors", ()))
 
 
 def registered(ledger: Ledger, version: str) -> tuple[int, dict[str, Any]] | None:
@@ -128,9 +142,12 @@ def recorded_as(ledger: Ledger, event: dict[str, Any], next_number: int) -> int:
     if not (found := registered(ledger, version)):
         raise StaleError(f"the node that responded does not have {version} yet")
     index, earlier = found
-    if root_of(earlier) == root_of(event) and base_of(earlier) == base_of(event):
+    is_same = root_of(earlier) == root_of(event) and base_of(earlier) == base_of(event)
+    if is_same and authors_of(event) <= authors_of(earlier):
         return index
-    if root_of(earlier) == root_of(event):
+    if is_same:
+        other, how = "other authors", "create a new version that names these authors"
+    elif root_of(earlier) == root_of(event):
         other, how = "another base", f"set the version's tag {BASE_TAG} to {base_of(earlier)}"
     elif registered(ledger, f"{version.rpartition('/')[0]}/{next_number}"):
         other = "other files"

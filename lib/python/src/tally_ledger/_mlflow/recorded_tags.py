@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from .._present import subject
 from ..errors import InvalidError
-from .events import named_base
-from .tags import BASE_TAG, TIER_TAG
+from .events import authors_of, named_authors, named_base, registered
+from .tags import AUTHORS_TAG, BASE_TAG, TIER_TAG
 
 if TYPE_CHECKING:
     from .._ledger import Ledger
@@ -21,6 +21,18 @@ def demand_base(ledger: Ledger, model: str, number: object, value: str | None) -
             f"cannot change the tag {BASE_TAG} of {model}/{number}, because the ledger records "
             f"{base or 'its base'} for that version",
             "create a new version with the right base, and delete this one",
+        )
+
+
+def demand_authors(ledger: Ledger, model: str, number: object, value: str | None) -> None:
+    """Raise `InvalidError` unless the value lists the authors that a recorded version names."""
+    found = registered(ledger, f"model/{model}/version/{number}")
+    recorded = authors_of(found[1]) if found else set()
+    if named_authors(value) != recorded:
+        raise InvalidError(
+            f"cannot change the tag {AUTHORS_TAG} of {model}/{number}, because the ledger records "
+            f"{', '.join(sorted(recorded)) or 'no further authors'} for that version",
+            "create a new version with the right authors, and delete this one",
         )
 
 

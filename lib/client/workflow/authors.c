@@ -1,0 +1,36 @@
+#include "client/workflow/authors.h"
+
+#include <jansson.h>
+
+#include "base/text/text.h"
+#include "client/workflow/defaults/defaults.h"
+#include "formats/event/feature.h"
+
+/* A job often names one person twice, for example as the committer and as its initiator. */
+static void remove_repeated(json_t *sorted)
+{
+    for (size_t i = json_array_size(sorted); i > 1; i--)
+        if (json_equal(json_array_get(sorted, i - 1), json_array_get(sorted, i - 2)) != 0)
+            (void)json_array_remove(sorted, i - 1);
+}
+
+enum tally_err authors_take(struct workflow_run *run)
+{
+    const char *text = context_text(run->context, "authors");
+    const struct event_field *field = run->fields->fields;
+    json_t *list = NULL;
+
+    if (text == NULL) return TALLY_OK;
+    /* A job's unset variable must not silently leave its initiator free to vote. */
+    if (text[0] == '\0')
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--authors is empty; name a principal, or omit the option");
+    while (!text_same(field->name, "authors")) field++;
+    enum tally_err err = workflow_value(run, field, "authors", text, &list);
+
+    if (err != TALLY_OK) return err;
+    remove_repeated(list);
+    err = workflow_set(run, "authors", list);
+    if (err != TALLY_OK) return err;
+    return find_require_level(run, FEATURE_LEVEL(FEATURE_NAMED_AUTHORS), "--authors");
+}

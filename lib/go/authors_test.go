@@ -1,0 +1,42 @@
+package tally
+
+import (
+	"slices"
+	"testing"
+
+	"tally.example/tally.git/lib/go/tallypb"
+)
+
+func TestNamedAuthors(t *testing.T) {
+	r := Registration{Authors: []string{"carol", "principal/bob", "bob"}}
+	if got := need(r.namedAuthors(levelAuthors)); !slices.Equal(got, []string{"principal/bob", "principal/carol"}) {
+		t.Errorf("the authors are %v", got)
+	}
+	_, err := r.namedAuthors(levelAuthors - 1)
+	wantError(t, err, ErrLevel)
+	_, err = Registration{Authors: []string{""}}.namedAuthors(levelAuthors)
+	wantError(t, err, ErrInvalid)
+	_, err = Registration{}.namedAuthors(levelAuthors - 1)
+	wantError(t, err, nil)
+}
+
+func TestOnceDropsNoAuthor(t *testing.T) {
+	version := func(authors ...string) *tallypb.Event {
+		return &tallypb.Event{Payload: &tallypb.Event_VersionRegistered{VersionRegistered: &tallypb.VersionRegistered{Authors: authors}}}
+	}
+	run := func(authors ...string) *tallypb.Event {
+		return &tallypb.Event{Payload: &tallypb.Event_RunStarted{RunStarted: &tallypb.RunStarted{Authors: authors}}}
+	}
+	for _, event := range []func(...string) *tallypb.Event{version, run} {
+		recorded := event("principal/bob", "principal/carol")
+		for wanted, want := range map[*tallypb.Event]string{
+			event():                                 "",
+			event("principal/bob"):                  "",
+			event("principal/bob", "principal/dan"): "another value of 'authors'",
+		} {
+			if got := difference(recorded, withDerived(wanted, recorded)); got != want {
+				t.Errorf("%v: the difference is %q", wanted, got)
+			}
+		}
+	}
+}
