@@ -75,6 +75,7 @@ struct ledger_event_result {
     const struct tally_remark_facts *remark_facts;
     size_t remarks_count;
     bool changes_approved, miss_of_approval;
+    uint64_t late_claimed_time_ms, late_restriction_time_ms, late_restriction_index;
 };
 
 /* The outcome of one block. */

@@ -8,6 +8,7 @@ from pinned_classes import PINNED_CLASSES
 from pinned_combinations import PINNED_COMBINATIONS
 from pinned_findings import PINNED_FINDINGS
 from pinned_forgeries import PINNED_FORGERIES
+from pinned_late import PINNED_LATE
 from pinned_lineage import PINNED_LINEAGE
 from pinned_lists import PINNED_LISTS
 from pinned_results import PINNED_RESULTS
@@ -26,6 +27,7 @@ RELEASED_PINNED = [
     *PINNED_FORGERIES,
     *PINNED_CLAIMS,
     *PINNED_CLASSES,
+    *PINNED_LATE,
 ]
 ALL_PINNED = [
     *RELEASED_PINNED,

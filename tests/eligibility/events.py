@@ -343,6 +343,7 @@ def event(step: Step, state: State, fields: Json) -> Json:
     }
     if refs := references(step, state):
         envelope["refs"] = [{"rel": "REL_" + rel, "event_hash": f"@{to}"} for rel, to in refs]
+    envelope |= stated(claimed_time_ms=step.drafted)
     if step.command == "promote":
         envelope |= class_field(step)
     if step.command.startswith(CLAIM_THE_HEAD):

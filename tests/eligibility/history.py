@@ -168,6 +168,7 @@ class Step:
     scopes: tuple[str, ...] = ()  # of a delegation
     commands: tuple[str, ...] = ()  # of a delegation
     recipe: Recipe | None = None  # of a proposal; a promotion names its recipe in `other`
+    drafted: int = 0  # the time that a delayed event claims; 0: the present
 
 
 class History(NamedTuple):

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from forgeries import Forgeries
 from history import Clause, Step
+from late import LateEvents
 from lineage import Subject, has_same_behaviour
 from monitoring import Breach
 from state import Record
@@ -17,11 +17,11 @@ from state import Record
 
 def below_level_6(old: Callable[..., Any]) -> Callable[..., Any]:
     """Replace the method of the same name while the level in force is below 6."""
-    new = getattr(Forgeries, old.__name__)
+    new = getattr(LateEvents, old.__name__)
     return lambda self, *arguments: (old if self.level < 6 else new)(self, *arguments)
 
 
-class Level5(Forgeries):
+class Level5(LateEvents):
     """The methods that level 6 replaced, each with the decorator `below_level_6`."""
 
     @below_level_6

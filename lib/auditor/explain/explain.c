@@ -163,6 +163,9 @@ static void put_other_facts(struct text *text, const struct decide_facts *facts,
         text_put(text, "%u of the %u required admins signed", facts->publish.admins,
                  facts->publish.admins_all < 2 ? facts->publish.admins_all : 2);
         break;
+    case RULE_LATE_EVENT:
+        text_put(text, "%s", late_text(&facts->late, (char[LATE_TEXT_SIZE]){""}));
+        break;
     case RULE_TWO_PERSONS:
         text_put(text, "the number of authorised people who signed is %u",
                  facts->assertion.persons);
@@ -448,9 +451,18 @@ static json_t *json_rule(const struct replay_decision *decision, uint16_t rule)
     char text[POLICY_TEXT_SIZE];
     const struct rule_info *info = rule_info(rule);
     const char *found = rule_text_found(decision, rule, text);
+    const struct decide_late *late = &decision->facts->late;
+    json_t *object =
+        json_pack("{s:i, s:s, s:s, s:s*, s:s*}", "id", rule, "name", info->name, "text",
+                  info->text, "found", text_or_null(found), "remedy", info->remedy);
 
-    return json_pack("{s:i, s:s, s:s, s:s*, s:s*}", "id", rule, "name", info->name, "text",
-                     info->text, "found", text_or_null(found), "remedy", info->remedy);
+    if (rule == RULE_LATE_EVENT && late->mark.index != 0)
+        out_put(object, "late",
+                json_pack("{s:o, s:o, s:o}", "claimed_time_ms",
+                          out_json_number(late->claimed_time_ms), "restriction_time_ms",
+                          out_json_number(late->mark.time_ms), "restriction_index",
+                          out_json_number(late->mark.index)));
+    return object;
 }
 
 /* The ledger's rules, then those of the policy. */

@@ -85,9 +85,9 @@ static void add_part(struct denial_account *account, const struct tally_why_part
 static uint16_t rule_of_facts(const struct denial_account *account, const char *facts)
 {
     static const uint16_t with_facts[] = {
-        RULE_BYTES_FAILED,  RULE_INPUT_WITHDRAWN,  RULE_DATASET_UNKNOWN, RULE_RECIPE_SCOPE,
-        RULE_RECIPE_ORIGIN, RULE_RECIPE_RESULTS,   RULE_RECIPE_HISTORY,  RULE_RECIPE_INVALID,
-        RULE_RECIPE_OVER,   RULE_RECIPE_UNAPPROVED};
+        RULE_BYTES_FAILED,  RULE_INPUT_WITHDRAWN,   RULE_DATASET_UNKNOWN, RULE_RECIPE_SCOPE,
+        RULE_RECIPE_ORIGIN, RULE_RECIPE_RESULTS,    RULE_RECIPE_HISTORY,  RULE_RECIPE_INVALID,
+        RULE_RECIPE_OVER,   RULE_RECIPE_UNAPPROVED, RULE_LATE_EVENT};
     uint16_t found = 0;
 
     if (facts[0] == '\0' || has_part(account, WHY_EMERGENCY)) return 0;

@@ -6,10 +6,19 @@
 #include "formats/event/fact_kinds.h"
 #include "output/out.h"
 
+static json_t *late_json(const struct tally_ask_result *dry_run)
+{
+    return json_pack("{s:o, s:o, s:o}", "claimed_time_ms",
+                     out_json_number(dry_run->late_claimed_time_ms), "restriction_time_ms",
+                     out_json_number(dry_run->late_restriction_time_ms), "restriction_index",
+                     out_json_number(dry_run->late_restriction_index));
+}
+
 json_t *facts_json_put_miss(json_t *object, const struct tally_ask_result *dry_run)
 {
     out_put(object, "miss", json_string(dry_run->miss));
     out_put(object, "miss_of_approval", json_boolean(dry_run->miss_of_approval));
+    if (dry_run->late_restriction_index != 0) out_put(object, "late", late_json(dry_run));
     return object;
 }
 

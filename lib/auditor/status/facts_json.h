@@ -7,7 +7,8 @@
 
 struct json_t;
 
-/* Set `miss` and `miss_of_approval` in `object`, which may be NULL. Returns `object`. */
+/* Set `miss`, `miss_of_approval` and any `late` in `object`, which may be NULL. Returns
+ * `object`. */
 struct json_t *facts_json_put_miss(struct json_t *object,
                                    const struct tally_ask_result *dry_run);
 /* Return a new list with an object for each remark. NULL: out of memory. */

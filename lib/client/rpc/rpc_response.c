@@ -464,6 +464,9 @@ static const struct binding_row ask_facts_rows[] = {
     FLAG(ASK, miss_of_approval, miss_of_approval),
     NESTED_LIST(ASK, remark_facts, remark_facts, remarks_count, REMARK, remark_facts),
     NESTED_LIST(ASK, why_parts, why_parts, why_parts_count, PART, why_part),
+    U64(ASK, late_claimed_time_ms, late_claimed_time_ms),
+    U64(ASK, late_restriction_time_ms, late_restriction_time_ms),
+    U64(ASK, late_restriction_index, late_restriction_index),
 };
 static const struct binding ask_facts = {&tally__ask_response__descriptor, ask_facts_rows,
                                          COUNT(ask_facts_rows)};

@@ -66,6 +66,7 @@ void decide(const struct decide_facts *facts, const struct event *event,
     erasures_decide(&facts->erasure, event, &failures);
     people_decide(facts, event, &failures);
     delegations_decide(&facts->delegation, &failures);
+    late_decide(&facts->late, &failures);
     if (event->type == EVENT_LEDGER_MEMBER_CHANGED) members_decide(&facts->change, &failures);
     if (event->type == EVENT_POLICY_PUBLISHED)
         policies_decide_publish(&facts->publish, &failures);

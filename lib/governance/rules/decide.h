@@ -19,6 +19,7 @@
 #include "governance/rules/artifacts/artifacts.h"
 #include "governance/rules/artifacts/endings.h"
 #include "governance/rules/erasures.h"
+#include "governance/rules/late.h"
 #include "governance/rules/people/delegations.h"
 #include "governance/rules/people/members.h"
 #include "governance/rules/people/people.h"
@@ -62,6 +63,7 @@ struct decide_facts {
     struct decide_stage stage; /* approval.*, stage.transitioned */
     struct decide_recipe recipe;
     struct decide_emergency emergency;
+    struct decide_late late;
     struct decide_erasure erasure; /* erasure.*, hold.placed */
     struct decide_deploy deploy;   /* alias.*, deployment.* but for deployment.observed */
     bool results_full; /* no further result can be stored for the subject's artifact */

@@ -196,6 +196,7 @@ static void gather_named(struct gathering *run, const struct batch *batch)
     gather(run, artifacts_gather, DELEGATION, ARTIFACT);
     gather(run, retractions_gather, ARTIFACT | CHAIN, NOTHING);
     gather(run, erasures_gather, NOTHING, DUTIES);
+    gather(run, late_gather, TARGET | RESULT, NOTHING);
     if (run->err == TALLY_OK) run->err = gather_ledger(batch, run->event, run->facts);
     /* A vote is judged by a view of the promotion that it leads to. */
     gather(run, votes_gather, VIEW_INPUTS, VOTE);
@@ -291,10 +292,13 @@ static enum tally_err set_level(const struct govern *govern, uint32_t level,
 {
     const bool reaches_evidence = !level_has(governance->level, FEATURE_MONITORING_PERIODS) &&
                                   level_has(level, FEATURE_MONITORING_PERIODS);
+    const bool reaches_marks = !level_has(governance->level, FEATURE_LATE_EVENTS) &&
+                               level_has(level, FEATURE_LATE_EVENTS);
 
     governance->level = level;
-    const enum tally_err err = governance_put(&govern->entries, governance);
+    enum tally_err err = governance_put(&govern->entries, governance);
 
+    if (err == TALLY_OK && reaches_marks) err = late_upgrade(govern, governance);
     if (err != TALLY_OK || !reaches_evidence) return err;
     return period_upgrade(&govern->entries, govern->time_ms);
 }
@@ -350,6 +354,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     /* The condition comes first, because it decides the event again on the unchanged state. */
     enum tally_err err = forgeries_add_condition(govern, event, facts);
 
+    if (err == TALLY_OK) err = late_change(event, facts);
     /* event_check() guarantees one REL_CORRECTS, and decide() that it was not retracted yet. */
     if (err == TALLY_OK && event_type_info(event->type)->effect == EFFECT_RETRACTS)
         err =

@@ -442,6 +442,11 @@ struct tally_ask_result {
     /* For a denial, the first 128 parts of `why`. */
     const struct tally_why_part *why_parts;
     size_t why_parts_count;
+    /* If the event fails the rule `late_event`, its `claimed_time_ms`, and the time of the
+     * restriction that it could undo. Both are in milliseconds since 1970. */
+    uint64_t late_claimed_time_ms, late_restriction_time_ms;
+    /* The record of that restriction; 0 if the event is not late. */
+    uint64_t late_restriction_index;
 };
 
 #ifdef __cplusplus

@@ -142,6 +142,21 @@ static void add_causes(struct why *why, const struct decide_governed *governed)
     add_classes(why, governed, &decision);
 }
 
+static void add_lateness(struct why *why, const struct decide_late *late,
+                         struct ledger_event_result *result)
+{
+    char text[LATE_TEXT_SIZE];
+
+    if (late->mark.index == 0) return;
+    const char *copy = arena_strdup(why->arena, late_text(late, text));
+
+    if (copy == NULL) why->out_of_memory = true;
+    add_fact(why, WHY_BUILT_IN, copy);
+    result->late_claimed_time_ms = late->claimed_time_ms;
+    result->late_restriction_time_ms = late->mark.time_ms;
+    result->late_restriction_index = late->mark.index;
+}
+
 /* Set result->why and its parts to the causes that the failed rules report. */
 static enum tally_err explain_denial(struct store *store, const struct govern *govern,
                                      const struct event *event, const struct facts *facts,
@@ -163,6 +178,7 @@ static enum tally_err explain_denial(struct store *store, const struct govern *g
     for (size_t i = 0; i < count; i++)
         add_fact(&why, WHY_BUILT_IN,
                  recipes_fault(&facts->facts.recipe, result->failed_rules[i]));
+    add_lateness(&why, &facts->facts.late, result);
     if (count > 0 && result->failed_rules[count - 1] >= RULES_OF_POLICY &&
         governed->policy != NULL && governed->view != NULL)
         add_causes(&why, governed);

@@ -586,6 +586,9 @@ static enum tally_err find_decision(void *context)
     response->ask.remark_facts = result.remark_facts;
     response->ask.why_parts = result.why_parts;
     response->ask.why_parts_count = result.why_parts_count;
+    response->ask.late_claimed_time_ms = result.late_claimed_time_ms;
+    response->ask.late_restriction_time_ms = result.late_restriction_time_ms;
+    response->ask.late_restriction_index = result.late_restriction_index;
     return TALLY_OK;
 }
 

@@ -328,6 +328,9 @@ static enum tally_err ask(struct tally_client *client, const uint8_t *event, siz
     result->remark_facts = said.remark_facts;
     result->why_parts = said.why_parts;
     result->why_parts_count = said.why_parts_count;
+    result->late_claimed_time_ms = said.late_claimed_time_ms;
+    result->late_restriction_time_ms = said.late_restriction_time_ms;
+    result->late_restriction_index = said.late_restriction_index;
     result->outcome =
         result_of(&said, said.outcome == LEDGER_REPEATED, TALLY_ACK_COMMITTED)->outcomes[0];
     *ret_result = result;

@@ -48,7 +48,8 @@ struct fixture {
     struct bytes genesis_file;   /* sealed: for ledger_create */
     struct bytes genesis_block;  /* block 1 */
     struct tally_hash ledger_id;
-    uint64_t ids; /* event ids given out so far */
+    uint64_t ids;                    /* event ids given out so far */
+    const uint64_t *claimed_time_ms; /* of the next events; NULL: it follows from their id */
 };
 
 void fixture_open(struct fixture *ret_fixture, uint32_t members_count);

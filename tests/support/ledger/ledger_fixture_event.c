@@ -384,7 +384,8 @@ struct bytes fixture_event(struct fixture *fixture, const struct fixture_spec *s
     if (spec->expected_head != NULL) event.expected_head = data_of(spec->expected_head);
     event.actor = text_of(spec->actor, fixture_actor(spec->who));
     event.on_behalf_of = text_of(spec->on_behalf_of, "");
-    event.claimed_time_ms = FIXTURE_TIME_MS + number;
+    event.claimed_time_ms =
+        fixture->claimed_time_ms != NULL ? *fixture->claimed_time_ms : FIXTURE_TIME_MS + number;
     put_signers(fixture, spec, &event);
     put_refs(fixture, spec, &event);
     put_artifacts(fixture, spec, &event);

@@ -83,7 +83,10 @@ START_TEST(the_fields_of_a_dry_run_override_its_sentences)
         .remark_facts = &facts,
         .remarks_count = 1,
         .why_parts = &part,
-        .why_parts_count = 1});
+        .why_parts_count = 1,
+        .late_claimed_time_ms = 5,
+        .late_restriction_time_ms = 6,
+        .late_restriction_index = 7});
 
     ck_assert_str_eq(again.miss, "none");
     ck_assert_str_eq(again.remark_facts[0].kind, "request_change");
@@ -94,6 +97,9 @@ START_TEST(the_fields_of_a_dry_run_override_its_sentences)
     ck_assert_str_eq(again.why_parts[0].kind, "permit");
     ck_assert_uint_eq(again.why_parts[0].rule, 1100);
     ck_assert_uint_eq(again.why_parts[0].clause, 3);
+    ck_assert_uint_eq(again.late_claimed_time_ms, 5);
+    ck_assert_uint_eq(again.late_restriction_time_ms, 6);
+    ck_assert_uint_eq(again.late_restriction_index, 7);
 }
 END_TEST
 

@@ -459,6 +459,11 @@ SCHEMA(
     TEXT("subject", "The version or data set that changes.", MAYBE),
     TEXT("environment", "The environment of its approval or request.", MAYBE));
 
+SCHEMA(late_schema, "LateEvent", "The times for which the rule late_event denies an event.",
+       NUMBER("claimed_time_ms", "The time that the event states, or 0 if it states none."),
+       NUMBER("restriction_time_ms", "The time of the restriction that it could undo."),
+       NUMBER("restriction_index", "The record of that restriction."));
+
 SCHEMA(
     expected_schema, "ExpectedDecision",
     "The decision that the event would get now. It is not a promise.",
@@ -473,6 +478,7 @@ SCHEMA(
                  "evaluation) or breach. It is unknown if the verdict is."),
     FLAG("miss_of_approval", "The event is allowed, and misses a threshold of a current "
                              "approval but none of the policy."),
+    PART("late", &late_schema, "It is present if the event fails the rule late_event.", MAYBE),
     FLAG("changes_approved",
          "The event changes the inputs or the risk tier of another version that is approved."),
     FLAG("stop", "The event is a stop, or has metrics that may miss a threshold."));
