@@ -623,7 +623,7 @@ static const struct workflow rows[] = {
          "command then changes only that replica's observations, and records nothing if they "
          "would stay the same. --stopped ends the observation of --root, or without --root "
          "all observations of the replica, such as one that is gone for good. No deployment "
-         "changes.",
+         "changes.\n\nAn observation with --gate-mode or --renew-within is always recorded.",
      .example = "scoring-eu --method=files --root=/srv/model"},
     {.name = "monitor",
      .type = EVENT_MONITORING_REPORTED,

@@ -339,11 +339,11 @@ static enum tally_err find_since(struct workflow_run *run, const char *text, uin
 static void warn_of_minutes(const struct workflow_run *run, const struct event_field *field,
                             const char *option, const char *text)
 {
-    const bool is_interval = text[0] == '-' || strcmp(field->name, "delay_ms") == 0;
+    const bool is_interval = text[0] == '-' || field->duration;
     char doubt[MINUTES_TEXT_SIZE];
 
     if (run->row->type == EVENT_BREAKGLASS_OPENED || run->row->type == EVENT_OPLOG_ANCHORED ||
-        workflow_word_in("occurred_ms observed_ms to_ms", field->name))
+        workflow_word_in("occurred_ms observed_ms renew_within_ms to_ms", field->name))
         return;
     if (minutes_doubt(text, is_interval ? MINUTES_INTERVAL : MINUTES_LIFETIME, doubt))
         context_note(run->context, "warning: --%s=%s", option, doubt);
@@ -361,7 +361,7 @@ static enum tally_err number_value(struct workflow_run *run, const struct event_
     warn_of_minutes(run, field, option, text);
     if (field->form == FORM_NUMBER && !text_ends(field->name, "_ms")) {
         number = context_number(run->context, option, 0);
-    } else if (strcmp(field->name, "delay_ms") == 0) {
+    } else if (field->duration) {
         if (!duration_parse(text, &number))
             err = context_failf(run->context, TALLY_E_INVALID,
                                 "--%s=%s: the value must be a duration, such as 30d or 12h",

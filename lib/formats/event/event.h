@@ -188,6 +188,8 @@ struct event_deployment {
     uint64_t observed_ms;            /* observed: the time that the event states */
     const char *replica;             /* observed; "": the observation names none */
     bool stopped;                    /* observed; with a zero root: everything of the replica */
+    uint32_t gate_mode;              /* observed: GateMode; 0: none is stated */
+    uint64_t renew_within_ms;        /* observed; 0: no renewal is announced */
 };
 
 struct event_erasure {

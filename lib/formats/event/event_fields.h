@@ -40,6 +40,8 @@ struct event_field {
     bool sorted;    /* a list in ascending order, without duplicates */
     bool document;  /* a hash that is the SHA-256 of a document (event_documents.h) */
     bool any_key;   /* a key that may be a typed one (crypto/pubkey.h) */
+    bool duration;  /* a number that is a length of time, which commands take as such */
+    bool no_policy; /* event_values() omits it, so no policy can test it */
     /* The size and offsets of the value's copy in struct event; 0 if no rule uses it. */
     uint8_t into_size;
     uint16_t into, into_count;

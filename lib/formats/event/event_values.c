@@ -75,7 +75,7 @@ enum tally_err event_values(struct bytes event, struct arena *arena,
     for (size_t i = 0; i < rows->fields_count && *ret_count < max && err == TALLY_OK; i++) {
         const ProtobufCFieldDescriptor *field = &rows->descriptor->fields[i];
 
-        if (field->label == PROTOBUF_C_LABEL_REPEATED) continue;
+        if (field->label == PROTOBUF_C_LABEL_REPEATED || rows->fields[i].no_policy) continue;
         if (value_of(&rows->fields[i], field, (const uint8_t *)payload + field->offset, arena,
                      &ret_values[*ret_count], &err))
             ++*ret_count;
@@ -105,7 +105,8 @@ bool event_value_possible(enum event_type type, const struct event_value *value)
     for (size_t i = 0; i < rows->fields_count; i++) {
         const ProtobufCFieldDescriptor *field = &rows->descriptor->fields[i];
 
-        if (strcmp(rows->fields[i].name, value->name) != 0) continue;
+        if (rows->fields[i].no_policy || strcmp(rows->fields[i].name, value->name) != 0)
+            continue;
         if (field->label == PROTOBUF_C_LABEL_REPEATED)
             return value->text == NULL && strcmp(value->name, EVENT_VALUE_AUTHORS) == 0;
         switch (rows->fields[i].form) {

@@ -423,6 +423,8 @@ FEATURE(LATE_EVENTS, 8, "An event that was drafted before a restriction could un
 FEATURE(NAMED_AUTHORS, 8,
         "A run or a version could name no further authors, and a party that only completed a "
         "run was no author.")
+FEATURE(OBSERVED_GATE_MODE, 8,
+        "An observation stated neither the gate's mode nor an interval for its renewal.")
 
 /* clang-format on */
 #endif

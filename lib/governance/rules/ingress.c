@@ -156,6 +156,9 @@ uint32_t ingress_event_level(const struct event *event)
 
     if (event_checks_data(event)) return FEATURE_LEVEL(FEATURE_INPUT_EVIDENCE);
     if (event->authors.count > 0) return FEATURE_LEVEL(FEATURE_NAMED_AUTHORS);
+    if (event->type == EVENT_DEPLOYMENT_OBSERVED &&
+        (event->deployment.gate_mode != 0 || event->deployment.renew_within_ms != 0))
+        return FEATURE_LEVEL(FEATURE_OBSERVED_GATE_MODE);
     if (event_retracts_registration(event))
         return FEATURE_LEVEL(FEATURE_REGISTRATION_RETRACTION);
     if (event_stated_class(event) != 0) return FEATURE_LEVEL(FEATURE_DATA_CLASSES);

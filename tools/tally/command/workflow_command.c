@@ -329,7 +329,7 @@ static const char *argument_of(const struct event_message *message,
     case FORM_TIME:
         return "TIME";
     case FORM_NUMBER:
-        if (strcmp(field->name, "delay_ms") == 0) return "DURATION";
+        if (field->duration) return "DURATION";
         return text_ends(field->name, "_ms") ? "TIME" : "N";
     case FORM_PART:
         return is_record(field) ? "N|TIME" : "NAME=VALUE[,...]";
@@ -352,7 +352,7 @@ static const char *help_of_field(const struct event_message *message,
     if (is_record(field))
         return keep_help_text("%s (a record index, or a time such as 2026-03-01T12:00Z or -2h)",
                               field->text);
-    if (strcmp(field->name, "delay_ms") == 0)
+    if (field->duration)
         return keep_help_text("%s (a duration such as 1d or 12h)", field->text);
     if (field->form == FORM_TIME || text_ends(field->name, "_ms"))
         return keep_help_text(

@@ -690,6 +690,11 @@ enum tally_err find_monitored(struct workflow_run *run)
 
 /* ---- observations ------------------------------------------------------------------------ */
 
+static bool describes_gate(const struct workflow_run *run)
+{
+    return workflow_has(run, "gate_mode") || workflow_has(run, "renew_within_ms");
+}
+
 enum tally_err take_observed(struct workflow_run *run)
 {
     const bool stopped = workflow_has(run, "stopped"), named = workflow_has(run, "replica");
@@ -705,8 +710,15 @@ enum tally_err take_observed(struct workflow_run *run)
     if (stopped && (workflow_has(run, "mode") || workflow_has(run, "claimed_version")))
         return context_failf(run->context, TALLY_E_INVALID,
                              "--stopped cannot be used with --add or --claimed-version");
+    if (stopped && describes_gate(run))
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--stopped cannot be used with --gate-mode or --renew-within");
     if (!stopped && !workflow_has(run, "method"))
         return context_failf(run->context, TALLY_E_INVALID, "--method is missing");
+    if (describes_gate(run))
+        return find_require_level(run, FEATURE_LEVEL(FEATURE_OBSERVED_GATE_MODE),
+                                  workflow_has(run, "gate_mode") ? "--gate-mode"
+                                                                 : "--renew-within");
     if (!stopped && !named) return TALLY_OK;
     return find_require_level(run, FEATURE_LEVEL(FEATURE_REPLICA_OBSERVATIONS),
                               named ? "--replica" : "--stopped");
@@ -720,6 +732,8 @@ enum tally_err find_observed(struct workflow_run *run)
     enum tally_err err = workflow_default(run, "observed_ms", out_json_number(run->now_ms));
 
     if (err != TALLY_OK || (!stopped && !workflow_has(run, "replica"))) return err;
+    if (describes_gate(run))
+        return TALLY_OK; /* a renewal is recorded although nothing changes */
     err = find_checked(run, read_serving(run));
     if (err != TALLY_OK) return err;
     for (size_t i = 0; i < run->serving->items_count; i++) {

@@ -386,7 +386,7 @@ static const struct event_field policy_published[] = {
                 INTO(policy_published.policy)),
     FIELD_NUMBER("delay_ms", 0, 0, "86400000",
                  "the delay between this record and the policy taking effect",
-                 INTO(policy_published.delay_ms)),
+                 INTO(policy_published.delay_ms), .duration = true),
 };
 static const char *check_policy(const Tally__Event *event)
 {

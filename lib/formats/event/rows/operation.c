@@ -86,6 +86,8 @@ EVENT_TYPE(deployment_retired, "deployment.retired",
            .roles = DEPLOYER, .meaning = MEANING_EXECUTE, .head = HEAD_CLAIMED, .policy = 52,
            .facts = FACT_ENVIRONMENT | FACT_TIER | FACT_KIND);
 
+#define RENEWAL_MAX_MS (366 * UINT64_C(86400000))
+
 static const struct event_field deployment_observed[] = {
     FIELD_HASH("manifest_root",
                "the live artifact, identified by its manifest root, whether or not its "
@@ -106,6 +108,12 @@ static const struct event_field deployment_observed[] = {
                "the artifact is no longer served; without a manifest root, the replica serves "
                "nothing (requires feature level 5)",
                INTO(deployment.stopped)),
+    FIELD_ENUM("gate_mode", "the mode of the gate that serves it (requires feature level 8)",
+               MAYBE, .no_policy = true, INTO(deployment.gate_mode)),
+    FIELD_NUMBER("renew_within_ms", 0, RENEWAL_MAX_MS, NULL,
+                 "the interval within which the observation will be renewed, up to 366 days "
+                 "(requires feature level 8)",
+                 .duration = true, .no_policy = true, INTO(deployment.renew_within_ms)),
 };
 static const char *check_observed(const Tally__Event *event)
 {
@@ -116,6 +124,8 @@ static const char *check_observed(const Tally__Event *event)
     if (seen->method == 0 && !seen->stopped) return "deployment_observed.method is required";
     if (seen->stopped && (seen->mode != 0 || seen->claimed_version[0] != '\0'))
         return "deployment_observed.stopped excludes mode and claimed_version";
+    if (seen->stopped && (seen->gate_mode != 0 || seen->renew_within_ms != 0))
+        return "deployment_observed.stopped excludes gate_mode and renew_within_ms";
     return NULL;
 }
 EVENT_TYPE(deployment_observed, "deployment.observed",
