@@ -47,17 +47,21 @@ class Valuation:
                 self.values[each] = self.of_data(each) if each.kind == "dataset" else self.of_inputs(each)
 
     def result(self) -> Value:
-        return join([self.values[self.subject], Value(UNKNOWN, not self.declares_data())])
-
-    def declares_data(self) -> bool:
-        """The data behind a base count only for prompts on that base."""
-        declared = (self.subject, *self.state.lineage.declared(self.subject))
         reached = [self.subject]
+        for user in reached:
+            if self.state.level > 7 and (user.is_version or user.kind == "run"):
+                reached += [each for each in self.inputs(user) if each.is_version and each not in reached]
+        return join([self.values[self.subject], Value(UNKNOWN, not all(map(self.declares_data, reached)))])
+
+    def declares_data(self, subject: Subject) -> bool:
+        """The data behind a base count only for prompts on that base, and attributed data for attributed sources."""
+        declared = (self.subject, *self.state.lineage.declared(self.subject))
+        reached = [subject]
         for user in reached:
             with_bases = not user.is_version or (user.is_application and not user.has_source)
             inputs = [each for each in self.inputs(user) if with_bases or each.kind != "base"]
             reached += [each for each in inputs if each not in reached]
-        return any(each.kind == "dataset" and each in declared for each in reached)
+        return any(each.kind == "dataset" and (each in declared or subject not in declared) for each in reached)
 
     # ---- What is stated ----
 

@@ -14,6 +14,7 @@ from history import (
     ENDPOINTS,
     ENVIRONMENTS,
     PERMITS,
+    RETEST,
     SERVICE,
     SERVICE_PERMITS,
     START,
@@ -147,6 +148,8 @@ def policy_file(policy: Policy) -> Json:
         rule("permit", commands, {"actor_role": roles})
     rule("require", ("revoke", "release") if policy.releasers > 1 else ("revoke",), two("reviewer"))
     rule("require", ("dataset release",), two("steward"))
+    if policy.tested_releases:
+        rule("require", ("release",), {"evidence": evidence_keys(RETEST)})
     if policy.guarded:
         rule("require", ("quarantine",), two("reviewer"), subjects=[policy.guarded])
     if policy.traced_merges:

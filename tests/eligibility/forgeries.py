@@ -143,7 +143,10 @@ class Forgeries(ResultLists):
             self.replaced.add(self.pending.id)
             if step.policy == self.policy:
                 self.rules_since[step.id] = self.published
+        retests = self.retests(step) if self.level > 7 else []
         super().apply(step)
+        if retests:
+            self.records[step.id].chain += retests
         if may_be_forged and step.command == "key revoke":
             self.undo_records()
             self.fall_back()

@@ -92,6 +92,7 @@ class Clause(NamedTuple):
 
 
 ASSESSMENT = Clause(category="privacy")
+RETEST = Clause("retest", category="safety")
 
 
 class Recipe(NamedTuple):
@@ -130,6 +131,7 @@ class Policy(NamedTuple):
     recipe_votes: int = 0  # if not 0, a service needs a recipe with so many approvers in place of votes
     assessed_classes: tuple[int, ...] = ()  # the data classes for which production requires ASSESSMENT
     forbidden_classes: tuple[int, ...] = ()  # in production
+    tested_releases: bool = False  # the release of a version requires RETEST
 
 
 @dataclass(slots=True)

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from generator_classes import IMPACT
-from history import CLASSES, CONFIDENTIAL, INTERNAL, PERSONAL, PUBLIC, UNKNOWN, Artifact, Policy
+from history import CLASSES, CONFIDENTIAL, INTERNAL, PERSONAL, PUBLIC, UNKNOWN, Artifact, Policy, Question
 from identities import is_older_form
 from pinned import A1, A2, B1, DATA, Script
 from pinned_lineage import FIRST, SECOND, add_data, approve_trained_on
@@ -82,6 +82,24 @@ def unknown_class_matches(script: Script) -> None:
         expect_class(script, version, UNKNOWN)
         deny_promotion(script, version, fields := vote(script, version))
         deny_promotion(script, version, fields | {"data_class": PUBLIC})
+
+
+def source_without_data(script: Script) -> None:
+    """From level 8 on, it makes the class of later versions unknown, but not that of generated data."""
+    script.set_up()
+    public, blank = add_data(script, "open", data_class=PUBLIC), add_version(script, "blank")
+    merged = add_version(script, "merged", blank, public, kind="merge")
+    if script.session.model.level < 8:
+        expect_class(script, merged, PUBLIC)
+        script.approve(merged)
+        script.expect(Question("merged", "production"), "")
+        script.generator.upgrade(8)
+        script.expect(Question("merged", "production"), "", "stricter_policy")
+    small = add_version(script, "small", merged, kind="quantised")
+    expect_class(script, small, UNKNOWN)
+    deny_promotion(script, small, vote(script, small))
+    generated = add_data(script, "generated", names=(blank,), data_class=PUBLIC)
+    expect_class(script, add_version(script, "pupil", generated), PUBLIC)
 
 
 def content_keeps_its_highest_class(script: Script) -> None:
@@ -205,6 +223,7 @@ PINNED_CLASSES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, ASSESSED, class_of_the_event_only_raises),
     (7, ASSESSED, unknown_class_matches),
     (7, FORBIDDEN, unknown_class_matches),
+    *((level, ASSESSED, source_without_data) for level in (7, 8)),
     (7, ASSESSED, content_keeps_its_highest_class),
     (7, ASSESSED, files_keep_their_class),
     (7, ASSESSED, anonymised_edition_until_a_compromise),

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from generator import TESTS
 from generator_evidence import HOLDOUT
-from history import DAY, FORGERS, START, Artifact, Clause, Limit, Metric, Policy, Question
+from history import DAY, FORGERS, RETEST, START, Artifact, Clause, Limit, Metric, Policy, Question, Test
 from pinned import A1, A2, B1, Script
 from pinned_lineage import FIRST, SECOND, add_data
 from pinned_results import RELATIVE, candidate, deny, measure, nights, vote
@@ -200,6 +200,18 @@ def an_interrupted_request_keeps_its_results(script: Script) -> None:
     script.approve(A2)
 
 
+def a_release_needs_its_pass(script: Script) -> None:
+    script.set_up()
+    script.approve(A1)
+    quarantine = script.do("quarantine", A1)
+    deny(script, "release", A1, by=("gail", "val"), target=quarantine)
+    passed = script.do("evaluate", A1, ("gus",), word="passed", test=Test(RETEST.category, RETEST.suite, "retest"))
+    script.do("release", A1, ("gail", "val"), target=quarantine)
+    script.expect(FIRST, "")
+    declare(script, passed, "gus")
+    script.expect(FIRST, "quarantined" if script.session.model.level > 7 else "")
+
+
 PINNED_FORGERIES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     *((level, STRICT, only_the_honest_policy_judges) for level in (6, 7)),
     (7, STRICT, an_honest_policy_on_top),
@@ -214,4 +226,5 @@ PINNED_FORGERIES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(quality=(Clause(test_data="not_training"),)), a_retraction_hid_training_data),
     (7, Policy(quality=(Clause(subject="model/b"),)), a_retraction_hid_an_ancestor),
     (7, RELATIVE, an_interrupted_request_keeps_its_results),
+    *((level, Policy(tested_releases=True), a_release_needs_its_pass) for level in (7, 8)),
 ]

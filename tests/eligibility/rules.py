@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import caps
 from approvals import BLOCKED, Approvals
-from history import DAY, ENDPOINTS, ROLES_FOR, SERVICE, Question, Step, model_of
+from evidence import is_about
+from history import DAY, ENDPOINTS, RETEST, ROLES_FOR, SERVICE, Question, Step, model_of
 from lineage import Subject
 from state import Record, Served, finding_of, has_quorum, holds
 
@@ -188,7 +189,19 @@ class Rules(Approvals):
         releases = (each for each in record.endings if each.step.command.endswith("release"))
         return any(not has_quorum(each.roles, each.policy, each.step, "") for each in releases)
 
+    def retests(self, step: Step) -> list[Record]:
+        """Return the pass because of which the policy allows a release, if there is one."""
+        if step.command != "release" or not self.policy.tested_releases:
+            return []
+        version = self.lineage.subjects[step.subject]
+        if not self.meets(RETEST, version, "production", ()):
+            return []
+        results = (each for each in self.results(version) if is_about(RETEST, each.step))
+        return [each for each in results if self.reading(RETEST, each, version, "production", ()) == "counts"][-1:]
+
     def allows_release(self, step: Step) -> bool | None:
+        if step.command == "release" and self.policy.tested_releases and not self.retests(step):
+            return False
         if self.is_partly_released(self.records[step.target]):
             return None
         return self.records[step.target] in self.holding(step.subject, "quarantine")

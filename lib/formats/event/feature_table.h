@@ -425,6 +425,13 @@ FEATURE(NAMED_AUTHORS, 8,
         "run was no author.")
 FEATURE(OBSERVED_GATE_MODE, 8,
         "An observation stated neither the gate's mode nor an interval for its renewal.")
+FEATURE(MEMBERS_NEED_QUORUM, 8,
+        "A change of the members did not need the quorum for publishing a policy.")
+FEATURE(UNDECLARED_SOURCES, 8,
+        "A source version that declared no data did not make a version's data class unknown.")
+FEATURE(ENDINGS_DEPEND_ON_RESULTS, 8,
+        "A release or an override survived the compromise of a result that the policy "
+        "required for it.")
 
 /* clang-format on */
 #endif

@@ -35,6 +35,7 @@ struct node {
     uint32_t users_count;
     uint32_t *users;
     bool declares_data;
+    const char *undeclared; /* this version, or a source of it, if that declares no data */
     /* Set by evaluate(): */
     struct class_value value;
     uint8_t inherited, covered;
@@ -54,7 +55,8 @@ struct class_graph {
     MAP_OF(struct statement) statements;
     struct classed_key *keys;
     struct node *nodes;
-    uint32_t *waiting; /* a stack of positions */
+    uint32_t *waiting;  /* a stack of positions */
+    bool declares_data; /* the subject does */
 };
 
 const char *class_word(uint8_t data_class)
@@ -245,14 +247,16 @@ static bool passes_declared_data(const struct provenance_item *input,
     return user->registration.is_application && !registration_has_source(&user->registration);
 }
 
-static void mark_declared_data(const struct class_graph *graph)
+/* Mark the items that are built on a data set at a position from `first` to before `end`. */
+static void mark_declared_data(const struct class_graph *graph, uint32_t first, uint32_t end)
 {
     const struct provenance_item *items = graph->provenance->items;
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < graph->provenance->declared_count; i++) {
-        graph->nodes[i].declares_data = items[i].what == ITEM_DATA;
-        if (graph->nodes[i].declares_data) graph->waiting[count++] = i;
+    for (uint32_t i = first; i < end; i++) {
+        if (items[i].what != ITEM_DATA) continue;
+        graph->nodes[i].declares_data = true;
+        graph->waiting[count++] = i;
     }
     while (count > 0) {
         const uint32_t input = graph->waiting[--count];
@@ -267,6 +271,43 @@ static void mark_declared_data(const struct class_graph *graph)
             graph->waiting[count++] = user;
         }
     }
+}
+
+/* Find the sources at these positions that declare no data, and mark the versions that are
+ * made from them. A base or a data set does not pass that on, because the makers of most bases
+ * and generators declare no data. */
+static void mark_undeclared(const struct class_graph *graph, uint32_t first, uint32_t end)
+{
+    const struct provenance_item *items = graph->provenance->items;
+    uint32_t count = 0;
+
+    for (uint32_t i = first; i < end; i++) {
+        if (items[i].what != ITEM_VERSION || graph->nodes[i].declares_data) continue;
+        graph->nodes[i].undeclared = items[i].subject;
+        graph->waiting[count++] = i;
+    }
+    while (count > 0) {
+        const struct node *source = &graph->nodes[graph->waiting[--count]];
+
+        for (uint32_t i = 0; i < source->users_count; i++) {
+            const uint32_t user = source->users[i];
+
+            if (items[user].what != ITEM_VERSION || graph->nodes[user].undeclared != NULL)
+                continue;
+            graph->nodes[user].undeclared = source->undeclared;
+            graph->waiting[count++] = user;
+        }
+    }
+}
+
+/* Attributed data count only for the sources that are attributed themselves. */
+static void find_undeclared_sources(const struct class_graph *graph)
+{
+    const struct provenance *provenance = graph->provenance;
+
+    mark_undeclared(graph, 1, provenance->declared_count);
+    mark_declared_data(graph, provenance->declared_count, provenance->established_count);
+    mark_undeclared(graph, provenance->declared_count, provenance->established_count);
 }
 
 static enum tally_err read_graph(struct class_graph *graph)
@@ -291,8 +332,11 @@ static enum tally_err read_graph(struct class_graph *graph)
         if (err == TALLY_OK && exist && provenance->items[i].what == ITEM_DATA)
             err = read_data_set(graph, i);
     }
-    if (err == TALLY_OK) mark_declared_data(graph);
-    return err;
+    if (err != TALLY_OK) return err;
+    mark_declared_data(graph, 0, provenance->declared_count);
+    graph->declares_data = graph->nodes[0].declares_data;
+    if (inquiry_has(&inquiry, FEATURE_UNDECLARED_SOURCES)) find_undeclared_sources(graph);
+    return TALLY_OK;
 }
 
 /* ---- evaluation ---- */
@@ -395,7 +439,8 @@ static struct class_value evaluate(const struct class_graph *graph)
     }
     struct class_value value = graph->nodes[0].value;
 
-    value.is_incomplete |= !graph->nodes[0].declares_data;
+    value.undeclared = graph->nodes[0].undeclared;
+    value.is_incomplete |= !graph->declares_data || value.undeclared != NULL;
     return value;
 }
 
@@ -510,7 +555,8 @@ void input_classes_view(const struct class_value *value, struct policy_view *vie
     if (data_class == 0) {
         view->unknown |= FACT_DATA_CLASS;
         view->data_class = 0;
-        view->data_class_of = value->unclassified;
+        view->data_class_of =
+            value->unclassified != NULL ? value->unclassified : value->undeclared;
     } else if (data_class >= (uint8_t)view->data_class) {
         view->data_class = (enum policy_class)data_class;
         view->data_class_of = value->stated_by;

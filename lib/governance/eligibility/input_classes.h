@@ -17,6 +17,7 @@ struct class_value {
     bool is_incomplete;       /* some of the data have no class, or none are declared */
     const char *stated_by;    /* the data set that states `highest`; or NULL */
     const char *unclassified; /* a data set without a class; or NULL */
+    const char *undeclared;   /* from feature level 8 on, a source with no data; or NULL */
 };
 
 /* The class, or 0 if it is unknown. No unknown class can be higher than personal. */

@@ -714,6 +714,11 @@ const char *policy_text_class(const struct policy_rule *rule, const struct polic
     if ((view->unknown & FACT_DATA_CLASS) == 0)
         text_put(&text, "%s has the data class %s", data != NULL ? data : "the event",
                  policy_word_text(POLICY_WORD_CLASS, view->data_class));
+    else if (data != NULL && text_begins(data, "model/"))
+        text_put(&text,
+                 "the data class is unknown, because the source %s declares no data; register "
+                 "its files again under its model with 'tally register --trained-on'",
+                 data);
     else if (data != NULL)
         text_put(&text,
                  "the data class of %s is unknown; two people can state it with 'tally correct "

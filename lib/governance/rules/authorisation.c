@@ -1,10 +1,15 @@
 #include "governance/rules/authorisation.h"
 
+#include "crypto/hash.h"
 #include "formats/event/feature.h"
 #include "governance/authority/person.h"
+#include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_gate.h"
+#include "governance/policy/policy_thresholds.h"
+#include "governance/rules/artifacts/endings.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/result_uses.h"
+#include "governance/rules/artifacts/signers_authority.h"
 #include "governance/rules/govern.h"
 
 /* Returns false if the chain is full. */
@@ -293,6 +298,110 @@ enum tally_err authorisation_gather_scopes(const struct event *event, struct fac
         err = authorisation_uses_authority(event, facts, &matters);
     for (uint32_t i = 0; matters && i < grants.count && err == TALLY_OK; i++)
         err = authorisation_add_record(facts, grants.items[i]);
+    return err;
+}
+
+/* Would the event have been allowed, with the same authority, if there were no results? */
+static enum tally_err needs_no_result(const struct event *event, struct facts *facts,
+                                      bool *ret_needs_none)
+{
+    struct policy_view *view = &facts->view.view;
+    const uint32_t results_count = view->results_count;
+    struct policy_decision decision;
+    struct authority authority = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    view->results_count = 0;
+    policy_decide(facts->facts.governed.policy, view, &decision, NULL);
+    if (decision.allowed && event->type == EVENT_VERSION_RELEASED)
+        err = authority_of_signers(event, facts, &authority);
+    view->results_count = results_count;
+    *ret_needs_none = decision.allowed && authority_includes(&authority, &facts->authority);
+    return err;
+}
+
+static bool is_pass(const struct policy_evidence_need *need, const struct policy_view *view,
+                    const struct policy_result *result)
+{
+    return policy_evidence_about(need, result) &&
+           policy_evidence_read(need, view, result) == READING_PASS;
+}
+
+/* A clause counts the newest pass of each suite. With thresholds, the newest pass of another
+ * test matters too, because only such a pass replaces a miss of that test. */
+static bool is_accepted(const struct policy_evidence_need *need, const struct policy_view *view,
+                        const struct policy_result *result)
+{
+    if (!is_pass(need, view, result)) return false;
+    for (uint32_t i = 0; i < view->results_count; i++) {
+        const struct policy_result *other = &view->results[i];
+        const bool is_same_test = need->thresholds.count == 0 ||
+                                  hash_equal(&other->test_digest, &result->test_digest);
+
+        if (policy_result_newer(other, result) && is_same_test &&
+            strcmp(other->suite, result->suite) == 0 && is_pass(need, view, other))
+            return false;
+    }
+    return true;
+}
+
+/* A clause asks for the roles that a recorder has now, so their grants can be newer than the
+ * result and missing from its chain. */
+static enum tally_err add_result(const struct policy_evidence_need *need,
+                                 const struct policy_result *result, struct facts *facts)
+{
+    const struct policy_view *view = &facts->view.view;
+    struct principal *recorder = &facts->view.person;
+    enum tally_err err = authorisation_add_record(facts, result->index);
+
+    if (err != TALLY_OK || need->by_roles == 0 || result->by == POLICY_NOBODY) return err;
+    err = compromise_principal_get(facts->entries, &facts->compromises,
+                                   view->persons[result->by].id, recorder);
+    for (uint32_t i = 0; err == TALLY_OK && i < recorder->roles_count; i++) {
+        const struct held_role *role = &recorder->roles[i];
+
+        if ((role_bit(facts->facts.governed.policy, role) & need->by_roles) != 0 &&
+            role_is_live(role, view->now_ms) && role_covers(role->scope, view->subject))
+            err = authorisation_add_record(facts, role->granted_index);
+    }
+    return err;
+}
+
+static enum tally_err add_results_of_rule(const struct policy_rule *rule, struct facts *facts)
+{
+    const struct policy_view *view = &facts->view.view;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < rule->clauses_count; i++) {
+        if (rule->clauses[i].type != POLICY_CLAUSE_EVIDENCE) continue;
+        const struct policy_evidence_need *need = &rule->clauses[i].evidence;
+
+        for (uint32_t k = 0; k < view->results_count && err == TALLY_OK; k++)
+            if (is_accepted(need, view, &view->results[k]))
+                err = add_result(need, &view->results[k], facts);
+    }
+    return err;
+}
+
+enum tally_err authorisation_gather_results(const struct event *event, struct facts *facts)
+{
+    const struct policy *policy = facts->facts.governed.policy;
+    const struct policy_view *view = &facts->view.view;
+    bool needs_none = false;
+
+    if (!level_has(facts->governance.level, FEATURE_ENDINGS_DEPEND_ON_RESULTS)) return TALLY_OK;
+    if (event->type != EVENT_VERSION_RELEASED && !endings_is_override(event)) return TALLY_OK;
+    if (facts->auth_chain == NULL || policy == NULL || facts->facts.governed.too_many ||
+        view->results_count == 0)
+        return TALLY_OK;
+    enum tally_err err = needs_no_result(event, facts, &needs_none);
+
+    for (uint32_t i = 0; i < policy->rules_count && !needs_none && err == TALLY_OK; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+
+        if (rule->effect != POLICY_EFFECT_FORBID && policy_matches(policy, rule, view))
+            err = add_results_of_rule(rule, facts);
+    }
     return err;
 }
 

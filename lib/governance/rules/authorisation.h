@@ -17,6 +17,9 @@ govern_step authorisation_gather;
 TALLY_NODISCARD enum tally_err authorisation_gather_units(struct facts *facts);
 /* Likewise, add the grants for other scopes, which widen facts->authority. */
 govern_step authorisation_gather_scopes;
+/* From feature level 8 on, add the results because of which the policy allows a release or an
+ * override. Call it once facts->authority is known. */
+govern_step authorisation_gather_results;
 /* Can facts->authority decide where the event ends a finding? */
 TALLY_NODISCARD enum tally_err authorisation_uses_authority(const struct event *event,
                                                             const struct facts *facts,

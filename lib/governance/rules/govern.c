@@ -216,6 +216,7 @@ static void gather_for_policy(struct gathering *run)
     /* The scopes in which the policy lets the signers act limit a finding and its ending. */
     gather(run, findings_gather, VIEW | RESULT | CHAIN | EMERGENCY, SCOPES);
     gather(run, authorisation_gather_scopes, SCOPES | CHAIN, NOTHING);
+    gather(run, authorisation_gather_results, VIEW | SCOPES | CHAIN, NOTHING);
     gather(run, endings_gather, SCOPES | REFERENCES | EMERGENCY, ENDING);
 }
 

@@ -177,7 +177,8 @@ static enum tally_err judge_overlap(struct remarks *remarks, const struct classe
 
 /* ---- sources that declare no data ---- */
 
-/* Such a version does not make the class of what is made from it unknown. */
+/* Such a version does not make the class of generated data unknown, nor below feature level 8
+ * that of a version. */
 static enum tally_err judge_sources(struct remarks *remarks, const struct classed *made)
 {
     const struct names *inputs = &made->provenance.items[0].registration.inputs;
@@ -245,6 +246,11 @@ enum tally_err remarks_of_training_class(struct remarks *remarks)
                     "the data class of %s is unknown, because %s has none; 'tally correct' "
                     "states it",
                     subject, value->unclassified);
+    else if (value->undeclared != NULL && (matters || value->highest != 0))
+        remarks_add(remarks,
+                    "the data class of %s is unknown, because that of its source %s is "
+                    "unknown; declare and classify the data of that version",
+                    subject, value->undeclared);
     else if (matters)
         remarks_add(remarks,
                     "the data class of %s is unknown, because it names no training data, so "

@@ -158,12 +158,15 @@ static enum tally_err tell_survivors(struct remarks *remarks)
     return err;
 }
 
+/* From feature level 8 on, the rules deny such a change. */
 static enum tally_err tell_fewer_signers(struct remarks *remarks)
 {
     const struct policy *policy = remarks->facts->facts.governed.policy;
     struct policy_decision decision;
 
-    if (policy == NULL || remarks->facts->facts.governed.too_many) return TALLY_OK;
+    if (policy == NULL || remarks->facts->facts.governed.too_many ||
+        level_has(remarks->facts->governance.level, FEATURE_MEMBERS_NEED_QUORUM))
+        return TALLY_OK;
     struct policy_view view = remarks->facts->view.view;
 
     view.event = policy_event_of(EVENT_POLICY_PUBLISHED);

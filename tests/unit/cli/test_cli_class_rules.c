@@ -8,6 +8,7 @@
 #include "base/count.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
+#include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
@@ -46,6 +47,7 @@ static void begin(uint32_t level, const char *rule)
                    "stage.transitioned, correction.recorded, dataset.registered, "
                    "base_model.registered, evaluation.recorded, principal.registered, "
                    "principal.updated, key.enrolled, run.started, run.completed, "
+                   "deployment.observed, "
                    "delegation.granted, code.registered, recipe.proposed, recipe.approved]}, "
                    "{id: 1200, %s}]\n",
                    rule);
@@ -196,6 +198,45 @@ START_TEST(public_data_of_a_base_do_not_stand_for_undeclared_data)
     team_adapter("a2", 2, "");
     team_do("ann", "register m/2 --base=tuned --trained-on=x a2");
     team_do("ops", "promote m/2 --environment=production");
+}
+END_TEST
+
+/* m/1 has public data, and is made from copy/1, which declares none: directly, or through a
+ * version with public data. */
+static void register_on_undeclared_source(bool is_direct)
+{
+    data_set("x", "ab", PUBLIC);
+    team_adapter("blank", 2, "");
+    team_adapter("between", 3, "");
+    team_register("copy/1", "blank", "");
+    team_register("copy/2", "between", "--merges=copy/1 --trained-on=x");
+    team_register("m/1", "a", is_direct ? "--merges=copy/1 --trained-on=x" : "--merges=copy/2");
+}
+
+START_TEST(a_source_without_data_makes_the_class_unknown)
+{
+    begin(8, FORBID);
+    register_on_undeclared_source(_i == 0);
+    cli_must_say("its source model/copy/version/1 is unknown");
+    team_denied("ops", "gate", PROMOTE);
+    cli_must_say("the source model/copy/version/1 declares no data");
+    team_register("copy/3", "blank", "--trained-on=x");
+    team_do("ops", PROMOTE);
+    team_answer("a", "yes");
+}
+END_TEST
+
+START_TEST(the_upgrade_warns_of_a_source_without_data)
+{
+    begin(7, FORBID);
+    register_on_undeclared_source(_i == 0);
+    team_do("ops", PROMOTE);
+    team_do("ops", "observe --endpoint=e --method=files --root=a");
+    team_answer("a", "yes");
+    ck_assert_int_eq(cli_run("cluster upgrade --dry-run --cluster=u"), 0);
+    cli_must_print("the data class of model/copy/version/1 is unknown");
+    policy_run_upgrade(&ledger_cluster.run, 8);
+    team_answer("a", STRICTER);
 }
 END_TEST
 
@@ -414,6 +455,8 @@ int main(void)
     tcase_add_loop_test(all, a_class_follows_content_and_sources, 0, COUNT(stories));
     tcase_add_loop_test(all, a_class_follows_weights_and_generated_data, 0, 2);
     tcase_add_test(bases, public_data_of_a_base_do_not_stand_for_undeclared_data);
+    tcase_add_loop_test(bases, a_source_without_data_makes_the_class_unknown, 0, 2);
+    tcase_add_loop_test(bases, the_upgrade_warns_of_a_source_without_data, 0, 2);
     tcase_add_loop_test(thresholds, a_threshold_applies_to_its_classes, 0, 2);
     tcase_add_loop_test(thresholds, a_raised_class_warns_only_of_a_missed_threshold, 0, 2);
     tcase_add_loop_test(thresholds, an_approval_keeps_the_threshold_of_its_class, 0, 2);

@@ -190,31 +190,69 @@ START_TEST(a_custom_policy_is_not_dropped)
 }
 END_TEST
 
-START_TEST(a_change_warns_if_a_policy_would_need_more_approvals)
+/* Publish a policy that asks two admins to sign these events. */
+static void require_two_admins(const char *events)
 {
-    static const char *const events[] = {"policy.published",
-                                         "policy.published, ledger.member_changed"};
-    struct ledger_member member = member_run_newcomer(2);
-    char policy[512], line[MEMBER_LINE_SIZE];
+    char policy[512];
 
     (void)snprintf(policy, sizeof policy,
                    "name: own\nroles: [admin]\nenvironments: [production]\nrules:\n"
                    "  - {id: 1200, permit: anybody}\n"
                    "  - {id: 1201, require: two, events: [%s], clauses: [{approvals: "
                    "{role: [admin], count: 2, meaning: [author, approve]}}]}\n",
-                   events[_i]);
+                   events);
     cli_run_write_text("own.yaml", policy);
     cli_as("admin", 0,
            "policy publish --policy=own --file=own.yaml --with=everyone --ack=committed");
-    ledger_cluster.after_status = name_log_key;
-    memcpy(member.tls_key, fixture_hash(802).bytes, SIGN_PUBLIC_BYTES);
+}
+
+static int try_to_add(uint32_t id, const char *cosigner)
+{
+    struct ledger_member member = member_run_newcomer(id);
+    char line[MEMBER_LINE_SIZE];
+
+    statuses = 0;
+    memcpy(member.tls_key, fixture_hash(800 + id).bytes, SIGN_PUBLIC_BYTES);
     member_line_put(&member, line);
-    ck_assert_msg(cli_run("cluster add %s --key=admin --cluster=u --ack=committed --no-wait%s",
-                          line, _i == 0 ? "" : " --with=everyone") == 0,
-                  "%s", cli_run_err);
+    return cli_run("cluster add %s --key=admin --cluster=u --ack=committed --no-wait %s", line,
+                   cosigner);
+}
+
+START_TEST(a_change_at_level_7_warns_if_a_policy_would_need_more_approvals)
+{
+    cli_people_close();
+    cli_people_open_level(7);
+    member_run_use(run);
+    require_two_admins(_i == 0 ? "policy.published"
+                               : "policy.published, ledger.member_changed");
+    ledger_cluster.after_status = name_log_key;
+    ck_assert_msg(try_to_add(2, _i == 0 ? "" : "--with=everyone") == 0, "%s", cli_run_err);
     ck_assert_msg((strstr(cli_run_err, "lacks approvals that a new policy") != NULL) ==
                       (_i == 0),
                   "%s", cli_run_err);
+}
+END_TEST
+
+START_TEST(a_change_needs_the_quorum)
+{
+    static const char *const changes[] = {"move new-2 --address=a", "remove new-2"};
+    char words[64];
+
+    require_two_admins("policy.published");
+    ledger_cluster.after_status = name_log_key;
+    ck_assert_int_eq(try_to_add(2, ""), TALLY_E_DENIED);
+    cli_must_say("enough people to publish a policy");
+    cli_must_say("--with=");
+    ck_assert_msg(try_to_add(2, "--with=everyone") == 0, "%s", cli_run_err);
+    commit_pending();
+    for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
+        statuses = 0;
+        ck_assert_int_eq(
+            cli_run("cluster %s --key=admin --cluster=u --ack=committed --no-wait", changes[i]),
+            TALLY_E_DENIED);
+        (void)snprintf(words, sizeof words, "%s --with=everyone", changes[i]);
+        change(words);
+    }
 }
 END_TEST
 
@@ -354,7 +392,9 @@ static Suite *make_suite(void)
     tcase_add_test(all, a_custom_policy_is_not_dropped);
     tcase_add_loop_test(all, a_command_waits_for_a_pending_change, 0, 4);
     tcase_add_loop_test(all, some_commands_do_not_wait_for_a_pending_change, 0, 6);
-    tcase_add_loop_test(all, a_change_warns_if_a_policy_would_need_more_approvals, 0, 2);
+    tcase_add_loop_test(all, a_change_at_level_7_warns_if_a_policy_would_need_more_approvals, 0,
+                        2);
+    tcase_add_test(all, a_change_needs_the_quorum);
     tcase_add_test(all, a_member_moves);
     tcase_add_test(all, a_move_to_an_unusable_address_is_refused);
     tcase_add_test(all, a_move_changes_only_urls);

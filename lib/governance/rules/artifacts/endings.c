@@ -203,7 +203,7 @@ static enum tally_err gather_override(struct search *search, const struct event 
     return err;
 }
 
-static bool is_override(const struct event *event)
+bool endings_is_override(const struct event *event)
 {
     if (event->type != EVENT_CORRECTION_RECORDED) return false;
     const char *field = event->correction_recorded.field;
@@ -220,12 +220,13 @@ enum tally_err endings_gather(const struct event *event, struct facts *facts)
 
     if (!level_has(facts->governance.level, FEATURE_FINDING_AUTHORITY)) return TALLY_OK;
     if (event_corrects_registration(event)) return gather_correction(event, facts);
-    if (!retracts && !is_override(event) && artifacts_asserted(event) == NULL) return TALLY_OK;
+    if (!retracts && !endings_is_override(event) && artifacts_asserted(event) == NULL)
+        return TALLY_OK;
     search.inquiry = facts_inquiry(facts);
     err = findings_of_subject(facts->entries, event, facts, &search.findings);
     if (err != TALLY_OK) return err;
     if (retracts) return gather_retraction(&search, event, facts);
-    if (!is_override(event)) return gather_status(&search, event, facts);
+    if (!endings_is_override(event)) return gather_status(&search, event, facts);
     err = gather_override(&search, event, facts);
     return err == TALLY_OK
                ? artifacts_count_signers(event, facts, &facts->facts.objection.persons)

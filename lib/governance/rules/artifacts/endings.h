@@ -24,5 +24,7 @@ govern_step endings_gather;
 void endings_decide(const struct decide_objection *objection, struct failures *failures);
 /* Feature level 4: an override hides a failed result from the policy, too. */
 govern_const_step endings_change;
+/* Is the event a correction that overrides a finding? */
+bool endings_is_override(const struct event *event);
 
 #endif

@@ -154,10 +154,12 @@ static bool approves(const struct in_force *policy, const struct principal *prin
 
 /* Does the event change who can read, publish policies or approve? Then its signers must be
  * able to publish a policy. Otherwise one registrar could create a quorum, put one person into
- * two units, or remove everyone who could prevent this. */
-static bool asks_quorum(const struct in_force *policy, const struct event *event,
-                        const struct principal *target)
+ * two units, or remove everyone who could prevent this. A member reads every record, and its
+ * key can sign checkpoints. */
+static bool asks_quorum(const struct event *event, const struct facts *facts)
 {
+    const struct in_force *policy = facts->in_force;
+    const struct principal *target = &facts->target;
     const bool other = strcmp(event->subject, event->actor) != 0;
 
     switch (event->type) {
@@ -165,6 +167,8 @@ static bool asks_quorum(const struct in_force *policy, const struct event *event
     case EVENT_PRINCIPAL_REGISTERED:
     case EVENT_PRINCIPAL_REINSTATED:
         return true;
+    case EVENT_LEDGER_MEMBER_CHANGED:
+        return level_has(facts->governance.level, FEATURE_MEMBERS_NEED_QUORUM);
     case EVENT_PRINCIPAL_UPDATED:
         return approves(policy, target);
     case EVENT_KEY_ENROLLED:
@@ -219,7 +223,7 @@ enum tally_err policies_gather(const struct event *event, struct facts *facts)
         governed->role_known = policy_role_bit(&policy->policy, event->role.role) != 0;
     }
     if (facts->facts.root.authorised) return TALLY_OK; /* the policy does not apply */
-    if (asks_quorum(policy, event, &facts->target)) {
+    if (asks_quorum(event, facts)) {
         bool could;
 
         err = could_publish(event, facts, &policy->policy, &could);
