@@ -151,7 +151,8 @@ func (w *Writer) connect(ctx context.Context, d *draft, facts *description) (err
 		}
 		for _, source := range payload.DerivedFrom {
 			if !slices.Contains(given, source) {
-				d.notef("%s holds every data file of %s, so it is declared as a source", source, d.event.Subject)
+				d.notef("%s holds every data file of %s, so it is declared as a source; "+
+					"a stop of any other file of that data set reaches it too", source, d.event.Subject)
 			}
 		}
 		suggested, err = w.suggestDataset(ctx, d)

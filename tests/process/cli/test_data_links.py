@@ -131,7 +131,7 @@ def a_link_takes_nothing_away() -> None:
 def a_later_conversion_keeps_its_splits() -> None:
     test = "--category=quality --suite=s --tests=why.txt --result=passed --tested-on="
     do(data("plain", "v1 v2", "--licence=mit"))
-    check(sources(data("unlicensed", "v1")) == ["dataset/plain"], "the licence is lost")
+    check(sources(data("relicensed", "v1", "--licence=isc")) == ["dataset/plain"], "the licence is lost")
     do(data("plain-held", "v2", "--licence=mit"), never="is declared")
     do(data("plain-train", "v.parquet", "--derived-from=plain"), never="plain-held")
     do(version("plain", "--trained-on=plain-train"))

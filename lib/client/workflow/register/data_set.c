@@ -563,7 +563,10 @@ static enum tally_err suggest_sources(struct workflow_run *run, const struct sea
 
     if (local.payload == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     memcpy(local.subject, run->subject, sizeof local.subject);
-    const enum tally_err err = data_sources_declare(&local, &search->overlaps, false, &added);
+    struct data_overlaps overlaps = search->overlaps;
+
+    overlaps.may_copy_licence = false;
+    const enum tally_err err = data_sources_declare(&local, &overlaps, false, &added);
 
     if (err == TALLY_OK && added)
         run->sources = json_incref(json_object_get(local.payload, "derived_from"));
@@ -583,6 +586,7 @@ static enum tally_err compare(struct workflow_run *run, struct search *search, b
     search->overlaps.files = &search->files;
     search->overlaps.primary = &search->primary;
     search->overlaps.lists = &search->lists;
+    search->overlaps.may_copy_licence = true;
     if (err == TALLY_OK)
         err = data_sources_declare(run, &search->overlaps, may_ask, &has_new_source);
     if (err == TALLY_OK && may_ask) err = suggest_sources(run, search);

@@ -6,9 +6,10 @@
  * also take some away (docs/spec/eligibility.md), in the three ways that find_obstacle()
  * excludes. Where one of them is possible, the link counts as only likely.
  *
- * A split also counts as separate from a later conversion of its source. The link is therefore
- * left out if the common files carry all that it would. Otherwise the registration of that
- * conversion asks about the split. */
+ * A link also lets a stop of any other file of the source reach a split, and makes the split
+ * count as separate from a later conversion of its source. The link is therefore left out if
+ * the common files and a copy of the licence carry all that it would. Otherwise the registration
+ * of the split says so, and that of the conversion asks about the split. */
 #include "client/workflow/register/data_sources.h"
 
 #include <jansson.h>
@@ -214,16 +215,50 @@ static bool has_more_than_files(const struct event *source, const char *split_li
            (licence != NULL && !text_same(licence, split_licence));
 }
 
-static bool holder_adds_something(const struct linking *linking)
+/* Would a link to the holder bring anything to a data set with this licence? */
+static bool holder_adds_something(const struct linking *linking, const char *licence)
 {
-    const char *licence = out_text_in(linking->run->payload, "licence");
-
     MAP_EACH (&linking->relatives, relative)
         if (relative->event != NULL && !relative->is_retracted &&
             are_same_data(relative->event, &linking->holder->event) &&
             (relative->is_corrected || has_more_than_files(relative->event, licence)))
             return true;
     return false;
+}
+
+/* Return the licence that is all that a link to the holder would bring, or NULL. */
+static const char *only_licence(const struct linking *linking)
+{
+    MAP_EACH (&linking->relatives, relative) {
+        if (relative->event == NULL || relative->is_retracted ||
+            !are_same_data(relative->event, &linking->holder->event))
+            continue;
+        const char *licence = text_or_null(relative->event->licence);
+
+        if (licence != NULL) return holder_adds_something(linking, licence) ? NULL : licence;
+    }
+    return NULL;
+}
+
+static enum tally_err copy_licence(const struct linking *linking, const char *licence)
+{
+    struct workflow_run *run = linking->run;
+    const char *holder = linking->holder->event.subject;
+
+    if (run->context->remote != NULL) {
+        context_note(run->context,
+                     "warning: %s holds every data file of %s, but its licence does not pass "
+                     "on; it needs --licence=%s",
+                     holder, run->subject, licence);
+        return TALLY_OK;
+    }
+    context_note(run->context,
+                 "%s holds every data file of %s, so its licence is copied, as with "
+                 "--licence=%s",
+                 holder, run->subject, licence);
+    return json_object_set_new(run->payload, "licence", json_string(licence)) == 0
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
 }
 
 /* Does the ledger know that a generation overlaps its source? */
@@ -423,6 +458,46 @@ static enum tally_err offer_likely(const struct linking *linking, bool may_ask)
     return err;
 }
 
+static enum tally_err follow_holder(struct linking *linking)
+{
+    const char *stated = text_or_null(out_text_in(linking->run->payload, "licence"));
+    const char *copied =
+        stated == NULL && linking->overlaps->may_copy_licence ? only_licence(linking) : NULL;
+    const bool is_needed = copied == NULL && holder_adds_something(linking, stated);
+    enum tally_err err = copied == NULL ? TALLY_OK : copy_licence(linking, copied);
+
+    if (err == TALLY_OK && is_needed) err = find_obstacle(linking);
+    return err == TALLY_OK && linking->obstacle == NULL ? take_holder(linking, is_needed) : err;
+}
+
+/* A finding against any file of a source reaches the source, and so what is derived from it. */
+static enum tally_err tell_other_files(const struct linking *linking)
+{
+    const struct workflow_run *run = linking->run;
+    const struct data_files *files = linking->overlaps->files;
+
+    JSON_EACH (json_object_get(run->payload, sources_field), name) {
+        const struct event *source = relative_of(linking, json_string_value(name))->event;
+        bool is_complete = false;
+        size_t held = 0;
+
+        if (source == NULL || has_content(source, linking->overlaps->primary)) continue;
+        memset(linking->held, 0, files->count * sizeof *linking->held);
+        const enum tally_err err =
+            mark_files(files, linking->overlaps->lists, source, linking->held, &is_complete);
+
+        if (err != TALLY_OK) return err;
+        while (held < files->count && linking->held[held]) held++;
+        if (held < files->count) continue;
+        context_note(run->context,
+                     "%s is a part of its source %s, so a stop of any other file of that data "
+                     "set reaches it too",
+                     run->subject, source->subject);
+        break;
+    }
+    return TALLY_OK;
+}
+
 static enum tally_err declare(struct linking *linking, bool may_ask)
 {
     struct workflow_run *run = linking->run;
@@ -442,12 +517,10 @@ static enum tally_err declare(struct linking *linking, bool may_ask)
     if (err == TALLY_OK && linking->holder != NULL) {
         /* Another name for the first data with these files inherits their sources. */
         if (has_content(&linking->holder->event, linking->overlaps->primary)) return TALLY_OK;
-        const bool is_needed = holder_adds_something(linking);
-
-        if (is_needed) err = find_obstacle(linking);
-        if (err == TALLY_OK && linking->obstacle == NULL) err = take_holder(linking, is_needed);
+        err = follow_holder(linking);
     }
-    return err == TALLY_OK ? offer_likely(linking, may_ask) : err;
+    if (err == TALLY_OK) err = offer_likely(linking, may_ask);
+    return err == TALLY_OK ? tell_other_files(linking) : err;
 }
 
 enum tally_err data_sources_declare(struct workflow_run *run,
@@ -598,26 +671,57 @@ static enum tally_err may_be_added(struct workflow_run *run, const struct data_f
     return TALLY_OK;
 }
 
-static enum tally_err recall_from(struct workflow_run *run, const struct event *earlier)
+struct copied_licence {
+    const struct event *earlier;
+    const struct data_files *files;
+};
+
+/* Can the earlier registration have copied its licence from this data set? */
+static bool may_have_licensed(void *context, const struct history_event *item)
+{
+    const struct copied_licence *copied = context;
+    const struct event_artifact *data = data_of(&item->event);
+    bool has_file = !event_lists_all_files(data);
+
+    for (uint32_t i = 0; i < data_files_listed(data); i++)
+        has_file |= data_files_find_listed(copied->files, data, i) < copied->files->count;
+    return has_file && data->file_count >= copied->files->count &&
+           text_same(item->event.licence, copied->earlier->licence) &&
+           !are_same_data(&item->event, copied->earlier);
+}
+
+static enum tally_err recall_licence(struct workflow_run *run, const struct data_files *files,
+                                     const struct event *earlier)
+{
+    struct copied_licence copied = {.earlier = earlier, .files = files};
+    const struct history_search search = {.types = SEARCH_TYPES(EVENT_DATASET_REGISTERED),
+                                          .accept = may_have_licensed,
+                                          .context = &copied};
+    const struct history_event *holder = NULL;
+
+    if (workflow_has(run, "licence") || text_or_null(earlier->licence) == NULL) return TALLY_OK;
+    const enum tally_err err =
+        search_first(run->cluster, &search, run->arena, &holder, &run->diag);
+
+    if (err != TALLY_OK || holder == NULL) return find_checked(run, err);
+    return workflow_set(run, "licence", json_string(earlier->licence));
+}
+
+static enum tally_err recall_sources(struct workflow_run *run, const struct data_files *files,
+                                     const struct event *earlier)
 {
     const json_t *given = json_object_get(run->payload, sources_field);
     const struct event_subjects *sources = &earlier->derived_from;
-    struct data_files files;
-
-    if (sources->count <= json_array_size(given) ||
-        !hash_equal(&data_of(earlier)->manifest_root, &run->manifest.root))
-        return TALLY_OK;
-    if (data_files_of(&run->manifest, run->arena, &files) != TALLY_OK)
-        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     size_t given_count = 0;
 
+    if (sources->count <= json_array_size(given)) return TALLY_OK;
     for (uint32_t i = 0; i < sources->count; i++) {
         bool fits = false;
 
         JSON_EACH (given, name) fits |= text_same(json_string_value(name), sources->items[i]);
         if (fits) given_count++;
         const enum tally_err err =
-            fits ? TALLY_OK : may_be_added(run, &files, sources->items[i], &fits);
+            fits ? TALLY_OK : may_be_added(run, files, sources->items[i], &fits);
 
         if (err != TALLY_OK || !fits) return err;
     }
@@ -628,6 +732,18 @@ static enum tally_err recall_from(struct workflow_run *run, const struct event *
         err = workflow_append(run->context, json_object_get(run->payload, sources_field),
                               json_string(sources->items[i]));
     return err;
+}
+
+static enum tally_err recall_from(struct workflow_run *run, const struct event *earlier)
+{
+    struct data_files files;
+
+    if (!hash_equal(&data_of(earlier)->manifest_root, &run->manifest.root)) return TALLY_OK;
+    if (data_files_of(&run->manifest, run->arena, &files) != TALLY_OK)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    const enum tally_err err = recall_licence(run, &files, earlier);
+
+    return err == TALLY_OK ? recall_sources(run, &files, earlier) : err;
 }
 
 enum tally_err data_sources_recall(struct workflow_run *run)

@@ -17,9 +17,11 @@ struct data_overlaps {
     const struct data_lists *lists;
     uint32_t count;
     struct history_event *items; /* the registrations with one of its files, the oldest first */
+    bool may_copy_licence;       /* false: the caller can take over only sources */
 };
 
-/* Add to the payload's `derived_from`. *ret_added tells whether it did. */
+/* Add to the payload's `derived_from`, or set its `licence` if a source would bring nothing
+ * else. *ret_added tells whether a source was added. */
 TALLY_NODISCARD enum tally_err data_sources_declare(struct workflow_run *run,
                                                     const struct data_overlaps *overlaps,
                                                     bool may_ask, bool *ret_added);
@@ -27,8 +29,8 @@ TALLY_NODISCARD enum tally_err data_sources_declare(struct workflow_run *run,
  * person says it includes are added to the payload's `shares_files_with`. */
 TALLY_NODISCARD enum tally_err data_sources_offer_splits(struct workflow_run *run,
                                                          const struct data_overlaps *overlaps);
-/* For a retry or with --once, take over the sources that the same command has added before, so
- * that the events are equal. Call it before once_find(). */
+/* For a retry or with --once, take over the sources or the licence that the same command has
+ * added before, so that the events are equal. Call it before once_find(). */
 TALLY_NODISCARD enum tally_err data_sources_recall(struct workflow_run *run);
 
 #endif
