@@ -107,6 +107,10 @@ def violation(
         return ""
     exempts = any(each.command == "set aside" and each.other.startswith("dataset/") for each in history.steps)
     if step.command == "cluster upgrade":
+        warned = before.answer._replace(warnings=before.answer.warnings | {"stricter_policy"})
+        gains_warning = after.answer == warned or (question.strict and after.answer.reason == "warning")
+        if step.level == 8 and gains_warning and any(each.data_class for each in history.steps):
+            return ""  # a source without data makes the class unknown
         if not (yes and before.answer.reason) and any(map(declares_forger, history.steps)):
             return ""  # level 7 judges old approvals by their honest policies
         if after.answer.reason.endswith("quarantined") and any(map(is_narrow_release, history.steps)):

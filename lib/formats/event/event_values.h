@@ -20,7 +20,8 @@ struct event_value {
 };
 
 /* The values of a valid event, `max` at most; lists, parts, bytes, hashes and what is absent
- * are left out. They borrow from the arena. Errors: as event_decode. */
+ * are left out, and so are `no_policy` fields. They borrow from the arena. Errors: as
+ * event_decode. */
 TALLY_NODISCARD enum tally_err event_values(struct bytes event, struct arena *arena,
                                             struct event_value *ret_values, uint32_t max,
                                             uint32_t *ret_count);

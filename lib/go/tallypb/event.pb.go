@@ -2094,6 +2094,60 @@ func (ObservationMethod) EnumDescriptor() ([]byte, []int) {
 	return file_event_proto_rawDescGZIP(), []int{35}
 }
 
+// Reports the artifact that was observed at an endpoint, whether or not a deployment was recorded.
+// How the gate that recorded an observation treats a no or an outage.
+type GateMode int32
+
+const (
+	GateMode_GATE_MODE_UNSPECIFIED GateMode = 0
+	GateMode_GATE_MODE_ENFORCE     GateMode = 1
+	GateMode_GATE_MODE_FAIL_OPEN   GateMode = 2
+	GateMode_GATE_MODE_REPORT      GateMode = 3
+)
+
+// Enum value maps for GateMode.
+var (
+	GateMode_name = map[int32]string{
+		0: "GATE_MODE_UNSPECIFIED",
+		1: "GATE_MODE_ENFORCE",
+		2: "GATE_MODE_FAIL_OPEN",
+		3: "GATE_MODE_REPORT",
+	}
+	GateMode_value = map[string]int32{
+		"GATE_MODE_UNSPECIFIED": 0,
+		"GATE_MODE_ENFORCE":     1,
+		"GATE_MODE_FAIL_OPEN":   2,
+		"GATE_MODE_REPORT":      3,
+	}
+)
+
+func (x GateMode) Enum() *GateMode {
+	p := new(GateMode)
+	*p = x
+	return p
+}
+
+func (x GateMode) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (GateMode) Descriptor() protoreflect.EnumDescriptor {
+	return file_event_proto_enumTypes[36].Descriptor()
+}
+
+func (GateMode) Type() protoreflect.EnumType {
+	return &file_event_proto_enumTypes[36]
+}
+
+func (x GateMode) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use GateMode.Descriptor instead.
+func (GateMode) EnumDescriptor() ([]byte, []int) {
+	return file_event_proto_rawDescGZIP(), []int{36}
+}
+
 type MonitoringKind int32
 
 const (
@@ -2142,11 +2196,11 @@ func (x MonitoringKind) String() string {
 }
 
 func (MonitoringKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_event_proto_enumTypes[36].Descriptor()
+	return file_event_proto_enumTypes[37].Descriptor()
 }
 
 func (MonitoringKind) Type() protoreflect.EnumType {
-	return &file_event_proto_enumTypes[36]
+	return &file_event_proto_enumTypes[37]
 }
 
 func (x MonitoringKind) Number() protoreflect.EnumNumber {
@@ -2155,7 +2209,7 @@ func (x MonitoringKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MonitoringKind.Descriptor instead.
 func (MonitoringKind) EnumDescriptor() ([]byte, []int) {
-	return file_event_proto_rawDescGZIP(), []int{36}
+	return file_event_proto_rawDescGZIP(), []int{37}
 }
 
 type MonitoringOutcome int32
@@ -2197,11 +2251,11 @@ func (x MonitoringOutcome) String() string {
 }
 
 func (MonitoringOutcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_event_proto_enumTypes[37].Descriptor()
+	return file_event_proto_enumTypes[38].Descriptor()
 }
 
 func (MonitoringOutcome) Type() protoreflect.EnumType {
-	return &file_event_proto_enumTypes[37]
+	return &file_event_proto_enumTypes[38]
 }
 
 func (x MonitoringOutcome) Number() protoreflect.EnumNumber {
@@ -2210,7 +2264,7 @@ func (x MonitoringOutcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MonitoringOutcome.Descriptor instead.
 func (MonitoringOutcome) EnumDescriptor() ([]byte, []int) {
-	return file_event_proto_rawDescGZIP(), []int{37}
+	return file_event_proto_rawDescGZIP(), []int{38}
 }
 
 type Severity int32
@@ -2252,11 +2306,11 @@ func (x Severity) String() string {
 }
 
 func (Severity) Descriptor() protoreflect.EnumDescriptor {
-	return file_event_proto_enumTypes[38].Descriptor()
+	return file_event_proto_enumTypes[39].Descriptor()
 }
 
 func (Severity) Type() protoreflect.EnumType {
-	return &file_event_proto_enumTypes[38]
+	return &file_event_proto_enumTypes[39]
 }
 
 func (x Severity) Number() protoreflect.EnumNumber {
@@ -2265,7 +2319,7 @@ func (x Severity) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Severity.Descriptor instead.
 func (Severity) EnumDescriptor() ([]byte, []int) {
-	return file_event_proto_rawDescGZIP(), []int{38}
+	return file_event_proto_rawDescGZIP(), []int{39}
 }
 
 type IncidentKind int32
@@ -2316,11 +2370,11 @@ func (x IncidentKind) String() string {
 }
 
 func (IncidentKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_event_proto_enumTypes[39].Descriptor()
+	return file_event_proto_enumTypes[40].Descriptor()
 }
 
 func (IncidentKind) Type() protoreflect.EnumType {
-	return &file_event_proto_enumTypes[39]
+	return &file_event_proto_enumTypes[40]
 }
 
 func (x IncidentKind) Number() protoreflect.EnumNumber {
@@ -2329,7 +2383,7 @@ func (x IncidentKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use IncidentKind.Descriptor instead.
 func (IncidentKind) EnumDescriptor() ([]byte, []int) {
-	return file_event_proto_rawDescGZIP(), []int{39}
+	return file_event_proto_rawDescGZIP(), []int{40}
 }
 
 type IncidentStatus int32
@@ -2371,11 +2425,11 @@ func (x IncidentStatus) String() string {
 }
 
 func (IncidentStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_event_proto_enumTypes[40].Descriptor()
+	return file_event_proto_enumTypes[41].Descriptor()
 }
 
 func (IncidentStatus) Type() protoreflect.EnumType {
-	return &file_event_proto_enumTypes[40]
+	return &file_event_proto_enumTypes[41]
 }
 
 func (x IncidentStatus) Number() protoreflect.EnumNumber {
@@ -2384,7 +2438,7 @@ func (x IncidentStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use IncidentStatus.Descriptor instead.
 func (IncidentStatus) EnumDescriptor() ([]byte, []int) {
-	return file_event_proto_rawDescGZIP(), []int{40}
+	return file_event_proto_rawDescGZIP(), []int{41}
 }
 
 type IncidentResolution int32
@@ -2429,11 +2483,11 @@ func (x IncidentResolution) String() string {
 }
 
 func (IncidentResolution) Descriptor() protoreflect.EnumDescriptor {
-	return file_event_proto_enumTypes[41].Descriptor()
+	return file_event_proto_enumTypes[42].Descriptor()
 }
 
 func (IncidentResolution) Type() protoreflect.EnumType {
-	return &file_event_proto_enumTypes[41]
+	return &file_event_proto_enumTypes[42]
 }
 
 func (x IncidentResolution) Number() protoreflect.EnumNumber {
@@ -2442,7 +2496,7 @@ func (x IncidentResolution) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use IncidentResolution.Descriptor instead.
 func (IncidentResolution) EnumDescriptor() ([]byte, []int) {
-	return file_event_proto_rawDescGZIP(), []int{41}
+	return file_event_proto_rawDescGZIP(), []int{42}
 }
 
 type EndCause int32
@@ -2499,11 +2553,11 @@ func (x EndCause) String() string {
 }
 
 func (EndCause) Descriptor() protoreflect.EnumDescriptor {
-	return file_event_proto_enumTypes[42].Descriptor()
+	return file_event_proto_enumTypes[43].Descriptor()
 }
 
 func (EndCause) Type() protoreflect.EnumType {
-	return &file_event_proto_enumTypes[42]
+	return &file_event_proto_enumTypes[43]
 }
 
 func (x EndCause) Number() protoreflect.EnumNumber {
@@ -2512,7 +2566,7 @@ func (x EndCause) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EndCause.Descriptor instead.
 func (EndCause) EnumDescriptor() ([]byte, []int) {
-	return file_event_proto_rawDescGZIP(), []int{42}
+	return file_event_proto_rawDescGZIP(), []int{43}
 }
 
 type ErasureGround int32
@@ -2560,11 +2614,11 @@ func (x ErasureGround) String() string {
 }
 
 func (ErasureGround) Descriptor() protoreflect.EnumDescriptor {
-	return file_event_proto_enumTypes[43].Descriptor()
+	return file_event_proto_enumTypes[44].Descriptor()
 }
 
 func (ErasureGround) Type() protoreflect.EnumType {
-	return &file_event_proto_enumTypes[43]
+	return &file_event_proto_enumTypes[44]
 }
 
 func (x ErasureGround) Number() protoreflect.EnumNumber {
@@ -2573,7 +2627,7 @@ func (x ErasureGround) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ErasureGround.Descriptor instead.
 func (ErasureGround) EnumDescriptor() ([]byte, []int) {
-	return file_event_proto_rawDescGZIP(), []int{43}
+	return file_event_proto_rawDescGZIP(), []int{44}
 }
 
 type ErasureMethod int32
@@ -2609,11 +2663,11 @@ func (x ErasureMethod) String() string {
 }
 
 func (ErasureMethod) Descriptor() protoreflect.EnumDescriptor {
-	return file_event_proto_enumTypes[44].Descriptor()
+	return file_event_proto_enumTypes[45].Descriptor()
 }
 
 func (ErasureMethod) Type() protoreflect.EnumType {
-	return &file_event_proto_enumTypes[44]
+	return &file_event_proto_enumTypes[45]
 }
 
 func (x ErasureMethod) Number() protoreflect.EnumNumber {
@@ -2622,7 +2676,7 @@ func (x ErasureMethod) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ErasureMethod.Descriptor instead.
 func (ErasureMethod) EnumDescriptor() ([]byte, []int) {
-	return file_event_proto_rawDescGZIP(), []int{44}
+	return file_event_proto_rawDescGZIP(), []int{45}
 }
 
 type HoldAuthority int32
@@ -2664,11 +2718,11 @@ func (x HoldAuthority) String() string {
 }
 
 func (HoldAuthority) Descriptor() protoreflect.EnumDescriptor {
-	return file_event_proto_enumTypes[45].Descriptor()
+	return file_event_proto_enumTypes[46].Descriptor()
 }
 
 func (HoldAuthority) Type() protoreflect.EnumType {
-	return &file_event_proto_enumTypes[45]
+	return &file_event_proto_enumTypes[46]
 }
 
 func (x HoldAuthority) Number() protoreflect.EnumNumber {
@@ -2677,7 +2731,7 @@ func (x HoldAuthority) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use HoldAuthority.Descriptor instead.
 func (HoldAuthority) EnumDescriptor() ([]byte, []int) {
-	return file_event_proto_rawDescGZIP(), []int{45}
+	return file_event_proto_rawDescGZIP(), []int{46}
 }
 
 type RequiredSigner struct {
@@ -9378,7 +9432,6 @@ func (x *DeploymentRetired) GetManifestRoot() []byte {
 	return nil
 }
 
-// Reports the artifact that was observed at an endpoint, whether or not a deployment was recorded.
 type DeploymentObserved struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	ManifestRoot   []byte                 `protobuf:"bytes,1,opt,name=manifest_root,json=manifestRoot,proto3" json:"manifest_root,omitempty"`       // 32 bytes; the observed artifact; absent if a replica stopped serving everything
@@ -9386,8 +9439,10 @@ type DeploymentObserved struct {
 	Method         ObservationMethod      `protobuf:"varint,3,opt,name=method,proto3,enum=tally.ObservationMethod" json:"method,omitempty"`         // may be absent in a stop
 	ObservedMs     uint64                 `protobuf:"varint,4,opt,name=observed_ms,json=observedMs,proto3" json:"observed_ms,omitempty"`
 	Mode           ServingMode            `protobuf:"varint,5,opt,name=mode,proto3,enum=tally.ServingMode" json:"mode,omitempty"`
-	Replica        string                 `protobuf:"bytes,6,opt,name=replica,proto3" json:"replica,omitempty"`  // from feature level 5 on: the server process; the event changes only its observations
-	Stopped        bool                   `protobuf:"varint,7,opt,name=stopped,proto3" json:"stopped,omitempty"` // from feature level 5 on: the artifact is no longer served
+	Replica        string                 `protobuf:"bytes,6,opt,name=replica,proto3" json:"replica,omitempty"`                                        // from feature level 5 on: the server process; the event changes only its observations
+	Stopped        bool                   `protobuf:"varint,7,opt,name=stopped,proto3" json:"stopped,omitempty"`                                       // from feature level 5 on: the artifact is no longer served
+	GateMode       GateMode               `protobuf:"varint,8,opt,name=gate_mode,json=gateMode,proto3,enum=tally.GateMode" json:"gate_mode,omitempty"` // from feature level 8 on: the gate's own claim; no rule reads it
+	RenewWithinMs  uint64                 `protobuf:"varint,9,opt,name=renew_within_ms,json=renewWithinMs,proto3" json:"renew_within_ms,omitempty"`    // from feature level 8 on: the interval within which it will be renewed; no rule reads it
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -9469,6 +9524,20 @@ func (x *DeploymentObserved) GetStopped() bool {
 		return x.Stopped
 	}
 	return false
+}
+
+func (x *DeploymentObserved) GetGateMode() GateMode {
+	if x != nil {
+		return x.GateMode
+	}
+	return GateMode_GATE_MODE_UNSPECIFIED
+}
+
+func (x *DeploymentObserved) GetRenewWithinMs() uint64 {
+	if x != nil {
+		return x.RenewWithinMs
+	}
+	return 0
 }
 
 // subject: endpoint/<name>
@@ -11430,7 +11499,7 @@ const file_event_proto_rawDesc = "" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
 	"deployment\x12#\n" +
-	"\rmanifest_root\x18\x02 \x01(\fR\fmanifestRoot\"\x91\x02\n" +
+	"\rmanifest_root\x18\x02 \x01(\fR\fmanifestRoot\"\xe7\x02\n" +
 	"\x12DeploymentObserved\x12#\n" +
 	"\rmanifest_root\x18\x01 \x01(\fR\fmanifestRoot\x12'\n" +
 	"\x0fclaimed_version\x18\x02 \x01(\tR\x0eclaimedVersion\x120\n" +
@@ -11439,7 +11508,9 @@ const file_event_proto_rawDesc = "" +
 	"observedMs\x12&\n" +
 	"\x04mode\x18\x05 \x01(\x0e2\x12.tally.ServingModeR\x04mode\x12\x18\n" +
 	"\areplica\x18\x06 \x01(\tR\areplica\x12\x18\n" +
-	"\astopped\x18\a \x01(\bR\astopped\"\xc2\x02\n" +
+	"\astopped\x18\a \x01(\bR\astopped\x12,\n" +
+	"\tgate_mode\x18\b \x01(\x0e2\x0f.tally.GateModeR\bgateMode\x12&\n" +
+	"\x0frenew_within_ms\x18\t \x01(\x04R\rrenewWithinMs\"\xc2\x02\n" +
 	"\x12MonitoringReported\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.tally.MonitoringKindR\x04kind\x122\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x18.tally.MonitoringOutcomeR\aoutcome\x12#\n" +
@@ -11814,7 +11885,12 @@ const file_event_proto_rawDesc = "" +
 	"\x1eOBSERVATION_METHOD_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18OBSERVATION_METHOD_FILES\x10\x01\x12\x1d\n" +
 	"\x19OBSERVATION_METHOD_SERVER\x10\x02\x12\x1c\n" +
-	"\x18OBSERVATION_METHOD_PROBE\x10\x03*\x80\x02\n" +
+	"\x18OBSERVATION_METHOD_PROBE\x10\x03*k\n" +
+	"\bGateMode\x12\x19\n" +
+	"\x15GATE_MODE_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11GATE_MODE_ENFORCE\x10\x01\x12\x17\n" +
+	"\x13GATE_MODE_FAIL_OPEN\x10\x02\x12\x14\n" +
+	"\x10GATE_MODE_REPORT\x10\x03*\x80\x02\n" +
 	"\x0eMonitoringKind\x12\x1f\n" +
 	"\x1bMONITORING_KIND_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17MONITORING_KIND_QUALITY\x10\x01\x12\x19\n" +
@@ -11900,7 +11976,7 @@ func file_event_proto_rawDescGZIP() []byte {
 	return file_event_proto_rawDescData
 }
 
-var file_event_proto_enumTypes = make([]protoimpl.EnumInfo, 46)
+var file_event_proto_enumTypes = make([]protoimpl.EnumInfo, 47)
 var file_event_proto_msgTypes = make([]protoimpl.MessageInfo, 101)
 var file_event_proto_goTypes = []any{
 	(Meaning)(0),                    // 0: tally.Meaning
@@ -11939,224 +12015,225 @@ var file_event_proto_goTypes = []any{
 	(ServingMode)(0),                // 33: tally.ServingMode
 	(DeploymentFault)(0),            // 34: tally.DeploymentFault
 	(ObservationMethod)(0),          // 35: tally.ObservationMethod
-	(MonitoringKind)(0),             // 36: tally.MonitoringKind
-	(MonitoringOutcome)(0),          // 37: tally.MonitoringOutcome
-	(Severity)(0),                   // 38: tally.Severity
-	(IncidentKind)(0),               // 39: tally.IncidentKind
-	(IncidentStatus)(0),             // 40: tally.IncidentStatus
-	(IncidentResolution)(0),         // 41: tally.IncidentResolution
-	(EndCause)(0),                   // 42: tally.EndCause
-	(ErasureGround)(0),              // 43: tally.ErasureGround
-	(ErasureMethod)(0),              // 44: tally.ErasureMethod
-	(HoldAuthority)(0),              // 45: tally.HoldAuthority
-	(*RequiredSigner)(nil),          // 46: tally.RequiredSigner
-	(*Artifact)(nil),                // 47: tally.Artifact
-	(*Alias)(nil),                   // 48: tally.Alias
-	(*Ref)(nil),                     // 49: tally.Ref
-	(*Commitment)(nil),              // 50: tally.Commitment
-	(*Event)(nil),                   // 51: tally.Event
-	(*Member)(nil),                  // 52: tally.Member
-	(*Config)(nil),                  // 53: tally.Config
-	(*LedgerGenesis)(nil),           // 54: tally.LedgerGenesis
-	(*LedgerMemberChanged)(nil),     // 55: tally.LedgerMemberChanged
-	(*LevelSupport)(nil),            // 56: tally.LevelSupport
-	(*LedgerUpgraded)(nil),          // 57: tally.LedgerUpgraded
-	(*LedgerRecovered)(nil),         // 58: tally.LedgerRecovered
-	(*RecoveryAcknowledged)(nil),    // 59: tally.RecoveryAcknowledged
-	(*ReadingChanged)(nil),          // 60: tally.ReadingChanged
-	(*ReaderRevoked)(nil),           // 61: tally.ReaderRevoked
-	(*GenesisPrincipal)(nil),        // 62: tally.GenesisPrincipal
-	(*RootRotated)(nil),             // 63: tally.RootRotated
-	(*PolicyPublished)(nil),         // 64: tally.PolicyPublished
-	(*OrganisationRegistered)(nil),  // 65: tally.OrganisationRegistered
-	(*PrincipalRegistered)(nil),     // 66: tally.PrincipalRegistered
-	(*PrincipalUpdated)(nil),        // 67: tally.PrincipalUpdated
-	(*PrincipalSuspended)(nil),      // 68: tally.PrincipalSuspended
-	(*PrincipalReinstated)(nil),     // 69: tally.PrincipalReinstated
-	(*PrincipalNamed)(nil),          // 70: tally.PrincipalNamed
-	(*KeyEnrolled)(nil),             // 71: tally.KeyEnrolled
-	(*KeyRotated)(nil),              // 72: tally.KeyRotated
-	(*KeyRevoked)(nil),              // 73: tally.KeyRevoked
-	(*CompromisedSince)(nil),        // 74: tally.CompromisedSince
-	(*RoleGranted)(nil),             // 75: tally.RoleGranted
-	(*RoleRevoked)(nil),             // 76: tally.RoleRevoked
-	(*DelegationGranted)(nil),       // 77: tally.DelegationGranted
-	(*DelegationRevoked)(nil),       // 78: tally.DelegationRevoked
-	(*BreakglassOpened)(nil),        // 79: tally.BreakglassOpened
-	(*BreakglassClosed)(nil),        // 80: tally.BreakglassClosed
-	(*BreakglassReviewed)(nil),      // 81: tally.BreakglassReviewed
-	(*AuditExported)(nil),           // 82: tally.AuditExported
-	(*BaseModelRegistered)(nil),     // 83: tally.BaseModelRegistered
-	(*DatasetRegistered)(nil),       // 84: tally.DatasetRegistered
-	(*BaseModelStatus)(nil),         // 85: tally.BaseModelStatus
-	(*DatasetQuarantined)(nil),      // 86: tally.DatasetQuarantined
-	(*DatasetReleased)(nil),         // 87: tally.DatasetReleased
-	(*DatasetConsentWithdrawn)(nil), // 88: tally.DatasetConsentWithdrawn
-	(*CodeRegistered)(nil),          // 89: tally.CodeRegistered
-	(*EnvironmentRegistered)(nil),   // 90: tally.EnvironmentRegistered
-	(*EndpointRegistered)(nil),      // 91: tally.EndpointRegistered
-	(*ModelCreated)(nil),            // 92: tally.ModelCreated
-	(*Decimal)(nil),                 // 93: tally.Decimal
-	(*ModelUpdated)(nil),            // 94: tally.ModelUpdated
-	(*ModelArchived)(nil),           // 95: tally.ModelArchived
-	(*ChangeRequested)(nil),         // 96: tally.ChangeRequested
-	(*RunStarted)(nil),              // 97: tally.RunStarted
-	(*Effort)(nil),                  // 98: tally.Effort
-	(*RunCompleted)(nil),            // 99: tally.RunCompleted
-	(*RunFailed)(nil),               // 100: tally.RunFailed
-	(*ConfigView)(nil),              // 101: tally.ConfigView
-	(*VersionRegistered)(nil),       // 102: tally.VersionRegistered
-	(*MergeSource)(nil),             // 103: tally.MergeSource
-	(*MergeRecipe)(nil),             // 104: tally.MergeRecipe
-	(*AttestationAttached)(nil),     // 105: tally.AttestationAttached
-	(*AttestationRetracted)(nil),    // 106: tally.AttestationRetracted
-	(*Metric)(nil),                  // 107: tally.Metric
-	(*Threshold)(nil),               // 108: tally.Threshold
-	(*EvaluationRecorded)(nil),      // 109: tally.EvaluationRecorded
-	(*EvaluationRetracted)(nil),     // 110: tally.EvaluationRetracted
-	(*RiskAssessed)(nil),            // 111: tally.RiskAssessed
-	(*ApprovalRequested)(nil),       // 112: tally.ApprovalRequested
-	(*ApprovalGranted)(nil),         // 113: tally.ApprovalGranted
-	(*ApprovalRejected)(nil),        // 114: tally.ApprovalRejected
-	(*ApprovalWithdrawn)(nil),       // 115: tally.ApprovalWithdrawn
-	(*ApprovalCommented)(nil),       // 116: tally.ApprovalCommented
-	(*StageTransitioned)(nil),       // 117: tally.StageTransitioned
-	(*AliasSet)(nil),                // 118: tally.AliasSet
-	(*AliasRemoved)(nil),            // 119: tally.AliasRemoved
-	(*DeploymentStarted)(nil),       // 120: tally.DeploymentStarted
-	(*DeploymentActivated)(nil),     // 121: tally.DeploymentActivated
-	(*DeploymentFailed)(nil),        // 122: tally.DeploymentFailed
-	(*DeploymentRolledBack)(nil),    // 123: tally.DeploymentRolledBack
-	(*DeploymentRetired)(nil),       // 124: tally.DeploymentRetired
-	(*DeploymentObserved)(nil),      // 125: tally.DeploymentObserved
-	(*MonitoringReported)(nil),      // 126: tally.MonitoringReported
-	(*IncidentOpened)(nil),          // 127: tally.IncidentOpened
-	(*IncidentUpdated)(nil),         // 128: tally.IncidentUpdated
-	(*IncidentClosed)(nil),          // 129: tally.IncidentClosed
-	(*OplogAnchored)(nil),           // 130: tally.OplogAnchored
-	(*VersionDeprecated)(nil),       // 131: tally.VersionDeprecated
-	(*VersionQuarantined)(nil),      // 132: tally.VersionQuarantined
-	(*VersionReleased)(nil),         // 133: tally.VersionReleased
-	(*VersionRevoked)(nil),          // 134: tally.VersionRevoked
-	(*VersionRetired)(nil),          // 135: tally.VersionRetired
-	(*CorrectionRecorded)(nil),      // 136: tally.CorrectionRecorded
-	(*AnnotationAdded)(nil),         // 137: tally.AnnotationAdded
-	(*ErasureRequested)(nil),        // 138: tally.ErasureRequested
-	(*ErasureExecuted)(nil),         // 139: tally.ErasureExecuted
-	(*HoldPlaced)(nil),              // 140: tally.HoldPlaced
-	(*HoldReleased)(nil),            // 141: tally.HoldReleased
-	(*RetentionSet)(nil),            // 142: tally.RetentionSet
-	(*RecipeSuite)(nil),             // 143: tally.RecipeSuite
-	(*RecipeProposed)(nil),          // 144: tally.RecipeProposed
-	(*RecipeApproved)(nil),          // 145: tally.RecipeApproved
-	(*RecipeWithdrawn)(nil),         // 146: tally.RecipeWithdrawn
+	(GateMode)(0),                   // 36: tally.GateMode
+	(MonitoringKind)(0),             // 37: tally.MonitoringKind
+	(MonitoringOutcome)(0),          // 38: tally.MonitoringOutcome
+	(Severity)(0),                   // 39: tally.Severity
+	(IncidentKind)(0),               // 40: tally.IncidentKind
+	(IncidentStatus)(0),             // 41: tally.IncidentStatus
+	(IncidentResolution)(0),         // 42: tally.IncidentResolution
+	(EndCause)(0),                   // 43: tally.EndCause
+	(ErasureGround)(0),              // 44: tally.ErasureGround
+	(ErasureMethod)(0),              // 45: tally.ErasureMethod
+	(HoldAuthority)(0),              // 46: tally.HoldAuthority
+	(*RequiredSigner)(nil),          // 47: tally.RequiredSigner
+	(*Artifact)(nil),                // 48: tally.Artifact
+	(*Alias)(nil),                   // 49: tally.Alias
+	(*Ref)(nil),                     // 50: tally.Ref
+	(*Commitment)(nil),              // 51: tally.Commitment
+	(*Event)(nil),                   // 52: tally.Event
+	(*Member)(nil),                  // 53: tally.Member
+	(*Config)(nil),                  // 54: tally.Config
+	(*LedgerGenesis)(nil),           // 55: tally.LedgerGenesis
+	(*LedgerMemberChanged)(nil),     // 56: tally.LedgerMemberChanged
+	(*LevelSupport)(nil),            // 57: tally.LevelSupport
+	(*LedgerUpgraded)(nil),          // 58: tally.LedgerUpgraded
+	(*LedgerRecovered)(nil),         // 59: tally.LedgerRecovered
+	(*RecoveryAcknowledged)(nil),    // 60: tally.RecoveryAcknowledged
+	(*ReadingChanged)(nil),          // 61: tally.ReadingChanged
+	(*ReaderRevoked)(nil),           // 62: tally.ReaderRevoked
+	(*GenesisPrincipal)(nil),        // 63: tally.GenesisPrincipal
+	(*RootRotated)(nil),             // 64: tally.RootRotated
+	(*PolicyPublished)(nil),         // 65: tally.PolicyPublished
+	(*OrganisationRegistered)(nil),  // 66: tally.OrganisationRegistered
+	(*PrincipalRegistered)(nil),     // 67: tally.PrincipalRegistered
+	(*PrincipalUpdated)(nil),        // 68: tally.PrincipalUpdated
+	(*PrincipalSuspended)(nil),      // 69: tally.PrincipalSuspended
+	(*PrincipalReinstated)(nil),     // 70: tally.PrincipalReinstated
+	(*PrincipalNamed)(nil),          // 71: tally.PrincipalNamed
+	(*KeyEnrolled)(nil),             // 72: tally.KeyEnrolled
+	(*KeyRotated)(nil),              // 73: tally.KeyRotated
+	(*KeyRevoked)(nil),              // 74: tally.KeyRevoked
+	(*CompromisedSince)(nil),        // 75: tally.CompromisedSince
+	(*RoleGranted)(nil),             // 76: tally.RoleGranted
+	(*RoleRevoked)(nil),             // 77: tally.RoleRevoked
+	(*DelegationGranted)(nil),       // 78: tally.DelegationGranted
+	(*DelegationRevoked)(nil),       // 79: tally.DelegationRevoked
+	(*BreakglassOpened)(nil),        // 80: tally.BreakglassOpened
+	(*BreakglassClosed)(nil),        // 81: tally.BreakglassClosed
+	(*BreakglassReviewed)(nil),      // 82: tally.BreakglassReviewed
+	(*AuditExported)(nil),           // 83: tally.AuditExported
+	(*BaseModelRegistered)(nil),     // 84: tally.BaseModelRegistered
+	(*DatasetRegistered)(nil),       // 85: tally.DatasetRegistered
+	(*BaseModelStatus)(nil),         // 86: tally.BaseModelStatus
+	(*DatasetQuarantined)(nil),      // 87: tally.DatasetQuarantined
+	(*DatasetReleased)(nil),         // 88: tally.DatasetReleased
+	(*DatasetConsentWithdrawn)(nil), // 89: tally.DatasetConsentWithdrawn
+	(*CodeRegistered)(nil),          // 90: tally.CodeRegistered
+	(*EnvironmentRegistered)(nil),   // 91: tally.EnvironmentRegistered
+	(*EndpointRegistered)(nil),      // 92: tally.EndpointRegistered
+	(*ModelCreated)(nil),            // 93: tally.ModelCreated
+	(*Decimal)(nil),                 // 94: tally.Decimal
+	(*ModelUpdated)(nil),            // 95: tally.ModelUpdated
+	(*ModelArchived)(nil),           // 96: tally.ModelArchived
+	(*ChangeRequested)(nil),         // 97: tally.ChangeRequested
+	(*RunStarted)(nil),              // 98: tally.RunStarted
+	(*Effort)(nil),                  // 99: tally.Effort
+	(*RunCompleted)(nil),            // 100: tally.RunCompleted
+	(*RunFailed)(nil),               // 101: tally.RunFailed
+	(*ConfigView)(nil),              // 102: tally.ConfigView
+	(*VersionRegistered)(nil),       // 103: tally.VersionRegistered
+	(*MergeSource)(nil),             // 104: tally.MergeSource
+	(*MergeRecipe)(nil),             // 105: tally.MergeRecipe
+	(*AttestationAttached)(nil),     // 106: tally.AttestationAttached
+	(*AttestationRetracted)(nil),    // 107: tally.AttestationRetracted
+	(*Metric)(nil),                  // 108: tally.Metric
+	(*Threshold)(nil),               // 109: tally.Threshold
+	(*EvaluationRecorded)(nil),      // 110: tally.EvaluationRecorded
+	(*EvaluationRetracted)(nil),     // 111: tally.EvaluationRetracted
+	(*RiskAssessed)(nil),            // 112: tally.RiskAssessed
+	(*ApprovalRequested)(nil),       // 113: tally.ApprovalRequested
+	(*ApprovalGranted)(nil),         // 114: tally.ApprovalGranted
+	(*ApprovalRejected)(nil),        // 115: tally.ApprovalRejected
+	(*ApprovalWithdrawn)(nil),       // 116: tally.ApprovalWithdrawn
+	(*ApprovalCommented)(nil),       // 117: tally.ApprovalCommented
+	(*StageTransitioned)(nil),       // 118: tally.StageTransitioned
+	(*AliasSet)(nil),                // 119: tally.AliasSet
+	(*AliasRemoved)(nil),            // 120: tally.AliasRemoved
+	(*DeploymentStarted)(nil),       // 121: tally.DeploymentStarted
+	(*DeploymentActivated)(nil),     // 122: tally.DeploymentActivated
+	(*DeploymentFailed)(nil),        // 123: tally.DeploymentFailed
+	(*DeploymentRolledBack)(nil),    // 124: tally.DeploymentRolledBack
+	(*DeploymentRetired)(nil),       // 125: tally.DeploymentRetired
+	(*DeploymentObserved)(nil),      // 126: tally.DeploymentObserved
+	(*MonitoringReported)(nil),      // 127: tally.MonitoringReported
+	(*IncidentOpened)(nil),          // 128: tally.IncidentOpened
+	(*IncidentUpdated)(nil),         // 129: tally.IncidentUpdated
+	(*IncidentClosed)(nil),          // 130: tally.IncidentClosed
+	(*OplogAnchored)(nil),           // 131: tally.OplogAnchored
+	(*VersionDeprecated)(nil),       // 132: tally.VersionDeprecated
+	(*VersionQuarantined)(nil),      // 133: tally.VersionQuarantined
+	(*VersionReleased)(nil),         // 134: tally.VersionReleased
+	(*VersionRevoked)(nil),          // 135: tally.VersionRevoked
+	(*VersionRetired)(nil),          // 136: tally.VersionRetired
+	(*CorrectionRecorded)(nil),      // 137: tally.CorrectionRecorded
+	(*AnnotationAdded)(nil),         // 138: tally.AnnotationAdded
+	(*ErasureRequested)(nil),        // 139: tally.ErasureRequested
+	(*ErasureExecuted)(nil),         // 140: tally.ErasureExecuted
+	(*HoldPlaced)(nil),              // 141: tally.HoldPlaced
+	(*HoldReleased)(nil),            // 142: tally.HoldReleased
+	(*RetentionSet)(nil),            // 143: tally.RetentionSet
+	(*RecipeSuite)(nil),             // 144: tally.RecipeSuite
+	(*RecipeProposed)(nil),          // 145: tally.RecipeProposed
+	(*RecipeApproved)(nil),          // 146: tally.RecipeApproved
+	(*RecipeWithdrawn)(nil),         // 147: tally.RecipeWithdrawn
 }
 var file_event_proto_depIdxs = []int32{
 	0,   // 0: tally.RequiredSigner.meaning:type_name -> tally.Meaning
-	48,  // 1: tally.Artifact.aliases:type_name -> tally.Alias
+	49,  // 1: tally.Artifact.aliases:type_name -> tally.Alias
 	1,   // 2: tally.Ref.rel:type_name -> tally.Rel
-	46,  // 3: tally.Event.required_signers:type_name -> tally.RequiredSigner
-	47,  // 4: tally.Event.artifacts:type_name -> tally.Artifact
-	49,  // 5: tally.Event.refs:type_name -> tally.Ref
-	50,  // 6: tally.Event.commitments:type_name -> tally.Commitment
+	47,  // 3: tally.Event.required_signers:type_name -> tally.RequiredSigner
+	48,  // 4: tally.Event.artifacts:type_name -> tally.Artifact
+	50,  // 5: tally.Event.refs:type_name -> tally.Ref
+	51,  // 6: tally.Event.commitments:type_name -> tally.Commitment
 	2,   // 7: tally.Event.retention:type_name -> tally.Retention
 	3,   // 8: tally.Event.data_class:type_name -> tally.DataClass
-	54,  // 9: tally.Event.ledger_genesis:type_name -> tally.LedgerGenesis
-	55,  // 10: tally.Event.ledger_member_changed:type_name -> tally.LedgerMemberChanged
-	57,  // 11: tally.Event.ledger_upgraded:type_name -> tally.LedgerUpgraded
-	58,  // 12: tally.Event.ledger_recovered:type_name -> tally.LedgerRecovered
-	59,  // 13: tally.Event.recovery_acknowledged:type_name -> tally.RecoveryAcknowledged
-	60,  // 14: tally.Event.reading_changed:type_name -> tally.ReadingChanged
-	61,  // 15: tally.Event.reader_revoked:type_name -> tally.ReaderRevoked
-	63,  // 16: tally.Event.root_rotated:type_name -> tally.RootRotated
-	64,  // 17: tally.Event.policy_published:type_name -> tally.PolicyPublished
-	65,  // 18: tally.Event.organisation_registered:type_name -> tally.OrganisationRegistered
-	66,  // 19: tally.Event.principal_registered:type_name -> tally.PrincipalRegistered
-	67,  // 20: tally.Event.principal_updated:type_name -> tally.PrincipalUpdated
-	68,  // 21: tally.Event.principal_suspended:type_name -> tally.PrincipalSuspended
-	69,  // 22: tally.Event.principal_reinstated:type_name -> tally.PrincipalReinstated
-	71,  // 23: tally.Event.key_enrolled:type_name -> tally.KeyEnrolled
-	72,  // 24: tally.Event.key_rotated:type_name -> tally.KeyRotated
-	73,  // 25: tally.Event.key_revoked:type_name -> tally.KeyRevoked
-	75,  // 26: tally.Event.role_granted:type_name -> tally.RoleGranted
-	76,  // 27: tally.Event.role_revoked:type_name -> tally.RoleRevoked
-	79,  // 28: tally.Event.breakglass_opened:type_name -> tally.BreakglassOpened
-	80,  // 29: tally.Event.breakglass_closed:type_name -> tally.BreakglassClosed
-	81,  // 30: tally.Event.breakglass_reviewed:type_name -> tally.BreakglassReviewed
-	82,  // 31: tally.Event.audit_exported:type_name -> tally.AuditExported
-	70,  // 32: tally.Event.principal_named:type_name -> tally.PrincipalNamed
-	77,  // 33: tally.Event.delegation_granted:type_name -> tally.DelegationGranted
-	78,  // 34: tally.Event.delegation_revoked:type_name -> tally.DelegationRevoked
-	83,  // 35: tally.Event.base_model_registered:type_name -> tally.BaseModelRegistered
-	85,  // 36: tally.Event.base_model_status:type_name -> tally.BaseModelStatus
-	84,  // 37: tally.Event.dataset_registered:type_name -> tally.DatasetRegistered
-	86,  // 38: tally.Event.dataset_quarantined:type_name -> tally.DatasetQuarantined
-	87,  // 39: tally.Event.dataset_released:type_name -> tally.DatasetReleased
-	88,  // 40: tally.Event.dataset_consent_withdrawn:type_name -> tally.DatasetConsentWithdrawn
-	89,  // 41: tally.Event.code_registered:type_name -> tally.CodeRegistered
-	90,  // 42: tally.Event.environment_registered:type_name -> tally.EnvironmentRegistered
-	91,  // 43: tally.Event.endpoint_registered:type_name -> tally.EndpointRegistered
-	92,  // 44: tally.Event.model_created:type_name -> tally.ModelCreated
-	94,  // 45: tally.Event.model_updated:type_name -> tally.ModelUpdated
-	95,  // 46: tally.Event.model_archived:type_name -> tally.ModelArchived
-	96,  // 47: tally.Event.change_requested:type_name -> tally.ChangeRequested
-	97,  // 48: tally.Event.run_started:type_name -> tally.RunStarted
-	99,  // 49: tally.Event.run_completed:type_name -> tally.RunCompleted
-	100, // 50: tally.Event.run_failed:type_name -> tally.RunFailed
-	102, // 51: tally.Event.version_registered:type_name -> tally.VersionRegistered
-	105, // 52: tally.Event.attestation_attached:type_name -> tally.AttestationAttached
-	106, // 53: tally.Event.attestation_retracted:type_name -> tally.AttestationRetracted
-	110, // 54: tally.Event.evaluation_retracted:type_name -> tally.EvaluationRetracted
-	109, // 55: tally.Event.evaluation_recorded:type_name -> tally.EvaluationRecorded
-	111, // 56: tally.Event.risk_assessed:type_name -> tally.RiskAssessed
-	112, // 57: tally.Event.approval_requested:type_name -> tally.ApprovalRequested
-	113, // 58: tally.Event.approval_granted:type_name -> tally.ApprovalGranted
-	114, // 59: tally.Event.approval_rejected:type_name -> tally.ApprovalRejected
-	115, // 60: tally.Event.approval_withdrawn:type_name -> tally.ApprovalWithdrawn
-	117, // 61: tally.Event.stage_transitioned:type_name -> tally.StageTransitioned
-	118, // 62: tally.Event.alias_set:type_name -> tally.AliasSet
-	119, // 63: tally.Event.alias_removed:type_name -> tally.AliasRemoved
-	116, // 64: tally.Event.approval_commented:type_name -> tally.ApprovalCommented
-	120, // 65: tally.Event.deployment_started:type_name -> tally.DeploymentStarted
-	121, // 66: tally.Event.deployment_activated:type_name -> tally.DeploymentActivated
-	122, // 67: tally.Event.deployment_failed:type_name -> tally.DeploymentFailed
-	123, // 68: tally.Event.deployment_rolled_back:type_name -> tally.DeploymentRolledBack
-	124, // 69: tally.Event.deployment_retired:type_name -> tally.DeploymentRetired
-	125, // 70: tally.Event.deployment_observed:type_name -> tally.DeploymentObserved
-	126, // 71: tally.Event.monitoring_reported:type_name -> tally.MonitoringReported
-	127, // 72: tally.Event.incident_opened:type_name -> tally.IncidentOpened
-	128, // 73: tally.Event.incident_updated:type_name -> tally.IncidentUpdated
-	129, // 74: tally.Event.incident_closed:type_name -> tally.IncidentClosed
-	130, // 75: tally.Event.oplog_anchored:type_name -> tally.OplogAnchored
-	131, // 76: tally.Event.version_deprecated:type_name -> tally.VersionDeprecated
-	132, // 77: tally.Event.version_quarantined:type_name -> tally.VersionQuarantined
-	133, // 78: tally.Event.version_released:type_name -> tally.VersionReleased
-	134, // 79: tally.Event.version_revoked:type_name -> tally.VersionRevoked
-	135, // 80: tally.Event.version_retired:type_name -> tally.VersionRetired
-	136, // 81: tally.Event.correction_recorded:type_name -> tally.CorrectionRecorded
-	137, // 82: tally.Event.annotation_added:type_name -> tally.AnnotationAdded
-	138, // 83: tally.Event.erasure_requested:type_name -> tally.ErasureRequested
-	139, // 84: tally.Event.erasure_executed:type_name -> tally.ErasureExecuted
-	140, // 85: tally.Event.hold_placed:type_name -> tally.HoldPlaced
-	141, // 86: tally.Event.hold_released:type_name -> tally.HoldReleased
-	142, // 87: tally.Event.retention_set:type_name -> tally.RetentionSet
-	144, // 88: tally.Event.recipe_proposed:type_name -> tally.RecipeProposed
-	145, // 89: tally.Event.recipe_approved:type_name -> tally.RecipeApproved
-	146, // 90: tally.Event.recipe_withdrawn:type_name -> tally.RecipeWithdrawn
+	55,  // 9: tally.Event.ledger_genesis:type_name -> tally.LedgerGenesis
+	56,  // 10: tally.Event.ledger_member_changed:type_name -> tally.LedgerMemberChanged
+	58,  // 11: tally.Event.ledger_upgraded:type_name -> tally.LedgerUpgraded
+	59,  // 12: tally.Event.ledger_recovered:type_name -> tally.LedgerRecovered
+	60,  // 13: tally.Event.recovery_acknowledged:type_name -> tally.RecoveryAcknowledged
+	61,  // 14: tally.Event.reading_changed:type_name -> tally.ReadingChanged
+	62,  // 15: tally.Event.reader_revoked:type_name -> tally.ReaderRevoked
+	64,  // 16: tally.Event.root_rotated:type_name -> tally.RootRotated
+	65,  // 17: tally.Event.policy_published:type_name -> tally.PolicyPublished
+	66,  // 18: tally.Event.organisation_registered:type_name -> tally.OrganisationRegistered
+	67,  // 19: tally.Event.principal_registered:type_name -> tally.PrincipalRegistered
+	68,  // 20: tally.Event.principal_updated:type_name -> tally.PrincipalUpdated
+	69,  // 21: tally.Event.principal_suspended:type_name -> tally.PrincipalSuspended
+	70,  // 22: tally.Event.principal_reinstated:type_name -> tally.PrincipalReinstated
+	72,  // 23: tally.Event.key_enrolled:type_name -> tally.KeyEnrolled
+	73,  // 24: tally.Event.key_rotated:type_name -> tally.KeyRotated
+	74,  // 25: tally.Event.key_revoked:type_name -> tally.KeyRevoked
+	76,  // 26: tally.Event.role_granted:type_name -> tally.RoleGranted
+	77,  // 27: tally.Event.role_revoked:type_name -> tally.RoleRevoked
+	80,  // 28: tally.Event.breakglass_opened:type_name -> tally.BreakglassOpened
+	81,  // 29: tally.Event.breakglass_closed:type_name -> tally.BreakglassClosed
+	82,  // 30: tally.Event.breakglass_reviewed:type_name -> tally.BreakglassReviewed
+	83,  // 31: tally.Event.audit_exported:type_name -> tally.AuditExported
+	71,  // 32: tally.Event.principal_named:type_name -> tally.PrincipalNamed
+	78,  // 33: tally.Event.delegation_granted:type_name -> tally.DelegationGranted
+	79,  // 34: tally.Event.delegation_revoked:type_name -> tally.DelegationRevoked
+	84,  // 35: tally.Event.base_model_registered:type_name -> tally.BaseModelRegistered
+	86,  // 36: tally.Event.base_model_status:type_name -> tally.BaseModelStatus
+	85,  // 37: tally.Event.dataset_registered:type_name -> tally.DatasetRegistered
+	87,  // 38: tally.Event.dataset_quarantined:type_name -> tally.DatasetQuarantined
+	88,  // 39: tally.Event.dataset_released:type_name -> tally.DatasetReleased
+	89,  // 40: tally.Event.dataset_consent_withdrawn:type_name -> tally.DatasetConsentWithdrawn
+	90,  // 41: tally.Event.code_registered:type_name -> tally.CodeRegistered
+	91,  // 42: tally.Event.environment_registered:type_name -> tally.EnvironmentRegistered
+	92,  // 43: tally.Event.endpoint_registered:type_name -> tally.EndpointRegistered
+	93,  // 44: tally.Event.model_created:type_name -> tally.ModelCreated
+	95,  // 45: tally.Event.model_updated:type_name -> tally.ModelUpdated
+	96,  // 46: tally.Event.model_archived:type_name -> tally.ModelArchived
+	97,  // 47: tally.Event.change_requested:type_name -> tally.ChangeRequested
+	98,  // 48: tally.Event.run_started:type_name -> tally.RunStarted
+	100, // 49: tally.Event.run_completed:type_name -> tally.RunCompleted
+	101, // 50: tally.Event.run_failed:type_name -> tally.RunFailed
+	103, // 51: tally.Event.version_registered:type_name -> tally.VersionRegistered
+	106, // 52: tally.Event.attestation_attached:type_name -> tally.AttestationAttached
+	107, // 53: tally.Event.attestation_retracted:type_name -> tally.AttestationRetracted
+	111, // 54: tally.Event.evaluation_retracted:type_name -> tally.EvaluationRetracted
+	110, // 55: tally.Event.evaluation_recorded:type_name -> tally.EvaluationRecorded
+	112, // 56: tally.Event.risk_assessed:type_name -> tally.RiskAssessed
+	113, // 57: tally.Event.approval_requested:type_name -> tally.ApprovalRequested
+	114, // 58: tally.Event.approval_granted:type_name -> tally.ApprovalGranted
+	115, // 59: tally.Event.approval_rejected:type_name -> tally.ApprovalRejected
+	116, // 60: tally.Event.approval_withdrawn:type_name -> tally.ApprovalWithdrawn
+	118, // 61: tally.Event.stage_transitioned:type_name -> tally.StageTransitioned
+	119, // 62: tally.Event.alias_set:type_name -> tally.AliasSet
+	120, // 63: tally.Event.alias_removed:type_name -> tally.AliasRemoved
+	117, // 64: tally.Event.approval_commented:type_name -> tally.ApprovalCommented
+	121, // 65: tally.Event.deployment_started:type_name -> tally.DeploymentStarted
+	122, // 66: tally.Event.deployment_activated:type_name -> tally.DeploymentActivated
+	123, // 67: tally.Event.deployment_failed:type_name -> tally.DeploymentFailed
+	124, // 68: tally.Event.deployment_rolled_back:type_name -> tally.DeploymentRolledBack
+	125, // 69: tally.Event.deployment_retired:type_name -> tally.DeploymentRetired
+	126, // 70: tally.Event.deployment_observed:type_name -> tally.DeploymentObserved
+	127, // 71: tally.Event.monitoring_reported:type_name -> tally.MonitoringReported
+	128, // 72: tally.Event.incident_opened:type_name -> tally.IncidentOpened
+	129, // 73: tally.Event.incident_updated:type_name -> tally.IncidentUpdated
+	130, // 74: tally.Event.incident_closed:type_name -> tally.IncidentClosed
+	131, // 75: tally.Event.oplog_anchored:type_name -> tally.OplogAnchored
+	132, // 76: tally.Event.version_deprecated:type_name -> tally.VersionDeprecated
+	133, // 77: tally.Event.version_quarantined:type_name -> tally.VersionQuarantined
+	134, // 78: tally.Event.version_released:type_name -> tally.VersionReleased
+	135, // 79: tally.Event.version_revoked:type_name -> tally.VersionRevoked
+	136, // 80: tally.Event.version_retired:type_name -> tally.VersionRetired
+	137, // 81: tally.Event.correction_recorded:type_name -> tally.CorrectionRecorded
+	138, // 82: tally.Event.annotation_added:type_name -> tally.AnnotationAdded
+	139, // 83: tally.Event.erasure_requested:type_name -> tally.ErasureRequested
+	140, // 84: tally.Event.erasure_executed:type_name -> tally.ErasureExecuted
+	141, // 85: tally.Event.hold_placed:type_name -> tally.HoldPlaced
+	142, // 86: tally.Event.hold_released:type_name -> tally.HoldReleased
+	143, // 87: tally.Event.retention_set:type_name -> tally.RetentionSet
+	145, // 88: tally.Event.recipe_proposed:type_name -> tally.RecipeProposed
+	146, // 89: tally.Event.recipe_approved:type_name -> tally.RecipeApproved
+	147, // 90: tally.Event.recipe_withdrawn:type_name -> tally.RecipeWithdrawn
 	4,   // 91: tally.Member.role:type_name -> tally.MemberRole
-	52,  // 92: tally.Config.members:type_name -> tally.Member
-	53,  // 93: tally.LedgerGenesis.config:type_name -> tally.Config
-	62,  // 94: tally.LedgerGenesis.principals:type_name -> tally.GenesisPrincipal
+	53,  // 92: tally.Config.members:type_name -> tally.Member
+	54,  // 93: tally.LedgerGenesis.config:type_name -> tally.Config
+	63,  // 94: tally.LedgerGenesis.principals:type_name -> tally.GenesisPrincipal
 	5,   // 95: tally.LedgerMemberChanged.action:type_name -> tally.MemberAction
-	52,  // 96: tally.LedgerMemberChanged.member:type_name -> tally.Member
-	56,  // 97: tally.LedgerUpgraded.support:type_name -> tally.LevelSupport
-	53,  // 98: tally.LedgerRecovered.config:type_name -> tally.Config
+	53,  // 96: tally.LedgerMemberChanged.member:type_name -> tally.Member
+	57,  // 97: tally.LedgerUpgraded.support:type_name -> tally.LevelSupport
+	54,  // 98: tally.LedgerRecovered.config:type_name -> tally.Config
 	6,   // 99: tally.ReadingChanged.reading:type_name -> tally.Reading
 	7,   // 100: tally.GenesisPrincipal.kind:type_name -> tally.PrincipalKind
 	8,   // 101: tally.OrganisationRegistered.kind:type_name -> tally.OrganisationKind
 	7,   // 102: tally.PrincipalRegistered.kind:type_name -> tally.PrincipalKind
 	9,   // 103: tally.PrincipalSuspended.cause:type_name -> tally.SuspensionCause
-	74,  // 104: tally.KeyRevoked.compromised_since:type_name -> tally.CompromisedSince
+	75,  // 104: tally.KeyRevoked.compromised_since:type_name -> tally.CompromisedSince
 	10,  // 105: tally.BreakglassOpened.actions:type_name -> tally.BreakglassAction
 	11,  // 106: tally.BreakglassReviewed.finding:type_name -> tally.Finding
 	12,  // 107: tally.AuditExported.purpose:type_name -> tally.ExportPurpose
@@ -12173,28 +12250,28 @@ var file_event_proto_depIdxs = []int32{
 	18,  // 118: tally.ChangeRequested.expected_tier:type_name -> tally.RiskTier
 	20,  // 119: tally.ChangeRequested.substantial_modification:type_name -> tally.Answer
 	23,  // 120: tally.RunStarted.method:type_name -> tally.Method
-	93,  // 121: tally.Effort.compute_flop:type_name -> tally.Decimal
-	98,  // 122: tally.RunCompleted.effort:type_name -> tally.Effort
-	107, // 123: tally.RunCompleted.metrics:type_name -> tally.Metric
+	94,  // 121: tally.Effort.compute_flop:type_name -> tally.Decimal
+	99,  // 122: tally.RunCompleted.effort:type_name -> tally.Effort
+	108, // 123: tally.RunCompleted.metrics:type_name -> tally.Metric
 	24,  // 124: tally.RunFailed.cause:type_name -> tally.RunFailure
-	98,  // 125: tally.RunFailed.effort:type_name -> tally.Effort
-	93,  // 126: tally.ConfigView.alpha:type_name -> tally.Decimal
+	99,  // 125: tally.RunFailed.effort:type_name -> tally.Effort
+	94,  // 126: tally.ConfigView.alpha:type_name -> tally.Decimal
 	19,  // 127: tally.VersionRegistered.kind:type_name -> tally.VersionKind
-	101, // 128: tally.VersionRegistered.config:type_name -> tally.ConfigView
-	104, // 129: tally.VersionRegistered.merge:type_name -> tally.MergeRecipe
-	93,  // 130: tally.MergeSource.weight:type_name -> tally.Decimal
+	102, // 128: tally.VersionRegistered.config:type_name -> tally.ConfigView
+	105, // 129: tally.VersionRegistered.merge:type_name -> tally.MergeRecipe
+	94,  // 130: tally.MergeSource.weight:type_name -> tally.Decimal
 	25,  // 131: tally.MergeRecipe.method:type_name -> tally.MergeMethod
-	103, // 132: tally.MergeRecipe.sources:type_name -> tally.MergeSource
+	104, // 132: tally.MergeRecipe.sources:type_name -> tally.MergeSource
 	26,  // 133: tally.AttestationAttached.kind:type_name -> tally.AttestationKind
 	27,  // 134: tally.AttestationAttached.verdict:type_name -> tally.AttestationVerdict
 	30,  // 135: tally.AttestationAttached.result:type_name -> tally.Result
 	28,  // 136: tally.AttestationRetracted.cause:type_name -> tally.RetractionCause
-	93,  // 137: tally.Metric.value:type_name -> tally.Decimal
+	94,  // 137: tally.Metric.value:type_name -> tally.Decimal
 	31,  // 138: tally.Threshold.kind:type_name -> tally.ThresholdKind
-	93,  // 139: tally.Threshold.limit:type_name -> tally.Decimal
+	94,  // 139: tally.Threshold.limit:type_name -> tally.Decimal
 	29,  // 140: tally.EvaluationRecorded.category:type_name -> tally.Category
 	30,  // 141: tally.EvaluationRecorded.result:type_name -> tally.Result
-	107, // 142: tally.EvaluationRecorded.metrics:type_name -> tally.Metric
+	108, // 142: tally.EvaluationRecorded.metrics:type_name -> tally.Metric
 	28,  // 143: tally.EvaluationRetracted.cause:type_name -> tally.RetractionCause
 	18,  // 144: tally.RiskAssessed.tier:type_name -> tally.RiskTier
 	20,  // 145: tally.RiskAssessed.substantial_modification:type_name -> tally.Answer
@@ -12204,34 +12281,35 @@ var file_event_proto_depIdxs = []int32{
 	34,  // 149: tally.DeploymentRolledBack.cause:type_name -> tally.DeploymentFault
 	35,  // 150: tally.DeploymentObserved.method:type_name -> tally.ObservationMethod
 	33,  // 151: tally.DeploymentObserved.mode:type_name -> tally.ServingMode
-	36,  // 152: tally.MonitoringReported.kind:type_name -> tally.MonitoringKind
-	37,  // 153: tally.MonitoringReported.outcome:type_name -> tally.MonitoringOutcome
-	107, // 154: tally.MonitoringReported.metrics:type_name -> tally.Metric
-	38,  // 155: tally.IncidentOpened.severity:type_name -> tally.Severity
-	39,  // 156: tally.IncidentOpened.kind:type_name -> tally.IncidentKind
-	38,  // 157: tally.IncidentUpdated.severity:type_name -> tally.Severity
-	40,  // 158: tally.IncidentUpdated.status:type_name -> tally.IncidentStatus
-	41,  // 159: tally.IncidentClosed.resolution:type_name -> tally.IncidentResolution
-	42,  // 160: tally.VersionDeprecated.cause:type_name -> tally.EndCause
-	14,  // 161: tally.VersionQuarantined.cause:type_name -> tally.QuarantineCause
-	42,  // 162: tally.VersionRevoked.cause:type_name -> tally.EndCause
-	42,  // 163: tally.VersionRetired.cause:type_name -> tally.EndCause
-	16,  // 164: tally.CorrectionRecorded.kind:type_name -> tally.EnvironmentKind
-	3,   // 165: tally.CorrectionRecorded.data_class:type_name -> tally.DataClass
-	43,  // 166: tally.ErasureRequested.ground:type_name -> tally.ErasureGround
-	44,  // 167: tally.ErasureExecuted.method:type_name -> tally.ErasureMethod
-	45,  // 168: tally.HoldPlaced.authority:type_name -> tally.HoldAuthority
-	2,   // 169: tally.RetentionSet.retention:type_name -> tally.Retention
-	3,   // 170: tally.RetentionSet.data_class:type_name -> tally.DataClass
-	29,  // 171: tally.RecipeSuite.category:type_name -> tally.Category
-	108, // 172: tally.RecipeSuite.thresholds:type_name -> tally.Threshold
-	18,  // 173: tally.RecipeProposed.risk_tier:type_name -> tally.RiskTier
-	143, // 174: tally.RecipeProposed.suites:type_name -> tally.RecipeSuite
-	175, // [175:175] is the sub-list for method output_type
-	175, // [175:175] is the sub-list for method input_type
-	175, // [175:175] is the sub-list for extension type_name
-	175, // [175:175] is the sub-list for extension extendee
-	0,   // [0:175] is the sub-list for field type_name
+	36,  // 152: tally.DeploymentObserved.gate_mode:type_name -> tally.GateMode
+	37,  // 153: tally.MonitoringReported.kind:type_name -> tally.MonitoringKind
+	38,  // 154: tally.MonitoringReported.outcome:type_name -> tally.MonitoringOutcome
+	108, // 155: tally.MonitoringReported.metrics:type_name -> tally.Metric
+	39,  // 156: tally.IncidentOpened.severity:type_name -> tally.Severity
+	40,  // 157: tally.IncidentOpened.kind:type_name -> tally.IncidentKind
+	39,  // 158: tally.IncidentUpdated.severity:type_name -> tally.Severity
+	41,  // 159: tally.IncidentUpdated.status:type_name -> tally.IncidentStatus
+	42,  // 160: tally.IncidentClosed.resolution:type_name -> tally.IncidentResolution
+	43,  // 161: tally.VersionDeprecated.cause:type_name -> tally.EndCause
+	14,  // 162: tally.VersionQuarantined.cause:type_name -> tally.QuarantineCause
+	43,  // 163: tally.VersionRevoked.cause:type_name -> tally.EndCause
+	43,  // 164: tally.VersionRetired.cause:type_name -> tally.EndCause
+	16,  // 165: tally.CorrectionRecorded.kind:type_name -> tally.EnvironmentKind
+	3,   // 166: tally.CorrectionRecorded.data_class:type_name -> tally.DataClass
+	44,  // 167: tally.ErasureRequested.ground:type_name -> tally.ErasureGround
+	45,  // 168: tally.ErasureExecuted.method:type_name -> tally.ErasureMethod
+	46,  // 169: tally.HoldPlaced.authority:type_name -> tally.HoldAuthority
+	2,   // 170: tally.RetentionSet.retention:type_name -> tally.Retention
+	3,   // 171: tally.RetentionSet.data_class:type_name -> tally.DataClass
+	29,  // 172: tally.RecipeSuite.category:type_name -> tally.Category
+	109, // 173: tally.RecipeSuite.thresholds:type_name -> tally.Threshold
+	18,  // 174: tally.RecipeProposed.risk_tier:type_name -> tally.RiskTier
+	144, // 175: tally.RecipeProposed.suites:type_name -> tally.RecipeSuite
+	176, // [176:176] is the sub-list for method output_type
+	176, // [176:176] is the sub-list for method input_type
+	176, // [176:176] is the sub-list for extension type_name
+	176, // [176:176] is the sub-list for extension extendee
+	0,   // [0:176] is the sub-list for field type_name
 }
 
 func init() { file_event_proto_init() }
@@ -12328,7 +12406,7 @@ func file_event_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_event_proto_rawDesc), len(file_event_proto_rawDesc)),
-			NumEnums:      46,
+			NumEnums:      47,
 			NumMessages:   101,
 			NumExtensions: 0,
 			NumServices:   0,

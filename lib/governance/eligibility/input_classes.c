@@ -310,7 +310,7 @@ static void find_undeclared_sources(const struct class_graph *graph)
     mark_undeclared(graph, provenance->declared_count, provenance->established_count);
 }
 
-static enum tally_err read_graph(struct class_graph *graph)
+static enum tally_err read_graph(struct class_graph *graph, const struct inquiry *asked)
 {
     const struct provenance *provenance = graph->provenance;
     struct arena *arena = graph->entries->arena;
@@ -335,7 +335,8 @@ static enum tally_err read_graph(struct class_graph *graph)
     if (err != TALLY_OK) return err;
     mark_declared_data(graph, 0, provenance->declared_count);
     graph->declares_data = graph->nodes[0].declares_data;
-    if (inquiry_has(&inquiry, FEATURE_UNDECLARED_SOURCES)) find_undeclared_sources(graph);
+    if (inquiry_has(asked != NULL ? asked : &inquiry, FEATURE_UNDECLARED_SOURCES))
+        find_undeclared_sources(graph);
     return TALLY_OK;
 }
 
@@ -444,9 +445,11 @@ static struct class_value evaluate(const struct class_graph *graph)
     return value;
 }
 
-enum tally_err input_classes_find(const struct entries *entries,
-                                  const struct provenance *provenance,
-                                  struct input_classes *ret_classes)
+/* The preview of an upgrade asks at a higher feature level than the entries have. `asked` is
+ * NULL for the level of the entries. */
+static enum tally_err find_classes(const struct entries *entries, const struct inquiry *asked,
+                                   const struct provenance *provenance,
+                                   struct input_classes *ret_classes)
 {
     *ret_classes = (struct input_classes){.value.is_incomplete = true};
     if (provenance->established_count == 0) return TALLY_OK;
@@ -454,7 +457,7 @@ enum tally_err input_classes_find(const struct entries *entries,
 
     if (graph == NULL) return TALLY_E_NO_MEMORY;
     *graph = (struct class_graph){.entries = entries, .provenance = provenance};
-    enum tally_err err = read_graph(graph);
+    enum tally_err err = read_graph(graph, asked);
 
     if (err != TALLY_OK) return err;
     ret_classes->graph = graph;
@@ -477,6 +480,13 @@ enum tally_err input_classes_find(const struct entries *entries,
             ret_classes->corrected_index = newest;
     }
     return err;
+}
+
+enum tally_err input_classes_find(const struct entries *entries,
+                                  const struct provenance *provenance,
+                                  struct input_classes *ret_classes)
+{
+    return find_classes(entries, NULL, provenance, ret_classes);
 }
 
 /* ---- the corrections that an approval needs ---- */
@@ -585,7 +595,7 @@ enum tally_err input_classes_view_approved(
     if (ret_corrected_index != NULL) *ret_corrected_index = 0;
     if (!inquiry_has(inquiry, FEATURE_DATA_CLASSES)) return TALLY_OK;
     if (policy != NULL && !input_classes_matter(policy)) return TALLY_OK;
-    const enum tally_err err = input_classes_find(inquiry->entries, provenance, &classes);
+    const enum tally_err err = find_classes(inquiry->entries, inquiry, provenance, &classes);
 
     if (err != TALLY_OK) return err;
     if (classes.changed_index != 0) inquiry_note(inquiry, classes.changed_index);

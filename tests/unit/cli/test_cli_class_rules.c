@@ -3,6 +3,7 @@
  * Method: commands against a ledger in memory, under a policy that forbids the promotion of
  * versions with confidential or personal data. A status proof must give each answer too. */
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "base/count.h"
@@ -235,6 +236,7 @@ START_TEST(the_upgrade_warns_of_a_source_without_data)
     team_answer("a", "yes");
     ck_assert_int_eq(cli_run("cluster upgrade --dry-run --cluster=u"), 0);
     cli_must_print("the data class of model/copy/version/1 is unknown");
+    ck_assert_ptr_null(strstr(cli_run_out, "begins to apply"));
     policy_run_upgrade(&ledger_cluster.run, 8);
     team_answer("a", STRICTER);
 }

@@ -1,6 +1,6 @@
 /* Goal: a stop of one split of a folder spares the versions that used only another, or else the
- * registration says that it does not. A stop of the folder or of its source reaches every split.
- * Method: commands against a ledger in memory. */
+ * registration says that it does not. A stop of the folder or of its source reaches every
+ * split. Method: commands against a ledger in memory. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>

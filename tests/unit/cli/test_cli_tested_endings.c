@@ -58,7 +58,7 @@ START_TEST(an_ending_falls_with_its_result)
     if (level == 7) return;
     team_do("eli", PASS);
     team_answer("a", "quarantined");
-    team_do("ria+rob", "%s", endings[_i % 2]);
+    team_do("ria+rob", "%s --event=%llu", endings[1], (unsigned long long)since);
     team_answer("a", "yes");
 }
 END_TEST

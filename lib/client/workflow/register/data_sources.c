@@ -8,8 +8,8 @@
  *
  * A link also lets a stop of any other file of the source reach a split, and makes the split
  * count as separate from a later conversion of its source. The link is therefore left out if
- * the common files and a copy of the licence carry all that it would. Otherwise the registration
- * of the split says so, and that of the conversion asks about the split. */
+ * the common files and a copy of the licence carry all that it would. Otherwise the
+ * registration of the split says so, and that of the conversion asks about the split. */
 #include "client/workflow/register/data_sources.h"
 
 #include <jansson.h>

@@ -274,7 +274,8 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
         err = serving_each(cli->output, client, query, add_change, changes);
     if (err == TALLY_OK && status->feature_level + 1 == FEATURE_LEVEL(FEATURE_APPLICATIONS))
         changes->applications = find_applications(cli, client);
-    if (err == TALLY_OK) changes->rules = find_rules(cli, cluster_of(client));
+    if (err == TALLY_OK && !level_has(status->feature_level, FEATURE_DATA_CLASSES))
+        changes->rules = find_rules(cli, cluster_of(client));
     if (err != TALLY_OK || cli_flag(cli, "json")) return err;
     print_changes(cli->output, status->feature_level, changes);
     print_rules(cli->output, changes->rules);
