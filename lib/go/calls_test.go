@@ -181,8 +181,14 @@ func TestDatasetsAreLinkedAsByTheCommand(t *testing.T) {
 	if got := compare(mixture).SharesFilesWith; !slices.Equal(got, []string{"dataset/large"}) {
 		t.Errorf("the mixture shares files with %v", got)
 	}
-	if got := compare(split).DerivedFrom; !slices.Equal(got, []string{"dataset/large"}) {
-		t.Errorf("the split is derived from %v", got)
+	if got := compare(split); len(got.DerivedFrom) > 0 || got.Licence != "mit" {
+		t.Errorf("the split is derived from %v, and has the licence %q", got.DerivedFrom, got.Licence)
+	}
+	clean := data("clean", "train.csv", "test.csv")
+	clean.Licence, clean.DerivedFrom = "mit", []string{"large"}
+	need(f.alice.RegisterDataset(t.Context(), clean))
+	if got := compare(data("train", "train.csv")).DerivedFrom; !slices.Equal(got, []string{"dataset/clean"}) {
+		t.Errorf("the split of a derived data set is derived from %v", got)
 	}
 	compare(DatasetRegistration{Dataset: "one", Dir: f.Path("mixture", "other.csv")})
 	compare(data("apart", "apart.csv", "README.md"))
@@ -192,7 +198,7 @@ func TestDatasetsAreLinkedAsByTheCommand(t *testing.T) {
 			t.Errorf("%s was not found", r.Dataset)
 		}
 	}
-	split.Licence = "mit"
+	split.Licence = "isc"
 	_, err := f.alice.RegisterDataset(t.Context(), split, Once())
 	wantError(t, err, ErrConflict)
 

@@ -149,10 +149,12 @@ func (w *Writer) connect(ctx context.Context, d *draft, facts *description) (err
 			d.notef("warning: the server's claim that %.200s holds every data file of %s cannot be verified, so it is not declared as a source; "+
 				"if it is one, name it in DerivedFrom", source, d.event.Subject)
 		}
+		if err = w.preferLicence(ctx, d, given); err != nil {
+			return err
+		}
 		for _, source := range payload.DerivedFrom {
 			if !slices.Contains(given, source) {
-				d.notef("%s holds every data file of %s, so it is declared as a source; "+
-					"a stop of any other file of that data set reaches it too", source, d.event.Subject)
+				d.notef("%s holds every data file of %s, so it is declared as a source", source, d.event.Subject)
 			}
 		}
 		suggested, err = w.suggestDataset(ctx, d)
@@ -170,6 +172,30 @@ func (w *Writer) connect(ctx context.Context, d *draft, facts *description) (err
 		d.documents = []document{{kind: "file_list", content: facts.FileList, ofFolder: true}}
 	}
 	return listDataFiles(artifact, suggested.event, own, min(len(own), facts.ListedMax))
+}
+
+// preferLicence replaces the sources that were added to the given ones by a copy of their licence,
+// if they bring nothing else. A link would let a stop of any other file of a source reach the data.
+func (w *Writer) preferLicence(ctx context.Context, d *draft, given []string) error {
+	payload := d.event.GetDatasetRegistered()
+	linked := payload.DerivedFrom
+	at := slices.IndexFunc(linked, func(source string) bool { return !slices.Contains(given, source) })
+	if at < 0 || payload.Licence != "" {
+		return nil
+	}
+	source, _, err := w.client.lookupRoot(ctx, linked[at])
+	licence := source.GetDatasetRegistered().GetLicence()
+	if err != nil || licence == "" {
+		return err
+	}
+	payload.Licence, payload.DerivedFrom = licence, given
+	suggested, err := w.suggestDataset(ctx, d)
+	if err != nil || len(suggested.Sources) > 0 {
+		payload.Licence, payload.DerivedFrom = "", linked
+		return err
+	}
+	d.notef("%s holds every data file of %s, so its licence %s is copied", linked[at], d.event.Subject, licence)
+	return nil
 }
 
 func (w *Writer) suggestDataset(ctx context.Context, d *draft) (suggestion, error) {
@@ -204,14 +230,14 @@ func listDataFiles(artifact *tallypb.Artifact, suggested *tallypb.Event, own map
 	return nil
 }
 
-// recallLinks adds the recorded links that the first call can have added.
+// recallLinks adds the recorded links and the licence that the first call can have added.
 func (c *Client) recallLinks(ctx context.Context, event *tallypb.Event, recorded *tallypb.DatasetRegistered, own map[Hash]bool) error {
 	payload := event.GetDatasetRegistered()
 	sources, _, err := c.withSources(ctx, payload.DerivedFrom, recorded.DerivedFrom, event, own)
 	if err != nil {
 		return err
 	}
-	payload.DerivedFrom = sources
+	payload.DerivedFrom, payload.Licence = sources, cmp.Or(payload.Licence, recorded.Licence)
 	payload.SharesFilesWith, err = sortedSubjects(slices.Concat(payload.SharesFilesWith, recorded.SharesFilesWith), datasetSubject)
 	return err
 }
