@@ -45,6 +45,11 @@ struct raw_licence {
     struct config_text input, licence;
 };
 
+struct raw_input {
+    struct config_location location;
+    struct config_text subject, kind, check, verdict, by;
+};
+
 struct raw_field {
     struct config_location location;
     struct config_text name, text;
@@ -64,7 +69,7 @@ struct raw_case {
     struct config_maps report_metrics;
     struct config_number report_samples;
     struct config_number breach;
-    struct config_maps licences, results_in_use;
+    struct config_maps licences, results_in_use, inputs;
 };
 
 struct raw_cases {
@@ -72,7 +77,7 @@ struct raw_cases {
     struct config_maps persons, templates, cases;
 };
 
-enum { CASE_NAME_SIZE = 200, FAILED_MAX = 64, LICENCE_SIZE = 256 };
+enum { CASE_NAME_SIZE = 200, FAILED_MAX = 64, LICENCE_SIZE = 256, INPUT_ROWS_MAX = 64 };
 
 static const struct config_field person_fields[] = {
     POLICY_YAML_TEXT("id", struct raw_person, id, true),
@@ -118,6 +123,16 @@ static const struct config_field licence_fields[] = {
 };
 static const struct config_table licence_table =
     CONFIG_TABLE(licence_fields, struct raw_licence);
+
+static const struct config_field input_fields[] = {
+    CONFIG_KEY("subject", struct raw_input, subject, TEXT, .required = true, .min = 1,
+               .max = LIMIT_SUBJECT_SIZE),
+    POLICY_YAML_WORD("kind", struct raw_input, kind, ATTESTATION, false),
+    POLICY_YAML_TEXT("check", struct raw_input, check, false),
+    POLICY_YAML_WORD("verdict", struct raw_input, verdict, VERDICT, false),
+    POLICY_YAML_TEXT("by", struct raw_input, by, false),
+};
+static const struct config_table input_table = CONFIG_TABLE(input_fields, struct raw_input);
 
 static const struct config_field field_fields[] = {
     POLICY_YAML_TEXT("name", struct raw_field, name, true),
@@ -168,6 +183,8 @@ static const char *const environment_kinds[] = {"development", "test", "staging"
                          false),                                                               \
         POLICY_YAML_MAPS("licences", struct raw_case, licences, licence_table,                 \
                          POLICY_LICENCES_MAX, false),                                          \
+        POLICY_YAML_MAPS("inputs", struct raw_case, inputs, input_table, INPUT_ROWS_MAX,       \
+                         false),                                                               \
         POLICY_YAML_WORD("report_kind", struct raw_case, report_kind, MONITORING, false),      \
         POLICY_YAML_NUMBER("report_samples", struct raw_case, report_samples, 0, UINT32_MAX,   \
                            false),                                                             \
@@ -386,6 +403,56 @@ static void put_licences(struct work *work, const struct config_maps *maps,
     view->licences_count = maps->count;
 }
 
+/* Add the attestation of one row of `inputs`, if the row has one. */
+static void put_attestation(struct work *work, const struct raw_input *raw, uint64_t index,
+                            struct policy_attested *to)
+{
+    const uint8_t by = person_of(work, &raw->by);
+
+    if (!policy_yaml_given(&raw->kind)) {
+        if (policy_yaml_given(&raw->check) || policy_yaml_given(&raw->verdict) ||
+            policy_yaml_given(&raw->by))
+            config_fault(work->config, raw->location, "an attestation needs a 'kind'");
+        return;
+    }
+    to->items[to->count++] = (struct policy_attestation){
+        .kind = policy_yaml_word(POLICY_WORD_ATTESTATION, &raw->kind, 0),
+        .verdict = policy_yaml_word(POLICY_WORD_VERDICT, &raw->verdict, POLICY_VERDICT_PASSED),
+        .check = text_or(&raw->check, ""),
+        .recorder = text_or(&raw->by, "somebody"),
+        .roles = by == POLICY_NOBODY ? 0 : work->persons[by].roles,
+        .index = index};
+}
+
+/* The rows with the same subject make one input. Only a promotion examines inputs. */
+static void put_inputs(struct work *work, const struct config_maps *maps,
+                       struct policy_view *view)
+{
+    const struct raw_input *raw = maps->items;
+    struct policy_attested *inputs = new_list(work, maps->count, sizeof *inputs);
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; inputs != NULL && i < maps->count; i++) {
+        const char *subject = text_or(&raw[i].subject, "");
+        const enum event_subject_kind kind = event_subject_kind(subject, NULL);
+        uint32_t at = 0;
+
+        if (subject[0] != '\0' && kind != SUBJECT_DATASET && kind != SUBJECT_BASE)
+            config_fault(work->config, raw[i].subject.location,
+                         "'%.80s' must be base/NAME or dataset/NAME", subject);
+        while (at < count && strcmp(inputs[at].subject, subject) != 0) at++;
+        if (at == count)
+            inputs[count++] = (struct policy_attested){
+                .subject = subject,
+                .is_data = kind == SUBJECT_DATASET,
+                .items = new_list(work, maps->count, sizeof *inputs->items)};
+        if (inputs[at].items == NULL) return;
+        put_attestation(work, &raw[i], i + 1, &inputs[at]);
+    }
+    view->inputs = inputs;
+    if (view->event == policy_event_of(EVENT_STAGE_TRANSITIONED)) view->inputs_count = count;
+}
+
 static void put_recipe(struct work *work, const struct config_maps *maps,
                        struct policy_view *view)
 {
@@ -436,6 +503,7 @@ static void put_lists(struct work *work, const struct raw_case *raw, struct poli
     view->keeps_tier = view->event == policy_event_of(EVENT_MODEL_UPDATED) &&
                        has_field(view, "owner") && !has_field(view, "risk_tier");
     put_licences(work, &raw->licences, view);
+    put_inputs(work, &raw->inputs, view);
     if (config_result(work->config) == TALLY_OK && policy_view_valid(view))
         policy_apply_limits(work->policy, view, results);
 }

@@ -220,6 +220,23 @@ static const struct config_field evidence_fields[] = {
     METRICS_YAML_LIMITS(struct raw_evidence, limits, false),
 };
 
+static const char *const input_sorts[] = {"data", "base", NULL};
+static const char *const input_verdicts[] = {"passed", "inconclusive", NULL};
+
+struct raw_input_evidence {
+    struct config_location location;
+    struct config_text of, kind, at_least;
+    struct config_texts by;
+};
+static const struct config_field input_evidence_fields[] = {
+    CONFIG_KEY("of", struct raw_input_evidence, of, CHOICE, .required = true,
+               .choices = input_sorts),
+    POLICY_YAML_WORD("kind", struct raw_input_evidence, kind, ATTESTATION, true),
+    CONFIG_KEY("at_least", struct raw_input_evidence, at_least, CHOICE,
+               .choices = input_verdicts),
+    POLICY_YAML_TEXTS("by", struct raw_input_evidence, by, POLICY_NAMES_MAX, false),
+};
+
 struct raw_field {
     struct config_location location;
     struct config_text name;
@@ -269,6 +286,7 @@ struct raw_clause {
     struct config_texts actor_role, state, not_state;
     struct raw_approvals approvals, recipe;
     struct raw_evidence evidence;
+    struct raw_input_evidence input_evidence;
     struct config_text base_ok, data_ok, delay, valid_for;
     struct raw_field field;
     struct raw_open open, not_open;
@@ -292,6 +310,8 @@ static const struct config_field clause_fields[] = {
     CONFIG_SECTION("open", struct raw_clause, open, open_fields, false),
     CONFIG_SECTION("not_open", struct raw_clause, not_open, open_fields, false),
     POLICY_YAML_TEXT("valid_for", struct raw_clause, valid_for, false),
+    CONFIG_SECTION("input_evidence", struct raw_clause, input_evidence, input_evidence_fields,
+                   false),
 };
 const struct config_table policy_yaml_clause_table =
     CONFIG_TABLE(clause_fields, struct raw_clause);
@@ -359,6 +379,31 @@ static void put_evidence(struct config *config, const struct raw_evidence *raw,
         config_fault(config, raw->limits.metrics.location,
                      "only evaluations have metrics; remove 'metrics' from this clause");
     to->thresholds = metrics_yaml_thresholds(config, &raw->limits, true, arena);
+}
+
+/* `tally attest` records these kinds without a signature, so they are never passed. */
+static bool is_plain_document(enum policy_attestation_kind kind)
+{
+    return kind >= POLICY_ATTESTATION_MODEL_CARD && kind <= POLICY_ATTESTATION_CONFORMITY;
+}
+
+static void put_input_evidence(struct config *config, const struct raw_input_evidence *raw,
+                               const struct policy_yaml_names *roles,
+                               struct policy_input_need *to)
+{
+    const enum policy_attestation_kind kind =
+        policy_yaml_word(POLICY_WORD_ATTESTATION, &raw->kind, 0);
+    const enum policy_verdict usual =
+        is_plain_document(kind) ? POLICY_VERDICT_INCONCLUSIVE : POLICY_VERDICT_PASSED;
+
+    *to = (struct policy_input_need){
+        .of_data = text_same(raw->of.text, "data"),
+        .kind = kind,
+        .at_least = policy_yaml_word(POLICY_WORD_VERDICT, &raw->at_least, usual),
+        .by_roles = policy_yaml_bits(config, roles, &raw->by)};
+    if (kind == POLICY_ATTESTATION_DATA_QUALITY && text_same(raw->of.text, "base"))
+        config_fault(config, raw->of.location,
+                     "only data can have the attestation data_quality; write 'of: data'");
 }
 
 static bool field_text_valid(const char *text)
@@ -434,6 +479,7 @@ static enum policy_clause_type type_of(struct config *config, const struct raw_c
         {raw->approvals.location, POLICY_CLAUSE_APPROVALS},
         {raw->recipe.location, POLICY_CLAUSE_RECIPE},
         {raw->evidence.location, POLICY_CLAUSE_EVIDENCE},
+        {raw->input_evidence.location, POLICY_CLAUSE_INPUT_EVIDENCE},
         {raw->base_ok.location, POLICY_CLAUSE_BASE_OK},
         {raw->data_ok.location, POLICY_CLAUSE_DATA_OK},
         {raw->licences.location, POLICY_CLAUSE_LICENCES},
@@ -488,6 +534,9 @@ void policy_yaml_clause(struct config *config, const struct config_maps *clauses
         return;
     case POLICY_CLAUSE_EVIDENCE:
         put_evidence(config, &raw->evidence, roles, arena, &ret_clause->evidence);
+        return;
+    case POLICY_CLAUSE_INPUT_EVIDENCE:
+        put_input_evidence(config, &raw->input_evidence, roles, &ret_clause->input_evidence);
         return;
     case POLICY_CLAUSE_BASE_OK:
         ret_clause->input_needed = text_same(raw->base_ok.text, inputs[1]);

@@ -3,6 +3,7 @@
 from pinned import PINNED
 from pinned_adverse import PINNED_ADVERSE
 from pinned_authors import PINNED_AUTHORS
+from pinned_checks import PINNED_CHECKS
 from pinned_claims import PINNED_CLAIMS
 from pinned_classes import PINNED_CLASSES
 from pinned_combinations import PINNED_COMBINATIONS
@@ -32,4 +33,5 @@ RELEASED_PINNED = [
 ALL_PINNED = [
     *RELEASED_PINNED,
     *PINNED_AUTHORS,
+    *PINNED_CHECKS,
 ]

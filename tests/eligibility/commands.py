@@ -11,11 +11,11 @@ from history import CLASSES, DAY, ENDPOINTS, ENVIRONMENTS, START, TIERS, History
 # The option that takes a step's `word`, and the one that takes its `other` subject.
 WORD = {
     "role": "role", "base": "status", "register": "kind", "evaluate": "result", "attest": "verdict",
-    "deploy": "cause", "monitor": "outcome", "correct": "kind",
+    "deploy": "cause", "monitor": "outcome", "correct": "kind", "check": "result",
 }  # fmt: skip
 OTHER = {
     "role": "scope", "register": "run", "alias": "version", "deploy": "version", "set": "for",
-    "monitor": "kind", "incident": "about", "promote": "recipe", "principal": "responsible",
+    "monitor": "kind", "incident": "about", "promote": "recipe", "principal": "responsible", "check": "check",
 }  # fmt: skip
 TIME = {"dataset": "effective", "monitor": "to", "policy": "in-force", "incident": "occurred", "observe": "observed"}
 
@@ -59,7 +59,7 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
     elif group in WORD:
         yield WORD[group], step.word
     if group in OTHER:
-        whole = OTHER[group] in ("scope", "kind", "about", "responsible")
+        whole = OTHER[group] in ("scope", "kind", "about", "responsible", "check")
         yield OTHER[group], step.other if whole else short(step.other)
     if group == "dataset":
         yield "derived-from", ",".join(each if each.startswith("base/") else short(each) for each in step.names)

@@ -9,6 +9,7 @@ from typing import Any
 
 from history import (
     ASSESSMENT,
+    CHECKS,
     CLASSES,
     DAY,
     ENDPOINTS,
@@ -44,6 +45,7 @@ TYPES = {
     "register": "version.registered", "evaluate": "evaluation.recorded",
     "evaluate retract": "evaluation.retracted", "attest": "attestation.attached",
     "attest retract": "attestation.retracted", "assess": "risk.assessed",
+    "check": "attestation.attached", "check retract": "attestation.retracted",
     "request": "approval.requested", "approve": "approval.granted", "reject": "approval.rejected",
     "close": "approval.withdrawn",
     "withdraw": "approval.withdrawn", "promote": "stage.transitioned", "alias set": "alias.set",
@@ -182,6 +184,8 @@ def policy_file(policy: Policy) -> Json:
         gate({"evidence": evidence_keys(ASSESSMENT)}, data_classes=classes)
     if classes := [CLASSES[each] for each in policy.forbidden_classes]:
         rule("forbid", ("promote",), {}, environments=["production"], data_classes=classes)
+    if policy.checks_data:
+        gate({"input_evidence": {"of": "data", "kind": "data_quality", "by": ["steward"]}})
     keep = {"keep_withdrawn": f"{policy.keep_withdrawn // DAY}d"} if policy.keep_withdrawn else {}
     declared = sorted({role for roles in PERMITS for role in roles})
     environments = sorted({"production", *(each.environment for each in policy.quality)})
@@ -269,7 +273,11 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             verdict = "ATTESTATION_VERDICT_" + ("VERIFIED" if step.word == "passed" else "FAILED")
             hashes = {"digest": digest(f"bundle{step.id}"), "trust_digest": digest("signer")}
             return root | hashes | {"kind": "ATTESTATION_KIND_OMS", "verdict": verdict, "verifier": "v"}
-        case "evaluate retract" | "attest retract":
+        case "check":
+            check = {"check": step.other, "result": "RESULT_" + CHECKS[step.word].upper()}
+            check |= {"kind": "ATTESTATION_KIND_DATA_QUALITY", "verdict": "ATTESTATION_VERDICT_UNSIGNED"}
+            return root | check | {"digest": digest(f"results{step.id}"), "verifier": "v"}
+        case "evaluate retract" | "attest retract" | "check retract":
             return {"cause": "RETRACTION_CAUSE_MISTAKE"}
         case "assess":
             return root | report | {"tier": tier, "substantial_modification": "ANSWER_NO"}

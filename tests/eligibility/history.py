@@ -11,6 +11,7 @@ NEWEST_LEVEL = 8
 TIERS = ("low", "medium", "high")  # a tier is an index into this tuple
 CLASSES = ("unknown", "public", "internal", "confidential", "personal")
 UNKNOWN, PUBLIC, INTERNAL, CONFIDENTIAL, PERSONAL = range(len(CLASSES))
+CHECKS = {"passes": "passed", "fails": "failed", "skips": "inconclusive"}  # a check's words, which are no findings
 
 # The kind of each environment, and the environment of each endpoint.
 ENVIRONMENTS = {"production": "production", "production-eu": "production", "qa": "staging"}
@@ -132,6 +133,7 @@ class Policy(NamedTuple):
     assessed_classes: tuple[int, ...] = ()  # the data classes for which production requires ASSESSMENT
     forbidden_classes: tuple[int, ...] = ()  # in production
     tested_releases: bool = False  # the release of a version requires RETEST
+    checks_data: bool = False  # production requires a steward's passed check of each data set
 
 
 @dataclass(slots=True)
@@ -208,7 +210,7 @@ PERMITS = {
     ("author", "steward"): ("base register", "dataset register", "code register"),
     ("steward",): ("base status", "dataset quarantine", "dataset release", "dataset withdraw"),
     ("author",): ("model create", "run start", "run complete", "register", "request"),
-    ("evaluator",): ("evaluate", "evaluate retract", "attest", "attest retract", "assess"),
+    ("evaluator",): ("evaluate", "evaluate retract", "attest", "attest retract", "assess", "check", "check retract"),
     ("approver",): ("approve", "reject"),
     ("approver", "author", "owner"): ("withdraw", "close"),
     ("owner",): (

@@ -7,9 +7,9 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 import caps
-from class_rules import ClassRules
 from evidence import is_about, suite_of
 from history import Policy, Step, Test, in_scope
+from input_evidence import InputEvidence
 from lineage import Subject
 from result_fates import Suite, is_failure, rank, retraction, series_of
 from state import Record
@@ -18,7 +18,7 @@ RESULTS = ("evaluate", "attest", "assess")
 DECISIONS = ("request", "approve", "promote")
 
 
-class ResultLists(ClassRules):
+class ResultLists(InputEvidence):
     def __init__(self, level: int, policy: Policy) -> None:
         super().__init__(level, policy)
         self.converted: set[object] = set()  # the lists that level 7 has written marks for

@@ -82,11 +82,13 @@ static void describe(const struct policy *policy, const struct policy_person *pe
 {
     const struct policy_rule *rule =
         finding->rule == POLICY_NO_RULE ? NULL : &policy->rules[finding->rule];
-    const char *name = rule == NULL ? "" : rule->name;
+    const char *name = rule == NULL ? "" : rule->name, *kind = "";
     char location[WHERE_SIZE], asked[POLICY_TEXT_SIZE] = "an actor";
 
-    if (rule != NULL && finding->clause < rule->clauses_count)
+    if (rule != NULL && finding->clause < rule->clauses_count) {
+        kind = policy_clause_kind(rule->clauses[finding->clause].type);
         (void)policy_text_clause(policy, &rule->clauses[finding->clause], asked);
+    }
     where(policy, finding, location);
     switch (finding->type) {
     case POLICY_FINDING_NEVER_MATCHES:
@@ -109,7 +111,7 @@ static void describe(const struct policy *policy, const struct policy_person *pe
             name, asked);
         return;
     case POLICY_FINDING_NO_APPROVAL:
-        text_put(to, no_effect, "valid_for", name, "stage.transitioned");
+        text_put(to, no_effect, kind, name, "stage.transitioned");
         return;
     case POLICY_FINDING_NO_REPORT:
         text_put(to, no_effect, "monitor", name, "monitoring.reported");

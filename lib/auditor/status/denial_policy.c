@@ -100,6 +100,14 @@ static const char *evidence_remedy(const struct denial_account *account,
     return "record a result that meets the requirement with 'tally evaluate'";
 }
 
+static const char *input_remedy(const struct policy_input_need *need)
+{
+    if (need->kind == POLICY_ATTESTATION_DATA_QUALITY)
+        return "record a passed check with 'tally attest --subject=dataset/NAME FILE'";
+    return need->of_data ? "record the document with 'tally attest --subject=dataset/NAME'"
+                         : "record the document with 'tally attest --subject=base/NAME'";
+}
+
 /* Returns NULL if none is known. */
 static const char *remedy(const struct denial_account *account,
                           const struct policy_clause *clause)
@@ -114,6 +122,8 @@ static const char *remedy(const struct denial_account *account,
         return "name an approved recipe with --recipe; 'tally recipe list' shows the recipes";
     case POLICY_CLAUSE_EVIDENCE:
         return evidence_remedy(account, &clause->evidence);
+    case POLICY_CLAUSE_INPUT_EVIDENCE:
+        return input_remedy(&clause->input_evidence);
     case POLICY_CLAUSE_BASE_OK:
     case POLICY_CLAUSE_DATA_OK:
     case POLICY_CLAUSE_LICENCES:

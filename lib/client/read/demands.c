@@ -35,6 +35,8 @@ static const char *command_for(const struct policy_clause *clause)
     case POLICY_CLAUSE_DATA_OK:
     case POLICY_CLAUSE_LICENCES:
         return "register";
+    case POLICY_CLAUSE_INPUT_EVIDENCE:
+        return "attest";
     case POLICY_CLAUSE_MONITOR:
         return "monitor";
     case POLICY_CLAUSE_OPEN:

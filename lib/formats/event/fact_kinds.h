@@ -44,6 +44,8 @@ enum { WHY_PARTS_MAX = 128 }; /* of one denial */
 #define LACK_COUNT     "count"
 #define LACK_REQUEST   "request"
 #define LACK_THRESHOLD "threshold"
+#define LACK_MISSING   "missing"
+#define LACK_FAILURE   "failure"
 #define LACK_OTHER     "other"
 
 /* A struct tally_demand_facts that states only its kind. */

@@ -7,7 +7,7 @@
  *
  * After an approval, evidence_counts() decides which results a clause counts. The evidence
  * clauses that hold in that way are removed from the decoded policy. The view has no results,
- * so the others fail. */
+ * so the others fail. It has no attested inputs either, so `input_evidence` clauses hold. */
 #include "governance/eligibility/premises.h"
 
 #include <inttypes.h>

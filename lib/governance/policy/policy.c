@@ -28,6 +28,7 @@ struct clause_messages {
         Tally__PolicyApprovals approvals;
         Tally__PolicyRecipe recipe;
         Tally__PolicyEvidence evidence;
+        Tally__PolicyInputEvidence input_evidence;
         Tally__PolicyInputs inputs;
         Tally__PolicyField field;
         Tally__PolicyDelay delay;
@@ -62,6 +63,22 @@ static void put_evidence(const struct policy_evidence_need *from, struct clause_
     to->evidence.test_data = from->test_data;
 }
 
+static void put_input_evidence(const struct policy_input_need *from, struct clause_messages *to)
+{
+    to->input_evidence.of_data = from->of_data;
+    to->input_evidence.kind = from->kind;
+    to->input_evidence.at_least = from->at_least;
+    to->input_evidence.by_roles = from->by_roles;
+}
+
+static void put_recipe(const struct policy_recipe_need *from, struct clause_messages *to)
+{
+    to->recipe.roles = from->roles;
+    to->recipe.count = from->count;
+    to->recipe.exclude = from->exclude;
+    to->recipe.max_age_ms = from->max_age_ms;
+}
+
 /* Returns false if out of memory. */
 static bool put_clause(const struct policy_clause *from, struct arena *arena,
                        struct clause_messages *to)
@@ -82,10 +99,10 @@ static bool put_clause(const struct policy_clause *from, struct arena *arena,
         put_approvals(&from->approvals, to);
         break;
     case POLICY_CLAUSE_RECIPE:
-        to->recipe.roles = from->recipe.roles;
-        to->recipe.count = from->recipe.count;
-        to->recipe.exclude = from->recipe.exclude;
-        to->recipe.max_age_ms = from->recipe.max_age_ms;
+        put_recipe(&from->recipe, to);
+        break;
+    case POLICY_CLAUSE_INPUT_EVIDENCE:
+        put_input_evidence(&from->input_evidence, to);
         break;
     case POLICY_CLAUSE_EVIDENCE:
         put_evidence(&from->evidence, to);
@@ -249,6 +266,8 @@ static uint32_t clause_level(const struct policy_clause *clause)
         return (clause->state.states >> POLICY_STATE_UNTRACED & 1) != 0
                    ? FEATURE_LEVEL(FEATURE_UNTRACED_STATE)
                    : 1;
+    case POLICY_CLAUSE_INPUT_EVIDENCE:
+        return FEATURE_LEVEL(FEATURE_INPUT_EVIDENCE);
     case POLICY_CLAUSE_RECIPE:
         return FEATURE_LEVEL(FEATURE_RECIPES);
     case POLICY_CLAUSE_LICENCES:
@@ -311,6 +330,8 @@ SAME(POLICY_EVIDENCE_QUALITY, TALLY__CATEGORY__CATEGORY_QUALITY);
 SAME(POLICY_EVIDENCE_ROBUSTNESS, TALLY__CATEGORY__CATEGORY_ROBUSTNESS);
 SAME(POLICY_MONITORING_QUALITY, TALLY__MONITORING_KIND__MONITORING_KIND_QUALITY);
 SAME(POLICY_MONITORING_AVAILABILITY, TALLY__MONITORING_KIND__MONITORING_KIND_AVAILABILITY);
+SAME(POLICY_ATTESTATION_OMS, TALLY__ATTESTATION_KIND__ATTESTATION_KIND_OMS);
+SAME(POLICY_ATTESTATION_DATA_QUALITY, TALLY__ATTESTATION_KIND__ATTESTATION_KIND_DATA_QUALITY);
 #undef SAME
 
 /* What event_segment_valid() accepts, for diagnostics. */
@@ -470,6 +491,27 @@ static enum tally_err take_evidence(const struct work *work, const Tally__Policy
     return fault != NULL ? malformed(work, fault) : err;
 }
 
+static enum tally_err take_input_evidence(const struct work *work,
+                                          const Tally__PolicyInputEvidence *from,
+                                          struct policy_input_need *to)
+{
+    if (!word_known(POLICY_WORD_ATTESTATION, from->kind))
+        return malformed(work, "an input_evidence clause names an unknown kind of attestation");
+    if (from->kind == POLICY_ATTESTATION_DATA_QUALITY && from->of_data == 0)
+        return malformed(work, "only data can have the attestation data_quality");
+    if (from->at_least != POLICY_VERDICT_PASSED &&
+        from->at_least != POLICY_VERDICT_INCONCLUSIVE)
+        return malformed(
+            work, "the verdict of an input_evidence clause must be passed or inconclusive");
+    if (!names_known(from->by_roles, work->policy->roles_count))
+        return malformed(work, "an input_evidence clause names an unknown role");
+    *to = (struct policy_input_need){.of_data = from->of_data != 0,
+                                     .kind = (enum policy_attestation_kind)from->kind,
+                                     .at_least = (enum policy_verdict)from->at_least,
+                                     .by_roles = from->by_roles};
+    return TALLY_OK;
+}
+
 static enum tally_err take_recipe(const struct work *work, const Tally__PolicyRecipe *from,
                                   struct policy_recipe_need *to)
 {
@@ -581,6 +623,8 @@ static enum tally_err take_clause(struct work *work, const Tally__PolicyClause *
         return take_recipe(work, from->recipe, &to->recipe);
     case TALLY__POLICY_CLAUSE__CLAUSE_EVIDENCE:
         return take_evidence(work, from->evidence, &to->evidence);
+    case TALLY__POLICY_CLAUSE__CLAUSE_INPUT_EVIDENCE:
+        return take_input_evidence(work, from->input_evidence, &to->input_evidence);
     case TALLY__POLICY_CLAUSE__CLAUSE_BASE_OK:
     case TALLY__POLICY_CLAUSE__CLAUSE_DATA_OK: /* the same type in the oneof's union */
         to->input_needed = from->data_ok->needed != 0;

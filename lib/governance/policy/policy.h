@@ -69,6 +69,7 @@ enum policy_clause_type {
     POLICY_CLAUSE_LICENCES,
     POLICY_CLAUSE_MONITOR, /* always holds; makes a monitoring report a breach */
     POLICY_CLAUSE_RECIPE,
+    POLICY_CLAUSE_INPUT_EVIDENCE, /* holds for every event but a promotion */
 };
 
 struct policy_approvals {
@@ -100,6 +101,14 @@ struct policy_evidence_need {
     enum policy_test_data test_data; /* 0: any; only for the kinds of evaluations */
 };
 
+/* The attestation that each base, or each data set, of a promoted version needs. */
+struct policy_input_need {
+    bool of_data; /* otherwise of bases */
+    enum policy_attestation_kind kind;
+    enum policy_verdict at_least; /* not FAILED */
+    uint64_t by_roles;            /* 0: any recorder */
+};
+
 struct policy_field_need {
     const char *name;
     enum policy_op op;
@@ -126,6 +135,7 @@ struct policy_clause {
         struct policy_approvals approvals;
         struct policy_recipe_need recipe;
         struct policy_evidence_need evidence;
+        struct policy_input_need input_evidence;
         bool input_needed; /* BASE_OK, DATA_OK */
         struct policy_field_need field;
         struct {

@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/text/text.h"
 #include "governance/policy/licence.h"
+#include "governance/policy/policy_inputs.h"
 #include "governance/policy/policy_thresholds.h"
 
 /* ---- recipes --------------------------------------------------------------------------- */
@@ -453,6 +454,9 @@ bool policy_clause_holds(const struct policy_clause *clause, enum policy_effect 
         return actor_holds(clause->actor_roles, effect, view, miss);
     case POLICY_CLAUSE_EVIDENCE:
         return evidence_holds(&clause->evidence, view, miss);
+    case POLICY_CLAUSE_INPUT_EVIDENCE:
+        return policy_inputs_hold(&clause->input_evidence, view->inputs, view->inputs_count,
+                                  miss);
     case POLICY_CLAUSE_RECIPE:
         return recipe_holds(&clause->recipe, view, miss);
     case POLICY_CLAUSE_BASE_OK:

@@ -113,6 +113,25 @@ struct policy_licence {
     const char *stated_by; /* the subject whose registration states it */
 };
 
+/* An attestation of an input. Of those that no longer count, only failures are listed. */
+struct policy_attestation {
+    enum policy_attestation_kind kind;
+    enum policy_verdict verdict;
+    const char *check;         /* "" unless it checks data */
+    const char *recorder;      /* principal/<id> */
+    uint64_t roles;            /* that the recorder has now for the input */
+    uint64_t index;            /* of its record */
+    uint64_t retraction_index; /* of the record that has ended a failure; otherwise 0 */
+};
+
+/* A base or a data set that a promotion examines, with its attestations in any order. */
+struct policy_attested {
+    const char *subject;
+    bool is_data;
+    uint32_t count;
+    struct policy_attestation *items;
+};
+
 struct policy_field {
     const char *name; /* once in the list */
     const char *text; /* NULL: a number */
@@ -174,6 +193,8 @@ struct policy_view {
     enum policy_input base, data; /* the worst status of each kind; 0: none is named */
     uint32_t licences_count;
     const struct policy_licence *licences;
+    uint32_t inputs_count; /* 0 unless the event is a promotion */
+    const struct policy_attested *inputs;
     enum policy_monitoring report_kind; /* of a monitoring report; otherwise 0 */
     struct metrics report_metrics;
     uint32_t states;    /* 1 << enum policy_state */
@@ -215,6 +236,9 @@ enum policy_lack {
     POLICY_LACK_STATE,
     POLICY_LACK_OPEN,
     POLICY_LACK_LICENCE, /* view->licences[have] is not accepted */
+    /* `need` inputs do not meet the clause, and view->inputs[have] is one that: */
+    POLICY_LACK_INPUT_EVIDENCE, /* has no accepted attestation */
+    POLICY_LACK_INPUT_FAILURE,  /* has an open failure */
 };
 
 struct policy_miss {

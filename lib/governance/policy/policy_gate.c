@@ -179,6 +179,7 @@ static bool is_idle(const struct policy_match *match, enum policy_clause_type ty
 {
     switch (type) {
     case POLICY_CLAUSE_VALID_FOR:
+    case POLICY_CLAUSE_INPUT_EVIDENCE:
         finding->type = POLICY_FINDING_NO_APPROVAL;
         return !policy_gate_can_match(match, policy_event_of(EVENT_STAGE_TRANSITIONED));
     case POLICY_CLAUSE_MONITOR:

@@ -33,7 +33,7 @@ enum policy_finding_type {
     POLICY_FINDING_NEVER_MATCHES, /* no event can match the rule */
     POLICY_FINDING_EVENT_UNUSED, /* the rule names `event`, which lacks `fact` or the subject */
     POLICY_FINDING_CONTRADICTION, /* the clause and another one exclude each other */
-    POLICY_FINDING_NO_APPROVAL,   /* a VALID_FOR whose rule never matches stage.transitioned */
+    POLICY_FINDING_NO_APPROVAL,   /* a clause for promotions whose rule never matches one */
     POLICY_FINDING_NO_REPORT,     /* a MONITOR whose rule never matches monitoring.reported */
     POLICY_FINDING_NO_INPUTS,     /* a LICENCES whose rule matches no event that has inputs */
     POLICY_FINDING_NEVER_PERMITS, /* wherever it permits, a FORBID without clauses matches */

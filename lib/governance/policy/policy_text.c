@@ -12,6 +12,7 @@
 #include "governance/policy/licence.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_decide.h"
+#include "governance/policy/policy_inputs.h"
 #include "governance/policy/policy_thresholds.h"
 
 /* Rounds a measured time up, so that a wait never seems shorter than it is, and an age that
@@ -277,6 +278,18 @@ static void put_evidence(struct text *text, const struct policy *policy,
         text_put(text, ", not measured on the training data");
 }
 
+static void put_input_evidence(struct text *text, const struct policy *policy,
+                               const struct policy_input_need *clause)
+{
+    text_put(text, "every %s to have %s%s evidence", clause->of_data ? "data set" : "base",
+             clause->at_least == POLICY_VERDICT_PASSED ? "passed " : "",
+             policy_word_text(POLICY_WORD_ATTESTATION, clause->kind));
+    if (clause->by_roles != 0) {
+        text_put(text, ", recorded by a principal with role ");
+        put_roles(text, policy, clause->by_roles);
+    }
+}
+
 static void put_licence_list(struct text *text, const char *inputs,
                              const struct policy_licence_list *list)
 {
@@ -379,6 +392,8 @@ const char *policy_clause_kind(enum policy_clause_type type)
         return "monitor";
     case POLICY_CLAUSE_RECIPE:
         return "recipe";
+    case POLICY_CLAUSE_INPUT_EVIDENCE:
+        return "input_evidence";
     }
     return "other";
 }
@@ -401,6 +416,9 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
         break;
     case POLICY_CLAUSE_EVIDENCE:
         put_evidence(&text, policy, &clause->evidence);
+        break;
+    case POLICY_CLAUSE_INPUT_EVIDENCE:
+        put_input_evidence(&text, policy, &clause->input_evidence);
         break;
     case POLICY_CLAUSE_BASE_OK:
     case POLICY_CLAUSE_DATA_OK:
@@ -631,6 +649,16 @@ static void put_recipe_lack(struct text *text, const struct policy_view *view,
         text_put(text, "the event names no recipe; give one with --recipe");
 }
 
+static void put_state_lack(struct text *text, const struct policy_clause *clause,
+                           const struct policy_view *view)
+{
+    text_put(text, "the subject is ");
+    put_words(text, POLICY_WORD_STATE, view->states);
+    if (view->states == 0) text_put(text, "in none of the known states");
+    if (excludes_untraced(clause) && (view->states >> POLICY_STATE_UNTRACED & 1) != 0)
+        text_put(text, "; register the artifact as a new version with --merges");
+}
+
 const char *policy_text_lack(const struct policy_clause *clause, const struct policy_view *view,
                              const struct policy_miss *miss, char to[POLICY_TEXT_SIZE])
 {
@@ -675,6 +703,10 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
         text_put(&text, "one input has the status %s",
                  policy_word_text(POLICY_WORD_INPUT, input));
         break;
+    case POLICY_LACK_INPUT_EVIDENCE:
+    case POLICY_LACK_INPUT_FAILURE:
+        policy_inputs_put_lack(&text, &clause->input_evidence, view, miss);
+        break;
     case POLICY_LACK_LICENCE:
         put_licence_lack(&text, &view->licences[miss->have]);
         break;
@@ -691,11 +723,7 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
         text_put(&text, "the wait ends in %s", DURATION_TEXT(rounded(miss->need - miss->have)));
         break;
     case POLICY_LACK_STATE:
-        text_put(&text, "the subject is ");
-        put_words(&text, POLICY_WORD_STATE, view->states);
-        if (view->states == 0) text_put(&text, "in none of the known states");
-        if (excludes_untraced(clause) && (view->states >> POLICY_STATE_UNTRACED & 1) != 0)
-            text_put(&text, "; register the artifact as a new version with --merges");
+        put_state_lack(&text, clause, view);
         break;
     case POLICY_LACK_OPEN:
         text_put(&text, clause->open.negated ? "there is one" : "there is none");

@@ -26,6 +26,7 @@ _Static_assert(POLICY_EVENTS_COUNT < 128, "a rule needs one bit for each event t
     [POLICY_WORD_INPUT] = {POLICY_INPUT_TABLE(X) 0}, \
     [POLICY_WORD_OP] = {POLICY_OP_TABLE(X) 0}, \
     [POLICY_WORD_MONITORING] = {POLICY_MONITORING_TABLE(X) 0}, \
+    [POLICY_WORD_ATTESTATION] = {POLICY_ATTESTATION_TABLE(X) 0}, \
     [POLICY_WORD_TEST_DATA] = {POLICY_TEST_DATA_TABLE(X) 0},
 /* clang-format on */
 const char *const policy_words[POLICY_WORDS_COUNT][POLICY_WORDS_MAX] = {ALL_TABLES(WORD)};

@@ -68,6 +68,20 @@
     X(37, MODEL_CARD, "model_card")                                                            \
     X(38, ANNEX_IV, "annex_iv")                                                                \
     X(39, DPIA, "dpia")
+/* AttestationKind of event.proto. */
+#define POLICY_ATTESTATION_TABLE(X)                                                            \
+    X(1, OMS, "oms")                                                                           \
+    X(2, IN_TOTO, "in_toto")                                                                   \
+    X(3, SLSA, "slsa")                                                                         \
+    X(4, CYCLONEDX, "cyclonedx")                                                               \
+    X(5, SPDX, "spdx")                                                                         \
+    X(6, MODEL_CARD, "model_card")                                                             \
+    X(7, DATA_SHEET, "data_sheet")                                                             \
+    X(8, ANNEX_IV, "annex_iv")                                                                 \
+    X(9, DPIA, "dpia")                                                                         \
+    X(10, FRIA, "fria")                                                                        \
+    X(11, CONFORMITY, "conformity")                                                            \
+    X(12, DATA_QUALITY, "data_quality")
 /* In ascending order: a verdict satisfies every earlier one. The numbers differ from those of
  * Result in event.proto. */
 #define POLICY_VERDICT_TABLE(X)                                                                \
@@ -151,6 +165,9 @@ enum policy_exclude { POLICY_EXCLUDE_TABLE(X) };
 #define X(value, name, word) POLICY_EVIDENCE_##name = (value),
 enum policy_evidence_kind { POLICY_EVIDENCE_TABLE(X) };
 #undef X
+#define X(value, name, word) POLICY_ATTESTATION_##name = (value),
+enum policy_attestation_kind { POLICY_ATTESTATION_TABLE(X) };
+#undef X
 #define X(value, name, word) POLICY_VERDICT_##name = (value),
 enum policy_verdict { POLICY_VERDICT_TABLE(X) };
 #undef X
@@ -191,6 +208,7 @@ enum policy_word {
     POLICY_WORD_OP,
     POLICY_WORD_TEST_DATA,
     POLICY_WORD_MONITORING,
+    POLICY_WORD_ATTESTATION,
     POLICY_WORDS_COUNT
 };
 

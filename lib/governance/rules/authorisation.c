@@ -8,6 +8,7 @@
 #include "governance/policy/policy_thresholds.h"
 #include "governance/rules/artifacts/endings.h"
 #include "governance/rules/artifacts/evidence.h"
+#include "governance/rules/artifacts/input_evidence.h"
 #include "governance/rules/artifacts/result_uses.h"
 #include "governance/rules/artifacts/signers_authority.h"
 #include "governance/rules/govern.h"
@@ -184,7 +185,8 @@ enum tally_err authorisation_gather(const struct event *event, struct facts *fac
     enum tally_err err = TALLY_OK;
 
     facts->auth_chain = NULL; /* the root keys depend on no other key */
-    if (facts->facts.root.authorised || !is_looked_at(event)) return TALLY_OK;
+    if (facts->facts.root.authorised) return TALLY_OK;
+    if (!is_looked_at(event) && !input_evidence_helps(event, facts)) return TALLY_OK;
     facts->auth_chain = arena_alloc(facts->entries->arena, sizeof *facts->auth_chain);
     if (facts->auth_chain == NULL) return TALLY_E_NO_MEMORY;
     facts->auth_chain->count = 0;

@@ -18,6 +18,7 @@
 #include "formats/event/feature.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
+#include "governance/rules/artifacts/input_evidence.h"
 #include "governance/rules/artifacts/result_uses.h"
 #include "governance/rules/artifacts/summaries.h"
 #include "governance/rules/authorisation.h"
@@ -208,9 +209,10 @@ static void gather_for_policy(struct gathering *run)
     /* The event's own view follows that for a vote, because both are built in facts->view. */
     gather(run, policies_gather, VIEW_INPUTS | TARGET | EMERGENCY | VOTE, VIEW);
     gather(run, recipes_gather_match, VIEW | RECIPE | CHAIN, RECIPE_MATCH);
-    /* These two add the records to the chain without which the policy would deny the event. */
+    /* These add the records to the chain without which the policy would deny the event. */
     gather(run, approval_premises_gather, VIEW | RECIPE_MATCH | CHAIN, NOTHING);
     gather(run, retraction_dependence_gather, VIEW | ARTIFACT | CHAIN, NOTHING);
+    gather(run, input_evidence_gather_chain, VIEW | ARTIFACT | CHAIN, NOTHING);
     gather(run, approval_terms_gather, VIEW | ARTIFACT | RECIPE_MATCH, NOTHING);
     gather(run, gather_units, VIEW | CHAIN, NOTHING);
     /* The scopes in which the policy lets the signers act limit a finding and its ending. */
@@ -376,6 +378,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     /* A version can be in use only once its artifact is stored. */
     if (err == TALLY_OK) err = versions_in_use_change(event, facts);
     if (err == TALLY_OK && evidence_adds(event)) err = evidence_change(event, facts);
+    if (err == TALLY_OK) err = input_evidence_change(event, facts);
     /* The delegations need the responsible person whom people_change() replaces. */
     if (err == TALLY_OK) err = delegations_change(event, facts);
     if (err == TALLY_OK && event_type_info(event->type)->effect == EFFECT_RETRACTS)

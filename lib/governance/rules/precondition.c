@@ -15,6 +15,7 @@ static bool is_precondition_failure(enum policy_lack lack, const struct policy_v
     case POLICY_LACK_SHARED:
     case POLICY_LACK_EVIDENCE:
     case POLICY_LACK_INPUT_NONE:
+    case POLICY_LACK_INPUT_EVIDENCE:
     case POLICY_LACK_FIELD_NONE:
     case POLICY_LACK_FIELD:
     case POLICY_LACK_REQUEST:
@@ -25,6 +26,7 @@ static bool is_precondition_failure(enum policy_lack lack, const struct policy_v
     case POLICY_LACK_ROLE:
     case POLICY_LACK_FAILURE:
     case POLICY_LACK_INPUT:
+    case POLICY_LACK_INPUT_FAILURE:
     case POLICY_LACK_OPEN:
     case POLICY_LACK_LICENCE:
         return false;

@@ -26,6 +26,7 @@
 #include "governance/eligibility/training_data.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_monitor.h"
+#include "governance/rules/artifacts/input_evidence.h"
 #include "governance/rules/artifacts/named_authors.h"
 #include "governance/rules/artifacts/usage.h"
 #include "governance/rules/legacy/assertions.h"
@@ -946,6 +947,8 @@ enum tally_err view_gather(const struct event *event, struct facts *facts,
     if (err == TALLY_OK &&
         (asks(&maker, ASKS_EVIDENCE) || event->type == EVENT_STAGE_TRANSITIONED))
         err = gather_results(&maker);
+    if (err == TALLY_OK && event->type == EVENT_STAGE_TRANSITIONED)
+        err = input_evidence_view(facts, policy, &facts->usage.provenance, &to->view);
     if (err == TALLY_OK) err = gather_request(&maker);
     if (err == TALLY_OK) err = gather_baselines(&maker);
     if (err == TALLY_OK) err = view_add_archives(&maker);

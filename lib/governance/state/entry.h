@@ -22,6 +22,7 @@
  *                  data_files.h       the test digests of evaluations without metrics
  *                  retraction.h       retracted subjects, and what registrations stated
  *                  late_marks.h       the times of restrictions
+ *                  attestations.h     the attestations of bases and data sets
  *   C T            terms.h            the terms of approvals
  *   G              data_files.h       the files that data sets list
  *   K              licences.h, classes.h  licences, and the classes of data sets

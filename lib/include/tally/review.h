@@ -120,7 +120,8 @@ struct tally_demand_facts {
      * "valid_for" is "other". */
     const char *kind;
     /* The kind of the shortfall: "count" (too few approvals), "request" (a wait has not begun
-     * without a request), "threshold" (a result does not meet one) or "other". It is "" if the
+     * without a request), "threshold" (a result does not meet one), "missing" (an input has no
+     * accepted attestation), "failure" (an input has a failed one) or "other". It is "" if the
      * requirement is met. */
     const char *lack;
     /* For a clause, the number of its rule in the policy in force, and its index in that rule.
@@ -132,7 +133,8 @@ struct tally_demand_facts {
     bool by_class;
     /* For "valid_for", the lifetime of the approval. */
     uint64_t valid_for_ms;
-    /* For "finding", the input through which it reaches the version, if there is one. */
+    /* For "finding", the input through which it reaches the version, if there is one. With the
+     * lack "missing" or "failure", one of the inputs that do not meet the clause. */
     const char *subject;
     /* For "finding", the index of its record; 0 below feature level 4. */
     uint64_t record;

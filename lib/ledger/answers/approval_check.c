@@ -256,6 +256,9 @@ static const char *state_lack(const struct approval_check *checker,
         facts->needed = (uint32_t)miss->need;
     } else if (miss->lack == POLICY_LACK_REQUEST) {
         facts->lack = LACK_REQUEST;
+    } else if (clause->type == POLICY_CLAUSE_INPUT_EVIDENCE) {
+        facts->lack = miss->lack == POLICY_LACK_INPUT_FAILURE ? LACK_FAILURE : LACK_MISSING;
+        facts->subject = view->inputs[miss->have].subject;
     } else {
         facts->lack =
             policy_lack_is_threshold(clause, view, miss) ? LACK_THRESHOLD : LACK_OTHER;

@@ -73,6 +73,7 @@ static void add_of_rule(struct why *why, const char *kind, const struct policy_r
 static bool has_cause(const struct policy_clause *clause, const struct policy_view *view,
                       const struct policy_miss *miss)
 {
+    if (clause->type == POLICY_CLAUSE_INPUT_EVIDENCE) return true;
     if (clause->type != POLICY_CLAUSE_EVIDENCE) return miss->lack == POLICY_LACK_LICENCE;
     for (uint32_t i = 0; i < view->results_count; i++) {
         const struct policy_result *result = &view->results[i];

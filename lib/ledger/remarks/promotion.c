@@ -143,6 +143,8 @@ static const char *hindrance(const struct policy_clause *clause, const struct po
     case POLICY_LACK_FIELD_NONE:
     case POLICY_LACK_REQUEST:
     case POLICY_LACK_RECIPE:
+    case POLICY_LACK_INPUT_EVIDENCE:
+    case POLICY_LACK_INPUT_FAILURE:
         return NULL;
     default:
         return policy_text_lack(clause, view, miss, to);

@@ -119,6 +119,8 @@ static void make_clause(struct policy_random *random, enum policy_effect effect,
             .by_roles = chance(random, 30) ? some_bits(random, 0, ROLES - 1) : 0,
             .exclude_author = chance(random, 30)};
         return;
+    case POLICY_CLAUSE_INPUT_EVIDENCE: /* it is not drawn */
+        return;
     case POLICY_CLAUSE_BASE_OK:
     case POLICY_CLAUSE_DATA_OK:
         clause->input_needed = chance(random, 50);

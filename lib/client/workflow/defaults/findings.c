@@ -119,7 +119,7 @@ static bool is_finding(const struct event *event)
     case EVENT_EVALUATION_RECORDED:
         return event->judged.verdict == RESULT_FAILED;
     case EVENT_ATTESTATION_ATTACHED:
-        return event->judged.verdict == ATTESTATION_FAILED;
+        return event_attestation_failed(event);
     default:
         return false;
     }

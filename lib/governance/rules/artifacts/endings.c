@@ -13,6 +13,7 @@
 #include "governance/eligibility/inquiry.h"
 #include "governance/rules/artifacts/data_classes.h"
 #include "governance/rules/artifacts/findings.h"
+#include "governance/rules/artifacts/input_evidence.h"
 #include "governance/rules/govern.h"
 #include "governance/state/classes.h"
 #include "governance/state/data_files.h"
@@ -138,10 +139,16 @@ static enum tally_err gather_retraction(struct search *search, const struct even
 {
     const struct event_ref *ref = event_ref(event, REL_CORRECTS);
     const struct finding *failure = NULL;
-    const enum tally_err err = findings_of_event(search->inquiry.entries, &search->findings,
-                                                 &ref->event_hash, &failure);
+    struct attestation of_input;
+    enum tally_err err = findings_of_event(search->inquiry.entries, &search->findings,
+                                           &ref->event_hash, &failure);
 
+    if (err == TALLY_OK) err = input_evidence_named_failure(event, facts, &of_input);
     if (err != TALLY_OK) return err;
+    if (failure == NULL && of_input.index != 0) {
+        facts->facts.objection.not_own = strcmp(of_input.recorder, event->actor) != 0;
+        return TALLY_OK;
+    }
     if (failure == NULL || failure->kind != FINDING_FAILURE) {
         /* The retraction of a pass counts whichever key is compromised. */
         if (inquiry_has(&search->inquiry, FEATURE_FULL_CHAIN_ALLOWS_STOPS))
@@ -176,6 +183,22 @@ static enum tally_err read_override(const struct entries *entries, const struct 
     return err;
 }
 
+/* A failed check of data has no finding, so its override can only retract it for everybody. */
+static enum tally_err gather_override_of_input(const struct event *event, struct facts *facts)
+{
+    struct attestation failure;
+    bool ended = false;
+    enum tally_err err = input_evidence_named_failure(event, facts, &failure);
+
+    if (err != TALLY_OK || failure.index == 0 || facts->override.extent == ENDING_FOR_VERSION)
+        return err;
+    err =
+        compromise_check_retracted(facts->entries, &facts->compromises, &failure.event, &ended);
+    facts->facts.objection.holds = !ended;
+    facts->overrides_failure = true;
+    return err;
+}
+
 static enum tally_err gather_override(struct search *search, const struct event *event,
                                       struct facts *facts)
 {
@@ -190,7 +213,8 @@ static enum tally_err gather_override(struct search *search, const struct event 
     if (err == TALLY_OK)
         err = findings_of_event(entries, &search->findings,
                                 &event_ref(event, REL_CORRECTS)->event_hash, &finding);
-    if (err != TALLY_OK || finding == NULL || override->version == NULL) return err;
+    if (err != TALLY_OK || override->version == NULL) return err;
+    if (finding == NULL) return gather_override_of_input(event, facts);
     if (inquiry_has(&search->inquiry, FEATURE_ADVERSE_TABLE) &&
         !adverse_ends_by(finding, ENDS_BY_OVERRIDE))
         return TALLY_OK;

@@ -4,6 +4,7 @@
 #include "formats/event/feature.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
+#include "governance/rules/artifacts/input_evidence.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/people/retrial.h"
 #include "governance/rules/release/approval_terms.h"
@@ -133,6 +134,7 @@ static enum tally_err is_permission(const struct event *event, const struct fact
                                     bool *ret_is)
 {
     const struct finding *retracted = NULL;
+    struct attestation of_input = {.index = 0};
     struct findings findings;
 
     *ret_is = evidence_adds(event) ? evidence_verdict(event, facts) != POLICY_VERDICT_FAILED
@@ -143,7 +145,8 @@ static enum tally_err is_permission(const struct event *event, const struct fact
     if (err == TALLY_OK)
         err = findings_of_event(facts->entries, &findings,
                                 &event_ref(event, REL_CORRECTS)->event_hash, &retracted);
-    *ret_is = retracted != NULL;
+    if (err == TALLY_OK) err = input_evidence_named_failure(event, facts, &of_input);
+    *ret_is = retracted != NULL || of_input.index != 0;
     return err;
 }
 

@@ -7,6 +7,7 @@
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/input_licences.h"
 #include "governance/eligibility/training_data.h"
+#include "governance/rules/artifacts/input_evidence.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/release/approval_terms.h"
@@ -203,6 +204,8 @@ static enum tally_err refuses_claims(const struct facts *facts,
 
     if (err == TALLY_OK) err = add_training_data(facts, claimed, view);
     if (err == TALLY_OK) err = add_ancestors(facts, claimed, view);
+    if (err == TALLY_OK)
+        err = input_evidence_view(facts, facts->facts.governed.policy, claimed, view);
     if (err == TALLY_OK) policy_decide(facts->facts.governed.policy, view, &decision, NULL);
     *ret_refuses = !decision.allowed;
     for (uint32_t i = 1; view->by_recipe && i < claimed->count; i++)
