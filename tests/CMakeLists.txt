@@ -215,7 +215,7 @@ tally_test(limits/planted_sanitized 600 CAMPAIGN COMMAND limits planted)
 foreach(mode fields grown)
   tally_test(limits/${mode} 900 THOROUGH RELEASE COMMAND limits ${mode})
 endforeach()
-foreach(level 3 4 5 6)
+foreach(level 3 4 5 6 7)
   tally_long_test(limits/level_${level} 900 COMMAND limits grown ${level} ${level})
 endforeach()
 

@@ -24,6 +24,7 @@ static struct {
     enum fault fault;
     bool is_stop, may_be_exempt; /* of the event */
     struct decide_verdict verdict;
+    const struct decide_facts *facts; /* of the event; a retrial decides on a copy */
 } plan;
 
 static void note_point(void)
@@ -75,6 +76,7 @@ enum tally_err __wrap_govern_gather(struct govern *govern, const struct batch *b
                                     const struct event *event, struct facts *ret_facts)
 {
     plan.calls = 0;
+    plan.facts = &ret_facts->facts;
     plan.is_stop = event_is_stop(event);
     plan.may_be_exempt = may_be_exempt(event);
     return __real_govern_gather(govern, batch, event, ret_facts);
@@ -115,7 +117,7 @@ void __wrap_decide(const struct decide_facts *facts, const struct event *event,
 {
     ASSERT(!reach_point());
     __real_decide(facts, event, ret_verdict);
-    plan.verdict = *ret_verdict;
+    if (facts == plan.facts) plan.verdict = *ret_verdict;
 }
 // NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp)
 
