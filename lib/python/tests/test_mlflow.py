@@ -656,7 +656,8 @@ def test_a_tag_names_authors(server, source):
     assert named == [["principal/admin", "principal/approver"]] * 2
     with pytest.raises(MlflowException, match="because the ledger records"):
         client.set_model_version_tag(name, "1", "tally.authors", "admin")
-    client.create_model_version(name, source.uri, source.run, {"tally.authors": "unregistered"})
+    with pytest.raises(MlflowException, match="author_unknown"):
+        client.create_model_version(name, source.uri, source.run, {"tally.authors": "unregistered"})
     assert client.get_model_version(name, "3").status == "FAILED_REGISTRATION"
     client.set_model_version_tag(name, "3", "tally.authors", "admin")
     assert client.get_model_version(name, "3").status == "READY"

@@ -81,7 +81,7 @@ def named_base(ledger: Ledger, model: str, number: object, tags: dict[str, str])
 def named_authors(value: str | None) -> set[str]:
     """Return the subjects of the principals in a value of the tag tally.authors."""
     names = (name.strip() for name in (value or "").split(","))
-    return {subject("principal", name) for name in names if name}
+    return {"principal/" + name.removeprefix("principal/") for name in names if name}
 
 
 def draft_version(
