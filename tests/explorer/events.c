@@ -234,7 +234,7 @@ static const struct event *encode(struct events *events, const struct particular
     const struct draft_fill fill = {.ledger_id = &events->fixture->ledger_id,
                                     .signers = signers,
                                     .signers_count = list_signers(&writer, signers),
-                                    .time_ms = FIXTURE_TIME_MS};
+                                    .time_ms = particulars->drafted_ms};
     struct event *event = arena_alloc(events->arena, sizeof *event);
     struct tally_diag diag = {""};
     char json[JSON_SIZE];

@@ -19,7 +19,7 @@ struct particulars {
     uint32_t rotated;    /* the people whose second key it uses */
     uint32_t listed_count;
     uint64_t number; /* a feature level, the version of a policy, or the index of a record */
-    uint64_t until_ms;
+    uint64_t drafted_ms, until_ms;
     struct tally_hash target, head, policy_digest;
     struct tally_hash listed[LISTED_MAX]; /* votes or registrations */
 };

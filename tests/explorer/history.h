@@ -29,7 +29,7 @@ struct history_subject {
     uint32_t inputs; /* the subjects that its registration or its run names */
 };
 
-/* The comments name the members of a step that are set besides the first five. */
+/* The comments name the members of a step that are set besides the first six. */
 enum step_kind {
     STEP_OTHER, /* any other record, or only the passing of time */
     STEP_UPGRADE,
@@ -101,7 +101,8 @@ enum answer_source { FROM_NODE, FROM_PROOF, FROM_REPLAY, ANSWER_SOURCES };
 struct step {
     enum step_kind kind;
     uint64_t time_ms;
-    int level; /* the feature level; for an upgrade, the new one */
+    uint64_t drafted_ms; /* when its event was written; 0 without one, and in the genesis */
+    int level;           /* the feature level; for an upgrade, the new one */
     int actor;
     uint32_t signers; /* with the actor; empty for the genesis and the root keys */
 

@@ -24,6 +24,7 @@ static const char usage[] =
     "\n"
     "  --minutes=N     go deeper until the time is over or an interrupt arrives\n"
     "  --depth=N       go to this depth instead of each search's own\n"
+    "  --delays=N      let up to this many steps overtake each event, in every search\n"
     "  --jobs=N        use this many threads (1)\n"
     "  --search=NAME   run only this search\n"
     "  --policy=NAME   begin with this policy instead of the search's\n"
@@ -37,7 +38,7 @@ static const char usage[] =
 
 struct arguments {
     const char *world, *search, *policy, *start, *replay;
-    int minutes, depth, jobs, level, guarantee, sample;
+    int minutes, depth, delays, jobs, level, guarantee, sample;
     bool keeps_going;
 };
 
@@ -74,6 +75,7 @@ static bool read_argument(const char *argument, struct arguments *to)
            read_text(argument, "--replay=", &to->replay) ||
            read_number(argument, "--minutes=", 1, INT32_MAX, &to->minutes) ||
            read_number(argument, "--depth=", 1, DEPTH_MAX, &to->depth) ||
+           read_number(argument, "--delays=", 1, DELAY_MAX, &to->delays) ||
            read_number(argument, "--jobs=", 1, JOBS_MAX, &to->jobs) ||
            read_number(argument, "--level=", 5, LEVEL_NEWEST, &to->level) ||
            read_number(argument, "--guarantee=", 1, GUARANTEES, &to->guarantee) ||
@@ -206,7 +208,7 @@ int main(int argc, char **argv)
         return STATUS_USAGE;
     }
     must(sign_init(), NULL);
-    world_open(arguments.world, &world);
+    world_open(arguments.world, arguments.delays, &world);
     const struct plan plan = make_plan(&world, &arguments);
     const int status = arguments.replay != NULL ? replay(&world, &plan, arguments.replay)
                                                 : explore(&plan, &arguments);

@@ -15,6 +15,16 @@ static bool read_name(const struct vocabulary *vocabulary, const char *word, int
     return found >= 0;
 }
 
+static int delay_of(const char *word)
+{
+    char *end;
+
+    if (!text_begins(word, "delayed-")) return 0;
+    const long steps = strtol(word + strlen("delayed-"), &end, 10);
+
+    return *end == '\0' && steps <= DEPTH_MAX ? (int)steps : 0;
+}
+
 static void read_word(const struct world *world, const char *word, struct action *action)
 {
     struct step *step = &action->step;
@@ -33,6 +43,8 @@ static void read_word(const struct world *world, const char *word, struct action
         action->target = verb_named(word);
     else if (days > 0 && strcmp(unit, "d") == 0)
         action->duration_ms = days * DAY_MS;
+    else if (delay_of(word) > 0)
+        action->delay = delay_of(word);
     else if (strcmp(word, "from") == 0)
         step->only_for = step->subject;
     else if (strcmp(word, "oldest") == 0)

@@ -11,6 +11,8 @@ enum { NONE = -1, ANYWHERE = -1 };
 
 /* Lower feature levels are frozen with known faults of guarantees 4 and 5. */
 enum { GUARANTEED_LEVEL = 7 };
+/* Lower levels do not keep the time of a change of roles, so an upgrade cannot protect one. */
+enum { TIMED_ROLES_LEVEL = 8 };
 
 /* A history as it looks to someone who knows some of its declarations of compromise. */
 struct scan {
@@ -548,6 +550,86 @@ static const char *only_permissions(const struct scan *scan, int question)
     return NULL;
 }
 
+static bool ends_sooner(const struct step *grant, const struct step *other)
+{
+    return grant->until_ms != 0 && (other->until_ms == 0 || grant->until_ms < other->until_ms);
+}
+
+static bool lifts_by_pass(const struct scan *scan, const struct step *pass,
+                          const struct step *restriction)
+{
+    const struct step *retracted = &scan->steps[restriction->target];
+
+    if (restriction->kind == STEP_FAIL)
+        return restriction->test == pass->test &&
+               has(with_copies(scan, lineage(scan, pass->subject), IN_ANY_MODEL),
+                   restriction->subject);
+    return restriction->kind == STEP_RETRACT_RESULT && retracted->kind == STEP_PASS &&
+           retracted->test == pass->test &&
+           has(with_copies(scan, only(pass->subject), IN_ITS_MODEL), retracted->subject);
+}
+
+/* Would an allowed step undo a restriction that it does not name? A release, an override and a
+ * retraction end only their target, which guarantee 3 checks. */
+static bool lifts(const struct scan *scan, const struct step *step,
+                  const struct step *restriction)
+{
+    switch (step->kind) {
+    case STEP_PASS:
+        return lifts_by_pass(scan, step, restriction);
+    case STEP_PROMOTE:
+        if (restriction->environment != step->environment) return false;
+        if (restriction->kind == STEP_REJECT) return restriction->subject == step->subject;
+        return restriction->kind == STEP_WITHDRAW_APPROVAL &&
+               has(with_copies(scan, only(step->subject), IN_ITS_MODEL), restriction->subject);
+    case STEP_GRANT:
+        if (restriction->level < TIMED_ROLES_LEVEL && step->level >= TIMED_ROLES_LEVEL)
+            return false;
+        return restriction->person == step->person && restriction->role == step->role &&
+               restriction->scope == step->scope &&
+               (restriction->kind == STEP_REVOKE_ROLE ||
+                (restriction->kind == STEP_GRANT && ends_sooner(restriction, step)));
+    case STEP_REINSTATE:
+        return restriction->kind == STEP_SUSPEND && restriction->person == step->person;
+    case STEP_PUBLISH:
+        return restriction->kind == STEP_PUBLISH;
+    default:
+        return false;
+    }
+}
+
+/* Did the last step restore a yes that only stops which were drafted after it had ended? This
+ * does not depend on the list in lifts(). */
+static bool restores_yes(const struct scan *scan, int question)
+{
+    const struct step *last = &scan->steps[scan->count - 1];
+
+    if (!last->answers[question][FROM_NODE].yes) return false;
+    for (int i = scan->count - 2; i > 0; i--) {
+        const struct step *step = &scan->steps[i];
+
+        if (step->answers[question][FROM_NODE].yes || step->drafted_ms <= last->drafted_ms)
+            return false;
+        if (scan->steps[i - 1].answers[question][FROM_NODE].yes)
+            return is_finding(step) || step->kind == STEP_RETRACT_RESULT ||
+                   step->kind == STEP_WITHDRAW_APPROVAL;
+    }
+    return false;
+}
+
+static const char *no_late_event(const struct scan *scan)
+{
+    const struct step *last = &scan->steps[scan->count - 1];
+
+    if (last->drafted_ms == 0) return NULL;
+    for (const struct step *earlier = scan->steps; earlier < last; earlier++)
+        if (earlier->drafted_ms > last->drafted_ms && lifts(scan, last, earlier))
+            return "an event lifts a restriction that was drafted after it";
+    for (int i = 0; i < scan->history->questions_count; i++)
+        if (restores_yes(scan, i)) return "an event ends a no whose cause was drafted after it";
+    return NULL;
+}
+
 /* ---- all seven ------------------------------------------------------------------------- */
 
 void oracle_judge(const struct history *history, const char *ret_violations[GUARANTEES])
@@ -558,6 +640,7 @@ void oracle_judge(const struct history *history, const char *ret_violations[GUAR
 
     for (int i = 0; i < GUARANTEES; i++) ret_violations[i] = NULL;
     ret_violations[CAN_ALWAYS_STOP] = can_always_stop(&scan, last);
+    if (!last->denied) ret_violations[ONLY_PERMISSIONS] = no_late_event(&scan);
     for (int i = 0; i < history->questions_count && !last->denied; i++) {
         const struct history_question *question = &history->questions[i];
         const struct history_answer *answer = &last->answers[i][FROM_NODE];

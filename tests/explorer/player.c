@@ -15,6 +15,7 @@
 
 enum {
     STEP_MS = 1000,
+    DRAFT_MS = 500,           /* from a step to the drafting of an event that knows of it */
     GENESIS_LISTS_MAX = 1000, /* the lists of records that the genesis can begin */
 };
 
@@ -37,7 +38,7 @@ static void read_state(struct player *player, const struct step *step, struct mo
         particulars->head = subject.has_head ? subject.head : fixture_hash(0);
     }
     if (kind == STEP_UPGRADE) {
-        particulars->number = (uint64_t)step->level + 1;
+        particulars->number = (uint64_t)player_last(player)->level + 1;
     } else if (kind == STEP_PUBLISH) {
         struct bytes newest;
 
@@ -47,10 +48,43 @@ static void read_state(struct player *player, const struct step *step, struct mo
         particulars->number = governance.newest + 1;
     } else if (kind == STEP_REQUEST || kind == STEP_VOTE || kind == STEP_PROMOTE) {
         must(governance_get(entries, &governance), &player->diag);
-        must(in_force_find(entries, &governance, govern->time_ms, &govern->policy),
+        must(in_force_find(entries, &governance, step->drafted_ms, &govern->policy),
              &player->diag);
         particulars->policy_digest = govern->policy.digest;
     }
+}
+
+/* The cache of the policy in force assumes that these steps are never undone. */
+static void forget_policy(struct player *player, const struct step *undone)
+{
+    if (!undone->denied && (undone->kind == STEP_PUBLISH || undone->kind == STEP_COMPROMISE ||
+                            undone->kind == STEP_UPGRADE))
+        player->govern.policy = (struct in_force){.arena = player->govern.policy.arena};
+}
+
+/* Complete the step and its particulars as a client would have done before the steps that
+ * overtake its event. Returns false if the action was impossible then. */
+static bool draft_move(struct player *player, struct step *step, struct move *move)
+{
+    struct history *history = &player->history;
+    const int count = history->count, known = count - move->action->delay;
+
+    if (known < count && (known < 0 || player->moves[known].action == NULL)) return false;
+    for (int i = 0; i < count; i++)
+        if (player->moves[i].action == move->action) move->particulars.repetition++;
+    if (known < count) step->drafted_ms = history->steps[known - 1].time_ms + DRAFT_MS;
+    move->particulars.drafted_ms = step->drafted_ms;
+
+    if (known < count) undo_map_hide(player->state, move->writes - player->moves[known].writes);
+    for (int i = known; i < count; i++) forget_policy(player, &history->steps[i]);
+    history->count = known;
+    const bool possible = references_find(player, step, move);
+
+    if (possible) read_state(player, step, move);
+    history->count = count;
+    for (int i = known; i < count; i++) forget_policy(player, &history->steps[i]);
+    undo_map_hide(player->state, 0);
+    return possible;
 }
 
 /* The steps of effects_put() in lib/ledger/apply, without the lists of records. */
@@ -85,11 +119,10 @@ static const struct event *decide_move(struct player *player, struct step *step,
     struct batch batch;
 
     if (step->kind == STEP_UPGRADE && step->level == LEVEL_NEWEST) return NULL;
-    if (!references_find(player, step, move)) return NULL;
     arena_reset(player->govern.entries.arena);
+    if (!draft_move(player, step, move)) return NULL;
     player->govern.index = move->index;
     player->govern.time_ms = step->time_ms;
-    read_state(player, step, move);
     const struct event *event = events_get(&player->events, &move->particulars);
 
     if (ingress_event_level(event) > (uint32_t)step->level) return NULL;
@@ -108,6 +141,7 @@ static void begin_move(struct player *player, const struct action *action,
     *ret_step = action->step;
     ret_step->level = player_last(player)->level;
     ret_step->time_ms = player_last(player)->time_ms + (waits ? action->duration_ms : STEP_MS);
+    if (!waits) ret_step->drafted_ms = player_last(player)->time_ms + DRAFT_MS;
     *ret_move = (struct move){.action = action,
                               .index = last->index + (waits ? 0 : 1),
                               .writes = undo_map_writes(player->state),
@@ -151,10 +185,7 @@ void player_pop(struct player *player)
 
     player->history.count--;
     undo_map_keep(player->state, player->moves[player->history.count].writes);
-    /* The cache of the policy in force assumes that these steps are never undone. */
-    if (!step->denied && (step->kind == STEP_PUBLISH || step->kind == STEP_COMPROMISE ||
-                          step->kind == STEP_UPGRADE))
-        player->govern.policy = (struct in_force){.arena = player->govern.policy.arena};
+    forget_policy(player, step);
 }
 
 /* ---- answers ---- */
@@ -206,6 +237,7 @@ static bool is_locked_out(struct player *player)
 
         begin_move(player, publications->items[i], &step, &move);
         step.time_ms += 3650 * DAY_MS;
+        step.drafted_ms += 3650 * DAY_MS;
         if (decide_move(player, &step, &move) != NULL && player->verdict.allowed) return false;
     }
     return true;

@@ -48,7 +48,8 @@ struct player *player_open(const struct scenario *scenario);
 void player_close(struct player *player);
 
 /* Add a step, which may be denied. Returns false, and adds none, if the action is impossible:
- * it refers to something that the history lacks, or needs another feature level. */
+ * it refers to something that the history lacked when it was drafted, needs another
+ * feature level, or would be drafted before the genesis. */
 bool player_push(struct player *player, const struct action *action);
 void player_pop(struct player *player);
 /* Set the answers and `locked_out` of the last step, unless it is denied. */

@@ -59,7 +59,7 @@ static bool find_target(const struct player *player, struct step *step, struct m
     return true;
 }
 
-/* A key that has signed nothing is compromised from the declaration on. */
+/* A key that has signed nothing is compromised from the drafting of the declaration on. */
 static bool find_stolen_signature(const struct player *player, struct step *step,
                                   struct move *move)
 {
@@ -79,8 +79,9 @@ static bool find_stolen_signature(const struct player *player, struct step *step
     if ((action->old_key && !rotated) || (action->last_signature && first == last))
         return false;
     step->target = action->last_signature ? last : first;
-    move->particulars.number =
-        step->target == now ? move->index : player->moves[step->target].index;
+    move->particulars.number = step->target == now && action->delay == 0
+                                   ? move->index
+                                   : player->moves[step->target].index;
     return true;
 }
 
@@ -139,8 +140,6 @@ bool references_find(const struct player *player, struct step *step, struct move
     if (action->target != NULL && !find_target(player, step, move)) return false;
     particulars->action = (uint32_t)action->number;
     particulars->rotated = move->rotated & (step->signers | 1U << step->person);
-    for (int i = 0; i < history->count; i++)
-        if (player->moves[i].action == action) particulars->repetition++;
     if (action->duration_ms > 0 || step->kind == STEP_WITHDRAW_DATA)
         particulars->until_ms = step->until_ms = step->time_ms + action->duration_ms;
     if (step->kind == STEP_COMPROMISE) return find_stolen_signature(player, step, move);

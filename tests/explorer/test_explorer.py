@@ -82,6 +82,36 @@ class FaultsOfLevel6(unittest.TestCase):
         )
 
 
+class FaultsOfLevel7(unittest.TestCase):
+    def rediscover(self, search: str, *actions: str) -> None:
+        """The search is not told the actions. Level 8 must deny the last one as late."""
+        scope = [f"--search={search}", f"--depth={len(actions)}", "--keep-going"]
+        report = explore(*scope, "--level=7", status=VIOLATION)
+        replay = f"--replay={'; '.join(actions)}"
+        self.assertIn(replay.replace("=", "='") + "'", report)
+        self.assertIn("drafted after it", explore(scope[0], replay, "--level=7", status=VIOLATION))
+        self.assertIn("denied by rule 166", explore(scope[0], replay, "--level=8"))
+
+    def test_a_late_pass_clears_a_failure(self) -> None:
+        self.rediscover("late-results", "eva fail scorer/1", "eva pass scorer/1 delayed-1")
+
+    def test_a_late_pass_replaces_a_retracted_one(self) -> None:
+        self.rediscover("late-results", "eva retract scorer/1 pass", "eva pass scorer/1 delayed-1")
+
+    def test_a_late_grant_restores_a_revoked_role(self) -> None:
+        self.rediscover("late-roles", "adam revoke-role val approver", "adam grant val approver delayed-1")
+
+    def test_a_failure_and_its_repeated_pass_may_wait_together(self) -> None:
+        report = explore("--search=late-results", "--replay=eva fail scorer/1 delayed-1; eva pass scorer/1 delayed-2")
+        self.assertRegex(report, r"delayed-2\n +check scorer/1: yes")
+
+    def test_a_delayed_event_knows_nothing_of_the_steps_that_overtake_it(self) -> None:
+        actions = "--replay=ria quarantine scorer/1; ria+rob release scorer/1 delayed-1"
+        self.assertIn("needs an earlier step", explore("--search=late-results", actions, status=TROUBLE))
+        actions = "--replay=adam+bea publish open; adam+bea publish lax delayed-1"
+        self.assertIn("denied by rule", explore("--search=late-roles", actions))
+
+
 class Reports(unittest.TestCase):
     def search(self, start: str, actions: str, *arguments: str, status: int = 0) -> str:
         """Add a search of depth 3 to the world, and run it."""

@@ -10,13 +10,14 @@ enum { BUCKET_BITS = 13 };
 
 struct write {
     struct write *older, *older_in_bucket;
+    size_t number; /* how many writes are older */
     size_t bucket, key_size, value_size;
     uint8_t data[]; /* the key, and then the value */
 };
 
 struct undo_map {
     struct write *newest, *buckets[1 << BUCKET_BITS];
-    size_t writes;
+    size_t writes, hidden;
 };
 
 struct undo_map *undo_map_open(void)
@@ -57,7 +58,9 @@ static const struct write *find(const struct undo_map *map, struct bytes key)
 {
     const struct write *write = map->buckets[bucket_of(key)];
 
-    while (write != NULL && !bytes_equal(key_of(write), key)) write = write->older_in_bucket;
+    while (write != NULL &&
+           (write->number >= map->writes - map->hidden || !bytes_equal(key_of(write), key)))
+        write = write->older_in_bucket;
     return write;
 }
 
@@ -77,6 +80,7 @@ void undo_map_put(struct undo_map *map, struct bytes key, struct bytes value)
     ALLOCATED(write != NULL);
     *write = (struct write){.older = map->newest,
                             .older_in_bucket = map->buckets[bucket],
+                            .number = map->writes,
                             .bucket = bucket,
                             .key_size = key.size,
                             .value_size = value.size};
@@ -100,6 +104,11 @@ void undo_map_keep(struct undo_map *map, size_t writes)
         map->buckets[write->bucket] = write->older_in_bucket;
         free(write);
     }
+}
+
+void undo_map_hide(struct undo_map *map, size_t writes)
+{
+    map->hidden = writes;
 }
 
 void undo_map_keys(const struct undo_map *map, void (*visit)(void *context, struct bytes key),

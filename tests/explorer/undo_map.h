@@ -19,6 +19,9 @@ void undo_map_put(struct undo_map *map, struct bytes key, struct bytes value);
 size_t undo_map_writes(const struct undo_map *map);
 /* Undo all but the first `writes` writes. */
 void undo_map_keep(struct undo_map *map, size_t writes);
+/* Hide the newest `writes` writes from readers, until the next call. The map must not change
+ * while any are hidden. */
+void undo_map_hide(struct undo_map *map, size_t writes);
 
 /* Visit each key once, in no particular order. */
 void undo_map_keys(const struct undo_map *map, void (*visit)(void *context, struct bytes key),

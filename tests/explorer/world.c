@@ -61,7 +61,7 @@ struct search_row {
     struct config_location location;
     struct config_text name;
     struct config_texts policies, starts, questions, actions, attempts;
-    struct config_number level, depth;
+    struct config_number level, depth, delays;
 };
 static const struct config_field search_fields[] = {
     NAME(search_row),
@@ -72,6 +72,7 @@ static const struct config_field search_fields[] = {
     CONFIG_KEY("questions", struct search_row, questions, TEXTS, .required = true, .min = 1,
                .max = HISTORY_QUESTIONS_MAX),
     CONFIG_KEY("level", struct search_row, level, NUMBER, .min = 5, .max = LEVEL_NEWEST),
+    CONFIG_KEY("delays", struct search_row, delays, NUMBER, .min = 1, .max = DELAY_MAX),
     CONFIG_KEY("depth", struct search_row, depth, NUMBER, .required = true, .min = 1,
                .max = DEPTH_MAX),
 };
@@ -221,13 +222,31 @@ static void add_earlier_actions(const struct world *world, struct search *search
         for (int i = 0; i < earlier->actions.count; i++) {
             const struct action *action = earlier->actions.items[i];
 
-            if (!added[action->number]) actions_add(&search->actions, action);
+            if (!added[action->number] && action->delay == 0)
+                actions_add(&search->actions, action);
             added[action->number] = true;
         }
     }
 }
 
-static void add_search(struct world *world, const struct search_row *row)
+static void add_delayed_actions(struct world *world, int delays, struct actions *actions)
+{
+    const int count = actions->count;
+
+    for (int delay = 1; delay <= delays; delay++) {
+        for (int i = 0; i < count; i++) {
+            const struct action *action = actions->items[i];
+
+            if (action->type == NULL || action->delay > 0) continue;
+            const char *text = arena_printf(world->arena, "%s delayed-%d", action->text, delay);
+
+            ALLOCATED(text != NULL);
+            actions_add(actions, notation_action(world, text));
+        }
+    }
+}
+
+static void add_search(struct world *world, const struct search_row *row, int delays)
 {
     struct search *search = &world->search[add_name(&world->searches, row->name.text)];
 
@@ -242,13 +261,14 @@ static void add_search(struct world *world, const struct search_row *row)
     if (row->actions.count == 0) add_earlier_actions(world, search);
     parse_actions(world, row->actions, &search->actions);
     parse_actions(world, row->attempts, &search->actions);
+    add_delayed_actions(world, delays == 0 ? (int)row->delays.value : delays, &search->actions);
     for (int i = 0; i < search->questions_count; i++) {
         search->question_texts[i] = row->questions.items[i].text;
         search->questions[i] = notation_question(world, search->question_texts[i]);
     }
 }
 
-void world_open(const char *path, struct world *ret_world)
+void world_open(const char *path, int delays, struct world *ret_world)
 {
     struct world *world = ret_world;
     struct tally_diag diag = {""};
@@ -276,7 +296,7 @@ void world_open(const char *path, struct world *ret_world)
     for (uint32_t i = 0; i < file.subjects.count; i++) add_subject(world, &subjects[i]);
     for (uint32_t i = 0; i < file.policies.count; i++) add_policy(world, &policies[i]);
     for (uint32_t i = 0; i < file.starts.count; i++) add_start(world, &starts[i]);
-    for (uint32_t i = 0; i < file.searches.count; i++) add_search(world, &searches[i]);
+    for (uint32_t i = 0; i < file.searches.count; i++) add_search(world, &searches[i], delays);
     parse_actions(world, file.publications, &world->publications);
 }
 

@@ -14,7 +14,7 @@
 
 #define WORLD_FILE "tests/explorer/world.yaml"
 
-enum { ACTIONS_MAX = 256, DEPTH_MAX = 32 };
+enum { ACTIONS_MAX = 1024, DEPTH_MAX = 32, DELAY_MAX = 4 };
 
 /* Numbers things by their names. */
 struct vocabulary {
@@ -41,6 +41,7 @@ struct action {
     const char *path;                   /* the subject of its event */
     struct step step;                   /* the members that do not depend on the history */
     int model, policy;
+    int delay; /* the number of steps that overtake its event */
     uint64_t duration_ms;
     bool oldest, last_signature, old_key;
 };
@@ -86,7 +87,8 @@ static inline bool set_has(uint32_t set, int number)
     return (set >> number & 1) != 0;
 }
 
-void world_open(const char *path, struct world *ret_world);
+/* Unless `delays` is 0, it replaces that setting of every search. */
+void world_open(const char *path, int delays, struct world *ret_world);
 void world_close(struct world *world);
 
 /* Return the number of a name, or -1. */

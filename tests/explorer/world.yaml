@@ -12,6 +12,7 @@
 #   oldest                        it refers to the oldest such step about its subject, and not to the newest
 #   from                          "exempt A from B fail" overrides the failure of B for the version A
 #   old-key                       the compromised key is the one before the rotation
+#   delayed-2                     the event is drafted before the last two steps, and knows nothing of them
 #   last-signature                the key is compromised from its last signature on, and not from its first
 #
 # A question names a subject, which stands for its files, and perhaps an environment and a model.
@@ -160,6 +161,7 @@ starts:
 # A search tries every sequence of its actions and attempts, under each of its policies and from each of its starts.
 # Each action must be allowed somewhere within `depth` steps, but an attempt need not. A search without actions has
 # those of all searches before it. One with a `level` begins there, and judges the histories that have upgraded.
+# With `delays: 2`, it also attempts each event as delayed-1 and as delayed-2.
 searches:
   - name: votes
     depth: 5
@@ -330,8 +332,52 @@ searches:
     actions: [dev promote scorer/third, ann retire scorer/1, ann retire scorer/again, ann retire scorer/third,
       val withdraw-approval scorer/again, ria quarantine scorer/1, ria+rob exempt scorer/1 from scorer/1 quarantine,
       ann register scorer/mistake, wait 30d]
-  - name: upgrade
+  - name: late-results
+    depth: 3
+    delays: 2
+    policies: [strict]
+    starts: [merged]
+    questions: [scorer/1, ranker/1, ranker/merge]
+    actions: [eva pass scorer/1, eva fail scorer/1, eli pass scorer/1 bias, eva pass ranker/1, tia fail ranker/1,
+      eva pass ranker/merge, eva retract scorer/1 pass, eva retract scorer/1 fail, ria+rob override scorer/1 fail,
+      ria quarantine scorer/1, ria+rob release scorer/1]
+  - name: late-approvals
+    depth: 4
+    delays: 2
+    policies: [small]
+    starts: [repeated, trained]
+    questions: [scorer/1, scorer/2]
+    actions: [dev promote scorer/third, vic reject scorer/third, val withdraw-approval scorer/again,
+      val withdraw-approval scorer/third, ann request scorer/third, val vote scorer/third,
+      job+dev promote-by-recipe scorer/2, val withdraw-approval scorer/2, ann request scorer/2,
+      vic reject scorer/2, val withdraw-recipe, vic approve-recipe]
+  - name: late-roles
+    depth: 3
+    delays: 2
+    policies: [small]
+    starts: [requested]
+    questions: [scorer/1]
+    actions: [adam grant val approver, adam grant val approver 5d, adam revoke-role val approver, adam suspend val,
+      adam reinstate val, adam+bea publish open, adam+bea publish lax, val vote scorer/1, dev promote scorer/1]
+  - name: late-upgrade
+    level: 7
+    depth: 4
+    delays: 2
+    policies: [small]
+    starts: [approved]
+    questions: [scorer/1]
+    actions: [adam upgrade, eva pass scorer/1, eva fail scorer/1, eva retract scorer/1 pass, adam grant val approver,
+      adam revoke-role val approver]
+  - name: upgrade-from-6 # its histories end with the upgrade to level 7, or contain both upgrades
     level: 6
+    depth: 5
+    policies: [strict]
+    starts: [voted, crowded]
+    questions: [scorer/1]
+    actions: [adam upgrade, vic vote scorer/1, dev promote scorer/1, eva fail scorer/1, eva pass scorer/1,
+      eva retract scorer/1 pass, adam+cal publish lax, adam+bea compromise cal]
+  - name: upgrade
+    level: 7
     depth: 5
     policies: [strict]
     starts: [voted, live, crowded]
@@ -349,8 +395,14 @@ searches:
     policies: [strict, small]
     starts: [voted, trained, mistaken]
     questions: [scorer/1, ranker/1, scorer/2]
+  - name: all-delayed
+    depth: 2
+    delays: 1
+    policies: [open]
+    starts: [live]
+    questions: [scorer/1, ranker/1]
   - name: all-upgraded
-    level: 6
+    level: 7
     depth: 3
     policies: [strict, open]
     starts: [live]
