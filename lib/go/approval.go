@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"tally.example/tally.git/lib/go/tallypb"
 )
 
@@ -78,16 +80,25 @@ func (w *Writer) Promote(ctx context.Context, p Promotion, opts ...WriteOption) 
 			return Result{}, err
 		}
 	}
+	draftedMs := w.nowMs() // the lookups can last as long as an outage
 	d, err := w.draftPromotion(ctx, p)
 	if err != nil {
 		return Result{}, err
 	}
+	d.event.ClaimedTimeMs = draftedMs
 	if !chosen.once {
 		return w.record(ctx, d, opts)
 	}
 	payload := d.event.GetStageTransitioned()
 	if found, err := w.findPromotion(ctx, subject, payload); found.Repeated || err != nil {
 		return found, err
+	}
+	if len(payload.Request) == 0 { // the others cannot be late
+		wanted, ledger := proto.CloneOf(d.event), w.client.trust.LedgerID()
+		wanted.Schema, wanted.LedgerId, wanted.Actor = 1, ledger[:], w.actor
+		if err := w.client.checkNotLate(ctx, wanted); err != nil {
+			return Result{}, err
+		}
 	}
 	result, err := w.record(ctx, d, append(slices.Clip(opts), func(d *draft) error {
 		d.once = false

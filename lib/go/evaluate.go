@@ -44,6 +44,7 @@ func (w *Writer) Evaluate(ctx context.Context, e Evaluation, opts ...WriteOption
 	if e.Category == tallypb.Category_CATEGORY_UNSPECIFIED || e.Suite == "" || e.Tests.IsZero() {
 		return Result{}, errorf(ErrInvalid, "the evaluation of %s needs Category, Suite and Tests", e.Version)
 	}
+	draftedMs := w.nowMs() // the lookups can last as long as an outage
 	version, artifact, err := w.client.lookupVersion(ctx, e.Version)
 	if err != nil {
 		return Result{}, err
@@ -59,8 +60,9 @@ func (w *Writer) Evaluate(ctx context.Context, e Evaluation, opts ...WriteOption
 		MeasuredModel: e.MeasuredModel,
 	}
 	d := &draft{event: &tallypb.Event{
-		Subject: version.Event.Subject,
-		Payload: &tallypb.Event_EvaluationRecorded{EvaluationRecorded: payload},
+		Subject:       version.Event.Subject,
+		ClaimedTimeMs: draftedMs,
+		Payload:       &tallypb.Event_EvaluationRecorded{EvaluationRecorded: payload},
 	}}
 	for _, m := range e.Metrics {
 		switch {

@@ -26,6 +26,7 @@ import (
 // An evaluation that counts as a failure is recorded again, because the earlier failure may have
 // been cleared. If other metrics of the suite that are no failure have followed the same metrics,
 // the error matches [ErrConflict], because they may have replaced the miss of a relative limit.
+// If the same result or promotion was denied as late, the error matches [ErrDenied].
 func Once() WriteOption {
 	return func(d *draft) error {
 		d.once = true
@@ -84,6 +85,9 @@ func (w *Writer) sendOnce(ctx context.Context, d *draft) (Result, error) {
 			}
 			return result, nil
 		}
+		if err := w.client.checkNotLate(ctx, d.event); err != nil {
+			return Result{}, err
+		}
 		result, err := w.send(ctx, d, event)
 		if errors.Is(err, ErrDenied) { // perhaps because of an attempt without the shared id
 			if found, err := w.client.findSame(ctx, d.event); found.Repeated || errors.Is(err, ErrConflict) {
@@ -141,7 +145,58 @@ func (w *Writer) sendUnpredicted(ctx context.Context, d *draft) (Result, error) 
 		return Result{}, errorf(ErrIO, "record %d has the same result, but the server cannot tell whether it is a failure; "+
 			"try again, or omit Once if you ran the test again", found.Index)
 	}
+	if err := w.client.checkNotLate(ctx, d.event); err != nil {
+		return Result{}, err
+	}
 	return w.send(ctx, d, w.stamp(d.event))
+}
+
+// checkNotLate fails if the ledger has denied the same result or promotion as late. With a new time,
+// it would lift the restriction. Truncated records count as in lib/client/read/late.h.
+func (c *Client) checkNotLate(ctx context.Context, wanted *tallypb.Event) error {
+	const lateEvent, neverTruncatedSize = 166, 2048
+	result := wanted.GetEvaluationRecorded()
+	eventType, noun, remedy := "evaluation.recorded", "result", "if you ran the test again"
+	if wanted.GetStageTransitioned() != nil {
+		eventType, noun, remedy = "stage.transitioned", "promotion", "to approve the version"
+	} else if result == nil {
+		return nil
+	}
+	var truncated uint64 // the index of a denial that may be that of the wanted result
+	decides := func(r Record) bool {
+		other := r.Event.GetEvaluationRecorded()
+		switch {
+		case r.Event.Actor != wanted.Actor:
+			return false
+		case r.Allowed:
+			return truncated != 0 && other.GetCategory() == result.Category && other.GetSuite() == result.Suite &&
+				other.GetResult() != tallypb.Result_RESULT_FAILED
+		case !slices.Contains(r.Raw.GetEvent().GetDecision().GetFailedRules(), lateEvent):
+			return false
+		case r.Event.Payload == nil:
+			return result != nil && proto.Size(wanted) > neverTruncatedSize
+		}
+		return difference(r.Event, withDerived(wanted, r.Event)) == ""
+	}
+	refusal := func(index uint64, verb string) error {
+		return errorf(ErrDenied, "record %d %s the same %s, which was denied as late; %s, omit Once", index, verb, noun, remedy)
+	}
+	for p, err := range c.searchAttempts(ctx, wanted.Subject, eventType, decides) {
+		switch {
+		case err != nil:
+			return err
+		case p.Allowed:
+			truncated = 0
+		case p.Event.Payload == nil:
+			truncated = p.Index
+		default:
+			return refusal(p.Index, "has")
+		}
+	}
+	if truncated != 0 {
+		return refusal(truncated, "may have")
+	}
+	return nil
 }
 
 // stampShared returns a copy of the event with the first unused shared id, and its dry run.

@@ -2,6 +2,7 @@ package tally
 
 import (
 	"crypto/sha256"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -196,6 +197,35 @@ func TestOnce(t *testing.T) {
 		conflicts(f.alice, f.adapter("scorer/1"))
 		f.wantRecords(t, "model/scorer/version/1", 2)
 	})
+}
+
+// The failure is recorded while Evaluate looks up the version, so the pass is older.
+func TestOnceAfterLateDenial(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	need(f.alice.Register(ctx, f.adapter("scorer/1")))
+	for _, count := range []int{1, 120} { // the record of the larger denial is truncated
+		pass := newEvaluation("scorer/1")
+		pass.Suite, pass.Result, pass.Metrics = fmt.Sprint("suite-", count), tallypb.Result_RESULT_PASSED, nil
+		pass.Tests = leafHash([]byte(pass.Suite))
+		for i := range count {
+			pass.Metrics = append(pass.Metrics, Metric{Name: fmt.Sprint("a_metric_with_a_long_name_", i), Value: 1})
+		}
+		f.alter(t, "/v1/records", func(*httptest.ResponseRecorder) {
+			f.change.Store(nil)
+			f.Run(t, "evaluate", "--version=scorer/1", "--category=quality", "--suite="+pass.Suite,
+				"--tests="+pass.Tests.String(), "--result=failed")
+		})
+		late, err := f.alice.Evaluate(ctx, pass)
+		wantError(t, err, ErrDenied)
+		again, err := f.alice.Evaluate(ctx, pass, Once())
+		wantError(t, err, ErrDenied)
+		if again.Event != nil || !strings.Contains(fmt.Sprint(err), fmt.Sprint("record ", late.Index)) {
+			t.Errorf("the result of record %d was sent again: %v", late.Index, err)
+		}
+		need(f.alice.Evaluate(ctx, pass))
+		pass.Metrics[0].Value = 2
+		need(f.alice.Evaluate(ctx, pass, Once()))
+	}
 }
 
 // demandAccuracy makes an accuracy below 0.99 a failure.

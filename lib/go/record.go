@@ -100,9 +100,16 @@ func (c *Client) registration(ctx context.Context, subject string) (proven, erro
 //
 // match first sees the unverified record, so that only matching records cost a receipt.
 func (c *Client) search(ctx context.Context, subject, eventType string, match func(Record) bool) iter.Seq2[proven, error] {
+	return c.searchAttempts(ctx, subject, eventType, func(r Record) bool {
+		return r.Allowed && payloadName(r.Event) == strings.ReplaceAll(eventType, ".", "_") && match(r)
+	})
+}
+
+// searchAttempts is search for denied events too. Only the server selects their type, because a
+// large one has no payload.
+func (c *Client) searchAttempts(ctx context.Context, subject, eventType string, match func(Record) bool) iter.Seq2[proven, error] {
 	wanted := func(r Record) bool {
-		return r.Allowed && (subject == "" || r.Event.Subject == subject) &&
-			payloadName(r.Event) == strings.ReplaceAll(eventType, ".", "_") && match(r)
+		return r.Event != nil && (subject == "" || r.Event.Subject == subject) && match(r)
 	}
 	return func(yield func(proven, error) bool) {
 		query := url.Values{"type": {eventType}}

@@ -160,7 +160,7 @@ func (w *Writer) WithdrawDataset(ctx context.Context, r DatasetWithdrawal, opts 
 	if err != nil {
 		return Result{}, err
 	}
-	d.event.ClaimedTimeMs = uint64(w.client.now().UnixMilli())
+	d.event.ClaimedTimeMs = w.nowMs()
 	payload := &tallypb.DatasetConsentWithdrawn{ManifestRoot: root, Scope: r.Scope, RecordsCount: r.Records, EffectiveMs: d.event.ClaimedTimeMs}
 	if !r.Effective.IsZero() {
 		payload.EffectiveMs = uint64(max(r.Effective.UnixMilli(), 1))

@@ -174,6 +174,8 @@ func (w *Writer) originate(ctx context.Context, d *draft) (Result, error) {
 	// The end of a version does not depend on what has overtaken it, unless the caller says so.
 	endsVersion := d.event.GetVersionRevoked() != nil || d.event.GetVersionRetired() != nil
 	mayRepeat := endsVersion && len(d.event.ExpectedHead) == 0 && len(d.event.EventId) == 0
+	// Every attempt has this time, so that none lifts a restriction that was drafted meanwhile.
+	d.event.ClaimedTimeMs = cmp.Or(d.event.ClaimedTimeMs, w.nowMs())
 	if err := w.setEnvelope(ctx, d); err != nil {
 		return Result{}, err
 	}
@@ -234,7 +236,7 @@ func (w *Writer) setEnvelope(ctx context.Context, d *draft) (err error) {
 // stamp returns a copy of the event that has a time and an id, which is a UUID of version 7.
 func (w *Writer) stamp(event *tallypb.Event) *tallypb.Event {
 	event = proto.CloneOf(event)
-	event.ClaimedTimeMs = cmp.Or(event.ClaimedTimeMs, uint64(w.client.now().UnixMilli()))
+	event.ClaimedTimeMs = cmp.Or(event.ClaimedTimeMs, w.nowMs())
 	if len(event.EventId) == 0 {
 		var random [10]byte
 		rand.Read(random[:])
@@ -242,6 +244,8 @@ func (w *Writer) stamp(event *tallypb.Event) *tallypb.Event {
 	}
 	return event
 }
+
+func (w *Writer) nowMs() uint64 { return uint64(w.client.now().UnixMilli()) }
 
 func uuidV7(timeMs uint64, rest [10]byte) []byte {
 	id := append(binary.BigEndian.AppendUint64(nil, timeMs)[2:], rest[:]...)

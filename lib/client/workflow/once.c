@@ -7,6 +7,7 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/read/late.h"
 #include "client/read/mistakes.h"
 #include "client/read/rivals.h"
 #include "client/stops.h"
@@ -51,18 +52,23 @@ static enum tally_err report_conflict(struct workflow_run *run, const char *diff
 /* ---- whether the same event is still in force ---- */
 
 /* Ask for a dry run of the command's event. The caller frees the result. */
-static enum tally_err try_repeated(struct workflow_run *run,
-                                   const struct tally_ask_result **ret_result)
+static enum tally_err try_event(struct workflow_run *run, const struct tally_hash *ledger_id,
+                                const struct tally_ask_result **ret_result)
 {
     struct bytes event = {0};
-    enum tally_err err =
-        workflow_encode(run, 1, &run->repeated->event.ledger_id, &event, &run->diag);
+    enum tally_err err = workflow_encode(run, 1, ledger_id, &event, &run->diag);
 
     *ret_result = NULL;
     if (err == TALLY_OK) err = event_screen(&event, run->arena, &run->diag);
     if (err != TALLY_OK) return err;
     return run->cluster.calls->ask(run->cluster.client, event.data, event.size, ret_result,
                                    &run->diag);
+}
+
+static enum tally_err try_repeated(struct workflow_run *run,
+                                   const struct tally_ask_result **ret_result)
+{
+    return try_event(run, &run->repeated->event.ledger_id, ret_result);
 }
 
 /* A policy without votes would allow the promotion, and so undo the withdrawal. */
@@ -326,6 +332,39 @@ static enum tally_err find_same(struct workflow_run *run, const struct event *wa
                                          : report_conflict(run, comparison.difference);
 }
 
+/* An event that was denied as late would now have a newer time, and lift the restriction. A
+ * failure is recorded in any case, and metrics can have become one since the denial. */
+static enum tally_err check_late(struct workflow_run *run, const struct event *wanted)
+{
+    const bool is_result = wanted->type == EVENT_EVALUATION_RECORDED;
+    const struct tally_ask_result *result = NULL;
+    struct late_attempt late = {0};
+    uint32_t level = 0;
+
+    if (is_unique(wanted->type) || workflow_has(run, "request") ||
+        (event_is_stop(wanted) && stop_is_stated(wanted)))
+        return TALLY_OK;
+    enum tally_err err = find_level(run, &level);
+
+    if (err != TALLY_OK || !level_has(level, FEATURE_LATE_EVENTS)) return err;
+    err = late_find_attempt(run->cluster, wanted, &late, &run->diag);
+    if (err != TALLY_OK || late.index == 0) return find_checked(run, err);
+    if (event_is_stop(wanted)) {
+        err = try_event(run, &late.ledger_id, &result);
+        if (err != TALLY_OK) return find_checked(run, err);
+        const bool fails = text_same(result->miss, MISS_KIND_FAILURE);
+
+        run->cluster.calls->free_result(result);
+        if (fails) return TALLY_OK;
+    }
+    return context_failf(
+        run->context, TALLY_E_INVALID,
+        "record %llu %s the same %s, which was denied as late; %s, omit --once",
+        (unsigned long long)late.index, late.truncated ? "may have" : "has",
+        is_result ? "result" : "promotion",
+        is_result ? "if you ran the test again" : "to approve the version");
+}
+
 /* ---- the shared id ---- */
 
 /* Returns the n-th id of the attempts that exclude each other. Its time field is zero. Clients
@@ -423,6 +462,7 @@ enum tally_err once_find(struct workflow_run *run)
                            find_unused_id(run, &wanted, &number);
 
     err = find_same(run, &wanted);
+    if (err == TALLY_OK && run->repeated == NULL) err = check_late(run, &wanted);
     if (err != TALLY_OK) return err;
     if (shares_id && run->repeated == NULL)
         return workflow_put(run, run->event, "event_id", shared_id(&wanted, number));

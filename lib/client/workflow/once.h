@@ -21,7 +21,8 @@ bool once_is_offered(enum event_type type);
 /* With --once, look for an allowed event that equals run->event. If there is one, set
  * run->repeated and run->unchanged, unless it is a failure that has ended, a possible miss that
  * a better result has replaced, or the promotion of a version that may not run. Otherwise
- * give run->event the shared id, if one can be derived.
+ * give run->event the shared id, if one can be derived. A result or promotion that was denied
+ * as late is TALLY_E_INVALID, unless it is a failure now.
  *
  * Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those of the client. If the subject
  * was recorded differently or retracted, a remote context or one with "detect-races" gets

@@ -1,14 +1,16 @@
 """Replicas that record the same event, and stops that are repeated."""
 
+import socket
+import urllib.parse
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from support import Cluster, good
+from support import Cluster, digest, good, until
 
 import tally_ledger
-from tally_ledger.errors import ConflictError
+from tally_ledger.errors import ConflictError, DeniedError, InvalidError
 
 
 def test_eight_replicas_share_one_record(cluster: Cluster, tmp_path: Path) -> None:
@@ -37,3 +39,30 @@ def test_a_repeated_stop_fails_after_it_was_undone(
         admin.command("principal reinstate", principal=service[0])
         with pytest.raises(ConflictError, match="may have been undone"):
             admin.record(stop)
+
+
+@pytest.mark.usefixtures("adapter")
+def test_a_late_pass_is_reported_and_not_recorded_again(
+    cluster: Cluster, ledger: tally_ledger.Ledger, tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    ledger.command("model create", model="late", owner="author", risk_tier="low")
+    ledger.register(model="late", version="1", base="tiny-llama", root=digest("late"))
+    test = {"version": "late/1", "category": "quality", "suite": "s", "tests": digest("t")}
+    queued, posted = (ledger.draft("evaluate", result="passed", **test) for _ in range(2))
+    key, outbox = cluster.key("author"), tmp_path / "outbox"
+    node = urllib.parse.urlsplit(cluster.urls[0])
+    with socket.socket() as closed:
+        closed.bind((node.hostname, 0))
+        away = f"{node.scheme}://{node.hostname}:{closed.getsockname()[1]}"
+        with tally_ledger.connect(away, key=key, outbox=outbox) as job:
+            job.post(queued)
+    ledger.command("evaluate", result="failed", **test)
+
+    with tally_ledger.connect(key=key, outbox=outbox) as job:
+        until(lambda: job.waiting().events == 0, "the outbox is empty")
+        assert caplog.text.count("denied as late") == 1
+        with pytest.raises(InvalidError, match="denied as late"):
+            job.command("evaluate", result="passed", once=True, **test)
+        with pytest.raises(DeniedError, match="late_event"):
+            job.post(posted).result()
+    assert caplog.text.count("denied as late") == 2

@@ -1025,7 +1025,7 @@ def connect(
             an outage. While it cannot be used, only stops are accepted, with a warning.
         timeout: The time limit of each call, in seconds.
         left_over: A callback that receives a completed future for each event that an earlier
-            process left in the outbox.
+            process left in the outbox. Without one, a denial as late is logged as a warning.
         documents: The document store: a folder, or a server's URL as a string. The default is
             TALLY_DOCUMENTS, then the server that the trust file names, and then the ledger's
             folder below ~/.local/share/tally.

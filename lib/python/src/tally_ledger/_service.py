@@ -14,7 +14,7 @@ from ._files import rereadable
 from ._numbers import json_bytes
 from ._receipt import Receipt, denied, failed, prove
 from ._tally import ffi, lib
-from .errors import DeadlineError, InvalidError
+from .errors import DeadlineError, DeniedError, InvalidError
 
 if TYPE_CHECKING:
     import os
@@ -112,9 +112,8 @@ class Service:
         options.trust, options.trust_size = keep[1], len(trust)
         options.signers, options.signers_count = signers.array, signers.count
         options.outbox, options.timeout_ms = chars(outbox, keep), timeout_ms
-        if left_over:
-            keep.append(ffi.new_handle((left_over, trust)))
-            options.left_over, options.left_over_context = lib.on_left_over, keep[-1]
+        keep.append(ffi.new_handle((left_over or warn_if_late, trust)))
+        options.left_over, options.left_over_context = lib.on_left_over, keep[-1]
         opened = ffi.new("struct tally_service **")
         call(lib.tally_service_open_as, options, certificate, opened, warns=True)
         # This also runs at exit, so that the program waits for events that are not in an outbox.
@@ -141,7 +140,9 @@ class Service:
     def post(self, event: Event) -> Posted:
         event_hash = ffi.new("uint8_t[32]")
         chars = json_bytes(event)
-        return self._post(1, event_hash, lib.tally_service_post, chars, event_hash)
+        posted = self._post(1, event_hash, lib.tally_service_post, chars, event_hash)
+        posted.add_done_callback(warn_if_late)
+        return posted
 
     def post_batch(self, batch: Any) -> Posted:
         """Queue a signed batch. Its outcome is the first failure, or else the last receipt."""
@@ -204,6 +205,20 @@ def outcome(recorded: Any, trust: bytes) -> Receipt:
     if recorded.err != lib.TALLY_OK or receipt is None:
         raise error(recorded.err, text(recorded.why))
     return receipt
+
+
+def warn_if_late(future: Future[Receipt]) -> None:
+    """Log the denial of an event that waited too long, because nobody may read its future."""
+    denial = None if future.cancelled() else future.exception()
+    if not isinstance(denial, DeniedError) or denial.receipt is None:
+        return
+    if "late_event" in denial.rules:
+        logging.getLogger("tally_ledger").warning(
+            "the queued event about %s was denied as late, because it was drafted before a "
+            "restriction that it would lift; `tally explain %d` shows both times",
+            denial.receipt.subject,
+            denial.receipt.index,
+        )
 
 
 def settle(future: Future[Receipt], recorded: Any, trust: bytes) -> None:
