@@ -460,6 +460,16 @@ static bool reaches_as_far(const struct scan *scan, int at)
     return (authority(scan, scan->count) & ~original_authority(scan, at)) == 0;
 }
 
+/* A revocation names the version's latest change, so its client must draft it again. */
+static bool is_outdated_revocation(const struct scan *scan, const struct step *stop)
+{
+    for (int i = 0; i < scan->count && stop->kind == STEP_REVOKE; i++)
+        if (scan->steps[i].subject == stop->subject &&
+            scan->steps[i].time_ms > stop->drafted_ms)
+            return true;
+    return false;
+}
+
 static bool is_permitted_stop(const struct scan *scan)
 {
     const int at = scan->count;
@@ -489,7 +499,7 @@ static const char *can_always_stop(const struct scan *scan, const struct step *l
 {
     if (last->level < GUARANTEED_LEVEL) return NULL;
     if (!last->denied) return locks_out(scan, last) ? "nobody can publish a policy" : NULL;
-    if (!is_permitted_stop(scan)) return NULL;
+    if (!is_permitted_stop(scan) || is_outdated_revocation(scan, last)) return NULL;
     for (int i = 0; i < scan->count; i++)
         if (reaches_as_far(scan, i)) return NULL;
     return "a permitted stop is denied, and none that reaches as far stands";

@@ -15,7 +15,9 @@
 
 enum {
     STEP_MS = 1000,
-    DRAFT_MS = 500,           /* from a step to the drafting of an event that knows of it */
+    /* From a step to the drafting of the next one, and of an event that the next one overtakes. */
+    DRAFT_MS = 500,
+    DELAYED_DRAFT_MS = 250,
     GENESIS_LISTS_MAX = 1000, /* the lists of records that the genesis can begin */
 };
 
@@ -72,7 +74,7 @@ static bool draft_move(struct player *player, struct step *step, struct move *mo
     if (known < count && (known < 0 || player->moves[known].action == NULL)) return false;
     for (int i = 0; i < count; i++)
         if (player->moves[i].action == move->action) move->particulars.repetition++;
-    if (known < count) step->drafted_ms = history->steps[known - 1].time_ms + DRAFT_MS;
+    if (known < count) step->drafted_ms = history->steps[known - 1].time_ms + DELAYED_DRAFT_MS;
     move->particulars.drafted_ms = step->drafted_ms;
 
     if (known < count) undo_map_hide(player->state, move->writes - player->moves[known].writes);

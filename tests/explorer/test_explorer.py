@@ -101,6 +101,12 @@ class FaultsOfLevel7(unittest.TestCase):
     def test_a_late_grant_restores_a_revoked_role(self) -> None:
         self.rediscover("late-roles", "adam revoke-role val approver", "adam grant val approver delayed-1")
 
+    def test_a_late_promotion_follows_the_withdrawal_of_a_copy(self) -> None:
+        actions = "val withdraw-approval scorer/again; dev promote-without-request scorer/third delayed-1"
+        arguments = ["--search=late-approvals", "--policy=lax", "--start=repeated", f"--replay={actions}"]
+        explore(*arguments, "--level=7", status=VIOLATION)
+        self.assertIn("denied by rule 166", explore(*arguments, "--level=8"))
+
     def test_a_failure_and_its_repeated_pass_may_wait_together(self) -> None:
         report = explore("--search=late-results", "--replay=eva fail scorer/1 delayed-1; eva pass scorer/1 delayed-2")
         self.assertRegex(report, r"delayed-2\n +check scorer/1: yes")

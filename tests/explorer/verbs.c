@@ -106,6 +106,8 @@ const struct verb verbs[] = {
      .payload = ROOT "'request': '$target', 'cause': 'REJECTION_CAUSE_SAFETY'"},
     {"promote", STEP_PROMOTE, "stage.transitioned", .target = "request",
      .payload = STAGE "'request': '$target', 'approvals': [$listed]"},
+    {"promote-without-request", STEP_PROMOTE, "stage.transitioned",
+     .payload = STAGE "'approvals': []"},
     {"withdraw-approval", STEP_WITHDRAW_APPROVAL, "approval.withdrawn", .target = "promote",
      .payload = "'withdrawn': '$target'"},
     {"deploy", STEP_SERVE, "deployment.started", .path = "endpoint/", .target = "promote",

@@ -344,13 +344,13 @@ searches:
   - name: late-approvals
     depth: 4
     delays: 2
-    policies: [small]
+    policies: [small, lax]
     starts: [repeated, trained]
     questions: [scorer/1, scorer/2]
     actions: [dev promote scorer/third, vic reject scorer/third, val withdraw-approval scorer/again,
       val withdraw-approval scorer/third, ann request scorer/third, val vote scorer/third,
-      job+dev promote-by-recipe scorer/2, val withdraw-approval scorer/2, ann request scorer/2,
-      vic reject scorer/2, val withdraw-recipe, vic approve-recipe]
+      dev promote-without-request scorer/third, job+dev promote-by-recipe scorer/2, val withdraw-approval scorer/2,
+      ann request scorer/2, vic reject scorer/2, val withdraw-recipe, vic approve-recipe]
   - name: late-roles
     depth: 3
     delays: 2

@@ -1,14 +1,77 @@
 /* Every record that a node returns is compared again, so its filter only saves work. */
 #include "client/read/late.h"
 
+#include <jansson.h>
 #include <string.h>
 
 #include "base/limits.h"
+#include "base/text/out_values.h"
 #include "client/read/newest.h"
 #include "client/stops.h"
+#include "formats/event/draft.h"
 #include "formats/event/event_same.h"
+#include "formats/event/json/event_json.h"
 #include "formats/record/record.h"
 #include "governance/rule_table/rules.h"
+
+bool late_is_among(const uint16_t *failed_rules, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (failed_rules[i] == RULE_LATE_EVENT) return true;
+    return false;
+}
+
+/* ---- explaining a denial ---- */
+
+/* A record does not name the restriction, so this asks about the same event with a new id. */
+static enum tally_err repeat_denial(struct cluster cluster, const struct tally_receipt *receipt,
+                                    struct arena *arena,
+                                    const struct tally_ask_result **ret_result)
+{
+    const struct draft_fill fill = {.time_ms = receipt->time_ms};
+    struct tally_diag diag = {""};
+    struct bytes event = {0};
+    struct record record;
+    enum tally_err err =
+        record_decode(bytes_of(receipt->record, receipt->record_size), arena, &record, &diag);
+
+    if (err != TALLY_OK) return err;
+    if (record.kind != RECORD_EVENT || record.event.cut) return TALLY_E_NOT_FOUND;
+    json_t *draft = event_json_tree(record.event.event, arena);
+
+    if (draft == NULL) return TALLY_E_NO_MEMORY;
+    (void)json_object_del(draft, "event_id");
+    err = draft_encode(draft, &fill, arena, &event, &diag);
+    json_decref(draft);
+    return err == TALLY_OK ? cluster_foresee(cluster, event, false, ret_result, &diag) : err;
+}
+
+char *late_explain(struct cluster cluster, const struct tally_receipt *receipt)
+{
+    const struct tally_ask_result *result = NULL;
+    struct arena *arena = NULL;
+    struct tally_diag text = {""};
+
+    tally_diag_set(&text,
+                   "denied as late: the event was drafted at %s, before a restriction that it "
+                   "would lift",
+                   OUT_TIME_MS(receipt->claimed_time_ms));
+    if (arena_open(0, &arena) == TALLY_OK &&
+        repeat_denial(cluster, receipt, arena, &result) == TALLY_OK) {
+        if (result->late_restriction_index != 0)
+            tally_diag_set(&text,
+                           "denied as late: the event was drafted at %s, and would lift the "
+                           "restriction of %s in record %llu",
+                           OUT_TIME_MS(receipt->claimed_time_ms),
+                           OUT_TIME_MS(result->late_restriction_time_ms),
+                           (unsigned long long)result->late_restriction_index);
+        cluster.calls->free_result(result);
+    }
+    arena_close(arena);
+    return strdup(text.text);
+}
+
+/* ---- finding an attempt ---- */
 
 /* The rest of a record is for signatures, and for what a client adds after this search. */
 enum { NEVER_TRUNCATED_SIZE = LIMIT_DENIED_LEAF_SIZE / 2 };
@@ -20,13 +83,6 @@ struct late_search {
     struct late_attempt found;
     struct tally_diag *diag;
 };
-
-static bool is_late(const struct record_decision *decision)
-{
-    for (uint32_t i = 0; i < decision->failed_rules_count; i++)
-        if (decision->failed_rules[i] == RULE_LATE_EVENT) return true;
-    return false;
-}
 
 static bool is_newer_run(const struct event *result, const struct event *wanted)
 {
@@ -51,11 +107,14 @@ static enum tally_err take_record(void *context, struct bytes leaf, bool *ret_st
     if (err != TALLY_OK) return err;
     if (strcmp(event.subject, wanted->subject) != 0 || strcmp(event.actor, wanted->actor) != 0)
         return TALLY_OK;
-    if (record.event.decision.allowed) {
+    const struct record_decision *decision = &record.event.decision;
+
+    if (decision->allowed) {
         *ret_stop = search->for_truncated && is_newer_run(&event, wanted);
         return TALLY_OK;
     }
-    if (!is_late(&record.event.decision) || record.event.cut != search->for_truncated)
+    if (!late_is_among(decision->failed_rules, decision->failed_rules_count) ||
+        record.event.cut != search->for_truncated)
         return TALLY_OK;
     if (!record.event.cut)
         err = event_compare(event.bytes, wanted->bytes, search->scratch, &difference);

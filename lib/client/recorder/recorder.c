@@ -17,14 +17,12 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
-#include "base/text/out_values.h"
 #include "client/recorder/recorder_internal.h"
 #include "client/sign_batch.h"
 #include "client/stops.h"
 #include "crypto/hash.h"
 #include "formats/event/draft.h"
 #include "formats/record/batch.h"
-#include "governance/rule_table/rules.h"
 
 /* ---- queued events and their batches --------------------------------------------------- */
 
@@ -107,6 +105,7 @@ static void queued_event_unlink(struct tally_service *service, struct queued_eve
 static void queued_event_free(struct queued_event *queued)
 {
     free(queued->why);
+    free(queued->denial);
     free(queued);
 }
 
@@ -140,25 +139,9 @@ void queued_event_fail(struct queued_event *queued, enum tally_err err,
     queued->why = strdup(diag->text);
 }
 
-/* The text lives in `text`, or is static. */
-static const char *explain_denial(const struct tally_receipt *receipt, struct tally_diag *text)
-{
-    for (size_t i = 0; i < receipt->failed_rules_count; i++) {
-        if (receipt->failed_rules[i] != RULE_LATE_EVENT) continue;
-        tally_diag_set(text,
-                       "denied as late: the event was drafted at %s, before a restriction that "
-                       "it would lift; 'tally explain %llu' shows the restriction and its time",
-                       OUT_TIME_MS(receipt->claimed_time_ms),
-                       (unsigned long long)receipt->index);
-        return text->text;
-    }
-    return tally_err_text(TALLY_E_DENIED);
-}
-
 void queued_event_end(struct tally_service *service, struct queued_event *queued,
                       const struct tally_receipt *receipt, struct bytes proof)
 {
-    struct tally_diag denial = {""};
     struct tally_recorded recorded = {
         .err = queued->err,
         .why = queued->why != NULL       ? queued->why
@@ -170,7 +153,8 @@ void queued_event_end(struct tally_service *service, struct queued_event *queued
     if (receipt != NULL) {
         if (receipt->verdict != TALLY_VERDICT_ALLOWED && queued->err != TALLY_E_SPLIT_VIEW) {
             recorded.err = TALLY_E_DENIED;
-            recorded.why = explain_denial(receipt, &denial);
+            recorded.why =
+                queued->denial != NULL ? queued->denial : tally_err_text(TALLY_E_DENIED);
         } else if (receipt->unwitnessed && queued->err == TALLY_OK) {
             recorded.err = TALLY_E_QUORUM;
             recorded.why = RECORDER_UNWITNESSED;

@@ -57,6 +57,7 @@ struct queued_event {
     struct tally_hash hash;
     enum tally_err err; /* why it will not be recorded */
     char *why;          /* or NULL */
+    char *denial;       /* owned; explains a denial as late, and is otherwise NULL */
     uint64_t index;     /* of its record, unless err */
     size_t event_size;  /* 0 unless the service has its signers */
     enum event_type type;

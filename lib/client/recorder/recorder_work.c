@@ -17,6 +17,7 @@
 #include "client/perform.h"
 #include "client/reach.h"
 #include "client/read/history.h"
+#include "client/read/late.h"
 #include "client/read/undoing.h"
 #include "client/recorder/recorder_internal.h"
 #include "client/sign_batch.h"
@@ -707,6 +708,9 @@ static enum tally_err take_receipt(struct tally_service *service,
         tally_receipt_free(receipt);
         return err;
     }
+    if (late_is_among(receipt->failed_rules, receipt->failed_rules_count))
+        queued->denial =
+            late_explain((struct cluster){&cluster_client_calls, service->prover}, receipt);
     outgoing->first = queued->next;
     end_or_await(service, queued, receipt, proof);
     return TALLY_OK;

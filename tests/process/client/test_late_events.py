@@ -48,7 +48,7 @@ class Version:
         good(Path(SOURCE, "cluster/sample-adapter"), name)
         weights = Path(name, "adapter_model.safetensors")
         weights.write_bytes(weights.read_bytes()[:-4] + name.encode()[:4])
-        tally(f"register {self.name} --base=b {name}")
+        tally(f"register {self.name} --base=b {name}", "auditor")  # its author could not clear another's failure
         tally(self.result("0.81"))
         tally(self.promotion, "deployer")
 
@@ -105,9 +105,10 @@ def once_is_refused(line: str, who: str = "author") -> None:
 def a_queued_pass_clears_no_later_failure() -> None:
     version = Version("queued")
     with outage("queued.outbox", version.draft("0.9"), json.dumps(model("behind"))):
-        tally(version.result("0.5"), "evaluator")
+        failure = tally(version.result("0.5") + " --json", "evaluator").json()
     sent = run("tally", "outbox", "--send", "queued.outbox")
     check(sent.status == DENIED and "denied as late" in sent.err and "no events are queued" in sent.out, sent.text)
+    check(f"in record {failure['index']}" in sent.err, f"the restriction is not named: {sent.err}")
     good("tally", "get", "--subject=model/behind")
     version.expect("evaluation_failed")
 

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 #: An event in the JSON form that `tally append` accepts. `tally schema TYPE` prints its fields.
 Event = Mapping[str, Any]
+LATE = "late_event"
 
 
 @dataclass(frozen=True)
@@ -196,7 +197,11 @@ def outcome(recorded: Any, trust: bytes) -> Receipt:
     data = bytes(ffi.buffer(recorded.receipt.data, recorded.receipt.size))
     receipt = prove(data, trust, members_suffice=True) if data else None
     if recorded.err == lib.TALLY_E_DENIED:
-        raise denied(failed(recorded.failed_rules_count, recorded.failed_rules), receipt)
+        denial = denied(failed(recorded.failed_rules_count, recorded.failed_rules), receipt)
+        if LATE in denial.rules:  # libtally's text has the times
+            why = f"{denial.why} ({text(recorded.why)})"
+            raise DeniedError(why, denial.remedy, denial.rules, receipt)
+        raise denial
     if recorded.err == lib.TALLY_E_QUORUM and receipt is not None:
         logging.getLogger("tally_ledger").warning(
             "record %d: %s", receipt.index, text(recorded.why)
@@ -212,12 +217,9 @@ def warn_if_late(future: Future[Receipt]) -> None:
     denial = None if future.cancelled() else future.exception()
     if not isinstance(denial, DeniedError) or denial.receipt is None:
         return
-    if "late_event" in denial.rules:
+    if LATE in denial.rules:
         logging.getLogger("tally_ledger").warning(
-            "the queued event about %s was denied as late, because it was drafted before a "
-            "restriction that it would lift; `tally explain %d` shows both times",
-            denial.receipt.subject,
-            denial.receipt.index,
+            "record %d about %s: %s", denial.receipt.index, denial.receipt.subject, denial
         )
 
 

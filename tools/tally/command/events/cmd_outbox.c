@@ -5,13 +5,13 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
+#include "client/read/late.h"
 #include "client/recorder/outbox.h"
 #include "client/recorder/recorder.h"
 #include "command/options.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "formats/record/batch.h"
-#include "governance/rule_table/rules.h"
 #include "program/allocated.h"
 
 /* Accumulates the events that were listed or sent. */
@@ -80,13 +80,6 @@ static enum tally_err show(struct cli *cli, const char *path)
 
 /* ---- --send -------------------------------------------------------------------------- */
 
-static bool is_late(const struct tally_recorded *recorded)
-{
-    for (size_t i = 0; i < recorded->failed_rules_count; i++)
-        if (recorded->failed_rules[i] == RULE_LATE_EVENT) return true;
-    return false;
-}
-
 static void sent(void *context, const struct tally_recorded *recorded)
 {
     struct shown *shown = context;
@@ -97,7 +90,8 @@ static void sent(void *context, const struct tally_recorded *recorded)
         cli_line(shown->cli, NULL, "%s is record %llu%s", OUT_HEX(recorded->event_hash),
                  (unsigned long long)recorded->index,
                  recorded->failed_rules_count == 0 ? "" : ", denied");
-        if ((err != TALLY_OK && err != TALLY_E_DENIED) || is_late(recorded))
+        if ((err != TALLY_OK && err != TALLY_E_DENIED) ||
+            late_is_among(recorded->failed_rules, recorded->failed_rules_count))
             cli_note(shown->cli, "event %s: %s", OUT_HEX(recorded->event_hash), recorded->why);
     } else if (err == TALLY_E_TIMEOUT || err == TALLY_E_SPLIT_VIEW ||
                err == TALLY_E_WRONG_LEDGER) {
