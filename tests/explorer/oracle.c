@@ -560,9 +560,30 @@ static const char *only_permissions(const struct scan *scan, int question)
     return NULL;
 }
 
-static bool ends_sooner(const struct step *grant, const struct step *other)
+/* Does an earlier step revoke the role of a grant, or let it expire sooner? */
+static bool limits_role(const struct step *earlier, const struct step *grant)
 {
-    return grant->until_ms != 0 && (other->until_ms == 0 || grant->until_ms < other->until_ms);
+    if (earlier->person != grant->person || earlier->role != grant->role ||
+        earlier->scope != grant->scope)
+        return false;
+    if (earlier->kind != STEP_GRANT) return earlier->kind == STEP_REVOKE_ROLE;
+    return earlier->until_ms != 0 &&
+           (grant->until_ms == 0 || earlier->until_ms < grant->until_ms);
+}
+
+/* A grant lifts nothing if the role is already held for as long. */
+static bool lifts_by_grant(const struct step *grant, const struct step *restriction)
+{
+    bool is_limited = true;
+
+    if (!limits_role(restriction, grant) ||
+        (restriction->level < TIMED_ROLES_LEVEL && grant->level >= TIMED_ROLES_LEVEL))
+        return false;
+    for (const struct step *later = restriction + 1; later < grant; later++)
+        if (later->kind == STEP_GRANT && later->person == grant->person &&
+            later->role == grant->role && later->scope == grant->scope)
+            is_limited = limits_role(later, grant);
+    return is_limited;
 }
 
 static bool lifts_by_pass(const struct scan *scan, const struct step *pass,
@@ -593,12 +614,7 @@ static bool lifts(const struct scan *scan, const struct step *step,
         return restriction->kind == STEP_WITHDRAW_APPROVAL &&
                has(with_copies(scan, only(step->subject), IN_ITS_MODEL), restriction->subject);
     case STEP_GRANT:
-        if (restriction->level < TIMED_ROLES_LEVEL && step->level >= TIMED_ROLES_LEVEL)
-            return false;
-        return restriction->person == step->person && restriction->role == step->role &&
-               restriction->scope == step->scope &&
-               (restriction->kind == STEP_REVOKE_ROLE ||
-                (restriction->kind == STEP_GRANT && ends_sooner(restriction, step)));
+        return lifts_by_grant(step, restriction);
     case STEP_REINSTATE:
         return restriction->kind == STEP_SUSPEND && restriction->person == step->person;
     case STEP_PUBLISH:
