@@ -15,7 +15,7 @@
 
 enum {
     STEP_MS = 1000,
-    /* From a step to the drafting of the next one, and of an event that the next one overtakes. */
+    /* From a step to the drafting of the next event, and of one that is overtaken. */
     DRAFT_MS = 500,
     DELAYED_DRAFT_MS = 250,
     GENESIS_LISTS_MAX = 1000, /* the lists of records that the genesis can begin */

@@ -3,6 +3,7 @@
 
 #include <jansson.h>
 #include <string.h>
+#include <tally/record.h>
 
 #include "base/limits.h"
 #include "base/text/out_values.h"
@@ -12,12 +13,11 @@
 #include "formats/event/event_same.h"
 #include "formats/event/json/event_json.h"
 #include "formats/record/record.h"
-#include "governance/rule_table/rules.h"
 
 bool late_is_among(const uint16_t *failed_rules, size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        if (failed_rules[i] == RULE_LATE_EVENT) return true;
+        if (strcmp(tally_rule(failed_rules[i]).name, "late_event") == 0) return true;
     return false;
 }
 

@@ -65,7 +65,8 @@ class Version:
 
 
 def recorder(urls: str, outbox: str) -> list[str]:
-    return ["recorder", urls, os.environ["TALLY_CA"], "keys/author", os.environ["TALLY_TRUST"], outbox, "1", "-", "e", "post"]
+    where = (urls, os.environ["TALLY_CA"], "keys/author", os.environ["TALLY_TRUST"])
+    return ["recorder", *where, outbox, "1", "-", "e", "post"]
 
 
 def run_service(outbox: str, *events: str) -> str:
@@ -169,7 +170,8 @@ def a_truncated_denial_counts_for_large_results() -> None:
     draft = version.draft("0.9" + more)
     tally(version.result("0.5"), "evaluator")
     append_late(draft)
-    check("may have the same result" in attempt(version.result("0.9" + more) + " --once").err, "the denial was not found")
+    repeated = attempt(version.result("0.9" + more) + " --once")
+    check("may have the same result" in repeated.err, repeated.text)
     version.expect("evaluation_failed")
     tally(version.result("0.6" + more) + " --once")
     tally(version.result("0.91" + more))
@@ -195,6 +197,7 @@ def a_late_result_that_is_now_a_failure_is_recorded() -> None:
     tally(version.result("0.95"))
     Path("stricter.yaml").write_text(POLICY.replace("0.8", "0.9"))
     tally("policy publish --policy=late --file=stricter.yaml --delay=0s --with=keys/approver", "admin")
+    tally(version.promotion, "deployer")
     tally(version.result("0.85") + " --once")
     version.expect("evaluation_failed")
 
