@@ -24,8 +24,8 @@
     TEXT("kind", "The key of a clause in the policy language, such as approvals; finding or "  \
                  "proof_size for a built-in requirement; or other."),                          \
         TEXT("lack",                                                                           \
-             "The kind of the shortfall: count, request, threshold or other. It is absent if " \
-             "the requirement is met.",                                                        \
+             "The kind of the shortfall: count, request, threshold, missing, failure or "      \
+             "other. It is absent if the requirement is met.",                                 \
              MAYBE),                                                                           \
         NUMBER("found", "With the lack count, the approvals that count.", MAYBE),              \
         NUMBER("needed", "With the lack count, the approvals that the clause requires.",       \
@@ -34,7 +34,9 @@
              "The text of the shortfall says which data class makes the rule apply.", MAYBE),  \
         NUMBER("valid_for_ms", "For valid_for, the lifetime of the approval.", MAYBE),         \
         NUMBER("record", "For a finding, the index of its record.", MAYBE),                    \
-        TEXT("subject", "For a finding, the input through which it reaches the version.",      \
+        TEXT("subject",                                                                        \
+             "For a finding, the input through which it reaches the version. With the lack "   \
+             "missing or failure, an input that does not meet the clause.",                    \
              MAYBE)
 
 /* The members of a warning that come from its cause. */
