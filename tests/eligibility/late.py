@@ -90,7 +90,7 @@ class LateEvents(Forgeries):
 
     # ---- Events that replace a setting ----
 
-    def about(self, step: Step, *commands: str) -> list[Record]:
+    def of_subject(self, step: Step, *commands: str) -> list[Record]:
         """Return the records of these commands that have the step's subject."""
         return [each for command in commands for each in self.all(command) if each.step.subject == step.subject]
 
@@ -100,15 +100,15 @@ class LateEvents(Forgeries):
         return (step.word, step.other) not in self.roles[person] or bool(expiry and not 0 < step.time <= expiry)
 
     def settings(self, step: Step) -> list[Record]:
-        same = self.about(step, step.command)
+        same = self.of_subject(step, step.command)
         if step.command == "assess":
             same = [each for each in same if each.step.by[0] == step.by[0]]
         match step.command:
             case "role grant" if self.extends_role(step):
-                changes = self.about(step, "role grant", "role revoke")
+                changes = self.of_subject(step, "role grant", "role revoke")
                 return [each for each in changes if (each.step.word, each.step.other) == (step.word, step.other)]
             case "delegation grant":
-                return self.about(step, "delegation revoke")
+                return self.of_subject(step, "delegation revoke")
             case "principal update" if same and step.other not in ("", same[-1].step.other):
                 return same
             case "model update" | "assess" if same and step.tier < same[-1].step.tier:
