@@ -104,9 +104,9 @@ def test_a_version_names_its_sources(ledger, adapter, tmp_path, sources):
 
 @pytest.mark.usefixtures("adapter")  # for its base
 def test_a_version_names_further_authors(ledger, tmp_path):
-    (tmp_path / "weights.bin").write_text("authored")
-    ledger.record(model("authored"))
-    version = {"model": "authored", "version": "1", "base": "base/tiny-llama"}
+    (tmp_path / "weights.bin").write_text("coauthored")
+    ledger.record(model("coauthored"))
+    version = {"model": "coauthored", "version": "1", "base": "base/tiny-llama"}
     with pytest.raises(tally_ledger.InvalidError):
         ledger.register(tmp_path, authors="", **version)
     receipt = ledger.register(tmp_path, authors=["approver", "admin"], **version)
