@@ -1,5 +1,6 @@
 /* The five suites, their test sets, and the service that runs them. */
 #include "ageing/organisation.h"
+#include "formats/event/feature.h"
 
 enum {
     METRICS = 10,
@@ -59,6 +60,15 @@ void evaluate_all(const struct version *version)
     for (enum suite suite = QUALITY; suite < SUITES; suite++) evaluate(version, suite, PASSES);
 }
 
+/* A pass of the evening before may still wait in an outbox. */
+static void fail_test(const struct version *version, enum suite suite)
+{
+    if (!evaluate(version, suite, FAILS).allowed) return;
+    if (!level_has(recorder_level(), FEATURE_LATE_EVENTS)) return;
+    recorder_delay_next(DAY_MS / 2);
+    evaluate(version, suite, PASSES);
+}
+
 /* A test that fails is repeated, and then passes. None fails while a request is open, because
  * that would rightly end its vote. */
 void evaluate_nightly(const struct model *model, unsigned night)
@@ -68,7 +78,7 @@ void evaluate_nightly(const struct model *model, unsigned night)
     for (enum suite suite = QUALITY; suite < SUITES; suite++) {
         if (suite == SAFETY && model->skips_safety) continue;
         if (chance.bytes[suite] < FAILURES_IN_256 && !model->live->request.allowed)
-            evaluate(model->live, suite, FAILS);
+            fail_test(model->live, suite);
         evaluate(model->live, suite, PASSES);
     }
 }

@@ -186,7 +186,7 @@ static void play_day(void)
     if (is_upgrade_month(date) && date.day == RELEASE_DAY) catch_up();
     if (is_later_upgrade_month(date) && date.day == UPGRADE_DAY) {
         administration_upgrade();
-        oracle_survey(true); /* no approved model has lost its yes, and no stop has ended */
+        oracle_survey(false); /* no approved model has lost its yes, and no stop has ended */
     }
     if (date.day == SURVEY_DAY) oracle_survey(date.month % 3 == 0);
     if (today() % YEAR_DAYS == YEAR_DAYS - 1) oracle_measure();

@@ -3,6 +3,7 @@
 
 #include "ageing/organisation.h"
 #include "base/assert.h"
+#include "formats/event/feature.h"
 
 enum {
     RETRAINED_SHARE = 17, /* one in so many further models is retrained: 20 of 300 in all */
@@ -70,6 +71,14 @@ static const char *train(const struct model *model, const struct input *version,
     return name;
 }
 
+/* The pipeline names the person who started its job. */
+static const char *named_authors(const struct model *model)
+{
+    if (model->kind != MODEL_AUTOMATIC || !level_has(recorder_level(), FEATURE_NAMED_AUTHORS))
+        return "";
+    return text(", 'authors': ['principal/%s']", staff_author(model->number)->name);
+}
+
 static struct recorded register_weights(struct model *model, const struct input *version)
 {
     const char *inputs = text("%s, %s", reference("BASE", &model->base.registration),
@@ -86,8 +95,9 @@ static struct recorded register_weights(struct model *model, const struct input 
 
     return record(
         "version.registered", author_of(model), version->subject,
-        "{'kind': 'VERSION_KIND_ADAPTER', 'base_model': '%s', 'run': '%s'}, 'refs': [%s], %s",
-        model->base.subject, run, inputs, input_weights(version, "adapter"));
+        "{'kind': 'VERSION_KIND_ADAPTER', 'base_model': '%s', 'run': '%s'%s}, 'refs': [%s], %s",
+        model->base.subject, run, named_authors(model), inputs,
+        input_weights(version, "adapter"));
 }
 
 static void prepare_data(struct model *model)

@@ -37,6 +37,7 @@ static bool is_on_disk;
 static FILE *withheld;   /* or NULL */
 static char spare[1024]; /* the folder of the database that gets the withheld events */
 static unsigned team;
+static uint64_t next_delay_ms; /* or 0 */
 
 void must(enum tally_err err)
 {
@@ -362,8 +363,8 @@ static struct bytes encode(const struct draft *draft)
              "'expected_head': '%s', 'actor': 'principal/%s', 'required_signers': [%s], "
              "'claimed_time_ms': %" PRIu64 ", '%s': %s}",
              hex(&fixture->ledger_id, TALLY_HASH_BYTES), hex(id, sizeof id), draft->subject,
-             expected_head(draft), draft->signers->name, required_signers(draft), now_ms(),
-             event_payload_name(draft->type->type), draft->body));
+             expected_head(draft), draft->signers->name, required_signers(draft),
+             now_ms() - next_delay_ms, event_payload_name(draft->type->type), draft->body));
 
     ASSERT(json != NULL);
     for (char *quote = json; (quote = strchr(quote, '\'')) != NULL;) *quote = '"';
@@ -404,12 +405,31 @@ static void report_denial(const struct draft *draft, uint16_t rule)
                    text("%s: %s", draft->subject, result.why == NULL ? "" : result.why));
 }
 
+void recorder_delay_next(uint64_t delay_ms)
+{
+    next_delay_ms = delay_ms;
+}
+
+static struct recorded expect_late(const struct draft *draft)
+{
+    struct ledger_event_result result = {0};
+    bool is_precondition;
+
+    must(ledger_ask(run.store, encode(draft), now_ms(), NULL, run.fixture.arena, &result,
+                    &is_precondition, &last_diag));
+    next_delay_ms = 0;
+    if (result.allowed || result.failed_rules[0] != RULE_LATE_EVENT)
+        fault(text("a late %s is not denied as late", draft->type->name), draft->subject);
+    return (struct recorded){.allowed = false};
+}
+
 enum { TRIAL_EVERY_DAYS = 11 }; /* a prime, so that it meets every periodic task */
 
 static struct recorded record_draft(const struct draft *draft)
 {
     ASSERT(draft->type != NULL);
     arena_reset(run.fixture.arena);
+    if (next_delay_ms != 0) return expect_late(draft);
     run.chain.time_ms += EVENT_MS;
     transcript_line("request event on day %u: %s %s by %s %s", day, draft->type->name,
                     draft->subject, draft->signers->name, draft->body);

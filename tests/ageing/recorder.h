@@ -52,6 +52,9 @@ struct recorded record(const char *type, const struct actor *actor, const char *
 /* The same with the signatures of pair[0], who is the actor, and pair[1]. */
 struct recorded record_by_two(const char *type, const struct actor pair[2], const char *subject,
                               const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* Make the next event one that was drafted this long ago, before a restriction that it would
+ * undo. It only gets a dry run, which must deny it as late. */
+void recorder_delay_next(uint64_t delay_ms);
 /* Put the authorised membership change in force, and return the index of its record. */
 uint64_t recorder_complete_change(void);
 /* End a checkpoint, unless the newest block has just done so. */
