@@ -107,7 +107,7 @@ def test_a_version_names_further_authors(ledger, tmp_path):
     (tmp_path / "weights.bin").write_text("coauthored")
     ledger.record(model("coauthored"))
     version = {"model": "coauthored", "version": "1", "base": "base/tiny-llama"}
-    with pytest.raises(tally_ledger.InvalidError):
+    with pytest.raises(errors.InvalidError):
         ledger.register(tmp_path, authors="", **version)
     receipt = ledger.register(tmp_path, authors=["approver", "admin"], **version)
     payload = receipt.record["event"]["event"]["version_registered"]
