@@ -8,7 +8,7 @@ from pinned_claims import PINNED_CLAIMS
 from pinned_classes import PINNED_CLASSES
 from pinned_combinations import PINNED_COMBINATIONS
 from pinned_findings import PINNED_FINDINGS
-from pinned_forgeries import PINNED_FORGERIES
+from pinned_forgeries import PINNED_FORGERIES, PINNED_TESTED_RELEASES
 from pinned_late import PINNED_LATE
 from pinned_lineage import PINNED_LINEAGE
 from pinned_lists import PINNED_LISTS
@@ -34,4 +34,5 @@ ALL_PINNED = [
     *RELEASED_PINNED,
     *PINNED_AUTHORS,
     *PINNED_CHECKS,
+    *PINNED_TESTED_RELEASES,
 ]
