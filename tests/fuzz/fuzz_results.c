@@ -1,13 +1,15 @@
 /* Any bytes as a result file: they are refused with a printable reason, or give sorted metrics
- * whose numbers are well-formed. */
+ * whose numbers are well-formed. As a data quality check, a pass needs an executed test. */
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "artifact/results/data_check.h"
 #include "artifact/results/results.h"
 #include "base/assert.h"
+#include "formats/event/event_types.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -24,6 +26,24 @@ static void check_task(const struct results_task *task)
 
         ASSERT(order < 0 || (order == 0 && strcmp(metric[-1].group, metric->group) < 0));
     }
+}
+
+static void check_data_check(struct bytes file, struct arena *arena)
+{
+    struct tally_diag diag = {""};
+    struct data_check check;
+
+    if (data_check_parse(file, arena, &check, &diag) != TALLY_OK) {
+        ASSERT(diag.text[0] != '\0');
+        return;
+    }
+    ASSERT(event_segment_valid(check.name));
+    ASSERT(event_segment_valid(check.tool));
+    ASSERT((check.result == DATA_CHECK_FAILED) == (check.failed > 0));
+    ASSERT((check.result == DATA_CHECK_INCONCLUSIVE) == (check.why != NULL));
+    if (check.result != DATA_CHECK_PASSED) return;
+    ASSERT(check.passed + check.warned > 0);
+    ASSERT(check.not_run == 0);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -51,6 +71,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         ASSERT(results.why[0] != '\0');
         for (const char *c = results.why; *c != '\0'; c++) ASSERT(*c >= ' ' && *c <= '~');
     }
+    arena_reset(arena);
+    check_data_check(bytes_of(data, size), arena);
     arena_close(arena);
     (void)close(fd);
     return 0;

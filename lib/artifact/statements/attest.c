@@ -474,6 +474,7 @@ static const struct {
     [ATTEST_DPIA] = {"dpia", "ATTESTATION_KIND_DPIA"},
     [ATTEST_FRIA] = {"fria", "ATTESTATION_KIND_FRIA"},
     [ATTEST_CONFORMITY] = {"conformity", "ATTESTATION_KIND_CONFORMITY"},
+    [ATTEST_DATA_QUALITY] = {"data-quality", "ATTESTATION_KIND_DATA_QUALITY"},
 };
 
 const char *attest_kind_word(enum attest_kind kind)

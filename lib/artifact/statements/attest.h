@@ -58,6 +58,7 @@ enum attest_kind {
     ATTEST_DPIA,
     ATTEST_FRIA,
     ATTEST_CONFORMITY,
+    ATTEST_DATA_QUALITY,
     ATTEST_KINDS,
 };
 

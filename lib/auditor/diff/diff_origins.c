@@ -38,6 +38,9 @@ static json_t *inputs_of(const json_t *dossier)
                      kind == SUBJECT_DATASET ? "data"
                      : kind == SUBJECT_BASE  ? "base"
                                              : "source");
+        /* The evidence belongs to the input, and is no difference between versions. */
+        (void)json_object_del(input, "evidence");
+        (void)json_object_del(input, "evidence_partial");
         (void)json_array_set_new(list, i, input);
     }
     return list;

@@ -24,6 +24,7 @@ static const struct {
     [CONCERN_INPUT_FINDING] = {"input_finding", REVIEW_DANGER},
     [CONCERN_BLOCKING_RESULT] = {"blocking_result", REVIEW_DANGER},
     [CONCERN_FAILED_EVALUATION] = {"failed_evaluation", REVIEW_DANGER},
+    [CONCERN_FAILED_DATA_CHECK] = {"failed_data_check", REVIEW_DANGER},
     [CONCERN_MISSED_THRESHOLD] = {"missed_threshold", REVIEW_DANGER},
     [CONCERN_UNMET_REQUIREMENT] = {"unmet_requirement", REVIEW_WARNING},
     [CONCERN_NAMED_WARNING] = {"named_warning", REVIEW_WARNING},
@@ -198,6 +199,31 @@ static void add_failed_evaluations(struct assembly *assembly)
 
         name_result(assembly, concern, result);
     }
+}
+
+static void add_failed_checks_of(struct assembly *assembly, const struct dossier_input *data)
+{
+    for (size_t i = 0; i < data->evidence.count; i++) {
+        const struct dossier_attestation *item = &data->evidence.items[i];
+
+        if (item->check == NULL || !item->has_failed) continue;
+        struct review_concern *concern =
+            ADD(assembly, CONCERN_FAILED_DATA_CHECK,
+                "%s recorded that the data set %s failed the check %s", item->act.by,
+                text_last_segment(data->subject), item->check);
+
+        concern->subject = copy(assembly, data->subject);
+        concern->suite = copy(assembly, item->check);
+        concern->event = item->act.event;
+    }
+}
+
+/* A failed check is no finding, so without a clause in the policy only this reports it. */
+static void add_failed_data_checks(struct assembly *assembly)
+{
+    const struct dossier_inputs *data = &assembly->request->facts->data;
+
+    for (size_t i = 0; i < data->count; i++) add_failed_checks_of(assembly, &data->items[i]);
 }
 
 /* An outcome that is unknown here counts as a miss. */
@@ -488,6 +514,7 @@ struct review_concerns concerns_of(const struct review_request *request, struct 
     } steps[] = {
         {add_stops, false},
         {add_failed_evaluations, true},
+        {add_failed_data_checks, true},
         {add_missed_thresholds, false},
         {add_unmet_requirements, false},
         {add_named_warnings, false},
@@ -542,6 +569,7 @@ struct concerns_summary concerns_summarise(const struct review_request *request,
                              CONCERN_BIT(CONCERN_OPEN_QUESTIONS) |
                              CONCERN_BIT(CONCERN_PROMPTS_CHANGED);
     const uint32_t shown = holding | CONCERN_BIT(CONCERN_PICKLE) |
+                           CONCERN_BIT(CONCERN_FAILED_DATA_CHECK) |
                            CONCERN_BIT(CONCERN_RETRACTED_CLAIMS) |
                            CONCERN_BIT(CONCERN_INCOMPLETE) | CONCERN_BIT(CONCERN_DIFFERENCE);
     const struct review_concerns concerns = concerns_of(request, region);

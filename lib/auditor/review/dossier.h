@@ -44,12 +44,30 @@ enum dossier_link {
     DOSSIER_LINK_ATTRIBUTED, /* the ledger attributes it to these weights, or to an input's */
 };
 
+/* An attestation of a data set or a base. */
+struct dossier_attestation {
+    struct dossier_act act;
+    const char *kind;         /* a word, such as "data_quality" */
+    const char *check;        /* the name of a quality check; NULL for the other kinds */
+    const char *result;       /* the word for a check's result, or else for the verdict */
+    bool has_failed;          /* the check, or the verification of the signature */
+    struct tally_hash digest; /* of the attested document */
+};
+
+/* The attestations that input_evidence.h selects, the newest first. */
+struct dossier_evidence {
+    struct dossier_attestation *items;
+    size_t count;
+    bool is_partial; /* older ones were not read */
+};
+
 /* A base, a data set or a source version. */
 struct dossier_input {
     const char *subject;
-    const char *state;      /* as text for people (subject_state.h) */
-    enum dossier_link link; /* its shortest connection to the version */
-    const char *from;       /* the input through which it is inherited, or NULL */
+    const char *state;                /* as text for people (subject_state.h) */
+    enum dossier_link link;           /* its shortest connection to the version */
+    const char *from;                 /* the input through which it is inherited, or NULL */
+    struct dossier_evidence evidence; /* empty for a version, and with `only_base` */
 };
 
 /* Inputs, the nearest first. */

@@ -237,6 +237,12 @@ enum tally_err dossier_inputs_add(struct dossier_work *work, bool only_base)
         *REGION_MAP_PUT(walk.scratch, &walk.reasons, input->subject) = input->reason;
     }
     if (err == TALLY_OK) err = only_base ? find_base(&walk) : find_all(&walk);
+    /* A rehearsal asks for the evidence of the inputs that it has found so far. */
+    if (!only_base && cluster_tolerate(work->records.cluster, err) == TALLY_OK) {
+        const enum tally_err read = dossier_evidence_add(work, &walk.found);
+
+        if (err == TALLY_OK) err = read;
+    }
     for (size_t i = 0; i < walk.found.count; i++) keep_input(work, &walk.found.items[i]);
     if (err == TALLY_OK) err = dossier_overlaps_add(work, &walk.overlaps, walk.scratch);
     arena_close(walk.records.arena);

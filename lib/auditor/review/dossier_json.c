@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 
+#include "auditor/review/input_evidence.h"
 #include "output/out.h"
 
 /* Sets a member that is absent unless it is true. */
@@ -107,6 +108,8 @@ static json_t *input_json(const struct dossier_input *input)
         out_put_pack(object, "inherited", "{s:s, s:s*}", "how", links[input->link], "from",
                      input->from);
     out_set_text(object, "state", input->state);
+    if (input->evidence.count > 0 || input->evidence.is_partial)
+        input_evidence_put_json(object, &input->evidence);
     return object;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "auditor/compare/letters.h"
+#include "auditor/review/input_evidence.h"
 #include "auditor/review/subject_state.h"
 #include "base/map.h"
 #include "base/text/text.h"
@@ -50,6 +51,14 @@ static void print_input(struct output *output, const char *label,
         break;
     }
     out_line(output, label, "%s", line);
+    input_evidence_print(output, "", &input->evidence);
+}
+
+static bool has_failure(const struct dossier_evidence *evidence)
+{
+    for (size_t i = 0; i < evidence->count; i++)
+        if (evidence->items[i].has_failed) return true;
+    return false;
 }
 
 /* Inherited inputs without findings that have the same state and similar subjects. */
@@ -66,7 +75,7 @@ static const char *chain_name(const struct dossier_input *input, struct region *
     size_t size = strcspn(subject, "0123456789");
 
     if (input->link == DOSSIER_LINK_DIRECT) return NULL;
-    if (dossier_input_has_finding(input)) return NULL;
+    if (dossier_input_has_finding(input) || has_failure(&input->evidence)) return NULL;
     if (text_begins(subject, "model/")) size = (size_t)(text_last_segment(subject) - subject);
     return region_printf(region, "%s %.*s", input->state, (int)size, subject);
 }

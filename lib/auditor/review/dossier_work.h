@@ -34,6 +34,9 @@ struct dossier_work {
 
 /* Fill `base`, `sources`, `data` and `inputs_incomplete`, or only the first. */
 TALLY_NODISCARD enum tally_err dossier_inputs_add(struct dossier_work *work, bool only_base);
+/* Fill the `evidence` of these inputs, which are sorted with the nearest first. */
+TALLY_NODISCARD enum tally_err dossier_evidence_add(struct dossier_work *work,
+                                                    struct dossier_inputs *inputs);
 /* Fill `retractions`, except for the `reason` of each. */
 TALLY_NODISCARD enum tally_err dossier_retractions_add(struct dossier_work *work);
 /* Fill `results` and `other_results`, as the node has judged them. Below feature level 5, and

@@ -76,7 +76,7 @@ struct lines {
     struct dossier_texts stops;
     struct dossier_texts named;    /* one for each of the request's `warnings` */
     struct dossier_texts others;   /* of which there are only a few */
-    struct dossier_texts foldable; /* of which each file can have one */
+    struct dossier_texts foldable; /* of which each file or data set can have one */
 };
 
 static struct lines lines_of(const struct review_request *request, struct region *region)
@@ -85,8 +85,9 @@ static struct lines lines_of(const struct review_request *request, struct region
     const uint32_t others = CONCERN_BIT(CONCERN_FAILED_EVALUATION) |
                             CONCERN_BIT(CONCERN_OTHER_MODEL) | CONCERNS_UNSEEN |
                             CONCERN_BIT(CONCERN_PICKLE) | CONCERN_BIT(CONCERN_SETBACKS);
-    const uint32_t foldable =
-        CONCERN_BIT(CONCERN_OPEN_QUESTIONS) | CONCERN_BIT(CONCERN_PROMPTS_CHANGED);
+    const uint32_t foldable = CONCERN_BIT(CONCERN_FAILED_DATA_CHECK) |
+                              CONCERN_BIT(CONCERN_OPEN_QUESTIONS) |
+                              CONCERN_BIT(CONCERN_PROMPTS_CHANGED);
 
     return (struct lines){
         .stops = concerns_lines(&concerns, CONCERNS_STOPS, region),

@@ -51,8 +51,9 @@ static void print_warnings(struct output *output, const struct review_request *r
 {
     struct region *region = region_open();
     const struct review_concerns concerns = concerns_of(request, region);
-    const struct dossier_texts warnings =
-        concerns_lines(&concerns, CONCERNS_WARNINGS | CONCERNS_UNSEEN, region);
+    const struct dossier_texts warnings = concerns_lines(
+        &concerns, CONCERN_BIT(CONCERN_FAILED_DATA_CHECK) | CONCERNS_WARNINGS | CONCERNS_UNSEEN,
+        region);
 
     for (size_t i = 0; i < warnings.count; i++)
         out_line(output, "  warning", "%s", warnings.items[i]);

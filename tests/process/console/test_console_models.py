@@ -391,6 +391,25 @@ def version_page(pages):
         browser.wait("document.querySelector('main .mark.bad')")
 
 
+def data_evidence(pages, ledger):
+    pages.open("subject/dataset%2Fold", "No check, document or signature is attached")
+    for name in "gx-failed", "dbt-passed", "dbt-failed", "dbt-run", "gx-passed":
+        ledger.record("tester", "attest", f"{SOURCE}/tests/results/data_checks/{name}.json", subject="dataset/new")
+    ledger.record("tester", "attest", ledger.write("sheet", "New data"), subject="dataset/new", kind="data-sheet")
+    ledger.publish()
+    pages.open("subject/dataset%2Fnew", "Quality check dbt")
+    shown = list(zip(pages.texts("#evidence h3"), pages.texts("#evidence .badge"), strict=True))
+    expected = [
+        ("Quality check dbt", "Failed"),
+        ("Data sheet", "Unsigned"),
+        ("Quality check customers", "Passed"),
+        ("Quality check dbt", "Inconclusive"),
+    ]
+    check(shown == expected, shown)
+    pages.open("review/scorer/5/production", "failed the check dbt", "Data sheet")
+    check(sorted(pages.texts(".input-evidence .badge")) == sorted(result for _, result in expected), "the review differs")
+
+
 def data_sets(pages):
     pages.open("subject/dataset%2Fexport", "Inherited findings", "Quarantine")
     check(pages.texts("#inherited a") == ["next"], f"inherited from {pages.texts('#inherited a')}")
@@ -524,6 +543,7 @@ def main():
                     part(Pages(browser))
                 for part in used_by, versions, history, comparison, data_sets, version_page:
                     part(Pages(browser))
+                data_evidence(Pages(browser), ledger)
                 incidents(ledger, url)
                 indirect_incidents(Pages(browser))
                 incidents_at_an_endpoint(Pages(browser), ledger, url)

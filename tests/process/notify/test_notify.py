@@ -301,6 +301,8 @@ def record_findings():
         tally("evaluate --key=alice --version=assistant/1 --category=quality --result=passed",
               "--suite=sample-questions", "--tests=note", "--report=note",
               f"--metrics=accuracy={accuracy},accuracy@a=0.9,accuracy@b=0.9")  # fmt: skip
+    for name in "dbt-failed", "dbt-error":
+        tally("attest --key=alice --subject=dataset/loans", f"{SOURCE}/tests/results/data_checks/{name}.json")
     tally("model create --key=carol --model=x --owner=carol --risk-tier=low", status=16)
 
 
@@ -314,7 +316,8 @@ def check_types(messages):
     check(requests[2]["link"] == "https://tally.example/a/#/", requests[2])
     links = {m["link"] for m in of_type(messages, "deadline")}
     check("https://tally.example/a/#/subject/recipe%2Fauto" in links, links)
-    [breach], [failure], [denial] = (of_type(messages, t) for t in ("breach", "failure", "denial"))
+    [breach], [failure, of_data], [denial] = (of_type(messages, t) for t in ("breach", "failure", "denial"))
+    check("`dataset/loans` failed the check `dbt`" in of_data["text"], of_data)
     check("psi is 0.3, but must be at most 0.2" in breach["text"], breach)
     check("accuracy is 0.5" in failure["data"]["missed_threshold"], failure)
     check("`model/x`" in denial["text"] and "principal/carol" in denial["text"], denial)

@@ -255,7 +255,7 @@ END_TEST
 
 START_TEST(another_kind_of_subject_is_not_called_a_model)
 {
-    const char *const subjects[] = {"dataset/d", "base/b", "model/m"};
+    const char *const subjects[] = {"code/c", "principal/ria", "model/m"};
 
     open_with_version(LEVEL_NEWEST);
     for (size_t i = 0; i < sizeof subjects / sizeof subjects[0]; i++) {

@@ -6,6 +6,7 @@ import { trainingView } from './diff-training.js';
 import { later } from '../ui/dom.js';
 import { fold, stepwiseTable } from '../ui/folds.js';
 import { inert } from '../ui/inert.js';
+import { evidenceNotes, hasFailure } from './input-evidence.js';
 import { personLink, subjectLink, subjectName } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { allowedRecords } from './review-data.js';
@@ -111,6 +112,7 @@ function inputTable(inputs, compared, facts) {
         row?.payload.hosted && h.div({ class: 'note' }, 'Hosted as ', h.code({ class: 'whole' }, row.payload.hosted)),
         inherited && inheritance(inherited),
         classOf(subject, facts),
+        evidenceNotes(subject, facts),
       ],
       KINDS[kindOf(input)],
       licenceOf(input, facts),
@@ -121,7 +123,9 @@ function inputTable(inputs, compared, facts) {
   const sorted = [...inputs].sort(
     (a, b) => Number(hasFinding(b)) - Number(hasFinding(a)) || kindOf(a).localeCompare(kindOf(b)),
   );
-  const quiet = inputs.filter((input) => !hasFinding(input) && (compared ? input.change === 'kept' : input.inherited));
+  const quiet = inputs
+    .filter((input) => !hasFinding(input) && !hasFailure(input.subject, facts))
+    .filter((input) => (compared ? input.change === 'kept' : input.inherited));
   const folded = new Set(quiet.length > UNFOLDED_MAX ? quiet : []);
   const shown = sorted.filter((input) => !folded.has(input));
   const headings = ['Input', 'Kind', 'Licence', ...(compared ? ['Change'] : [])];

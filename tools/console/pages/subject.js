@@ -4,6 +4,7 @@ import { askJson, backwards, every } from '../api.js';
 import { Refused } from '../verify/bytes.js';
 import { h } from '../ui/dom.js';
 import { checkComplete, trustNow } from '../receipts.js';
+import { inputEvidenceCard } from './input-evidence.js';
 import { hasUsers, impactCards } from './impact.js';
 import { incidentPage } from './incident.js';
 import { abridgedNote, readAbridged } from './long-history.js';
@@ -95,6 +96,7 @@ export async function subjectPage(address) {
     incidents,
     affected,
     cards,
+    /^(base|dataset)\//.test(subject) && isRegistered(rows) && inputEvidenceCard(subject, rows, abridged),
     subject.startsWith('endpoint/') && isRegistered(rows) && [periodsCard({ endpoint: subject }), monitoringCard(subject)],
     impact,
     card('History', completeness(subject, rows, abridged), recordList(abridged ? backwards({ subject }, 500) : [{ rows, from: 0 }])),

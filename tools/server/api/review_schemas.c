@@ -30,7 +30,15 @@ SCHEMA(inheritance, "Inheritance", "Why a version has an input that it does not 
     TEXT("subject", "Its subject."), TEXT("state", "Its state, such as quarantined.", MAYBE),  \
         PART("inherited", &inheritance, "Present unless the version names it.", MAYBE)
 
-SCHEMA(input, "FactInput", "A base model, a data set or a source of a version.", INPUT_FIELDS);
+SCHEMA(attestation, "FactAttestation", "An attestation of a data set or a base.", ACT_FIELDS,
+       TEXT("kind", "Its kind, such as data_quality or data_sheet."),
+       TEXT("check", "The name of a quality check.", MAYBE),
+       TEXT("result", "The result of a quality check, or else the verdict on the signature."),
+       HASH("digest", "The digest of the attested document."));
+SCHEMA(input, "FactInput", "A base model, a data set or a source of a version.", INPUT_FIELDS,
+       LIST("evidence", &attestation,
+            "Each recorder's newest attestations of each kind and check, newest first.", MAYBE),
+       FLAG("evidence_partial", "Older attestations were not read.", MAYBE));
 SCHEMA(licence, "FactLicence", "The licence of an input.",
        TEXT("input", "The subject of the input."),
        TEXT("licence", "The licence, if one is recorded.", MAYBE),

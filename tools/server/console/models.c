@@ -54,8 +54,7 @@ static bool is_failure(const struct event *event)
 {
     return (event->type == EVENT_EVALUATION_RECORDED &&
             event->judged.verdict == RESULT_FAILED) ||
-           (event->type == EVENT_ATTESTATION_ATTACHED &&
-            event->judged.verdict == ATTESTATION_FAILED);
+           event_attestation_failed(event);
 }
 
 struct listing {

@@ -18,6 +18,7 @@
 #include "client/read/cause_json.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
+#include "formats/event/outcome.h"
 #include "governance/state/registration.h"
 #include "governance/state/serving.h"
 #include "governance/state/stage.h"
@@ -290,6 +291,8 @@ static enum tally_err describe_result(struct notify_log *log, const struct repla
     delivery_put_quoted(text, monitors ? "Breach: " : "Failure: ", event->subject);
     if (event->type == EVENT_EVALUATION_RECORDED)
         delivery_put_quoted(text, " failed the suite ", event->judged.suite);
+    else if (event_checks_data(event))
+        delivery_put_quoted(text, " failed the check ", event->judged.check);
     else
         text_put(text, monitors ? " is outside its limits" : " has an attestation that failed");
     /* The text may have been shortened within a character, which JSON would refuse. */

@@ -180,8 +180,7 @@ static enum tally_err level_of(struct ledger_replay *replay, const struct replay
 bool protections_is_adverse(const struct event *event)
 {
     if (event->type == EVENT_EVALUATION_RECORDED) return event->judged.verdict == RESULT_FAILED;
-    if (event->type == EVENT_ATTESTATION_ATTACHED)
-        return event->judged.verdict == ATTESTATION_FAILED;
+    if (event->type == EVENT_ATTESTATION_ATTACHED) return event_attestation_failed(event);
     return event->type == EVENT_MONITORING_REPORTED &&
            event->monitoring.outcome == OUTCOME_BREACH;
 }
@@ -189,6 +188,8 @@ bool protections_is_adverse(const struct event *event)
 static bool same_series(const struct event *a, const struct event *b)
 {
     if (a->type != b->type || strcmp(a->subject, b->subject) != 0) return false;
+    if (event_checks_data(a))
+        return false; /* its failure is no finding that could be cleared */
     if (!is_result(a))
         return a->monitoring.kind == b->monitoring.kind &&
                hash_equal(&a->monitoring.manifest_root, &b->monitoring.manifest_root);

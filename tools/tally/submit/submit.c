@@ -28,6 +28,7 @@
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
 #include "submit/confirm.h"
+#include "submit/data_users.h"
 #include "submit/declaration.h"
 #include "submit/leftover.h"
 #include "submit/preview.h"
@@ -106,6 +107,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
 
         if (result->outcome.allowed) declaration_add_json(object, submit->client, event);
         if (result->outcome.allowed) still_running_add_json(object, submit);
+        if (result->outcome.allowed) data_users_add_json(object, submit);
         if (json_object_update_new(object, preview_json(&preview)) == 0 &&
             (submit->extra == NULL || json_object_update_missing(object, submit->extra) == 0))
             err = out_json(output, json_incref(object));
@@ -117,6 +119,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
         err = preview_print(output, &preview);
         if (result->outcome.allowed) declaration_print(output, submit->client, event);
         if (result->outcome.allowed) still_running_print(submit);
+        if (result->outcome.allowed) data_users_print(submit);
     }
     return err == TALLY_OK ? preview_status(output, &preview) : output_fail(output, err, NULL);
 }

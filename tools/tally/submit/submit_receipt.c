@@ -34,6 +34,7 @@
 #include "formats/receipt/receipt.h"
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
+#include "submit/data_users.h"
 #include "submit/declaration.h"
 #include "submit/still_running.h"
 #include "submit/summary.h"
@@ -342,6 +343,7 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
     if (outcome->allowed) out_set_text(object, "next", submit->next);
     if (outcome->allowed) declaration_add_json(object, submit->client, &submit->pending.event);
     if (outcome->allowed) still_running_add_json(object, submit);
+    if (outcome->allowed) data_users_add_json(object, submit);
     if (submit->extra != NULL) (void)json_object_update_missing(object, submit->extra);
     return out_json(submit->output, object);
 }
@@ -412,6 +414,7 @@ static void print_allowed(struct submit *submit, const struct tally_outcome *out
     }
     declaration_print(submit->output, submit->client, &submit->pending.event);
     still_running_print(submit);
+    data_users_print(submit);
     region_close(region);
 }
 

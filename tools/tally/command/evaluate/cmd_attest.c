@@ -4,7 +4,10 @@
  * The steps are to read the document, verify its signature, compare its digests with --dir,
  * and compare that directory with the subject's registration. Policies accept the verdict
  * "verified" as evidence, so it requires all of them. A key or certificate inside the
- * document is never trusted. */
+ * document is never trusted.
+ *
+ * The result file of a data quality check is an unsigned document, to which attest_check.h adds
+ * the name and the result of the check. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdbool.h>
@@ -24,6 +27,7 @@
 #include "client/workflow/register/folder.h"
 #include "client/workflow/screen.h"
 #include "client/workflow/workflow_documents.h"
+#include "command/evaluate/attest_check.h"
 #include "command/options.h"
 #include "command/workflow_command.h"
 #include "crypto/hash.h"
@@ -49,6 +53,7 @@ struct attest_found {
     bool has_directory;
     struct tally_manifest manifest;
     struct compared compared;
+    struct data_check check; /* set if is_check() */
 };
 
 enum { LISTED_MAX = 10 };
@@ -64,6 +69,11 @@ static const struct {
      * inconclusive. The event's verifier field distinguishes the two. */
     [ATTEST_NOT_COMPARED] = {"not compared", "ATTESTATION_VERDICT_TIME_UNPROVEN"},
 };
+
+static bool is_check(const struct attest_found *found)
+{
+    return found->view.kind == ATTEST_DATA_QUALITY;
+}
 
 /* ---- the result as text ---------------------------------------------------------------- */
 
@@ -123,6 +133,10 @@ static void print_result(struct output *output, const void *details)
     if (found->view.statement.predicate[0] != '\0')
         out_line(output, "predicate", "%s", found->view.statement.predicate);
     out_line(output, "digest", "%s", OUT_HEX(found->view.digest.bytes));
+    if (is_check(found)) {
+        attest_check_print(output, &found->check);
+        return;
+    }
     out_line(output, "verdict", "%s", verdicts[found->verdict].word);
     print_signature(output, found);
     print_files(output, found);
@@ -216,6 +230,7 @@ static json_t *json_result(const struct attest_found *found)
         out_put(object, "signers", json_signers(&found->result));
     }
     if (found->verdict == ATTEST_FAILED) out_put(object, "why", json_string(found->why.text));
+    if (is_check(found)) attest_check_put_json(object, &found->check);
     return json_pack("{s:o}", "attestation", object);
 }
 
@@ -226,6 +241,7 @@ static json_t *json_verifier(struct cli *cli, const struct attest_found *found)
     const bool ignores_certificate = cli_flag(cli, "public-key") &&
                                      found->view.envelope.signatures[0].certificates_count > 0;
 
+    if (is_check(found)) return json_string(found->check.tool);
     return json_sprintf("tally-" TALLY_VERSION "%s%s", ignores_certificate ? ATTEST_BY_KEY : "",
                         found->verdict == ATTEST_NOT_COMPARED ? "-signature-only" : "");
 }
@@ -269,6 +285,8 @@ static enum tally_err read_document(struct cli *cli, struct workflow_run *stagin
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = attest_read(bytes_of(data, size), staging->arena, &found->view, &diag);
+    if (err == TALLY_OK && found->view.kind == ATTEST_UNKNOWN)
+        err = attest_check_read(cli, bytes_of(data, size), &found->view, &found->check, &diag);
     document.size = size; /* one that is too large has no content, and causes a warning */
     if (err == TALLY_OK && size <= DOCUMENT_SIZE_MAX)
         err = document_of(bytes_of(data, size), NULL, &document, &diag);
@@ -280,13 +298,14 @@ static enum tally_err read_document(struct cli *cli, struct workflow_run *stagin
     return err == TALLY_OK ? choose_kind(cli, &found->view) : err;
 }
 
-/* A failed verification is a stop, so a credential only keeps its document out of the store. */
+/* A failure is a stop, so a credential only keeps its document out of the store. */
 static enum tally_err screen_attestation(struct cli *cli, struct workflow_run *staging,
                                          const struct attest_found *found)
 {
     struct screen_finding leak;
 
-    if (found->verdict != ATTEST_FAILED) return workflow_screen_staged(staging);
+    if (found->verdict != ATTEST_FAILED && found->check.result != DATA_CHECK_FAILED)
+        return workflow_screen_staged(staging);
     if (cli_flag(cli, LEAK_OPTION) || !screen_find(&staging->staged->document, &leak))
         return TALLY_OK;
     cli_note(cli,
@@ -539,6 +558,7 @@ static enum tally_err append_event(struct cli *cli, struct submit_workflow *made
     made->run.cluster = cluster_of(submit->client);
     enum tally_err err = fetch_root(cli, made->run.cluster, found, &subject);
 
+    if (err == TALLY_OK && is_check(found)) err = attest_check_require_level(&made->run);
     if (err == TALLY_OK) err = check_registration(cli, &made->run, found, &subject);
     if (err != TALLY_OK) return err;
     json_t *payload =
@@ -550,6 +570,7 @@ static enum tally_err append_event(struct cli *cli, struct submit_workflow *made
         out_put(payload, "trust_digest", out_json_hash(found->trust_digest.bytes));
     if (subject.has_root) out_put(payload, "manifest_root", out_json_hash(subject.root.bytes));
     out_set_text(payload, "predicate", found->view.statement.predicate);
+    if (is_check(found)) attest_check_complete(cli, &found->check, payload, submit);
     err = signers_draft(submit, EVENT_ATTESTATION_ATTACHED,
                         json_pack("{s:s, s:o}", "subject", cli_text(cli, "subject"),
                                   "attestation_attached", payload));
@@ -569,6 +590,7 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_work
     enum tally_err err = options_open_attempt(cli, skip, &made->submit);
     made->submit.run = &made->run;
     if (err == TALLY_OK) err = read_document(cli, &made->run, &found);
+    if (err == TALLY_OK) err = attest_check_refuse_options(cli, is_check(&found));
     if (err == TALLY_OK) err = verify_signature(cli, &found);
     if (err == TALLY_OK) err = screen_attestation(cli, &made->run, &found);
     if (err == TALLY_OK) err = compare_files(cli, &found);
@@ -591,7 +613,7 @@ static enum tally_err run(struct cli *cli)
         return cli_invalid(
             cli,
             "--kind=%.60s is not a known kind; use oms, in-toto, slsa, cyclonedx, "
-            "spdx, model-card, data-sheet, annex-iv, dpia, fria or conformity",
+            "spdx, model-card, data-sheet, data-quality, annex-iv, dpia, fria or conformity",
             kind);
     if (cli_flag(cli, "public-key") && cli_flag(cli, "root"))
         return cli_invalid(cli, "give either --public-key or --root, but not both");
@@ -610,12 +632,16 @@ static const struct cli_option options[] = {
     CLI_CLUSTER,
     CLI_KEY,
     SIGNERS_WITH,
-    OPTION_TEXT("subject", "SUBJECT",
-                "subject that the document is about, such as model/M/version/V or base/B",
-                .required = true),
+    OPTION_TEXT(
+        "subject", "SUBJECT",
+        "subject that the document is about, such as model/M/version/V, base/B or dataset/D",
+        .required = true),
     OPTION_TEXT("kind", "KIND",
                 "kind of document, if it cannot be detected from FILE: model-card, data-sheet, "
                 "dpia, ..."),
+    OPTION_TEXT("check", "NAME",
+                "name of a data quality check (default: derived from FILE); only a pass of the "
+                "same name ends its failure"),
     OPTION_TEXT("public-key", "PEM", "public key to verify the signature with"),
     OPTION_TEXT("root", "PEM", "root certificate that the signer's certificate must chain to"),
     OPTION_TEXT("identity", "NAME",
@@ -638,7 +664,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_INVALID,
      "the options do not apply to FILE, or a key type or digest algorithm is not supported"},
     {TALLY_E_MALFORMED,
-     "FILE is not a complete bundle, envelope or statement, or a PEM file is invalid"},
+     "FILE is not a complete bundle, envelope, statement or check, or a PEM file is invalid"},
     {TALLY_E_SIGNATURE, "the signature is invalid or absent; nothing was recorded"},
     {TALLY_E_NOT_FOUND, "a file does not exist, or the subject is not registered"},
     SUBMIT_TIMED_OUT,
@@ -654,7 +680,7 @@ const struct cli_command command_attest = {
     .name = "attest",
     .arguments = "FILE",
     CLI_OPTIONS(options),
-    .summary = "record a document or a signed statement about a subject",
+    .summary = "record a document, a data quality check or a signed statement",
     .description =
         "Records an attestation.attached event with the SHA-256 of FILE, its kind and a "
         "verdict, and saves the receipt. FILE itself goes into the document store.\n\n"
@@ -673,6 +699,10 @@ const struct cli_command command_attest = {
         "CycloneDX and SPDX documents in JSON are detected from their content. For other "
         "documents, give the kind with --kind. Documents are recorded as unsigned: the digest "
         "identifies the document but does not show that its claims are true.\n\n"
+        "For a data set, FILE can be dbt's run_results.json or a validation result of Great "
+        "Expectations. The command records that the check passed, failed or was inconclusive, "
+        "and the exit status is 0 for all three. After a failure it names the versions that "
+        "use the data. A failure stops none of them; 'tally dataset quarantine' does.\n\n"
         "With --dir, the command compares the files that the statement lists with DIR. It "
         "supports SHA-2, SHA-3, BLAKE2 and BLAKE3 digests, of whole files or of pieces. DIR "
         "must be the artifact that was registered for the subject. The attestation is refused "
@@ -684,7 +714,8 @@ const struct cli_command command_attest = {
         "The receipt, FILE.pending and retries work as in 'tally append'.",
     .examples = "tally attest credit-scorer/7 --public-key=signer.pem "
                 "--dir=./credit-scorer-lora model.sig\n"
-                "tally attest credit-scorer/7 --kind=model-card README.md",
+                "tally attest credit-scorer/7 --kind=model-card README.md\n"
+                "tally attest --subject=dataset/loans-2025 target/run_results.json",
     CLI_EXITS(exits),
     .run = run,
 };

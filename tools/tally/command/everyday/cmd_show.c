@@ -8,7 +8,9 @@
 #include "auditor/diff/diff.h"
 #include "auditor/review/dossier_json.h"
 #include "auditor/review/dossier_print.h"
+#include "auditor/review/input_evidence.h"
 #include "auditor/review/retractions.h"
+#include "auditor/review/subject_state.h"
 #include "auditor/status/answer.h"
 #include "auditor/status/next_steps.h"
 #include "auditor/status/service_output.h"
@@ -18,6 +20,7 @@
 #include "client/documents/documents.h"
 #include "client/read/catalog_json.h"
 #include "client/read/cause_json.h"
+#include "client/read/mistakes.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
 #include "command/rehearsed.h"
@@ -45,6 +48,14 @@ struct show_refusal {
     struct tally_cause cause;
 };
 
+/* A data set or a base that is shown in place of a version. */
+struct show_input {
+    const char *subject; /* NULL if none is shown */
+    const char *state;   /* according to its own records */
+    struct dossier_act registration;
+    struct dossier_evidence evidence;
+};
+
 struct show {
     struct cli *cli;
     bool is_rehearsal; /* it then has no `environments` */
@@ -66,6 +77,7 @@ struct show {
     const char *endpoint; /* that is shown in place of a version, or NULL */
     struct show_refusal *refusals;
     size_t refusals_count;
+    struct show_input input;
 };
 
 /* ---- reading ---- */
@@ -273,9 +285,36 @@ static bool has_periods(const struct show *show)
     return show->periods.count > 0 || show->undeployed.count > 0 || show->undeployed.is_partial;
 }
 
+static enum tally_err read_input(struct show *show, const char *subject)
+{
+    struct cli *cli = show->cli;
+    const struct records records = {
+        .cluster = cli->cluster, .arena = cli->arena, .diag = &show->diag};
+    const struct event *registered = NULL;
+    struct history history;
+    enum tally_err err =
+        cluster_tolerate(cli->cluster, input_evidence_read(records, subject, cli->region,
+                                                           &show->input.evidence));
+
+    if (err == TALLY_OK) err = records_of_subject(records, subject, &history, &registered);
+    if (err != TALLY_OK) return err;
+    if (registered == NULL)
+        return fail(&show->diag, TALLY_E_NOT_FOUND, "%s is not registered", subject);
+    show->input.subject = subject;
+    show->input.state = subject_state_text(&history, false, cli->region);
+    if (text_same(show->input.state, SUBJECT_FINE) && mistakes_have(&history, subject))
+        show->input.state = SUBJECT_RETRACTED;
+    show->input.registration =
+        dossier_act_of(history_find(&history, &registered->hash), cli->region);
+    return TALLY_OK;
+}
+
 static enum tally_err read_other_subject(struct show *show, const char *subject)
 {
-    if (event_subject_kind(subject, NULL) != SUBJECT_ENDPOINT)
+    const enum event_subject_kind kind = event_subject_kind(subject, NULL);
+
+    if (kind == SUBJECT_DATASET || kind == SUBJECT_BASE) return read_input(show, subject);
+    if (kind != SUBJECT_ENDPOINT)
         return fail(&show->diag, TALLY_E_NOT_FOUND,
                     "%s is not a version; give MODEL/VERSION, or use 'tally get --subject=%s'",
                     subject, subject);
@@ -365,8 +404,19 @@ static json_t *endpoint_json(const struct show *show)
                      "observed_must_stop", observed);
 }
 
+static json_t *input_json(const struct show_input *input)
+{
+    json_t *object =
+        json_pack("{s:s, s:o, s:s}", "subject", input->subject, "registration",
+                  dossier_act_json(&input->registration), "own_state", input->state);
+
+    input_evidence_put_json(object, &input->evidence);
+    return object;
+}
+
 static json_t *show_json(const struct show *show)
 {
+    if (show->input.subject != NULL) return input_json(&show->input);
     json_t *object = show->endpoint == NULL ? version_json(show) : endpoint_json(show);
 
     out_put(object, "service_periods", service_page_json(&show->periods));
@@ -375,6 +425,18 @@ static json_t *show_json(const struct show *show)
     out_put(object, "may_omit_undeployed_periods",
             json_boolean(show->undeployed.next != 0 || show->undeployed.is_partial));
     return object;
+}
+
+static void print_input(struct output *output, const struct show_input *input)
+{
+    out_line(output, "subject", "%s", input->subject);
+    out_line(output, "  author", "%s at %s", input->registration.by,
+             OUT_TIME_MS(input->registration.time_ms));
+    out_line(output, "  state", "%s, apart from any finding that it inherits", input->state);
+    input_evidence_print(output, "  evidence", &input->evidence);
+    if (input->evidence.count == 0 && !input->evidence.is_partial)
+        out_line(output, "  evidence", "none; 'tally attest --subject=%s' records some",
+                 input->subject);
 }
 
 static void print_endpoint(struct output *output, const struct show *show)
@@ -474,6 +536,8 @@ static enum tally_err read_and_print(struct cli *cli, const void *context, bool 
         err = cluster_fail(cli->output, err, &show.diag);
     else if (cli_flag(cli, "json"))
         err = out_json(cli->output, show_json(&show));
+    else if (show.input.subject != NULL)
+        print_input(cli->output, &show.input);
     else if (show.endpoint != NULL)
         print_endpoint(cli->output, &show);
     else
@@ -509,7 +573,7 @@ static const struct cli_option options[] = {
     CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_NOT_FOUND, "the version, the endpoint or the environment is not registered"},
+    {TALLY_E_NOT_FOUND, "the subject or the environment is not registered"},
 };
 const struct cli_command command_show = {
     .name = "show",
@@ -525,8 +589,11 @@ const struct cli_command command_show = {
         "person.\n\n"
         "The table 'service' has the 20 newest periods in which the version was live, as "
         "deployers recorded them. With the argument endpoint/NAME, the command shows only that "
-        "table, for all versions at the endpoint, and warns of live versions that may not run.",
-    .examples = "tally show credit-scorer/7\ntally show endpoint/scoring",
+        "table, for all versions at the endpoint, and warns of live versions that may not run."
+        "\n\nWith the argument dataset/NAME or base/NAME, it shows the quality checks, "
+        "documents and signatures that 'tally attest' recorded for that input.",
+    .examples = "tally show credit-scorer/7\ntally show endpoint/scoring\ntally show "
+                "dataset/loans-2025",
     CLI_EXITS(exits),
     .run = run,
 };

@@ -1,0 +1,25 @@
+/* input_evidence - Lists the attestations of a data set or a base, such as its quality checks.
+ *
+ * The list says what was recorded, from a node's unverified responses. Only the policy decides
+ * which of it counts, because that depends on the recorders' roles and keys. A failure stays in
+ * the list until its own recorder passes the same check or retracts it. One thread. */
+#ifndef REVIEW_INPUT_EVIDENCE_H
+#define REVIEW_INPUT_EVIDENCE_H
+
+#include "auditor/review/dossier.h"
+#include "output/output.h"
+
+struct json_t;
+
+/* Read the evidence about a subject into the region. Errors: those of history_read(). */
+TALLY_NODISCARD enum tally_err input_evidence_read(struct records records, const char *subject,
+                                                   struct region *region,
+                                                   struct dossier_evidence *ret_evidence);
+
+/* Add the member `evidence` to an object, and `evidence_partial` if that applies. */
+void input_evidence_put_json(struct json_t *object, const struct dossier_evidence *evidence);
+/* Print a line with this label for each attestation. */
+void input_evidence_print(struct output *output, const char *label,
+                          const struct dossier_evidence *evidence);
+
+#endif
