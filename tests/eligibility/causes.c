@@ -97,7 +97,11 @@ static void check_sentence(const struct tally_cause *cause, const struct tally_c
 {
     require(read->record == 0 || read->record == cause->record, "the text has another record",
             cause, text);
-    require(read->subject[0] == '\0' || text_same(read->subject, cause->subject),
+    /* The text of a withdrawal names the version even if the record's subject is unknown. */
+    const bool is_unknown =
+        text_same(cause->kind, CAUSE_APPROVAL_WITHDRAWN) && cause->subject[0] == '\0';
+
+    require(is_unknown || read->subject[0] == '\0' || text_same(read->subject, cause->subject),
             "the text has another subject", cause, text);
     require(read->deadline_ms == 0 || read->deadline_ms / 1000 == cause->deadline_ms / 1000,
             "the text has another deadline", cause, text);

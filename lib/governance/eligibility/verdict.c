@@ -303,7 +303,7 @@ uint32_t verdict_against_rollback(const struct verdict *verdict)
 /* ---- causes ---------------------------------------------------------------------------- */
 
 /* The withdrawal of another version's approval can cover this one. Returns the version that
- * the withdrawal names. */
+ * the withdrawal names, or NULL if its finding has ended or was replaced. */
 static const char *withdrawn_version(const struct verdict *verdict)
 {
     const struct provenance_item *item = verdict->concerns.provenance.items;
@@ -312,10 +312,9 @@ static const char *withdrawn_version(const struct verdict *verdict)
         const struct finding *finding =
             findings_at(&item->contents[i].findings, verdict->terms.changed_index);
 
-        if (finding != NULL && strcmp(finding->subject, verdict->version) != 0)
-            return finding->subject;
+        if (finding != NULL) return finding->subject;
     }
-    return verdict->version;
+    return NULL;
 }
 
 static struct tally_cause finding_cause(const struct verdict *verdict,
@@ -381,7 +380,7 @@ static const char *withdrawal_text(struct inquiry *inquiry, const struct verdict
 {
     const char *named = withdrawn_version(verdict), *with = "";
 
-    if (strcmp(named, verdict->version) != 0)
+    if (named != NULL && strcmp(named, verdict->version) != 0)
         with = inquiry_text(inquiry, " with that of %s, which has the same behaviour", named);
     return inquiry_text(inquiry,
                         "not approved for this environment: the approval of %s was withdrawn%s "
