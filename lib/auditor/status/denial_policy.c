@@ -100,12 +100,19 @@ static const char *evidence_remedy(const struct denial_account *account,
     return "record a result that meets the requirement with 'tally evaluate'";
 }
 
-static const char *input_remedy(const struct policy_input_need *need)
+static const char *input_remedy(const struct denial_account *account,
+                                const struct policy_input_need *need)
 {
     if (need->kind == POLICY_ATTESTATION_DATA_QUALITY)
         return "record a passed check with 'tally attest --subject=dataset/NAME FILE'";
-    return need->of_data ? "record the document with 'tally attest --subject=dataset/NAME'"
-                         : "record the document with 'tally attest --subject=base/NAME'";
+    char *kind =
+        region_strdup(account->region, policy_word_text(POLICY_WORD_ATTESTATION, need->kind));
+
+    for (char *at = kind; (at = strchr(at, '_')) != NULL;) *at = '-'; /* as the option has it */
+    return region_printf(
+        account->region,
+        "record the document with 'tally attest --subject=%s/NAME --kind=%s FILE'",
+        need->of_data ? "dataset" : "base", kind);
 }
 
 /* Returns NULL if none is known. */
@@ -123,7 +130,7 @@ static const char *remedy(const struct denial_account *account,
     case POLICY_CLAUSE_EVIDENCE:
         return evidence_remedy(account, &clause->evidence);
     case POLICY_CLAUSE_INPUT_EVIDENCE:
-        return input_remedy(&clause->input_evidence);
+        return input_remedy(account, &clause->input_evidence);
     case POLICY_CLAUSE_BASE_OK:
     case POLICY_CLAUSE_DATA_OK:
     case POLICY_CLAUSE_LICENCES:

@@ -100,7 +100,7 @@ START_TEST(data_need_a_document)
     cli_must_say("the policy still requires every data set to have data_sheet evidence");
     team_do("ria", "attest --subject=dataset/d --kind=dpia report");
     evidence_must_be_denied("m/1", "dataset/d has no data_sheet attestation that counts");
-    cli_must_say("tally attest --subject=dataset/NAME");
+    cli_must_say("tally attest --subject=dataset/NAME --kind=data-sheet FILE");
     must_lack("missing");
     team_do("ria", "attest --subject=dataset/d --kind=data-sheet report");
     team_do("ops", PROMOTE "m/1");

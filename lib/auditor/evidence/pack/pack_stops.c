@@ -482,9 +482,11 @@ static const struct pack_record *next_pass(const struct search *search, const ch
     const struct known_subject *tested = MAP_GET(&search->subjects, subject);
 
     if (passes == NULL || tested->registration == NULL) return NULL;
+    const struct event *registration = &tested->registration->item->event;
+
     for (uint32_t i = position_after(passes, index); i < passes->count; i++)
         if (pack_pass_clears(passes->items[i]->item->event.actor, result->actor,
-                             tested->registration->item->event.actor))
+                             registration->actor, registration->authors))
             return passes->items[i];
     return NULL;
 }

@@ -18,6 +18,7 @@ struct test_history {
 struct version_history {
     struct pack_work *work;
     const char *author;
+    struct event_subjects named; /* the further authors that the registration names */
     MAP_OF(struct test_history) tests;
     uint32_t failing_count; /* of its tests */
     bool was_stopped;
@@ -54,7 +55,7 @@ static void take_pass(struct version_history *history, const struct replay_item 
         MAP_GET(&history->tests, pack_test_name("", &item->event, name));
 
     if (test == NULL || test->first == 0 ||
-        !pack_pass_clears(item->event.actor, test->failed_by, history->author))
+        !pack_pass_clears(item->event.actor, test->failed_by, history->author, history->named))
         return;
     if (item->record.index < history->work->from) {
         test->old_pass = item->record.index;
@@ -64,6 +65,18 @@ static void take_pass(struct version_history *history, const struct replay_item 
     }
     test->first = 0;
     history->failing_count--;
+}
+
+static void take_authors(struct version_history *history, const struct event *registration)
+{
+    struct region *region = history->work->report->region;
+    const uint32_t count = registration->authors.count;
+    const char **named = region_zalloc(region, count, sizeof *named);
+
+    for (uint32_t i = 0; i < count; i++)
+        named[i] = region_strdup(region, registration->authors.items[i]);
+    history->author = region_strdup(region, registration->actor);
+    history->named = (struct event_subjects){count, named};
 }
 
 static void take_record(struct version_history *history, struct mirror_match record)
@@ -79,7 +92,7 @@ static void take_record(struct version_history *history, struct mirror_match rec
         history->was_stopped = true;
     if (record.type == EVENT_VERSION_REGISTERED &&
         pack_work_read(work, record.index, work->other, &item))
-        history->author = region_strdup(work->report->region, item.event.actor);
+        take_authors(history, &item.event);
     if (!is_result || (is_failure ? record.index >= work->to : history->failing_count == 0) ||
         !pack_work_read(work, record.index, work->other, &item))
         return;
