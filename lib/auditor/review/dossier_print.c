@@ -30,13 +30,22 @@ bool dossier_input_has_finding(const struct dossier_input *input)
     return !text_same(input->state, SUBJECT_FINE) && !text_same(input->state, SUBJECT_RETIRED);
 }
 
+static bool has_failure(const struct dossier_evidence *evidence)
+{
+    for (size_t i = 0; i < evidence->count; i++)
+        if (evidence->items[i].has_failed) return true;
+    return false;
+}
+
 static void print_input(struct output *output, const char *label,
                         const struct dossier_input *input)
 {
     char line[LINE_SIZE];
     struct text text = text_begin(line, sizeof line);
+    const bool only_failed =
+        text_same(input->state, SUBJECT_FINE) && has_failure(&input->evidence);
 
-    text_put(&text, "%s, %s", input->subject, input->state);
+    text_put(&text, "%s, %s", input->subject, only_failed ? "not stopped" : input->state);
     switch (input->link) {
     case DOSSIER_LINK_DIRECT:
         break;
@@ -52,13 +61,6 @@ static void print_input(struct output *output, const char *label,
     }
     out_line(output, label, "%s", line);
     input_evidence_print(output, "", &input->evidence);
-}
-
-static bool has_failure(const struct dossier_evidence *evidence)
-{
-    for (size_t i = 0; i < evidence->count; i++)
-        if (evidence->items[i].has_failed) return true;
-    return false;
 }
 
 /* Inherited inputs without findings that have the same state and similar subjects. */

@@ -103,16 +103,19 @@ static const char *evidence_remedy(const struct denial_account *account,
 static const char *input_remedy(const struct denial_account *account,
                                 const struct policy_input_need *need)
 {
+    const char *record = need->by_roles == 0 ? "record" : "have somebody with that role record";
+
     if (need->kind == POLICY_ATTESTATION_DATA_QUALITY)
-        return "record a passed check with 'tally attest --subject=dataset/NAME FILE'";
+        return region_printf(
+            account->region,
+            "%s a passed check with 'tally attest --subject=dataset/NAME FILE'", record);
     char *kind =
         region_strdup(account->region, policy_word_text(POLICY_WORD_ATTESTATION, need->kind));
 
     for (char *at = kind; (at = strchr(at, '_')) != NULL;) *at = '-'; /* as the option has it */
-    return region_printf(
-        account->region,
-        "record the document with 'tally attest --subject=%s/NAME --kind=%s FILE'",
-        need->of_data ? "dataset" : "base", kind);
+    return region_printf(account->region,
+                         "%s the document with 'tally attest --subject=%s/NAME --kind=%s FILE'",
+                         record, need->of_data ? "dataset" : "base", kind);
 }
 
 /* Returns NULL if none is known. */
@@ -137,6 +140,8 @@ static const char *remedy(const struct denial_account *account,
         return "use a base and data sets that meet the requirement, and name them when you "
                "register the version";
     case POLICY_CLAUSE_FIELD:
+        if (text_same(clause->field.name, "authors"))
+            return "name the further authors with --authors=NAME,...";
         return region_printf(account->region, "give an accepted value for %s",
                              clause->field.name);
     case POLICY_CLAUSE_DELAY:

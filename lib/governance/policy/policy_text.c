@@ -281,9 +281,10 @@ static void put_evidence(struct text *text, const struct policy *policy,
 static void put_input_evidence(struct text *text, const struct policy *policy,
                                const struct policy_input_need *clause)
 {
-    text_put(text, "every %s to have %s%s evidence", clause->of_data ? "data set" : "base",
+    text_put(text, "%s%s evidence for every %s",
              clause->at_least == POLICY_VERDICT_PASSED ? "passed " : "",
-             policy_word_text(POLICY_WORD_ATTESTATION, clause->kind));
+             policy_word_text(POLICY_WORD_ATTESTATION, clause->kind),
+             clause->of_data ? "data set" : "base");
     if (clause->by_roles != 0) {
         text_put(text, ", recorded by a principal with role ");
         put_roles(text, policy, clause->by_roles);

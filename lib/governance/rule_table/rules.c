@@ -543,8 +543,8 @@ static const struct rule_info rules[] = {
      .since = FEATURE_LEVEL(FEATURE_FORGED_POLICIES)},
     {RULE_LATE_EVENT, "late_event", AUTHORITY,
      .text = "the event was drafted before a restriction that it could undo",
-     .remedy = "review the restriction, and draft a new event if it is still right; repeat a "
-               "test first. If the event is new, correct the client's clock",
+     .remedy = "for a result, run the test again; otherwise review the restriction, and draft "
+               "the event again if it is still right. If it is new, correct the client's clock",
      .since = FEATURE_LEVEL(FEATURE_LATE_EVENTS)},
     {RULE_AUTHOR_UNKNOWN, "author_unknown", PRECONDITION,
      .text = "the event names an author who is not a registered principal",

@@ -203,7 +203,7 @@ def a_distant_failure_is_listed() -> None:
         register_data(f"day{day}", f"--derived-from=day{day - 1}")
     register(15, "--trained-on=day69")
     check(attest("dbt-failed", "day1")["used_by"]["versions"] == ["model/scorer/version/15"], "the user is missing")
-    tally("show scorer/15", "dataset/day1, fine", "data_quality dbt: failed")
+    tally("show scorer/15", "dataset/day1, not stopped", "data_quality dbt: failed")
 
 
 def a_credential_does_not_prevent_a_failure() -> None:

@@ -97,7 +97,7 @@ START_TEST(data_need_a_document)
 {
     open_with("{input_evidence: {of: data, kind: data_sheet}}");
     team_do("ann", REQUEST "m/1");
-    cli_must_say("the policy still requires every data set to have data_sheet evidence");
+    cli_must_say("the policy still requires data_sheet evidence for every data set");
     team_do("ria", "attest --subject=dataset/d --kind=dpia report");
     evidence_must_be_denied("m/1", "dataset/d has no data_sheet attestation that counts");
     cli_must_say("tally attest --subject=dataset/NAME --kind=data-sheet FILE");

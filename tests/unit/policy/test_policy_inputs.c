@@ -56,12 +56,12 @@ static enum tally_err compile(const char *effect, const char *keys)
 static const struct {
     const char *keys, *text;
 } clauses[] = {
-    {CHECKED, "every data set to have passed data_quality evidence, recorded by a principal "
+    {CHECKED, "passed data_quality evidence for every data set, recorded by a principal "
               "with role steward"},
-    {"of: data, kind: data_sheet", "every data set to have data_sheet evidence"},
-    {"of: data, kind: dpia, at_least: passed", "every data set to have passed dpia evidence"},
-    {"of: base, kind: oms", "every base to have passed oms evidence"},
-    {"of: base, kind: oms, at_least: inconclusive", "every base to have oms evidence"},
+    {"of: data, kind: data_sheet", "data_sheet evidence for every data set"},
+    {"of: data, kind: dpia, at_least: passed", "passed dpia evidence for every data set"},
+    {"of: base, kind: oms", "passed oms evidence for every base"},
+    {"of: base, kind: oms, at_least: inconclusive", "oms evidence for every base"},
 };
 
 START_TEST(clause_survives_the_encoding)
