@@ -74,7 +74,7 @@ class LateEvents(Forgeries):
 
     def stops_of_result(self, result: Record, version: Subject) -> list[Record]:
         step = result.step
-        if not result.clears and step.word != "passed":
+        if not result.clears and step.word not in ("passed", "inconclusive"):
             return []
         same_test = (each for each in self.all(step.command) if each.step.test == step.test)
         failures = [each for each in same_test if each.step.word == "failed"]

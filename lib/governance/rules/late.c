@@ -472,13 +472,17 @@ static enum tally_err store_retraction(const struct work *work)
     return err == TALLY_OK ? store_on_weights(work, &topic) : err;
 }
 
-/* A typed pass that lacks a metric clears no failure, but may meet a clause without limits. */
+/* A typed pass that lacks a metric clears no failure, but may meet a clause without limits. So
+ * may a result without a verdict. If that lacks something, it may also miss a limit. */
 static enum tally_err replaces_result(const struct work *work, bool *ret_holds)
 {
-    const struct event *event = work->event;
+    const struct facts *facts = work->facts;
 
-    *ret_holds = evidence_adds(event) && (evidence_clears(event, work->facts) ||
-                                          work->facts->result.verdict == POLICY_VERDICT_PASSED);
+    *ret_holds = false;
+    if (!evidence_adds(work->event) || facts->result.verdict == POLICY_VERDICT_FAILED)
+        return TALLY_OK;
+    *ret_holds =
+        facts->result.verdict == POLICY_VERDICT_PASSED || facts->recheck != RECHECK_LACKING;
     return TALLY_OK;
 }
 

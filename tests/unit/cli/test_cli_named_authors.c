@@ -201,6 +201,19 @@ END_TEST
 
 /* ---- the field ---- */
 
+START_TEST(a_registration_cannot_prevent_a_stop)
+{
+    open_with(ANY);
+    evidence_publish_rules(
+        "  - {id: 1300, require: second, events: [version.quarantined], "
+        "clauses: [{approvals: {role: [evaluator], count: 1, exclude: [author]}}]}\n");
+    team_register("m/1", "a", "--authors=ria,rob");
+    team_do("ria+eve", "quarantine m/1 --cause=safety");
+    team_answer("a", "quarantined");
+    team_close();
+}
+END_TEST
+
 START_TEST(a_policy_can_require_authors)
 {
     open_with(ANY);
@@ -245,6 +258,7 @@ START_TEST(an_older_level_refuses_authors)
     /* The list is no field of this level, so not even a length of 0 meets a clause. */
     evidence_publish_rules("  - {id: 1300, require: named, events: [run.started], clauses: "
                            "[{field: {name: authors, at_most: 1}}]}\n");
+    cli_must_say("never holds below feature level 8");
     team_denied("ann", "named", START);
     team_close();
 }
@@ -300,6 +314,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, an_easier_test_does_not_hide_the_miss_of_a_named_author, 0, 2);
     tcase_add_loop_test(cases, the_baseline_of_a_named_author_stays, 0, 2);
     tcase_add_test(cases, a_registration_cannot_prevent_its_retraction);
+    tcase_add_test(cases, a_registration_cannot_prevent_a_stop);
     tcase_add_test(cases, a_policy_can_require_authors);
     tcase_add_test(cases, wrong_lists_are_refused);
     tcase_add_test(cases, an_older_level_refuses_authors);

@@ -199,6 +199,7 @@ static const struct kind {
     {FAILURE, PASS, .harmless = RESULT(V1, "s", "INCONCLUSIVE")},
     {FAILURE, PASS, .harmless = RESULT(V1, "other", "PASSED")},
     {RETRACTION, PASS, FAILURE, {PASS}},
+    {RETRACTION, RESULT(V1, "s", "INCONCLUSIVE"), FAILURE, {PASS}},
     {RETRACTION, PASS, RESULT(V1, "other", "PASSED"), {PASS}},
     {ATTESTATION("FAILED"), ATTESTATION("VERIFIED"), .harmless = ATTESTATION("FAILED")},
     {{EVENT_ATTESTATION_RETRACTED, V1,

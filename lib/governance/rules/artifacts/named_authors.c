@@ -2,6 +2,7 @@
 
 #include "base/text/text.h"
 #include "formats/event/feature.h"
+#include "governance/rules/artifacts/evidence.h"
 
 bool named_authors_offered(enum event_type type, uint32_t level)
 {
@@ -67,6 +68,10 @@ enum tally_err named_authors_of_event(const struct event *event, const struct fa
 
     *ret_authors = (struct names){.count = 0};
     if (!level_has(level, FEATURE_NAMED_AUTHORS)) return TALLY_OK;
+    /* Otherwise a service could name everybody who must sign a stop of its version. */
+    if (evidence_adds(event) ? facts->result.verdict == POLICY_VERDICT_FAILED
+                             : event_is_stop(event))
+        return TALLY_OK;
     if (stages_about(event->type)) {
         *ret_authors = facts->usage.authors;
     } else if (named_authors_offered(event->type, level)) {
