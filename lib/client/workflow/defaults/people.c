@@ -19,6 +19,7 @@
 #include "crypto/keys/public_file.h"
 #include "crypto/pubkey.h"
 #include "formats/event/delegation.h"
+#include "formats/event/event_values.h"
 #include "formats/event/feature.h"
 #include "formats/event/level.h"
 
@@ -277,6 +278,20 @@ static enum tally_err read_compiled(struct workflow_run *run, const char *path,
     return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, &run->diag);
 }
 
+/* An older ledger accepts such a policy, but its events can never have the field. */
+static bool tests_named_authors(const struct policy *policy)
+{
+    for (uint32_t i = 0; i < policy->rules_count; i++)
+        for (uint32_t k = 0; k < policy->rules[i].clauses_count; k++) {
+            const struct policy_clause *clause = &policy->rules[i].clauses[k];
+
+            if (clause->type == POLICY_CLAUSE_FIELD &&
+                text_same(clause->field.name, EVENT_VALUE_AUTHORS))
+                return true;
+        }
+    return false;
+}
+
 /* The ledger would only call the policy malformed, so explain what it needs. */
 static enum tally_err check_policy_level(struct workflow_run *run, struct bytes encoded,
                                          uint32_t level)
@@ -285,6 +300,11 @@ static enum tally_err check_policy_level(struct workflow_run *run, struct bytes 
     const enum tally_err err = policy_decode(encoded, run->arena, &policy, &run->diag);
 
     if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
+    if (tests_named_authors(&policy) && !level_has(level, FEATURE_NAMED_AUTHORS))
+        context_note(run->context,
+                     "warning: a clause on the field authors never holds below feature level "
+                     "%d; run 'tally cluster upgrade' first",
+                     FEATURE_LEVEL(FEATURE_NAMED_AUTHORS));
     if (policy_level(&policy) <= level) return TALLY_OK;
     return context_failf(run->context, TALLY_E_LEVEL,
                          "the policy %s needs feature level %u, but the ledger is at level %u: "
