@@ -207,7 +207,7 @@ START_TEST(a_registration_cannot_prevent_a_stop)
     evidence_publish_rules(
         "  - {id: 1300, require: second, events: [version.quarantined], "
         "clauses: [{approvals: {role: [evaluator], count: 1, exclude: [author]}}]}\n");
-    team_register("m/1", "a", "--authors=ria,rob");
+    team_register("m/1", "a", "--authors=eli,eve");
     team_do("ria+eve", "quarantine m/1 --cause=safety");
     team_answer("a", "quarantined");
     team_close();
