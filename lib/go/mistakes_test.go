@@ -13,7 +13,7 @@ import (
 
 // Errors name what a Go caller wrote, and not the options of the embedded commands.
 func TestMistakesHaveRemedies(t *testing.T) {
-	ctx, client := t.Context(), &Client{trust: new(Trust)}
+	ctx, client := t.Context(), &Client{trust: new(Trust), now: time.Now}
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	writer, err := client.NewWriter("alice", key)
 	if err != nil {
