@@ -64,12 +64,22 @@ def misses_in(runs):
     return sum(result == "failed" or (value is not None and float(value) < 0.8) for _, result, value in runs)
 
 
+def is_recorded(client, options):
+    """A pass is denied as late if the failure of another lane overtakes it."""
+    path, event_id = "/v1/commands/evaluate", uuid.UUID(f"{int(time.time() * 1000):012x}70008000{secrets.token_hex(6)}")
+    client.send("POST", path, {"event_id": str(event_id), "skip_effects": True, "options": options})
+    response = client.receive("POST", path)
+    rules = [rule["name"] for rule in response.json().get("failed_rules", [])]
+    check(response.status == 200 or rules == ["late_event"], f"{options}: {response!r:.900}")
+    return response.status == 200
+
+
 def record(client, model, runs):
     for suite, result, value in runs:
-        event_id = uuid.UUID(f"{int(time.time() * 1000):012x}70008000{secrets.token_hex(6)}")
         options = {"version": f"{model}/1", "category": "quality", "suite": suite, "tests": digest("tests")}
         options |= {"result": result} | ({"metrics": f"auc={value}"} if value else {})
-        client.ask("/v1/commands/evaluate", {"event_id": str(event_id), "skip_effects": True, "options": options})
+        while not is_recorded(client, options):
+            pass
 
 
 def set_up():

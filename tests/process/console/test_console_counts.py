@@ -33,6 +33,7 @@ def generated(seed):
             "alias": "champion" if how == "alias" else "",
             "replica": f"pod-{number}" if how == "observed" else "",
             "may_run": not reason, "reason": reason, "why": f"stopped (record {record})" if record else reason,
+            "cause": {"kind": reason, "record": record} if reason else None,
             "warnings": [{"type": "not_deployed", "text": place, "index": number}] if endpoint == 0 else [],
         })  # fmt: skip
     return rows
