@@ -241,6 +241,13 @@ static bool has_warning(const struct tally_answer *answer, const struct tally_wa
     return false;
 }
 
+static bool keeps_warnings(const struct tally_answer *reply, const struct tally_answer *proven)
+{
+    for (size_t i = 0; i < proven->warnings_count; i++)
+        if (!has_warning(reply, &proven->warnings[i])) return false;
+    return true;
+}
+
 /* A node may add warnings, but it replaces neither a proven one nor its cause. The text that
  * joins the node's warnings is not used, because it may be cut. */
 static enum tally_err add_warnings(struct arena *arena, const struct tally_answer *reply,
@@ -282,7 +289,8 @@ void gate_result_add_details(struct gate_result *result, struct gate_reply *repl
     const struct tally_answer *from = reply->answer;
     struct tally_answer *to = &result->answer;
 
-    (void)add_warnings(result->arena, from, to); /* without memory, the proven ones remain */
+    /* A node that omits a proven warning adds none. Without memory, the proven ones remain. */
+    if (keeps_warnings(from, to)) (void)add_warnings(result->arena, from, to);
     if (from->valid_until_ms != 0 &&
         (to->valid_until_ms == 0 || from->valid_until_ms < to->valid_until_ms))
         to->valid_until_ms = from->valid_until_ms;

@@ -191,8 +191,7 @@ START_TEST(a_node_may_add_warnings_but_not_replace_one)
                                                   {"rolled_back", "it was rolled back", 0}};
 
     ck_assert_str_eq(warnings_after(listed, 2), "2: an incident is open; it was rolled back");
-    ck_assert_str_eq(warnings_after(listed + 1, 1),
-                     "2: an incident is open; it was rolled back");
+    ck_assert_str_eq(warnings_after(listed + 1, 1), "1: an incident is open");
     ck_assert_str_eq(warnings_after(listed, 0), "1: an incident is open");
 }
 END_TEST
