@@ -27,7 +27,7 @@ GET = {
     /api/subject?subject={version} /api/trust /api/version?version={version} /api/adverse /api/policy
     /api/live-then?endpoint=endpoint/e&to={index}&time_ms=1 /api/undone-releases /api/verifier
     /api/inputs?to={version} /api/overview /api/receipts?indexes={index} /api/serving
-    /api/search /api/search-names?text=fine
+    /api/mirror /api/search /api/search-names?text=fine
     /api/pack/state?id={pack} /api/pack/file?id={pack} /api/pack/start?subject=fine/1""",
     "tiles": """/checkpoint /latest /metrics /tile/0/000.p/{size} /tile/entries/000.p/{size} /chain/1.tlog-proof
     /status?environment=production&root={root}""",

@@ -822,6 +822,7 @@ enum tally_err eligibility_obstacle_find(const struct entries *entries, const ch
     if (concern != NULL && concern->item != verdict.concerns.provenance.items)
         ret_obstacle->input = concern->item->subject;
     if (reason == REASON_EVALUATION_FAILED) {
+        ASSERT(concern != NULL); /* only a finding gives this reason */
         ret_obstacle->text = concern_denial_text(&inquiry, &verdict.concerns, concern);
         ret_obstacle->suite = concern->finding->label;
     } else {

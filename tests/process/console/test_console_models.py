@@ -407,7 +407,8 @@ def data_evidence(pages, ledger):
     ]
     check(shown == expected, shown)
     pages.open("review/scorer/5/production", "failed the check dbt", "Data sheet")
-    check(sorted(pages.texts(".input-evidence .badge")) == sorted(result for _, result in expected), "the review differs")
+    badges = pages.texts(".input-evidence .badge")
+    check(sorted(badges) == sorted(result for _, result in expected), "the review differs")
 
 
 def data_sets(pages):

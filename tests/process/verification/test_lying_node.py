@@ -261,6 +261,7 @@ def test_false_details(way: str) -> None:
         **dict.fromkeys((Answer.INDEX, Answer.TIME_MS, Answer.POLICY, Answer.VALID_UNTIL_MS), 2**41),
         **dict.fromkeys((Answer.BASE, Answer.INPUTS), source),
         Answer.WARNINGS: encode({1: text, 2: text}),
+        **dict.fromkeys((Answer.CAUSE, Answer.WARNING_CAUSES), encode({1: text, 2: 2**41, 3: text})),
     }
     if way != "version":
         details[Answer.ROOT] = bytes(32)

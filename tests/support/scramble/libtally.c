@@ -52,7 +52,8 @@ __typeof__(proto_encode) __real_proto_encode, __wrap_proto_encode;
 
 /* ---- error messages ---- */
 
-void __wrap_tally_diag_set(struct tally_diag *diag, const char *format, ...)
+__attribute__((format(printf, 2, 3))) void __wrap_tally_diag_set(struct tally_diag *diag,
+                                                                 const char *format, ...)
 {
     char message[sizeof diag->text], text[SCRAMBLE_SIZE];
     va_list arguments;

@@ -73,7 +73,9 @@ enum tally_err __wrap_call_problem(struct call *call, unsigned status, enum tall
     return __real_call_problem(call, status, err, scrambled(members));
 }
 
-enum tally_err __wrap_call_refuse(struct call *call, unsigned status, const char *format, ...)
+__attribute__((format(printf, 3, 4))) enum tally_err __wrap_call_refuse(struct call *call,
+                                                                        unsigned status,
+                                                                        const char *format, ...)
 {
     char message[sizeof call->diag.text], text[SCRAMBLE_SIZE];
     va_list arguments;
