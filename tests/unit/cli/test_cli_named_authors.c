@@ -85,13 +85,13 @@ START_TEST(a_named_author_is_excluded_after_the_approval)
 {
     open_with(VOTE);
     evidence_publish_rules(
-        "  - {id: 1300, require: other, events: [version.deprecated], clauses: "
+        "  - {id: 1300, require: other, events: [attestation.attached], clauses: "
         "[{approvals: {count: 1, role: [approver], meaning: [author], "
         "exclude: [author]}}]}\n");
     team_register("m/1", "a", "--authors=val");
     team_register("m/2", "b", "");
-    team_denied("val", "other", "deprecate --version=m/1 --cause=replaced");
-    team_do("val", "deprecate --version=m/2 --cause=replaced");
+    team_denied("val", "other", "attest --subject=model/m/version/1 --kind=dpia report");
+    team_do("val", "attest --subject=model/m/version/2 --kind=dpia report");
     team_close();
 }
 END_TEST
