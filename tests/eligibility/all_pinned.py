@@ -5,7 +5,7 @@ from pinned_adverse import PINNED_ADVERSE
 from pinned_authors import PINNED_AUTHORS
 from pinned_checks import PINNED_CHECKS
 from pinned_claims import PINNED_CLAIMS
-from pinned_classes import PINNED_CLASSES
+from pinned_classes import PINNED_CLASSES, PINNED_CLASSES_AT_LEVEL_8
 from pinned_combinations import PINNED_COMBINATIONS
 from pinned_findings import PINNED_FINDINGS
 from pinned_forgeries import PINNED_FORGERIES, PINNED_TESTED_RELEASES
@@ -28,10 +28,11 @@ RELEASED_PINNED = [
     *PINNED_FORGERIES,
     *PINNED_CLAIMS,
     *PINNED_CLASSES,
-    *PINNED_LATE,
 ]
 ALL_PINNED = [
     *RELEASED_PINNED,
+    *PINNED_CLASSES_AT_LEVEL_8,
+    *PINNED_LATE,
     *PINNED_AUTHORS,
     *PINNED_CHECKS,
     *PINNED_TESTED_RELEASES,

@@ -223,7 +223,6 @@ PINNED_CLASSES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, ASSESSED, class_of_the_event_only_raises),
     (7, ASSESSED, unknown_class_matches),
     (7, FORBIDDEN, unknown_class_matches),
-    *((level, ASSESSED, source_without_data) for level in (7, 8)),
     (7, ASSESSED, content_keeps_its_highest_class),
     (7, ASSESSED, files_keep_their_class),
     (7, ASSESSED, anonymised_edition_until_a_compromise),
@@ -235,4 +234,7 @@ PINNED_CLASSES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, FORBIDDEN, approval_needs_the_retraction_of_a_personal_copy),
     (7, Policy(assessed_classes=(INTERNAL,)), class_of_the_event_replaces_no_correction),
     (7, Policy(), older_digest_is_no_listed_file),
+]
+PINNED_CLASSES_AT_LEVEL_8: list[tuple[int, Policy, Callable[[Script], None]]] = [
+    (level, ASSESSED, source_without_data) for level in (7, 8)
 ]
