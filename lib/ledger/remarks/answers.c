@@ -297,10 +297,13 @@ static enum tally_err find_failure(const struct remarks *remarks, const char **r
                            "are the same";
     }
     if (err != TALLY_OK || *ret_hint != NULL || suite[0] == '\0') return err;
-    /* The failure may be that of a source version. */
+    /* The failure may be that of a source version, or the suite may be named after the input
+     * that blocks the version. */
     err = eligibility_obstacle_find(&remarks->before, event->subject, remarks->govern->time_ms,
                                     &obstacle);
-    if (err == TALLY_OK && strcmp(obstacle.suite, suite) == 0) *ret_hint = "";
+    if (err == TALLY_OK &&
+        (strcmp(obstacle.suite, suite) == 0 || strstr(obstacle.input, suite) != NULL))
+        *ret_hint = "";
     return err;
 }
 
