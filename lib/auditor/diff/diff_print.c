@@ -748,13 +748,6 @@ static const char *describe_inheritance(const struct diff_input *input, char to[
     return to;
 }
 
-const char *diff_inherited_text(const json_t *input, char to[DIFF_LINE_SIZE])
-{
-    const struct diff_input typed = diff_typed_input(input);
-
-    return describe_inheritance(&typed, to);
-}
-
 static void print_input(struct output *output, const struct diff_input *input)
 {
     json_t *change = describe_change(input);

@@ -34,7 +34,5 @@ struct json_t *diff_input_change(const struct json_t *input);
 bool diff_prints_change(const struct json_t *diff, const struct json_t *change);
 
 enum { DIFF_LINE_SIZE = 1024 };
-/* Returns, in `to`, how an INPUT is inherited as a suffix, which is empty for a direct one. */
-const char *diff_inherited_text(const struct json_t *input, char to[DIFF_LINE_SIZE]);
 
 #endif
