@@ -57,7 +57,7 @@ struct last_answer last_answer_of(const struct tally_gate *gate,
                              .withdrawn = cause_is_withdrawal(answer),
                              .with_files = result->question->weights_count > 0};
 
-    /* A stored yes supersedes a stored no, so a node's word is not enough. */
+    /* A stored yes supersedes a stored no, so an unverified response is not enough. */
     ASSERT(IMPLIES(to.code == TALLY_OK, result->verified));
     copy_text(to.reason, sizeof to.reason, answer->reason);
     copy_text(to.environment, sizeof to.environment, answer->check.environment);
