@@ -2,6 +2,7 @@ package tally
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"tally.example/tally.git/lib/go/tallypb"
@@ -38,5 +39,19 @@ func TestOnceDropsNoAuthor(t *testing.T) {
 				t.Errorf("%v: the difference is %q", wanted, got)
 			}
 		}
+	}
+}
+
+func TestNamedAuthorsReachTheLedger(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	registration := f.adapter("scorer/1")
+	registration.Authors = []string{"nobody"}
+	_, err := f.alice.Register(ctx, registration)
+	wantError(t, err, ErrDenied)
+
+	registration.Authors = []string{"bob"}
+	need(f.alice.Register(ctx, registration))
+	if shown := f.Run(t, "show", "scorer/1", "--json"); !strings.Contains(shown, `"named_by": "principal/alice"`) {
+		t.Errorf("the version has no named author: %s", shown)
 	}
 }

@@ -93,9 +93,12 @@ def gated(cluster):
     version = ["model=m", "version=1", "base=base/b"]
     by("author", "register", *version, folder=adapter, status=NOT_FOUND, says="register it with 'tally base register'")
     by("author", "base register", "base=b", folder=os.path.dirname(weights))
-    by("author", "register", *version, folder=adapter, says="calls")
+    by("author", "register", *version, "authors=admin", folder=adapter, says="calls")
     by("author", "register", *version, folder=adapter, status=DENIED)
     load(NOT_APPROVED)
+    named = [each["event"]["event"]["version_registered"].get("authors") for each in map(json.loads, cluster.ledger())
+             if "version_registered" in each.get("event", {}).get("event", {})]
+    check(named[0] == ["principal/admin"], f"the registration names {named}")
 
     by("evaluator", "evaluate", "version=m/1", "category=quality", "suite=s", "tests=" + policy, "result=passed", "metrics=accuracy=0.9")
     by("approver", "approve", "version=m/1", status=NOT_FOUND, says="no request is open")

@@ -79,7 +79,7 @@ def make_history(ledger):
         list(pool.map(lambda number: register(ledger, number), range(100, 100 + OLD_VERSIONS)))
     for number in 1, 2, 3, 4, 6:
         register(ledger, number)
-    register(ledger, 5, "large", "old,new")
+    register(ledger, 5, "large", "old,new", authors="admin2")
     for number in 1, 2, 3:
         evaluate(ledger, number, "auc,,0.8\nloss,,0.3\nrate,young,0.5\nrate,old,0.6\n")
     evaluate(ledger, 5, "auc,,0.85\nrate,young,0.58\nrate,old,0.6\n")
@@ -391,6 +391,14 @@ def version_page(pages):
         browser.wait("document.querySelector('main .mark.bad')")
 
 
+def named_authors(pages):
+    """A name that its owner did not sign is shown as the registrant's statement."""
+    for page in "model/scorer/version/5", "review/scorer/5/production":
+        pages.open(page, "Further authors", "admin2, as author states (not signed by this author)")
+    pages.open("model/scorer/version/4", "Base model")
+    check("Further authors" not in pages.texts("main")[0], "a version that names nobody has further authors")
+
+
 def data_evidence(pages, ledger):
     pages.open("subject/dataset%2Fold", "No check, document or signature is attached")
     for name in "gx-failed", "dbt-passed", "dbt-failed", "dbt-run", "gx-passed":
@@ -542,7 +550,7 @@ def main():
                 browser.wait("document.querySelector('main .mark.proven')")
                 for part in inventory, incident_list, badge:
                     part(Pages(browser))
-                for part in used_by, versions, history, comparison, data_sets, version_page:
+                for part in used_by, versions, history, comparison, data_sets, version_page, named_authors:
                     part(Pages(browser))
                 data_evidence(Pages(browser), ledger)
                 incidents(ledger, url)
