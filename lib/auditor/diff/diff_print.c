@@ -24,6 +24,7 @@
 #include "program/region.h"
 
 enum {
+    DIFF_LINE_SIZE = 1024,
     LABEL_WIDTH = 11,
     WIDTH_MIN = 40,
     WIDTH_MAX = 120,

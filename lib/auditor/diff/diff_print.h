@@ -33,6 +33,4 @@ struct json_t *diff_input_change(const struct json_t *input);
 /* Does diff_print_origins() print this description? `diff` may be NULL. */
 bool diff_prints_change(const struct json_t *diff, const struct json_t *change);
 
-enum { DIFF_LINE_SIZE = 1024 };
-
 #endif
