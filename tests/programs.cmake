@@ -234,7 +234,7 @@ target_link_options(tallyd_faults PRIVATE -rdynamic -Wl,--wrap=govern_gather,--w
 # The target `scrambled` builds tally, tallyd and libtally.a with scrambled sentences (support/scramble/scramble.h). They have
 # the names and the layout of the real ones, below the folder `scrambled`.
 set(scrambled ${CMAKE_BINARY_DIR}/scrambled)
-set(wrap_libtally tally_diag_set eligibility_answer eligibility_review eligibility_obstacle proto_encode)
+set(wrap_libtally tally_diag_set eligibility_answer eligibility_review eligibility_obstacle_find proto_encode)
 set(wrap_server call_json call_result call_problem call_refuse ledger_approvals_replayed)
 foreach(part libtally server)
   list(TRANSFORM wrap_${part} PREPEND --wrap=)

@@ -831,17 +831,6 @@ enum tally_err eligibility_obstacle_find(const struct entries *entries, const ch
     return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-enum tally_err eligibility_obstacle(const struct entries *entries, const char *version,
-                                    uint64_t time_ms, const char **ret_text, bool *ret_final)
-{
-    struct obstacle obstacle;
-    const enum tally_err err = eligibility_obstacle_find(entries, version, time_ms, &obstacle);
-
-    *ret_text = obstacle.text;
-    *ret_final = obstacle.is_final;
-    return err;
-}
-
 enum tally_err eligibility_contains(const struct entries *entries,
                                     const struct tally_hash *root,
                                     const struct tally_hash *digest, bool *ret_contains)

@@ -81,16 +81,11 @@ TALLY_NODISCARD enum tally_err eligibility_review(const struct entries *entries,
                                                   const struct tally_cause **ret_causes,
                                                   size_t *ret_count);
 
-/* The finding that blocks a new approval of a registered version, as a sentence; *ret_text is
- * NULL if there is none. *ret_final: it is a revocation, so waiting does not help. */
-TALLY_NODISCARD enum tally_err eligibility_obstacle(const struct entries *entries,
-                                                    const char *version, uint64_t time_ms,
-                                                    const char **ret_text, bool *ret_final);
-
-/* The same finding with its facts, which live in the arena of the entries. */
+/* The finding that blocks a new approval of a registered version. Its texts live in the arena
+ * of the entries. */
 struct obstacle {
-    const char *text; /* NULL if there is none */
-    bool is_final;
+    const char *text;  /* a sentence; NULL if there is no such finding */
+    bool is_final;     /* it is a revocation, so waiting does not help */
     uint64_t record;   /* 0 below feature level 4 */
     const char *input; /* through which it reaches the version; "" if there is none */
     const char *suite; /* of a failed result; otherwise "" */

@@ -34,19 +34,18 @@ static enum tally_err find_end(const struct approval_check *checker,
 {
     const struct entries *entries = &checker->govern.entries;
     const bool renewable = level_has(checker->governance.level, FEATURE_APPROVAL_RENEWAL);
-    const char *obstacle = NULL;
     const struct govern *govern = &checker->govern;
     enum request_end end = REQUEST_END_NONE;
-    bool final = false;
+    struct obstacle obstacle;
     enum tally_err err =
-        eligibility_obstacle(entries, row->version, checker->govern.time_ms, &obstacle, &final);
+        eligibility_obstacle_find(entries, row->version, checker->govern.time_ms, &obstacle);
 
     if (err == TALLY_OK)
         err = requests_end(govern, checker->governance.level, row->version, &subject->request,
                            &end);
     if (err != TALLY_OK) return err;
-    if (final)
-        row->stuck = obstacle;
+    if (obstacle.is_final)
+        row->stuck = obstacle.text;
     else if (subject->subject_state.ended)
         row->stuck = "the version is retired";
     else if (subject->stage.approved && !renewable)

@@ -247,12 +247,14 @@ static enum tally_err tell_refused(struct remarks *remarks, const char *version,
     enum tally_err err;
 
     if (environment.size == 0) {
-        err = eligibility_obstacle(&remarks->before, version, time_ms, &before.why, &flag);
-        if (err != TALLY_OK || before.why == NULL) return err;
-        err = eligibility_obstacle(&remarks->after, version, time_ms, &after.why, &flag);
-        if (err == TALLY_OK && after.why != NULL)
+        struct obstacle obstacle;
+
+        err = eligibility_obstacle_find(&remarks->before, version, time_ms, &obstacle);
+        if (err != TALLY_OK || obstacle.text == NULL) return err;
+        err = eligibility_obstacle_find(&remarks->after, version, time_ms, &obstacle);
+        if (err == TALLY_OK && obstacle.text != NULL)
             remarks_add(remarks, "%s still cannot be approved: %s%s", version,
-                        fault != NULL ? fault : after.why, hint);
+                        fault != NULL ? fault : obstacle.text, hint);
         return err;
     }
     err = subject_state_find(&remarks->before, version, strlen(version), &flag, &state);

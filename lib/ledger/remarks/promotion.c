@@ -250,13 +250,14 @@ enum tally_err remarks_obstacle(const struct entries *entries, const char *versi
                                 uint64_t time_ms, const char **ret_text, bool *ret_is_coming)
 {
     static const uint64_t eventually_ms = UINT64_MAX / 2; /* periods can still be added */
-    bool final;
-    const enum tally_err err =
-        eligibility_obstacle(entries, version, time_ms, ret_text, &final);
+    struct obstacle obstacle;
+    enum tally_err err = eligibility_obstacle_find(entries, version, time_ms, &obstacle);
 
-    *ret_is_coming = *ret_text == NULL;
-    if (err != TALLY_OK || *ret_text != NULL) return err;
-    return eligibility_obstacle(entries, version, eventually_ms, ret_text, &final);
+    *ret_is_coming = obstacle.text == NULL;
+    if (err == TALLY_OK && *ret_is_coming)
+        err = eligibility_obstacle_find(entries, version, eventually_ms, &obstacle);
+    *ret_text = obstacle.text;
+    return err;
 }
 
 static enum tally_err judge_history(struct remarks *remarks)

@@ -69,7 +69,7 @@ TALLY_NODISCARD enum tally_err remarks_scan(const struct remarks *remarks, char 
 
 /* A request or a vote that cannot lead to a promotion (promotion.c). */
 TALLY_NODISCARD enum tally_err remarks_of_request(struct remarks *remarks);
-/* The finding that blocks a new approval, as from eligibility_obstacle(). If there is none, one
+/* The finding that blocks a new approval, as a sentence. If there is none, one
  * that takes effect later; *ret_is_coming is then true (promotion.c). */
 TALLY_NODISCARD enum tally_err remarks_obstacle(const struct entries *entries,
                                                 const char *version, uint64_t time_ms,

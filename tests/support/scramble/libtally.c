@@ -47,7 +47,8 @@ void scramble_in(struct arena *arena, const char *const *sentence)
 __typeof__(tally_diag_set) __real_tally_diag_set, __wrap_tally_diag_set;
 __typeof__(eligibility_answer) __real_eligibility_answer, __wrap_eligibility_answer;
 __typeof__(eligibility_review) __real_eligibility_review, __wrap_eligibility_review;
-__typeof__(eligibility_obstacle) __real_eligibility_obstacle, __wrap_eligibility_obstacle;
+__typeof__(eligibility_obstacle_find) __real_eligibility_obstacle_find,
+    __wrap_eligibility_obstacle_find;
 __typeof__(proto_encode) __real_proto_encode, __wrap_proto_encode;
 
 /* ---- error messages ---- */
@@ -95,14 +96,14 @@ enum tally_err __wrap_eligibility_review(const struct entries *entries, const ch
     return err;
 }
 
-enum tally_err __wrap_eligibility_obstacle(const struct entries *entries, const char *version,
-                                           uint64_t time_ms, const char **ret_text,
-                                           bool *ret_final)
+enum tally_err __wrap_eligibility_obstacle_find(const struct entries *entries,
+                                                const char *version, uint64_t time_ms,
+                                                struct obstacle *ret_obstacle)
 {
     const enum tally_err err =
-        __real_eligibility_obstacle(entries, version, time_ms, ret_text, ret_final);
+        __real_eligibility_obstacle_find(entries, version, time_ms, ret_obstacle);
 
-    if (err == TALLY_OK) scramble_in(entries->arena, ret_text);
+    if (err == TALLY_OK) scramble_in(entries->arena, &ret_obstacle->text);
     return err;
 }
 

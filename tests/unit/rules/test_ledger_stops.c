@@ -34,13 +34,12 @@ static struct entries state(void)
 static bool has_open_failure(void)
 {
     const struct entries entries = state();
-    const char *text = NULL;
-    bool is_final = false;
+    struct obstacle obstacle;
 
-    ck_assert_int_eq(eligibility_obstacle(&entries, "model/m/version/1", run.chain.time_ms,
-                                          &text, &is_final),
-                     TALLY_OK);
-    return text != NULL;
+    ck_assert_int_eq(
+        eligibility_obstacle_find(&entries, "model/m/version/1", run.chain.time_ms, &obstacle),
+        TALLY_OK);
+    return obstacle.text != NULL;
 }
 
 static struct tally_hash evaluate(enum fixture_who who, uint64_t test, bool failed,
