@@ -2,8 +2,11 @@
  * the policy needed for it, and with no other. A stop never falls.
  * Method: commands against a ledger in memory. A status proof must give each answer too. */
 #include <stdio.h>
+#include <string.h>
 
 #include "support/check_main.h"
+#include "support/command/cli_fleet.h"
+#include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
@@ -94,6 +97,27 @@ START_TEST(an_ending_survives_a_result_that_it_did_not_need)
 }
 END_TEST
 
+START_TEST(the_report_lists_an_ending_that_fell)
+{
+    const uint32_t level = 7 + (uint32_t)_i / 2;
+    const uint64_t since = begin(level, REQUIRED);
+    const char *type = _i % 2 == 0 ? "version.released" : "correction.recorded";
+
+    team_do("ria", STOP);
+    team_do("eve", PASS);
+    team_do("ria+rob", "%s", endings[_i % 2]);
+    compromise("eve", since);
+    cli_fleet_export();
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(cli_run("report compromised --from-log=log --trust=trust %s",
+                                 i == 0 ? "" : "--state=mirror"),
+                         0);
+        cli_must_print("evaluation.recorded");
+        ck_assert_msg((strstr(cli_run_out, type) != NULL) == (level == 8), "%s", cli_run_out);
+    }
+}
+END_TEST
+
 START_TEST(a_stop_survives_its_result)
 {
     const uint64_t since =
@@ -115,6 +139,7 @@ int main(void)
     tcase_add_loop_test(all, an_ending_falls_with_its_result, 0, 4);
     tcase_add_loop_test(all, an_ending_falls_with_a_later_grant_of_the_recorder, 0, 2);
     tcase_add_loop_test(all, an_ending_survives_a_result_that_it_did_not_need, 0, 4);
+    tcase_add_loop_test(all, the_report_lists_an_ending_that_fell, 0, 4);
     tcase_add_test(all, a_stop_survives_its_result);
     suite_add_tcase(suite, all);
     return check_main(suite);
