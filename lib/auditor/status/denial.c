@@ -6,6 +6,7 @@
 
 #include "auditor/log/cluster.h"
 #include "auditor/status/denial_account.h"
+#include "auditor/status/staff.h"
 #include "base/count.h"
 #include "base/text/text.h"
 #include "client/read/delegations.h"
@@ -194,16 +195,42 @@ static json_t *lost_votes(struct cluster cluster, const struct event *event)
     return list;
 }
 
-/* Returns the sentences that explain a failure of rule 46, or of a rule that requires votes
- * for a promotion. NULL if there are none. */
+/* Returns NULL if the node does not tell, or if all are registered by now. */
+static json_t *unknown_authors(struct cluster cluster, const struct event *event)
+{
+    struct region *region = region_open();
+    struct staff staff;
+    json_t *list = NULL;
+    const enum tally_err err = staff_read(cluster, region, &staff, NULL);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < event->authors.count; i++) {
+        const char *author = event->authors.items[i];
+
+        if (MAP_GET(&staff.principals, text_last_segment(author)) != NULL) continue;
+        if (list == NULL) list = json_array();
+        out_pushf(list, "%s is not registered", author);
+    }
+    region_close(region);
+    return list;
+}
+
+struct json_t *denial_rule_details(struct cluster cluster, const struct event *event,
+                                   const struct tally_outcome *outcome, uint16_t id)
+{
+    if (id == RULE_AUTHOR_UNKNOWN) return unknown_authors(cluster, event);
+    if (id != RULE_RESPONSIBILITY) return NULL;
+    return delegations_why_not(cluster, event, outcome->time_ms);
+}
+
+/* Returns the sentences that explain a failure of a built-in rule, or of a rule that requires
+ * votes for a promotion. NULL if there are none. */
 static json_t *details_of(struct tally_client *client, const struct event *event,
                           const struct tally_outcome *outcome, const struct policy_rule *rule,
                           uint16_t id)
 {
     if (rule != NULL && policy_asks_approvals(rule) && event->type == EVENT_STAGE_TRANSITIONED)
         return lost_votes(cluster_of(client), event);
-    if (id != RULE_RESPONSIBILITY) return NULL;
-    return delegations_why_not(cluster_of(client), event, outcome->time_ms);
+    return denial_rule_details(cluster_of(client), event, outcome, id);
 }
 
 /* ---- the parts of a dry run's `why` ---- */

@@ -43,6 +43,9 @@ bool denial_needs_several(const struct denial_account *account);
 /* Returns a built-in rule's text. If the text begins with a noun that stands for one subject,
  * that subject replaces the noun. `event` may be NULL. */
 const char *denial_rule_text(const struct event *event, uint16_t id, char to[POLICY_TEXT_SIZE]);
+/* Returns a new array of further sentences about a failed built-in rule, or NULL. */
+struct json_t *denial_rule_details(struct cluster cluster, const struct event *event,
+                                   const struct tally_outcome *outcome, uint16_t id);
 /* Does the dry run say that a permit lacks the clause with this index? */
 bool denial_why_is_unmet(struct denial_why why, const struct policy *policy,
                          const struct policy_rule *rule, uint32_t clause);

@@ -12,7 +12,6 @@
 #include "base/count.h"
 #include "base/text/text.h"
 #include "client/read/catalog.h"
-#include "client/read/delegations.h"
 #include "crypto/hash.h"
 #include "formats/event/fact_kinds.h"
 #include "governance/rule_table/rules.h"
@@ -224,9 +223,8 @@ static void explain_builtin(struct denial_account *account, uint16_t id, const c
     if (id == RULE_VERSION_ENDED && denial_fails(account, RULE_BYTES_REVOKED)) remedy = NULL;
     denial_add(account, facts != NULL ? facts : fill(account, reason),
                with_suggestion(account, id, fill(account, remedy)));
-    if (id != RULE_RESPONSIBILITY) return;
     json_t *details =
-        delegations_why_not(account->cluster, account->event, account->outcome->time_ms);
+        denial_rule_details(account->cluster, account->event, account->outcome, id);
 
     JSON_EACH (details, item) denial_add(account, json_string_value(item), NULL);
     json_decref(details);

@@ -235,6 +235,10 @@ START_TEST(wrong_lists_are_refused)
 {
     open_with(ANY);
     team_denied("ann", "author_unknown", START "--authors=val,unregistered");
+    cli_must_say("principal/unregistered is not registered");
+    ck_assert_ptr_null(strstr(cli_run_err, "principal/val is not"));
+    ck_assert_int_eq(run_as_ann(START "--authors=val,unregistered --json"), TALLY_E_DENIED);
+    cli_must_print("principal/unregistered is not registered");
     team_denied("ann", "author_unknown", REGISTER "--authors=unregistered");
     ck_assert_int_ne(run_as_ann(START "--authors="), 0);
     ck_assert_int_ne(run_as_ann(REGISTER "--authors="), 0);
