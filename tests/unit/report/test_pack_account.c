@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "auditor/evidence/pack/pack_account.h"
+#include "auditor/evidence/pack/pack_authors.h"
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -16,6 +17,7 @@
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_serving.h"
 #include "support/command/ledger_cluster.h"
 #include "support/ledger/policy_random.h"
 
@@ -173,6 +175,111 @@ START_TEST(a_missed_limit_is_a_stop)
     says(_i == 0 ? "1 version ran while a stop applied"
                  : "1 version ran while a stop may have");
     says("ended on 2023-11-20");
+}
+END_TEST
+
+/* The author registers a/1 from a run, which the admin has completed. */
+static void go_live_from_a_run(const char *starter, const char *run_options,
+                               const char *options)
+{
+    cli_serving_write("a1", 1);
+    AS(starter, 0, "run start --run=a/r --method=lora --hyper-parameters=report --base=b %s",
+       run_options);
+    AS("admin", 0, "run complete --run=a/r --output-root=a1 --flop=1e9");
+    AS("author", 0, "register --model=a --version=1 --base=b --run=r %s a1", options);
+    cli_fleet_approve("a/1");
+    cli_fleet_deploy("a/1", "");
+}
+
+/* The evaluator's pass, two days after that of `passer`, ends whatever is still open. */
+static const struct {
+    const char *starter, *run_options, *options;
+    const char *failers[2], *passer;
+    bool clears;
+} passes[] = {
+    {"everyone", "", "", {"evaluator"}, "everyone", false},
+    {"author", "--authors=everyone", "", {"evaluator"}, "everyone", false},
+    {"author", "", "--authors=everyone", {"evaluator"}, "everyone", false},
+    {"author", "", "", {"evaluator"}, "admin", false},
+    {"author", "", "", {"admin"}, "author", false},
+    {"author", "--authors=everyone", "", {"evaluator", "everyone"}, "everyone", false},
+    {"author", "", "", {"evaluator"}, "everyone", true},
+    {"everyone", "", "", {"everyone"}, "author", true},
+    {"author", "", "--authors=everyone", {"everyone"}, "everyone", true},
+    {"author", "--authors=everyone", "", {"author"}, "everyone", true},
+};
+
+START_TEST(a_failure_ends_with_the_pass_that_the_ledger_accepts)
+{
+    const bool clears = passes[_i].clears;
+
+    go_live_from_a_run(passes[_i].starter, passes[_i].run_options, passes[_i].options);
+    cli_fleet_wait(1);
+    for (size_t i = 0; i < 2 && passes[_i].failers[i] != NULL; i++)
+        AS(passes[_i].failers[i], 0, EVALUATE "s --version=a/1 --result=failed");
+    cli_fleet_wait(2);
+    AS(passes[_i].passer, 0, EVALUATE "s --version=a/1 --result=passed");
+    const int answer = cli_run("check --version=a/1 --cluster=u " PRODUCTION);
+
+    ck_assert_msg((answer == 0) == clears, "%s%s", cli_run_out, cli_run_err);
+    cli_fleet_wait(2);
+    AS("evaluator", 0, EVALUATE "s --version=a/1 --result=passed");
+    /* Later results take the place of the optional ones. */
+    cli_fleet_wait(2);
+    for (int i = 0; i < 10; i++) AS("evaluator", 0, EVALUATE "s --version=a/1 --result=passed");
+    make(PRODUCTION, 2, 2);
+    says(clears ? "ended on 2023-11-17" : "ended on 2023-11-19");
+    make("--version=a/1 --state=mirror", 4, 4);
+    says(clears ? "nothing that ran while a stop applied" : "ran while a stop applied.");
+    if (!clears) says("ended on 2023-11-19");
+}
+END_TEST
+
+/* The pages of older ledgers are frozen, and an older completion makes nobody an author. */
+START_TEST(a_run_counts_from_feature_level_8_on)
+{
+    const struct event start = {.type = EVENT_RUN_STARTED, .actor = "principal/ann"};
+    const struct event completion = {.type = EVENT_RUN_COMPLETED, .actor = "principal/bob"};
+    const struct event upgrade = {.type = EVENT_LEDGER_UPGRADED,
+                                  .upgraded.level = _i == 0 ? 7 : 8};
+    const uint64_t index = _i == 1 ? 30 : 5;
+    const uint64_t since = pack_authors_begin_with(&upgrade) ? index : UINT64_MAX;
+    struct pack_authors authors = {0};
+
+    pack_authors_add_run(region, &start, 10, since, &authors);
+    pack_authors_add_run(region, &completion, 20, since, &authors);
+    ck_assert_int_eq(pack_pass_clears(&authors, start.actor, "principal/eve"), _i == 0);
+    ck_assert_int_eq(pack_pass_clears(&authors, completion.actor, "principal/eve"), _i != 2);
+}
+END_TEST
+
+START_TEST(rows_have_the_named_authors)
+{
+    size_t found = 0;
+
+    go_live_from_a_run("everyone", "--authors=admin,evaluator", "--authors=evaluator");
+    cli_fleet_export();
+    ck_assert_int_eq(
+        cli_run("report pack --from-log=log --trust=trust --out=pack --version=a/1 --json"), 0);
+    verified = json_loads(cli_run_out, 0, NULL);
+    const json_t *rows = json_object_get(verified, "rows");
+
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const json_t *named = json_object_get(row, "named_authors");
+        const char *subject = json_string_value(json_object_get(row, "subject"));
+        const bool is_run = text_same(subject, "model/a/run/r");
+
+        if (named == NULL) continue;
+        found++;
+        ck_assert(is_run || text_same(subject, "model/a/version/1"));
+        ck_assert_uint_eq(json_array_size(named), is_run ? 2 : 1);
+        ck_assert_str_eq(json_string_value(json_array_get(named, 0)),
+                         is_run ? "principal/admin" : "principal/evaluator");
+        ck_assert_str_eq(json_string_value(json_object_get(row, "named_by")),
+                         is_run ? "principal/everyone" : "principal/author");
+    }
+    ck_assert_uint_eq(found, 2);
 }
 END_TEST
 
@@ -679,6 +786,10 @@ int main(void)
     tcase_add_loop_test(stories, a_missed_limit_is_a_stop, 0, 2);
     tcase_add_test(stories, stops_of_inputs_are_grouped_by_cause);
     tcase_add_test(stories, service_without_an_approval_is_a_stop);
+    tcase_add_loop_test(stories, a_failure_ends_with_the_pass_that_the_ledger_accepts, 0,
+                        COUNT(passes));
+    tcase_add_loop_test(stories, a_run_counts_from_feature_level_8_on, 0, 3);
+    tcase_add_test(stories, rows_have_the_named_authors);
     tcase_add_test(stories, a_retracted_result_is_a_stop);
     tcase_add_loop_test(stories, copies_and_overrides, 0, 2);
     tcase_add_test(stories, a_compromised_vote_is_a_stop);

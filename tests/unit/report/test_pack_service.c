@@ -8,7 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "auditor/evidence/pack/pack_account.h"
 #include "auditor/evidence/pack/pack_hunks.h"
 #include "auditor/evidence/pack/pack_service.h"
 #include "base/count.h"
@@ -348,18 +347,6 @@ START_TEST(nothing_is_proven_after_the_checkpoint)
 END_TEST
 
 /* The proof covers the version's own period, and the pack does not grow with later ones. */
-START_TEST(a_named_author_clears_only_a_failure_of_the_registrant)
-{
-    static const char *const names[] = {"principal/bob"};
-    const struct event_subjects named = {COUNT(names), names};
-
-    ck_assert(!pack_pass_clears("principal/bob", "principal/eve", "principal/ci", named));
-    ck_assert(!pack_pass_clears("principal/bob", "principal/bob", "principal/ci", named));
-    ck_assert(pack_pass_clears("principal/bob", "principal/ci", "principal/ci", named));
-    ck_assert(pack_pass_clears("principal/ann", "principal/eve", "principal/ci", named));
-}
-END_TEST
-
 START_TEST(a_long_history_stays_out)
 {
     for (int i = 0; i < 101; i++) {
@@ -602,7 +589,6 @@ int main(void)
     tcase_add_test(story, a_restored_version_has_its_own_approval);
     tcase_add_test(story, nothing_is_proven_after_the_checkpoint);
     tcase_add_test(story, a_long_history_stays_out);
-    tcase_add_test(story, a_named_author_clears_only_a_failure_of_the_registrant);
     suite_add_tcase(suite, story);
     tcase_add_checked_fixture(headline, setup_story, teardown);
     tcase_add_loop_test(headline, a_live_version_that_may_not_run_is_in_the_headline, 0, 2);

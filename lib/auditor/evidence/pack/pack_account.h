@@ -157,16 +157,5 @@ const char *pack_test_name(const char *subject, const struct event *result,
                            char to[PACK_TEST_NAME_SIZE]);
 /* Is it a pass, unless it missed a limit? */
 bool pack_may_pass(const struct event *event);
-/* The pass of the version's registrant, or of an author whom the registration names, clears
- * only a failure that the registrant recorded. */
-static inline bool pack_pass_clears(const char *passed_by, const char *failed_by,
-                                    const char *registrant, struct event_subjects named)
-{
-    bool by_author = strcmp(passed_by, registrant) == 0;
-
-    for (uint32_t i = 0; i < named.count; i++)
-        by_author |= strcmp(passed_by, named.items[i]) == 0;
-    return !by_author || strcmp(failed_by, registrant) == 0;
-}
 
 #endif

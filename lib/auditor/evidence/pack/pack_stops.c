@@ -10,6 +10,7 @@
  * earlier one. That covers the exemptions which the records do not show.
  * write/pack_failures.c selects the records that these rules read. */
 #include "auditor/evidence/pack/pack_account.h"
+#include "auditor/evidence/pack/pack_authors.h"
 #include "auditor/evidence/pack/pack_eligibility.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -40,6 +41,8 @@ struct known_stops {
 
 struct known_subject {
     const struct pack_record *registration;
+    const struct pack_record *completion; /* of a run */
+    struct pack_authors authors;
     struct records approvals, votes;
     struct known_stops stops;  /* that were recorded against it */
     struct known_stops copied; /* against other subjects with some of its content */
@@ -75,6 +78,7 @@ struct search {
     struct known_stops compromises;
     struct known_policy *policies;
     uint32_t policies_count;
+    uint64_t authors_since; /* see pack_authors_add_run() */
 
     /* The runner that is being examined. */
     const struct pack_runner *runner;
@@ -142,6 +146,13 @@ static const struct pack_record *referred(const struct search *search,
     const struct event_ref *ref = event_ref(event, rel);
 
     return ref == NULL ? NULL : record_of(search, &ref->event_hash);
+}
+
+/* No subject has the returned name if the version has no run. */
+static const char *run_of(const struct search *search, const struct event *registration)
+{
+    return region_printf(search->region, "%s/run/%s", SUBJECT_TOP(registration->subject),
+                         registration->version_registered.run);
 }
 
 /* ---- the first pass ---------------------------------------------------------------------- */
@@ -320,6 +331,29 @@ static void learn_ending(struct search *search, const struct pack_record *record
     if (known != NULL) add_record(search, &known->endings, record);
 }
 
+static void learn_run_author(struct search *search, const struct pack_record *record,
+                             struct pack_authors *to)
+{
+    if (record != NULL)
+        pack_authors_add_run(search->region, &record->item->event, record->index,
+                             search->authors_since, to);
+}
+
+/* Call it after the first pass, because a later upgrade decides whether a run counts. */
+static void learn_authors(struct search *search, struct known_subject *subject)
+{
+    if (subject->registration == NULL) return;
+    const struct event *event = &subject->registration->item->event;
+
+    pack_authors_add(search->region, event, &subject->authors);
+    if (event->type != EVENT_VERSION_REGISTERED) return;
+    const struct known_subject *run = MAP_GET(&search->subjects, run_of(search, event));
+
+    if (run == NULL) return;
+    learn_run_author(search, run->registration, &subject->authors);
+    learn_run_author(search, run->completion, &subject->authors);
+}
+
 static void learn_record(struct search *search, const struct pack_record *record)
 {
     struct region *region = search->region;
@@ -330,6 +364,9 @@ static void learn_record(struct search *search, const struct pack_record *record
     *REGION_MAP_PUT(region, &search->records, OUT_HEX(event->hash.bytes)) = record;
     if (event_own_artifact(event) != NULL || event->type == EVENT_RUN_STARTED)
         subject->registration = earlier(subject->registration, record);
+    if (event->type == EVENT_RUN_COMPLETED) subject->completion = record;
+    if (pack_authors_begin_with(event))
+        search->authors_since = min_u64(search->authors_since, record->index);
     if (event->type == EVENT_STAGE_TRANSITIONED) learn_approval(search, record, subject);
     if (event->type == EVENT_STAGE_TRANSITIONED || event->type == EVENT_APPROVAL_GRANTED)
         add_record(search, &subject->votes, record);
@@ -402,8 +439,6 @@ static void collect_copied(struct search *search, struct known_subject *subject,
 
 static void add_named_inputs(struct search *search, const struct event *event)
 {
-    char run[LIMIT_SUBJECT_SIZE + LIMIT_NAME_SIZE + 8];
-
     for (uint32_t i = 0; i < event->refs_count; i++) {
         const struct pack_record *input = record_of(search, &event->refs[i].event_hash);
         const enum event_rel rel = event->refs[i].rel;
@@ -418,9 +453,7 @@ static void add_named_inputs(struct search *search, const struct event *event)
     add_input(search, event->version_registered.base);
     for (uint32_t i = 0; i < event->version_registered.merged_count; i++)
         add_input(search, event->version_registered.merged[i].version);
-    (void)snprintf(run, sizeof run, "%s/run/%s", SUBJECT_TOP(event->subject),
-                   event->version_registered.run);
-    add_input(search, run);
+    add_input(search, run_of(search, event));
 }
 
 /* A status proof also has the inherited inputs, but does not tell since when they are. */
@@ -482,11 +515,9 @@ static const struct pack_record *next_pass(const struct search *search, const ch
     const struct known_subject *tested = MAP_GET(&search->subjects, subject);
 
     if (passes == NULL || tested->registration == NULL) return NULL;
-    const struct event *registration = &tested->registration->item->event;
-
     for (uint32_t i = position_after(passes, index); i < passes->count; i++)
-        if (pack_pass_clears(passes->items[i]->item->event.actor, result->actor,
-                             registration->actor, registration->authors))
+        if (pack_pass_clears(&tested->authors, passes->items[i]->item->event.actor,
+                             result->actor))
             return passes->items[i];
     return NULL;
 }
@@ -839,11 +870,13 @@ static void examine_runner(struct search *search, const struct pack_runner *runn
 
 void pack_find_stops(const struct pack *pack, struct pack_account *account)
 {
-    struct search search = {.pack = pack, .region = pack->region, .account = account};
+    struct search search = {
+        .pack = pack, .region = pack->region, .account = account, .authors_since = UINT64_MAX};
 
     for (uint32_t i = 0; i < pack->count; i++)
         if (pack->records[i].item->record.event.decision.allowed)
             learn_record(&search, &pack->records[i]);
+    MAP_EACH (&search.subjects, subject) learn_authors(&search, subject);
     MAP_EACH (&search.subjects, subject) each_content(&search, subject, note_base);
     MAP_EACH (&search.subjects, subject) each_content(&search, subject, attach_stops);
     for (uint32_t i = 0; i < account->runners_count; i++)

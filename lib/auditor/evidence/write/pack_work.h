@@ -47,6 +47,7 @@ struct pack_work {
     uint64_t certain;         /* records so far that a version's pack is certain to contain */
     text_set environments;    /* the names of all of them */
     uint64_t *upgrades;       /* a list of the records that set the feature level */
+    uint64_t authors_since;   /* see pack_authors_add_run() */
     /* The records of the newest policy, which may not be in force yet, and of the last one
      * before it that took effect; 0 is the genesis. */
     uint64_t policies[2];

@@ -243,27 +243,53 @@ const char *pack_subject_of(const struct report *report)
 /* What `tally report pack` prints about each subject of the pack. */
 struct pack_row {
     const char *subject;
-    uint64_t records;   /* in the subject's history */
-    const char *proven; /* "complete" if the pack has them all, or NULL */
+    uint64_t records;               /* in the subject's history */
+    const char *proven;             /* "complete" if the pack has them all, or NULL */
+    struct row_texts named_authors; /* by the start of a run or the registration of a version */
+    const char *named_by;           /* the actor whose statement they are, or NULL */
 };
 
 static const struct row_column columns[] = {
     {"subject", TEXT_AT(struct pack_row, subject)},
     {"records", NUMBER_AT(struct pack_row, records)},
     {"proven", TEXT_AT(struct pack_row, proven)},
+    {"named_authors", TEXTS_AT(struct pack_row, named_authors), .is_sparse = true},
+    {"named_by", TEXT_AT(struct pack_row, named_by), .is_sparse = true},
 };
 const struct row_layout pack_row_layout = {ROW_LAYOUT(struct pack_row, columns),
                                            .head_count = 3};
 
+static struct row_texts named_authors_of(struct region *region, const struct event *event)
+{
+    struct row_texts names = {.count = 0};
+
+    for (uint32_t i = 0; i < event->authors.count; i++)
+        REGION_APPEND(region, names.items, names.count, event->authors.items[i]);
+    return names;
+}
+
 static enum tally_err add_rows(struct report *report, const struct pack *pack)
 {
+    MAP_OF(const struct event *)
+    statements = {0}; /* the events that name authors, by subject */
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < pack->subjects_count && err == TALLY_OK; i++) {
-        const struct pack_row row = {.subject = pack->subjects[i].name,
-                                     .records = pack->subjects[i].story.records,
-                                     .proven = pack->subjects[i].complete ? "complete" : NULL};
+    for (uint32_t i = 0; i < pack->count; i++) {
+        const struct replay_item *item = pack->records[i].item;
 
+        if (report_allowed(item) && item->event.authors.count > 0)
+            *REGION_MAP_PUT(report->region, &statements, item->event.subject) = &item->event;
+    }
+    for (uint32_t i = 0; i < pack->subjects_count && err == TALLY_OK; i++) {
+        const struct event **statement = MAP_GET(&statements, pack->subjects[i].name);
+        struct pack_row row = {.subject = pack->subjects[i].name,
+                               .records = pack->subjects[i].story.records,
+                               .proven = pack->subjects[i].complete ? "complete" : NULL};
+
+        if (statement != NULL) {
+            row.named_authors = named_authors_of(report->region, *statement);
+            row.named_by = (*statement)->actor;
+        }
         err = report_add(report, &row);
     }
     return err;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "artifact/file_names.h"
+#include "auditor/evidence/pack/pack_authors.h"
 #include "auditor/evidence/pack/pack_folder.h"
 #include "auditor/evidence/pack/pack_service.h"
 #include "auditor/evidence/write/pack_work.h"
@@ -34,6 +35,7 @@ static enum tally_err work_open(struct report *report)
 
     report->work = work;
     work->report = report;
+    work->authors_since = UINT64_MAX;
     work->uses = (struct pack_in_use){
         .version = report->subject, .edition = PACK_EDITION, .region = report->region};
     /* A period too many only adds a verdict, but a missing one would hide a version. */
@@ -119,6 +121,8 @@ static void learn_policy(struct pack_work *work, const struct replay_item *item)
 static enum tally_err learn_record(struct pack_work *work, const struct replay_item *item)
 {
     if (!report_allowed(item)) return TALLY_OK;
+    if (pack_authors_begin_with(&item->event))
+        work->authors_since = min_u64(work->authors_since, item->record.index);
     if (work->report->subject != NULL && !work->registered) learn_change(work, item);
     if (erasure_index_add(&work->erasures, item->record.index, &item->event) != TALLY_OK)
         return TALLY_E_NO_MEMORY;

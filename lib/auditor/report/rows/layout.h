@@ -7,7 +7,7 @@
  *
  * The compiler checks that the member has the column's type. The spool, the filters and the
  * three formats all follow this table, so they cannot disagree about a row. An absent value is
- * printed as an empty text in every format. Thread-safe. */
+ * printed as an empty text in every format, unless its column is sparse. Thread-safe. */
 #ifndef ROWS_LAYOUT_H
 #define ROWS_LAYOUT_H
 
@@ -79,6 +79,7 @@ struct row_column {
     size_t offset, size;      /* of the member, in bytes */
     const char *const *words; /* of a COLUMN_WORD, by value */
     bool is_environment;      /* a text that names an environment without "environment/" */
+    bool is_sparse;           /* JSON omits the key if the value is absent */
     enum csv_group csv_group;
 };
 

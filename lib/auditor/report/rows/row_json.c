@@ -105,6 +105,7 @@ json_t *row_json(const struct row *row)
     for (size_t i = 0; i < row->layout->count; i++) {
         const struct row_column *column = row_json_column(row->layout, i);
 
+        if (column->is_sparse && row_text(row, column)[0] == '\0') continue;
         if (json_object_set_new(object, column->name, value_json(row, column)) != 0) {
             json_decref(object);
             return NULL;
