@@ -33,6 +33,18 @@ type Forecast struct {
 	MissOfApproval bool `json:"miss_of_approval"`
 	// Remarks are those of the notes that the dry run gave, with their facts.
 	Remarks []Remark `json:"remark_facts"`
+	// Late is nil unless the event fails the rule late_event.
+	Late *Late `json:"late,omitempty"`
+}
+
+// Late has the times for which the rule late_event denies an event, in milliseconds since 1970.
+type Late struct {
+	// ClaimedTimeMs is the time that the event states, or 0 if it states none.
+	ClaimedTimeMs uint64 `json:"claimed_time_ms"`
+	// RestrictionTimeMs is the time of the restriction that the event could undo.
+	RestrictionTimeMs uint64 `json:"restriction_time_ms"`
+	// RestrictionIndex is the record of that restriction.
+	RestrictionIndex uint64 `json:"restriction_index"`
 }
 
 const missFailure = "failure"

@@ -56,7 +56,14 @@ def test_a_late_pass_is_reported_and_not_recorded_again(
         away = f"{node.scheme}://{node.hostname}:{closed.getsockname()[1]}"
         with tally_ledger.connect(away, key=key, outbox=outbox) as job:
             job.post(queued)
-    ledger.command("evaluate", result="failed", **test)
+    failure = ledger.command("evaluate", result="failed", **test)
+    late = ledger.record(posted, dry_run=True).late
+    assert late is not None
+    assert late.restriction_index == failure.index
+    assert late.claimed_time is not None
+    assert round(late.claimed_time.timestamp() * 1000) == int(posted["claimed_time_ms"])
+    assert late.claimed_time < late.restriction_time
+    assert ledger.command("evaluate", result="passed", dry_run=True, **test).late is None
 
     with tally_ledger.connect(key=key, outbox=outbox) as job:
         until(lambda: job.waiting().events == 0, "the outbox is empty")

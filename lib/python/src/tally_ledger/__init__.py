@@ -13,7 +13,7 @@ Example:
 from . import errors
 from ._cause import Cause
 from ._command_types import Command
-from ._dry_run import DryRun, Remark
+from ._dry_run import DryRun, Late, Remark
 from ._effects import Effect, Effects
 from ._folder import manifest_root
 from ._hosted import hosted_identifier
@@ -43,6 +43,7 @@ __all__ = [
     "Event",
     "Input",
     "Key",
+    "Late",
     "Ledger",
     "Member",
     "Metric",

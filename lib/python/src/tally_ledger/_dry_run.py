@@ -16,6 +16,7 @@ from ._tally import lib
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
+    from datetime import datetime
 
 P = ParamSpec("P")
 WAYS = ("live", "rollout", "observed", "alias")  # in the order of enum tally_serving_how
@@ -43,6 +44,21 @@ class Remark:
 
 
 @dataclass(frozen=True)
+class Late:
+    """The times for which the rule `late_event` denies an event.
+
+    Attributes:
+        claimed_time: The time that the event states, or None if it states none.
+        restriction_time: The time of the restriction that it could undo.
+        restriction_index: The record of that restriction.
+    """
+
+    claimed_time: datetime | None
+    restriction_time: datetime
+    restriction_index: int
+
+
+@dataclass(frozen=True)
 class DryRun:
     """The decision that an event would get now, and its effects. It is not a promise.
 
@@ -62,6 +78,7 @@ class DryRun:
             makes a monitoring report a breach, and otherwise "none".
         miss_of_approval: True if that threshold is one of a current approval, and not of the
             policy.
+        late: Both times if the event fails the rule `late_event`, and otherwise None.
     """
 
     allowed: bool
@@ -74,6 +91,7 @@ class DryRun:
     remark_facts: tuple[Remark, ...] = field(default=(), compare=False)
     miss: str = field(default="none", compare=False)
     miss_of_approval: bool = field(default=False, compare=False)
+    late: Late | None = field(default=None, compare=False)
 
     def __bool__(self) -> bool:
         return self.allowed
@@ -105,6 +123,17 @@ def _remark(sentence: Any, facts: Any) -> Remark:
     )
 
 
+def _late(result: Any) -> Late | None:
+    if result.late_restriction_index == 0:
+        return None
+    claimed_ms = result.late_claimed_time_ms
+    return Late(
+        claimed_time=moment(claimed_ms) if claimed_ms else None,
+        restriction_time=moment(result.late_restriction_time_ms),
+        restriction_index=result.late_restriction_index,
+    )
+
+
 def dry_run_of(result: Any) -> DryRun:
     """Convert a struct tally_ask_result."""
     outcome, found, effects = result.outcome, result.effects, Effects()
@@ -132,6 +161,7 @@ def dry_run_of(result: Any) -> DryRun:
         remark_facts=remarks,
         miss=text(result.miss),
         miss_of_approval=result.miss_of_approval,
+        late=_late(result),
     )
 
 
