@@ -152,49 +152,25 @@ func (w *Writer) sendUnpredicted(ctx context.Context, d *draft) (Result, error) 
 }
 
 // checkNotLate fails if the ledger has denied the same result or promotion as late. With a new time,
-// it would lift the restriction. Truncated records count as in lib/client/read/late.h.
+// it would lift the restriction.
 func (c *Client) checkNotLate(ctx context.Context, wanted *tallypb.Event) error {
-	const lateEvent, neverTruncatedSize = 166, 2048
-	result := wanted.GetEvaluationRecorded()
+	const lateEvent = 166
 	eventType, noun, remedy := "evaluation.recorded", "result", "if you ran the test again"
 	if wanted.GetStageTransitioned() != nil {
 		eventType, noun, remedy = "stage.transitioned", "promotion", "to approve the version"
-	} else if result == nil {
+	} else if wanted.GetEvaluationRecorded() == nil {
 		return nil
 	}
-	var truncated uint64 // the index of a denial that may be that of the wanted result
-	decides := func(r Record) bool {
-		other := r.Event.GetEvaluationRecorded()
-		switch {
-		case r.Event.Actor != wanted.Actor:
-			return false
-		case r.Allowed:
-			return truncated != 0 && other.GetCategory() == result.Category && other.GetSuite() == result.Suite &&
-				other.GetResult() != tallypb.Result_RESULT_FAILED
-		case !slices.Contains(r.Raw.GetEvent().GetDecision().GetFailedRules(), lateEvent):
-			return false
-		case r.Event.Payload == nil:
-			return result != nil && proto.Size(wanted) > neverTruncatedSize
-		}
-		return difference(r.Event, withDerived(wanted, r.Event)) == ""
+	isSameAndLate := func(r Record) bool {
+		return r.Event.Actor == wanted.Actor && r.Event.Payload != nil &&
+			slices.Contains(r.Raw.GetEvent().GetDecision().GetFailedRules(), lateEvent) &&
+			difference(r.Event, withDerived(wanted, r.Event)) == ""
 	}
-	refusal := func(index uint64, verb string) error {
-		return errorf(ErrDenied, "record %d %s the same %s, which was denied as late; %s, omit Once", index, verb, noun, remedy)
-	}
-	for p, err := range c.searchAttempts(ctx, wanted.Subject, eventType, decides) {
-		switch {
-		case err != nil:
+	for p, err := range c.searchAttempts(ctx, wanted.Subject, eventType, isSameAndLate) {
+		if err != nil {
 			return err
-		case p.Allowed:
-			truncated = 0
-		case p.Event.Payload == nil:
-			truncated = p.Index
-		default:
-			return refusal(p.Index, "has")
 		}
-	}
-	if truncated != 0 {
-		return refusal(truncated, "may have")
+		return errorf(ErrDenied, "record %d has the same %s, which was denied as late; %s, omit Once", p.Index, noun, remedy)
 	}
 	return nil
 }

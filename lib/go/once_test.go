@@ -203,7 +203,7 @@ func TestOnce(t *testing.T) {
 func TestOnceAfterLateDenial(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	need(f.alice.Register(ctx, f.adapter("scorer/1")))
-	for _, count := range []int{1, 120} { // the record of the larger denial is truncated
+	for _, count := range []int{1, 120} { // another denial of the larger size would be truncated
 		pass := newEvaluation("scorer/1")
 		pass.Suite, pass.Result, pass.Metrics = fmt.Sprint("suite-", count), tallypb.Result_RESULT_PASSED, nil
 		pass.Tests = leafHash([]byte(pass.Suite))
@@ -222,9 +222,18 @@ func TestOnceAfterLateDenial(t *testing.T) {
 		if again.Event != nil || !strings.Contains(fmt.Sprint(err), fmt.Sprint("record ", late.Index)) {
 			t.Errorf("the result of record %d was sent again: %v", late.Index, err)
 		}
-		need(f.alice.Evaluate(ctx, pass))
+		times := late.Forecast.Late
+		if times == nil || times.ClaimedTimeMs != late.Event.ClaimedTimeMs || times.RestrictionTimeMs <= times.ClaimedTimeMs ||
+			times.RestrictionIndex == 0 || times.RestrictionIndex >= late.Index {
+			t.Errorf("the forecast of record %d has the times %+v", late.Index, times)
+		}
 		pass.Metrics[0].Value = 2
-		need(f.alice.Evaluate(ctx, pass, Once()))
+		if newer := need(f.alice.Evaluate(ctx, pass, Once())); newer.Forecast.Late != nil {
+			t.Errorf("a new result is late: %+v", newer.Forecast.Late)
+		}
+		pass.Metrics[0].Value = 1
+		_, err = f.alice.Evaluate(ctx, pass, Once())
+		wantError(t, err, ErrDenied)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -51,9 +52,25 @@ func TestStopsAreRecorded(t *testing.T) {
 			if err != nil || len(result.Event.Commitments) != 1 {
 				t.Fatalf("got %v and %v", result.Event, err)
 			}
-			wantNote(t, result.Notes, "first; trying again")
+			f.wantRecords(t, result.Event.Subject, 3) // none is a denial
 		})
 	}
+
+	t.Run("a ledger below level 8 denies an overtaken stop", func(t *testing.T) {
+		register("scorer/overtaken")
+		var denied atomic.Bool
+		writer := f.writerBehind(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if r.URL.Path != "/v1/dry-runs" || denied.Swap(true) {
+				next.ServeHTTP(w, r)
+				return
+			}
+			w.Header().Set("Content-Type", "application/json")
+			io.WriteString(w, `{"verdict": "deny", "precondition": true, "stop": true,
+				"failed_rules": [{"id": 7, "name": "head_mismatch"}]}`)
+		})
+		result := need(writer.Retire(ctx, Retirement{Version: "scorer/overtaken", Cause: tallypb.EndCause_END_CAUSE_AGE}))
+		wantNote(t, result.Notes, "first; trying again")
+	})
 
 	t.Run("the upload of a comment hangs", func(t *testing.T) {
 		register("scorer/3")

@@ -460,10 +460,11 @@ static bool reaches_as_far(const struct scan *scan, int at)
     return (authority(scan, scan->count) & ~original_authority(scan, at)) == 0;
 }
 
-/* A revocation names the version's latest change, so its client must draft it again. */
+/* Below level 8, a revocation must name the version's latest change. */
 static bool is_outdated_revocation(const struct scan *scan, const struct step *stop)
 {
-    for (int i = 0; i < scan->count && stop->kind == STEP_REVOKE; i++)
+    if (stop->kind != STEP_REVOKE || stop->level > GUARANTEED_LEVEL) return false;
+    for (int i = 0; i < scan->count; i++)
         if (scan->steps[i].subject == stop->subject &&
             scan->steps[i].time_ms > stop->drafted_ms)
             return true;

@@ -340,7 +340,7 @@ searches:
     questions: [scorer/1, ranker/1, ranker/merge]
     actions: [eva pass scorer/1, eva fail scorer/1, eli pass scorer/1 bias, eva pass ranker/1, tia fail ranker/1,
       eva pass ranker/merge, eva retract scorer/1 pass, eva retract scorer/1 fail, ria+rob override scorer/1 fail,
-      ria quarantine scorer/1, ria+rob release scorer/1]
+      ria quarantine scorer/1, ria+rob release scorer/1, ria+rob revoke scorer/1, ann retire scorer/1]
   - name: late-approvals
     depth: 4
     delays: 2

@@ -5,10 +5,8 @@
 #include <string.h>
 #include <tally/record.h>
 
-#include "base/limits.h"
 #include "base/text/out_values.h"
 #include "client/read/newest.h"
-#include "client/stops.h"
 #include "formats/event/draft.h"
 #include "formats/event/event_same.h"
 #include "formats/event/json/event_json.h"
@@ -73,23 +71,12 @@ char *late_explain(struct cluster cluster, const struct tally_receipt *receipt)
 
 /* ---- finding an attempt ---- */
 
-/* The rest of a record is for signatures, and for what a client adds after this search. */
-enum { NEVER_TRUNCATED_SIZE = LIMIT_DENIED_LEAF_SIZE / 2 };
-
 struct late_search {
     const struct event *wanted;
-    bool for_truncated;
     struct arena *scratch; /* of one record */
     struct late_attempt found;
     struct tally_diag *diag;
 };
-
-static bool is_newer_run(const struct event *result, const struct event *wanted)
-{
-    return result->type == wanted->type && result->judged.kind == wanted->judged.kind &&
-           strcmp(result->judged.suite, wanted->judged.suite) == 0 &&
-           !(event_is_stop(result) && stop_is_stated(result));
-}
 
 static enum tally_err take_record(void *context, struct bytes leaf, bool *ret_stop)
 {
@@ -102,24 +89,17 @@ static enum tally_err take_record(void *context, struct bytes leaf, bool *ret_st
     arena_reset(search->scratch);
     enum tally_err err = record_decode(leaf, search->scratch, &record, search->diag);
 
-    if (err != TALLY_OK || record.kind != RECORD_EVENT) return err;
+    if (err != TALLY_OK || record.kind != RECORD_EVENT || record.event.cut) return err;
     err = record_event(&record, search->scratch, &event, search->diag);
     if (err != TALLY_OK) return err;
     if (strcmp(event.subject, wanted->subject) != 0 || strcmp(event.actor, wanted->actor) != 0)
         return TALLY_OK;
     const struct record_decision *decision = &record.event.decision;
 
-    if (decision->allowed) {
-        *ret_stop = search->for_truncated && is_newer_run(&event, wanted);
-        return TALLY_OK;
-    }
-    if (!late_is_among(decision->failed_rules, decision->failed_rules_count) ||
-        record.event.cut != search->for_truncated)
-        return TALLY_OK;
-    if (!record.event.cut)
-        err = event_compare(event.bytes, wanted->bytes, search->scratch, &difference);
+    if (!late_is_among(decision->failed_rules, decision->failed_rules_count)) return TALLY_OK;
+    err = event_compare(event.bytes, wanted->bytes, search->scratch, &difference);
     if (err != TALLY_OK || difference != NULL) return err;
-    search->found = (struct late_attempt){record.index, event.ledger_id, record.event.cut};
+    search->found = (struct late_attempt){record.index, event.ledger_id};
     *ret_stop = true;
     return TALLY_OK;
 }
@@ -146,12 +126,6 @@ enum tally_err late_find_attempt(struct cluster cluster, const struct event *wan
         err = newest_encode_list(&terms, arena, &query.filters[0].terms);
     }
     if (err == TALLY_OK) err = newest_read(cluster, &query, &next, diag);
-    if (err == TALLY_OK && search.found.index == 0 && is_result &&
-        wanted->bytes.size > NEVER_TRUNCATED_SIZE) {
-        search.for_truncated = true;
-        query.filters[0].terms = (struct bytes){0}; /* a truncated record has none */
-        err = newest_read(cluster, &query, &next, diag);
-    }
     arena_close(search.scratch);
     arena_close(arena);
     if (err == TALLY_OK) *ret_attempt = search.found;

@@ -19,12 +19,9 @@ char *late_explain(struct cluster cluster, const struct tally_receipt *receipt);
 struct late_attempt {
     uint64_t index; /* of its record; 0 if there is none */
     struct tally_hash ledger_id;
-    bool truncated; /* the record has no payload, so it may be that of another result */
 };
 
-/* Finds a denial of the same statement as `wanted` (event_same.h). A truncated denial counts
- * for every large result of its actor and version, except in the suites for which that actor
- * has since recorded a result that is not stated as a failure.
+/* Finds a denial of the same statement as `wanted` (event_same.h).
  * Errors: those of newest_read(). */
 TALLY_NODISCARD enum tally_err late_find_attempt(struct cluster cluster,
                                                  const struct event *wanted,

@@ -359,9 +359,8 @@ static enum tally_err check_late(struct workflow_run *run, const struct event *w
     }
     return context_failf(
         run->context, TALLY_E_INVALID,
-        "record %llu %s the same %s, which was denied as late; %s, omit --once",
-        (unsigned long long)late.index, late.truncated ? "may have" : "has",
-        is_result ? "result" : "promotion",
+        "record %llu has the same %s, which was denied as late; %s, omit --once",
+        (unsigned long long)late.index, is_result ? "result" : "promotion",
         is_result ? "if you ran the test again" : "to approve the version");
 }
 

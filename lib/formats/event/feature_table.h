@@ -420,6 +420,9 @@ FEATURE(INPUT_EVIDENCE, 8,
         "The ledger recorded no checks of data sets, and a policy could not ask for evidence "
         "about a version's inputs.")
 FEATURE(LATE_EVENTS, 8, "An event that was drafted before a restriction could undo it.")
+FEATURE(OVERTAKEN_ENDINGS, 8,
+        "A revocation or a retirement was denied if another change of its version was "
+        "recorded first.")
 FEATURE(NAMED_AUTHORS, 8,
         "A run or a version could name no further authors, and a party that only completed a "
         "run was no author.")

@@ -195,13 +195,20 @@ static struct bytes encode_event(const struct record *record, struct arena *aren
     return bytes_of(to.at, (size_t)(end - to.at));
 }
 
+static bool is_late(const struct record_decision *decision)
+{
+    for (uint32_t i = 0; i < decision->failed_rules_count; i++)
+        if (decision->failed_rules[i] == RECORD_RULE_LATE_EVENT) return true;
+    return false;
+}
+
 static struct bytes encode_event_record(const struct record *record, struct arena *arena)
 {
     struct bytes bytes = encode_event(record, arena);
     struct record cut;
 
     if (bytes.data == NULL || record->event.decision.allowed || record->event.cut ||
-        record_fits_denied(record, bytes.size)) {
+        record_fits_denied(record, bytes.size) || is_late(&record->event.decision)) {
         return bytes;
     }
     cut = *record;

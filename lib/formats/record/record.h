@@ -75,9 +75,13 @@ struct record {
     };
 };
 
+/* The number of the rule late_event. A record that names it keeps the whole event, because
+ * clients compare their events with it so as not to draft the same one again. */
+enum { RECORD_RULE_LATE_EVENT = 166 };
+
 /* Encode into the arena. A denied event's record is truncated if it exceeds
- * LIMIT_DENIED_LEAF_SIZE without its assertions. Anything that a committed block can hold fits
- * LIMIT_RECORD_SIZE. `data` is NULL if out of memory. */
+ * LIMIT_DENIED_LEAF_SIZE without its assertions, unless the event is late. Anything that a
+ * committed block can hold fits LIMIT_RECORD_SIZE. `data` is NULL if out of memory. */
 struct bytes record_encode(const struct record *record, struct arena *arena);
 /* Decode and check the form; the event inside is not decoded (record_event does).
  * Errors: TALLY_E_MALFORMED, TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */

@@ -279,6 +279,7 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
         err = subject_state_find(entries, event->subject, strlen(event->subject),
                                  &facts->subject_found, &facts->subject);
     if (err == TALLY_OK) err = subjects_gather(event, facts);
+    if (err == TALLY_OK) err = references_gather_head(event, facts);
     if (err != TALLY_OK || event->type == 0) return err; /* a truncated event has no content */
     struct gathering run = {.event = event, .facts = facts, .known = NOTHING};
 

@@ -1,7 +1,33 @@
 #include "governance/rules/references.h"
 
 #include "crypto/hash.h"
+#include "formats/event/feature.h"
 #include "governance/rules/govern.h"
+
+static bool names_head(const struct event *event, const struct subject_state *subject)
+{
+    return subject->has_head && hash_equal(&subject->head, &event->expected_head);
+}
+
+enum tally_err references_gather_head(const struct event *event, struct facts *facts)
+{
+    struct event_position position = {0};
+    bool found = false;
+
+    if (!event->has_expected_head || !facts->subject_found ||
+        names_head(event, &facts->facts.subject) ||
+        event_subject_kind(event->subject, NULL) != SUBJECT_VERSION ||
+        !level_has(facts->governance.level, FEATURE_OVERTAKEN_ENDINGS))
+        return TALLY_OK;
+    const enum tally_err err =
+        event_position_get(facts->entries, &event->expected_head, &found, &position);
+
+    if (err != TALLY_OK || !found || !position.allowed) return err;
+    facts->facts.names_earlier_head =
+        position.list == facts->subject.list &&
+        event_type_info((enum event_type)position.type)->head != HEAD_STAYS;
+    return TALLY_OK;
+}
 
 enum tally_err references_gather(const struct event *event, struct facts *facts)
 {
@@ -92,6 +118,13 @@ static void check_bytes(const struct decide_facts *facts, const struct event *ev
     }
 }
 
+/* These events only restrict, and state the manifest root of the files that they concern, so no
+ * change since their drafting can alter their meaning. */
+static bool may_be_overtaken(const struct event *event)
+{
+    return event->type == EVENT_VERSION_REVOKED || event->type == EVENT_VERSION_RETIRED;
+}
+
 void references_decide(const struct decide_facts *facts, const struct event *event,
                        struct failures *failures)
 {
@@ -105,11 +138,8 @@ void references_decide(const struct decide_facts *facts, const struct event *eve
         if (named->state == DECIDE_REF_ALLOWED)
             check_ref(event, &event->refs[i], named, failures);
     }
-    if (event->has_expected_head) {
-        const bool same =
-            facts->subject.has_head && hash_equal(&facts->subject.head, &event->expected_head);
-
-        deny_if(failures, !same, RULE_HEAD_MISMATCH);
-    }
+    if (event->has_expected_head && !names_head(event, &facts->subject))
+        deny_if(failures, !(facts->names_earlier_head && may_be_overtaken(event)),
+                RULE_HEAD_MISMATCH);
     check_bytes(facts, event, failures);
 }

@@ -15,6 +15,8 @@ struct decide_ref {
     enum event_type type;
 };
 
+/* Sets `names_earlier_head`. It reads only the envelope, so the event may be truncated. */
+govern_step references_gather_head;
 govern_step references_gather;
 void references_decide(const struct decide_facts *facts, const struct event *event,
                        struct failures *failures);

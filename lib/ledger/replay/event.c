@@ -190,6 +190,9 @@ static bool failed(const struct record_decision *decision, uint16_t rule)
     return false;
 }
 
+_Static_assert((int)RECORD_RULE_LATE_EVENT == (int)RULE_LATE_EVENT,
+               "the encoder of records knows the rule by its number");
+
 /* Check a truncated event against the rules that do not need the payload. */
 static enum tally_err check_cut(const struct replay_item *item, const struct facts *facts,
                                 const struct in_force *policy, struct tally_diag *diag)
@@ -199,15 +202,19 @@ static enum tally_err check_cut(const struct replay_item *item, const struct fac
     const bool head = event->has_expected_head &&
                       !(facts->facts.subject.has_head &&
                         hash_equal(&facts->facts.subject.head, &event->expected_head));
-    /* The head of a new data set depends on the files that it lists, and a truncated event has
-     * no type that would show it to be a registration. */
-    const bool knows_head = event_subject_kind(event->subject, NULL) != SUBJECT_DATASET ||
-                            !event->has_expected_head ||
-                            !level_has(facts->governance.level, FEATURE_DATA_SET_EXPECTED_HEAD);
+    /* The head of a new data set depends on the files that it lists, and only some types may
+     * name an earlier head. A truncated event has neither files nor a type. */
+    const bool may_be_new_data =
+        event_subject_kind(event->subject, NULL) == SUBJECT_DATASET &&
+        event->has_expected_head &&
+        level_has(facts->governance.level, FEATURE_DATA_SET_EXPECTED_HEAD);
+    const bool knows_head = !may_be_new_data && !facts->facts.names_earlier_head;
 
     if (!record_fits_denied(&item->record, item->leaf.size)) {
         tally_diag_set(diag, "the record of a denied event should have at most %d bytes",
                        (int)LIMIT_DENIED_LEAF_SIZE);
+    } else if (failed(recorded, RULE_LATE_EVENT)) {
+        tally_diag_set(diag, "the record of a late event should not be truncated");
     } else if (failed(recorded, RULE_KEY_REVOKED) != facts->facts.signer_revoked) {
         tally_diag_set(
             diag, "a signing key was %srevoked, so the rule key_revoked should%s have failed",

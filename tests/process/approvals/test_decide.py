@@ -522,9 +522,9 @@ def files_pass_between_the_page_and_the_command_line(person):
     person.step("allowed")
     check(len(events("version.revoked", 2)[0]["signers"]) == 3, "the revocation lacks a signature")
 
-    # The first was prepared before that revocation, and no passkey may sign the second.
+    # The first is a vote for a request that has since ended, and no passkey may sign the second.
     run("tally", *"role grant --key=alice --with=bob,officer.pub --principal=carol --role=auditor --out=role".split())
-    for name, why in ("revoke.pending", "head"), ("role.pending", "passkey"):
+    for name, why in ("approve.pending", "request"), ("role.pending", "passkey"):
         person.open_file(name)
         person.sees(".cosign .callout", "outdated", "The ledger would deny this", why)
         check(not person.browser.ask("document.querySelector('[data-action=cosign]')"), "the page offers to sign")

@@ -164,19 +164,29 @@ def a_pending_file_keeps_its_time() -> None:
     version.expect("evaluation_failed")
 
 
-def a_truncated_denial_counts_for_large_results() -> None:
+def a_large_late_result_is_never_repeated() -> None:
     version = Version("large")
     more = "".join(f",a_metric_with_a_long_name_{number}=1" for number in range(128 - 1))
     draft = version.draft("0.9" + more)
     tally(version.result("0.5"), "evaluator")
     append_late(draft)
-    repeated = attempt(version.result("0.9" + more) + " --once")
-    check("may have the same result" in repeated.err, repeated.text)
+    once_is_refused(version.result("0.9" + more))
     version.expect("evaluation_failed")
-    tally(version.result("0.6" + more) + " --once")
-    tally(version.result("0.91" + more))
-    tally(version.result("0.92" + more) + " --once")
+    tally(version.result("0.91" + more) + " --once")
     version.expect("yes")
+    tally(version.result("0.4"), "evaluator")
+    once_is_refused(version.result("0.9" + more))
+    version.expect("evaluation_failed")
+
+
+def an_overtaken_revocation_is_recorded() -> None:
+    version = Version("revoked")
+    line = f"revoke {version.name} --cause=age --out=revocation.tlog-proof --with=keys/admin"
+    attempt(line + ".pub", "approver")
+    check(Path("revocation.tlog-proof.pending").exists(), "the event does not wait for its second signer")
+    tally(f"quarantine {version.name} --cause=security", "evaluator")
+    tally(line, "approver")
+    version.expect("revoked")
 
 
 def a_late_promotion_is_not_repeated() -> None:
@@ -214,7 +224,8 @@ def main(cluster: Cluster) -> None:
     a_stop_that_overtakes_an_outbox_lasts()
     a_failure_and_its_repeated_pass_wait_together()
     a_pending_file_keeps_its_time()
-    a_truncated_denial_counts_for_large_results()
+    a_large_late_result_is_never_repeated()
+    an_overtaken_revocation_is_recorded()
     a_late_promotion_is_not_repeated()
     a_late_result_that_is_now_a_failure_is_recorded()
 

@@ -66,14 +66,25 @@ static enum tally_err late_append(struct tally_client *client, const uint8_t *ba
     return real->append(client, batch, size, ack, ret_result, diag);
 }
 
-static void set_up(void)
+static void set_up_at(uint32_t level)
 {
-    team_open(LEVEL_NEWEST);
+    team_open(level);
     team_adapter("a", 1, "");
     team_register("m/1", "a", "");
     real = cluster_calls;
     calls = *real;
     cluster_calls = &calls;
+}
+
+static void set_up(void)
+{
+    set_up_at(LEVEL_NEWEST);
+}
+
+/* At this level, the command must build an overtaken revocation again. */
+static void set_up_level_7(void)
+{
+    set_up_at(7);
 }
 
 static void tear_down(void)
@@ -380,6 +391,12 @@ static Suite *make_suite(void)
                         0, 10);
     tcase_add_test(cases, an_audit_accepts_the_denial_of_a_large_data_set);
     suite_add_tcase(suite, cases);
+
+    TCase *older = tcase_create("level 7");
+
+    tcase_add_checked_fixture(older, set_up_level_7, tear_down);
+    tcase_add_loop_test(older, a_revocation_follows_the_promotion_that_overtook_it, 0, 2);
+    suite_add_tcase(suite, older);
     return suite;
 }
 

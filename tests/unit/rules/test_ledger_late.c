@@ -496,6 +496,102 @@ START_TEST(dry_run_gives_both_times)
 }
 END_TEST
 
+/* ---- restrictions that name a head ---- */
+
+/* clang-format off */
+#define STOP(type, name, cause)                                                                \
+    {type, V1, "{'" name "': {'manifest_root': $R, 'cause': '" cause "'}}", false}
+static const struct step promotion = PROMOTION(V1);
+static const struct step quarantine =
+    STOP(EVENT_VERSION_QUARANTINED, "version_quarantined", "QUARANTINE_CAUSE_SAFETY");
+static const struct step endings[] = {
+    STOP(EVENT_VERSION_REVOKED, "version_revoked", "END_CAUSE_AGE"),
+    STOP(EVENT_VERSION_RETIRED, "version_retired", "END_CAUSE_AGE"),
+};
+/* clang-format on */
+
+static void send_with_head(struct step step, struct tally_hash head, uint16_t rule)
+{
+    struct fixture_spec spec = spec_of(step);
+
+    spec.expected_head = &head;
+    send_spec(spec, run->chain.time_ms, rule);
+}
+
+static struct tally_hash head_of(const char *path)
+{
+    struct subject_state subject;
+
+    ck_assert_int_eq(ledger_flush(run->ledger, NULL), TALLY_OK);
+    ck_assert_int_eq(ledger_read_subject(run->store, path, &subject, NULL), TALLY_OK);
+    return subject.head;
+}
+
+START_TEST(overtaken_ending_is_allowed)
+{
+    const uint32_t level = _i < (int)COUNT(endings) ? 8 : 7;
+
+    open_at(level);
+    const struct tally_hash head = head_of(V1);
+
+    send_step(promotion, run->chain.time_ms, 0);
+    send_step(quarantine, run->chain.time_ms, 0);
+    send_with_head(endings[(size_t)_i % COUNT(endings)], head,
+                   level == 8 ? 0 : RULE_HEAD_MISMATCH);
+    ledger_run_audit(run);
+}
+END_TEST
+
+START_TEST(ending_needs_a_head_of_its_version)
+{
+    open_at(8);
+    const struct tally_hash head = head_of(V1);
+
+    send_step(pass, run->chain.time_ms, 0);
+    send_with_head(endings[_i], sent, RULE_HEAD_MISMATCH);
+    send_with_head(endings[_i], sent, RULE_HEAD_MISMATCH); /* names that denied event */
+    send_with_head(endings[_i], head_of("model/m"), RULE_HEAD_MISMATCH);
+    send_with_head(endings[_i], fixture_hash(78), RULE_HEAD_MISMATCH);
+    send_with_head(endings[_i], head, 0);
+}
+END_TEST
+
+START_TEST(overtaken_promotion_is_denied)
+{
+    static const struct step withdrawal = WITHDRAWAL;
+
+    open_at(8);
+    const struct tally_hash head = head_of(V1);
+
+    send_step(promotion, run->chain.time_ms, 0);
+    prepared = sent;
+    send_step(withdrawal, run->chain.time_ms, 0);
+    send_with_head(promotion, head, RULE_HEAD_MISMATCH);
+}
+END_TEST
+
+/* The record does not show whether the type accepts an earlier head. */
+START_TEST(truncated_overtaken_ending_passes_the_audit)
+{
+    open_at(8);
+    const struct tally_hash head = head_of(V1);
+
+    send_step(quarantine, run->chain.time_ms, 0);
+    struct fixture_spec spec = spec_of(endings[0]);
+
+    spec.expected_head = &head;
+    spec.who = FIXTURE_NOBODY;
+    spec.padding = 6000;
+    const struct ledger_event_result *result =
+        policy_run_event(run, spec, (const enum fixture_who[]){FIXTURE_PEOPLE}, &sent);
+
+    ck_assert_uint_gt(result->failed_rules_count, 0);
+    for (uint16_t i = 0; i < result->failed_rules_count; i++)
+        ck_assert_uint_ne(result->failed_rules[i], RULE_HEAD_MISMATCH);
+    ledger_run_audit(run);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("ledger_late");
@@ -518,6 +614,10 @@ static Suite *make_suite(void)
     tcase_add_test(tc, policies_without_a_mark);
     tcase_add_loop_test(tc, upgrade_is_the_mark_of_older_stops, 0, KINDS_WITH_FINDINGS);
     tcase_add_test(tc, dry_run_gives_both_times);
+    tcase_add_loop_test(tc, overtaken_ending_is_allowed, 0, 2 * COUNT(endings));
+    tcase_add_loop_test(tc, ending_needs_a_head_of_its_version, 0, COUNT(endings));
+    tcase_add_test(tc, overtaken_promotion_is_denied);
+    tcase_add_test(tc, truncated_overtaken_ending_passes_the_audit);
     suite_add_tcase(suite, tc);
     return suite;
 }
