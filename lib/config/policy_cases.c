@@ -16,6 +16,7 @@
 #include "config/policy_yaml.h"
 #include "formats/event/event_types.h"
 #include "governance/policy/policy_clauses.h"
+#include "governance/policy/policy_inputs.h"
 
 /* ---- the tables of the file ------------------------------------------------------------ */
 
@@ -449,6 +450,7 @@ static void put_inputs(struct work *work, const struct config_maps *maps,
         if (inputs[at].items == NULL) return;
         put_attestation(work, &raw[i], i + 1, &inputs[at]);
     }
+    for (uint32_t i = 0; i < count; i++) policy_input_sort(&inputs[i]);
     view->inputs = inputs;
     if (view->event == policy_event_of(EVENT_STAGE_TRANSITIONED)) view->inputs_count = count;
 }

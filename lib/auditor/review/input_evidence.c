@@ -1,5 +1,5 @@
-/* The records are visited from the newest to the oldest, so a retraction comes before what it
- * retracts, and a result before the one that it replaces. */
+/* The records are visited from the newest to the oldest, so a result comes before the one that
+ * it replaces. */
 #include "auditor/review/input_evidence.h"
 
 #include <jansson.h>
@@ -7,6 +7,7 @@
 #include "auditor/review/dossier_json.h"
 #include "auditor/review/dossier_work.h"
 #include "base/text/text.h"
+#include "client/read/releases.h"
 #include "formats/event/event_documents.h"
 #include "formats/event/event_values.h"
 #include "formats/event/outcome.h"
@@ -25,7 +26,7 @@ struct listed {
 struct listing {
     struct region *region, *scratch;
     struct dossier_evidence evidence;
-    MAP_OF(bool) retracted; /* by the hash of the attestation, and by "HASH ACTOR" */
+    MAP_OF(bool) ended; /* the hashes of the attestations that no longer count */
     MAP_OF(struct listed) listed;
 };
 
@@ -36,39 +37,41 @@ static const char *word_of(const struct event *event, const char *field, struct 
     return word == NULL ? "" : word;
 }
 
-/* Returns the key of the retraction that would remove an attestation from the list. */
-static const char *retraction_key(const struct tally_hash *attestation, const char *actor,
-                                  struct region *region)
+static void note_ended(struct listing *listing, const struct tally_hash *attestation)
 {
-    return region_printf(region, "%s %s", OUT_HEX(attestation->bytes), actor);
+    *REGION_MAP_PUT(listing->scratch, &listing->ended, OUT_HEX(attestation->bytes)) = true;
 }
 
-static void learn_retraction(struct listing *listing, const struct event *event)
+/* Ask the node which attestations of a history that is not empty no longer count. If it is too
+ * old to tell, its ledger has no checks, and the retractions decide. */
+static enum tally_err find_ended(struct listing *listing, struct records records,
+                                 const char *subject, const struct history *history)
 {
-    const struct event_ref *ref = event_ref(event, REL_CORRECTS);
+    const struct validity_query query = {.type = EVENT_ATTESTATION_ATTACHED,
+                                         .subject = subject,
+                                         .from = history->events[0].index};
+    struct history ended;
+    bool is_known = false;
+    const enum tally_err err = releases_query_undone(records.cluster, query, records.arena,
+                                                     &ended, &is_known, records.diag);
 
-    if (ref == NULL) return;
-    const char *key = retraction_key(&ref->event_hash, event->actor, listing->scratch);
+    for (uint32_t i = 0; i < ended.count; i++) note_ended(listing, &ended.events[i].event.hash);
+    for (uint32_t i = 0; !is_known && i < history->count; i++) {
+        const struct event *event = &history->events[i].event;
+        const struct event_ref *ref = event_ref(event, REL_CORRECTS);
 
-    *REGION_MAP_PUT(listing->scratch, &listing->retracted, key) = true;
-    *REGION_MAP_PUT(listing->scratch, &listing->retracted, OUT_HEX(ref->event_hash.bytes)) =
-        true;
+        if (event->type == EVENT_ATTESTATION_RETRACTED && ref != NULL)
+            note_ended(listing, &ref->event_hash);
+    }
+    return err;
 }
 
-/* Only its recorder can take back a failure. */
-static bool is_retracted(const struct listing *listing, const struct event *event)
-{
-    if (!event_attestation_failed(event))
-        return MAP_GET(&listing->retracted, OUT_HEX(event->hash.bytes)) != NULL;
-    const char *key = retraction_key(&event->hash, event->actor, listing->scratch);
-
-    return MAP_GET(&listing->retracted, key) != NULL;
-}
-
-/* Does it replace an earlier pass or failure? An inconclusive result does not. */
+/* Does it replace an earlier pass or failure? An inconclusive result does not, and neither
+ * does a signature that was not compared with the files. */
 static bool is_decisive(const struct event *event)
 {
     if (event_checks_data(event)) return event->judged.result != RESULT_INCONCLUSIVE;
+    if (!event_is_compared(event)) return false;
     return event->judged.verdict == ATTESTATION_VERIFIED ||
            event->judged.verdict == ATTESTATION_FAILED;
 }
@@ -93,7 +96,7 @@ static struct dossier_attestation attestation_of(const struct listing *listing,
     struct dossier_attestation attestation = {
         .act = dossier_act_of(item, region),
         .kind = region_strdup(region, word_of(event, "kind", listing->scratch)),
-        .has_failed = event_attestation_failed(event),
+        .has_failed = event_attestation_failed(event) && is_decisive(event),
         .digest = document_of_attestation(event, listing->scratch),
     };
     const char *field = event_checks_data(event) ? "result" : "verdict";
@@ -106,27 +109,22 @@ static struct dossier_attestation attestation_of(const struct listing *listing,
     return attestation;
 }
 
-static enum tally_err visit(void *context, const struct history_event *item)
+static void list_if_current(struct listing *listing, const struct history_event *item)
 {
-    struct listing *listing = context;
     const struct event *event = &item->event;
 
-    if (event->type == EVENT_ATTESTATION_RETRACTED) {
-        learn_retraction(listing, event);
-        return TALLY_OK;
-    }
-    if (is_retracted(listing, event)) return TALLY_OK;
+    if (event->type != EVENT_ATTESTATION_ATTACHED) return;
+    if (MAP_GET(&listing->ended, OUT_HEX(event->hash.bytes)) != NULL) return;
     const char *key =
         region_printf(listing->scratch, "%u %s %s", event->judged.kind, event->actor,
                       event_checks_data(event) ? event->judged.check : "");
     struct listed *listed = REGION_MAP_PUT(listing->scratch, &listing->listed, key);
 
-    if (is_decisive(event) ? listed->has_decisive : listed->has_any) return TALLY_OK;
+    if (is_decisive(event) ? listed->has_decisive : listed->has_any) return;
     listed->has_any = true;
     listed->has_decisive = is_decisive(event);
     REGION_APPEND(listing->region, listing->evidence.items, listing->evidence.count,
                   attestation_of(listing, item));
-    return TALLY_OK;
 }
 
 enum tally_err input_evidence_read(struct records records, const char *subject,
@@ -136,9 +134,16 @@ enum tally_err input_evidence_read(struct records records, const char *subject,
     const struct history_search search = {
         .subject = subject,
         .types = SEARCH_TYPES(EVENT_ATTESTATION_ATTACHED, EVENT_ATTESTATION_RETRACTED)};
-    const enum tally_err err =
-        records_scan(records, search, visit, &listing, &listing.evidence.is_partial);
+    struct history history = {0};
 
+    records.arena = region_arena(listing.scratch);
+    enum tally_err err =
+        records_add(records, &search, RECORDS_SCAN_MAX, &history, &listing.evidence.is_partial);
+
+    if (err == TALLY_OK && history.count > 0)
+        err = find_ended(&listing, records, subject, &history);
+    for (uint32_t i = history.count; i > 0 && err == TALLY_OK; i--)
+        list_if_current(&listing, &history.events[i - 1]);
     region_close(listing.scratch);
     if (err == TALLY_OK) *ret_evidence = listing.evidence;
     return err;

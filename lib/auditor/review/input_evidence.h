@@ -1,8 +1,9 @@
 /* input_evidence - Lists the attestations of a data set or a base, such as its quality checks.
  *
- * The list says what was recorded, from a node's unverified responses. Only the policy decides
- * which of it counts, because that depends on the recorders' roles and keys. A failure stays in
- * the list until its own recorder passes the same check or retracts it. One thread. */
+ * The list comes from a node's unverified responses. The node says which attestations no longer
+ * count, with the code of the rule. Of the others, a failure stays in the list until its own
+ * recorder passes the same check, because only a clause says whose passes it accepts. One
+ * thread. */
 #ifndef REVIEW_INPUT_EVIDENCE_H
 #define REVIEW_INPUT_EVIDENCE_H
 

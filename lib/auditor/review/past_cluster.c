@@ -9,7 +9,7 @@
 #include "ledger/views/validity.h"
 #include "program/region.h"
 
-enum { RELEASES_PAGE = 256 };
+enum { VALIDITY_PAGE = 256 };
 
 static const struct past *past_of(const struct tally_client *client)
 {
@@ -211,7 +211,7 @@ static enum tally_err ask_serving(struct tally_client *client,
     return err;
 }
 
-/* Replaces the response's page of releases by the list of those that no longer counted. */
+/* Replaces the response's page of records by the list of those that no longer counted. */
 static enum tally_err keep_undone(const struct past *past, struct response *response,
                                   struct tally_diag *diag)
 {
@@ -223,13 +223,14 @@ static enum tally_err keep_undone(const struct past *past, struct response *resp
 
     for (size_t i = 0; i < page.records_count; i++) {
         const struct validity item = {.record = page.records[i]};
-        struct history_event release;
+        struct history_event decoded;
         bool undone = false;
-        enum tally_err err = history_decode(&item.record, entries.arena, &release, diag);
+        enum tally_err err = history_decode(&item.record, entries.arena, &decoded, diag);
 
         if (err == TALLY_E_NOT_FOUND) continue; /* it was denied */
         if (err == TALLY_OK)
-            err = release_is_undone(&entries, release.index, past->time_ms, &undone);
+            err = record_is_undone(&entries, &decoded.event, decoded.index, past->time_ms,
+                                   &undone);
         if (err != TALLY_OK) return err;
         if (undone) REGION_APPEND(response->region, items, count, item);
     }
@@ -244,14 +245,14 @@ static enum tally_err ask_validity(struct tally_client *client,
                                    struct tally_diag *diag)
 {
     const struct past *past = past_of(client);
-    const struct tally_log_query releases = {
+    const struct tally_log_query records = {
         .from = query->from,
         .subject = query->subject,
         .type = query->type,
-        .limit = RELEASES_PAGE,
+        .limit = VALIDITY_PAGE,
     };
     struct response *response = response_open();
-    enum tally_err err = read_page(past, releases, NULL, response, diag);
+    enum tally_err err = read_page(past, records, NULL, response, diag);
 
     if (err == TALLY_OK) err = keep_undone(past, response, diag);
     *ret_page = response_result(response, err);

@@ -6,7 +6,7 @@
  *
  * It has only the calls that a review makes: `log`, `search`, `event`, `status` (the feature
  * level), `approvals` (of one version), `answer` (without an endpoint), `serving` (without
- * answers) and `validity` (of releases). One thread. */
+ * answers) and `validity` (of releases and attestations). One thread. */
 #ifndef REVIEW_PAST_CLUSTER_H
 #define REVIEW_PAST_CLUSTER_H
 

@@ -1,4 +1,5 @@
-/* releases - Asks a node which releases of quarantines no longer count.
+/* releases - Asks a node which releases of quarantines, or which attestations of inputs, no
+ * longer count.
  *
  * The records do not show that a release depends on a compromised key, directly or through a
  * forged policy, so that its quarantine applies again. The results are unverified responses. An
@@ -7,6 +8,13 @@
 #define READ_RELEASES_H
 
 #include "client/read/history.h"
+#include "formats/record/validity.h"
+
+/* Read the records of a query that no longer count into the arena. Its type is a release or
+ * attestation.attached. *ret_is_known is false if the node is too old to tell. */
+TALLY_NODISCARD enum tally_err
+releases_query_undone(struct cluster cluster, struct validity_query query, struct arena *arena,
+                      struct history *ret_undone, bool *ret_is_known, struct tally_diag *diag);
 
 /* Read the undone releases of `subject` (NULL: of all subjects) into the arena. `type` is
  * version.released or dataset.released. */

@@ -124,7 +124,7 @@ struct policy_attestation {
     uint64_t retraction_index; /* of the record that has ended a failure; otherwise 0 */
 };
 
-/* A base or a data set that a promotion examines, with its attestations in any order. */
+/* A base or a data set that a promotion examines. policy_input_sort() orders its items. */
 struct policy_attested {
     const char *subject;
     bool is_data;

@@ -1,7 +1,48 @@
 #include "governance/policy/policy_inputs.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
+
+/* Order by kind, verdict and check, which are equal within a group. */
+static int compare_groups(const struct policy_attestation *a,
+                          const struct policy_attestation *b)
+{
+    if (a->kind != b->kind) return a->kind < b->kind ? -1 : 1;
+    if (a->verdict != b->verdict) return a->verdict < b->verdict ? -1 : 1;
+    return strcmp(a->check, b->check);
+}
+
+static int compare_attestations(const void *left, const void *right)
+{
+    const struct policy_attestation *a = left, *b = right;
+    const int order = compare_groups(a, b);
+
+    return order != 0 ? order : (a->index > b->index) - (a->index < b->index);
+}
+
+void policy_input_sort(struct policy_attested *input)
+{
+    if (input->count > 1)
+        qsort(input->items, input->count, sizeof *input->items, compare_attestations);
+}
+
+/* Return the position of the first attestation that is sorted after this one. */
+static uint32_t position_after(const struct policy_attested *input,
+                               const struct policy_attestation *attestation)
+{
+    uint32_t low = 0, high = input->count;
+
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+
+        if (compare_attestations(&input->items[middle], attestation) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
 
 static bool accepts_recorder(const struct policy_input_need *need,
                              const struct policy_attestation *attestation)
@@ -34,31 +75,34 @@ const struct policy_attestation *policy_input_clearing(const struct policy_input
                                                        const struct policy_attested *input,
                                                        const struct policy_attestation *failure)
 {
+    struct policy_attestation pass = *failure;
+
+    pass.verdict = POLICY_VERDICT_PASSED;
+    for (uint32_t i = position_after(input, &pass); i < input->count; i++) {
+        const struct policy_attestation *each = &input->items[i];
+
+        if (compare_groups(each, &pass) != 0) break;
+        /* The failure's own recorder could retract it anyway. */
+        if (accepts_recorder(need, each) || strcmp(each->recorder, failure->recorder) == 0)
+            return each;
+    }
+    return NULL;
+}
+
+/* Return the oldest, or NULL. */
+static const struct policy_attestation *open_failure(const struct policy_input_need *need,
+                                                     const struct policy_attested *input)
+{
     const struct policy_attestation *oldest = NULL;
 
     for (uint32_t i = 0; i < input->count; i++) {
         const struct policy_attestation *each = &input->items[i];
 
-        if (each->verdict != POLICY_VERDICT_PASSED || each->index <= failure->index) continue;
-        if (each->kind != failure->kind || strcmp(each->check, failure->check) != 0) continue;
-        /* The failure's own recorder could retract it anyway. */
-        if (accepts_recorder(need, each) || strcmp(each->recorder, failure->recorder) == 0)
+        if (policy_input_is_failure(need, each) && each->retraction_index == 0 &&
+            policy_input_clearing(need, input, each) == NULL)
             keep_oldest(&oldest, each);
     }
     return oldest;
-}
-
-static const struct policy_attestation *open_failure(const struct policy_input_need *need,
-                                                     const struct policy_attested *input)
-{
-    for (uint32_t i = 0; i < input->count; i++) {
-        const struct policy_attestation *each = &input->items[i];
-
-        if (policy_input_is_failure(need, each) && each->retraction_index == 0 &&
-            policy_input_clearing(need, input, each) == NULL)
-            return each;
-    }
-    return NULL;
 }
 
 bool policy_inputs_hold(const struct policy_input_need *need,

@@ -11,6 +11,10 @@
 #include "base/text/text.h"
 #include "governance/policy/policy_decide.h"
 
+/* Sort the attestations as the other functions need them, so that a binary search finds the
+ * passes of a check. */
+void policy_input_sort(struct policy_attested *input);
+
 /* Is the input of the sort that the clause examines? */
 static inline bool policy_input_is_examined(const struct policy_input_need *need,
                                             const struct policy_attested *input)

@@ -9,6 +9,7 @@
 #include "base/fail.h"
 #include "formats/event/feature.h"
 #include "governance/eligibility/inquiry.h"
+#include "governance/rules/artifacts/input_evidence.h"
 #include "ledger/answers/check.h"
 #include "ledger/storage/entries.h"
 #include "ledger/views/deadlines.h"
@@ -24,35 +25,55 @@ struct reading {
     struct validity *items; /* of the page */
     size_t items_count;
     struct validity *item; /* the last of them */
-    bool is_undone;        /* the current record is a release that no longer counts */
+    bool is_undone;        /* the current record no longer counts */
 };
 
-static bool is_release(uint32_t type)
+/* Is a record of this type listed only if it no longer counts? */
+static bool can_be_undone(uint32_t type)
 {
-    return type == EVENT_VERSION_RELEASED || type == EVENT_DATASET_RELEASED;
+    return type == EVENT_VERSION_RELEASED || type == EVENT_DATASET_RELEASED ||
+           type == EVENT_ATTESTATION_ATTACHED;
 }
 
-/* Applies the test of inquiry_ended(). Below feature level 4, a release always counts. */
-enum tally_err release_is_undone(const struct entries *entries, uint64_t index,
-                                 uint64_t time_ms, bool *ret_undone)
+/* The results of a version follow other rules, so they are never listed. */
+static enum tally_err attestation_is_undone(const struct inquiry *inquiry,
+                                            const struct event *event, uint64_t index,
+                                            bool *ret_undone)
+{
+    const enum event_subject_kind kind = event_subject_kind(event->subject, NULL);
+    bool counts = true;
+
+    if (kind != SUBJECT_BASE && kind != SUBJECT_DATASET) return TALLY_OK;
+    const enum tally_err err =
+        input_evidence_counts(inquiry->entries, &inquiry->compromises, event, index, &counts);
+
+    *ret_undone = !counts;
+    return err;
+}
+
+enum tally_err record_is_undone(const struct entries *entries, const struct event *event,
+                                uint64_t index, uint64_t time_ms, bool *ret_undone)
 {
     struct inquiry inquiry;
     const enum tally_err err = inquiry_open(entries, time_ms, &inquiry);
 
     *ret_undone = false;
-    if (err != TALLY_OK ||
-        !level_has(inquiry.governance.level, FEATURE_COMPROMISE_UNDOES_RELEASES))
-        return err;
+    if (err != TALLY_OK) return err;
+    if (event->type == EVENT_ATTESTATION_ATTACHED)
+        return attestation_is_undone(&inquiry, event, index, ret_undone);
+    /* This is the test of inquiry_ended(). Below feature level 4, a release always counts. */
+    if (!level_has(inquiry.governance.level, FEATURE_COMPROMISE_UNDOES_RELEASES))
+        return TALLY_OK;
     return compromise_check_ending(entries, &inquiry.compromises, index, ret_undone);
 }
 
-static enum tally_err judge_release(const struct entries *entries,
-                                    const struct applied *applied, void *context)
+static enum tally_err judge_undone(const struct entries *entries, const struct applied *applied,
+                                   void *context)
 {
     struct reading *reading = context;
 
-    return release_is_undone(entries, reading->records.index, applied->time_ms,
-                             &reading->is_undone);
+    return record_is_undone(entries, &reading->records.event, reading->records.index,
+                            applied->time_ms, &reading->is_undone);
 }
 
 static enum tally_err judge_recipe(struct reading *reading, const struct entries *entries,
@@ -111,12 +132,11 @@ static enum tally_err add_judged(struct reading *reading, struct arena *arena)
     return consistent_read(records->store, arena, judge_record, reading, records->diag);
 }
 
-/* A release is listed only if it no longer counts. */
-static enum tally_err add_release(struct reading *reading, struct arena *arena)
+static enum tally_err add_if_undone(struct reading *reading, struct arena *arena)
 {
     const struct records *records = &reading->records;
     const enum tally_err err =
-        consistent_read(records->store, arena, judge_release, reading, records->diag);
+        consistent_read(records->store, arena, judge_undone, reading, records->diag);
 
     if (err != TALLY_OK || !reading->is_undone) return err;
     return add_item(reading, arena);
@@ -138,8 +158,8 @@ static enum tally_err fill_page(struct reading *reading, struct arena *arena,
             break;
         }
         if (!records->allowed) continue;
-        if (is_release(records->event.type))
-            err = add_release(reading, arena);
+        if (can_be_undone(records->event.type))
+            err = add_if_undone(reading, arena);
         else
             err = add_judged(reading, arena);
     }
@@ -156,10 +176,10 @@ enum tally_err ledger_validity(struct store *store, struct arena *arena,
                                           query->type, query->from, store, .diag = diag},
                               .now_ms = now_ms};
 
-    if (!deadline_is_set_by((enum event_type)query->type) && !is_release(query->type))
+    if (!deadline_is_set_by((enum event_type)query->type) && !can_be_undone(query->type))
         return fail(diag, TALLY_E_INVALID,
                     "events of type %u have no validity; ask for a type that sets a deadline, "
-                    "or for a release",
+                    "or for a release or an attestation",
                     (unsigned)query->type);
     enum tally_err err = arena_open(0, &reading.records.scratch);
 

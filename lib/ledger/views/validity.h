@@ -2,11 +2,14 @@
 #ifndef VIEWS_VALIDITY_H
 #define VIEWS_VALIDITY_H
 
+#include "formats/event/event.h"
 #include "governance/state/value.h"
 
-/* Has the release of a quarantine in record `index` stopped counting, because it depends on a
- * compromised key? Errors: those of the entries. */
-TALLY_NODISCARD enum tally_err release_is_undone(const struct entries *entries, uint64_t index,
-                                                 uint64_t time_ms, bool *ret_undone);
+/* Has the event in record `index` stopped counting? It is the release of a quarantine, which
+ * can depend on a compromised key, or an attestation of a base or a data set. Errors: those of
+ * the entries. */
+TALLY_NODISCARD enum tally_err record_is_undone(const struct entries *entries,
+                                                const struct event *event, uint64_t index,
+                                                uint64_t time_ms, bool *ret_undone);
 
 #endif

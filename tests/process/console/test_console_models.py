@@ -400,7 +400,7 @@ def named_authors(pages):
 
 
 def data_evidence(pages, ledger):
-    pages.open("subject/dataset%2Fold", "No check, document or signature is attached")
+    pages.open("subject/dataset%2Fold", "No check, document or signature counts")
     for name in "gx-failed", "dbt-passed", "dbt-failed", "dbt-run", "gx-passed":
         ledger.record("tester", "attest", f"{SOURCE}/tests/results/data_checks/{name}.json", subject="dataset/new")
     ledger.record("tester", "attest", ledger.write("sheet", "New data"), subject="dataset/new", kind="data-sheet")

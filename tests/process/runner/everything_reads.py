@@ -159,6 +159,7 @@ ROUTES = [
     Read("/api/growth", "?since=1"),
     Read("/api/inbox", "?principal=carol", subject("waiting")),
     Read("/api/inherited", "?subject=dataset/suspect", "inherited"),
+    Read("/api/input-evidence", "?subject=dataset/suspect", "evidence"),
     Read("/api/inputs", f"?to={CHAT_VERSION}", CHAT),
     Read("/api/ledger", "", "demo"),
     Read("/api/lineage", f"?subject={CHAT_VERSION}", CHAT_VERSION),

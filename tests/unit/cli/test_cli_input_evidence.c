@@ -1,6 +1,11 @@
 /* Goal: a promotion needs the attestations of its inputs that the policy asks for, and its
  * denial says which input lacks what. Method: commands against a ledger in memory. Checks and
  * signatures are appended as events, because their commands have tests of their own. */
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/count.h"
 #include "base/text/text.h"
 #include "formats/event/level.h"
 #include "governance/rule_table/rules.h"
@@ -19,8 +24,21 @@
 #define SIGNATURE(verdict)                                                                     \
     "\"kind\": \"ATTESTATION_KIND_OMS\", \"verdict\": \"ATTESTATION_VERDICT_" verdict "\", "   \
     "\"trust_digest\": \"5891b5b522d5df086d0ff0b110fbd9d21bb4fc7163af34d08286a2e846f6be03\""
+#define OTHER_PASS                                                                             \
+    "\"kind\": \"ATTESTATION_KIND_DATA_QUALITY\", \"check\": \"other\", \"result\": "          \
+    "\"RESULT_PASSED\", \"verdict\": \"ATTESTATION_VERDICT_UNSIGNED\""
+#define DBT(status)                                                                            \
+    "{\"metadata\": {\"dbt_version\": \"1.11.0\", \"dbt_schema_version\": "                    \
+    "\"https://schemas.getdbt.com/dbt/run-results/v6.json\"}, \"args\": {\"which\": "          \
+    "\"test\"}, \"results\": [{\"unique_id\": \"test.a.b\", \"status\": \"" status "\"}]}"
+#define RETRACTION                                                                             \
+    "{\"subject\": \"dataset/d\", \"refs\": [{\"rel\": \"REL_CORRECTS\", \"event_hash\": "     \
+    "\"%s\"}], \"attestation_retracted\": {\"cause\": \"RETRACTION_CAUSE_MISTAKE\"}}"
+
+enum { HEX_SIZE = 65 };
 
 static struct ledger_run *const run = &ledger_cluster.run;
+static const char *verifier = "v"; /* of the next attestation */
 
 /* m/1 is trained on dataset/d, and m/2 is a conversion of m/1. */
 static void open_with(const char *clauses)
@@ -44,8 +62,8 @@ static const struct ledger_event_result *attest(enum fixture_who who, const char
     ck_assert_int_eq(ledger_read_subject(run->store, subject, &state, NULL), TALLY_OK);
     spec.payload = fixture_payload(&run->fixture,
                                    "{\"attestation_attached\": {%s, \"digest\": \"%H\", "
-                                   "\"verifier\": \"v\", \"manifest_root\": \"%H\"}}",
-                                   fields, &state.registration, &state.manifest_root);
+                                   "\"verifier\": \"%s\", \"manifest_root\": \"%H\"}}",
+                                   fields, &state.registration, verifier, &state.manifest_root);
     return ledger_run_event(run, &spec, ret_hash);
 }
 
@@ -190,6 +208,98 @@ START_TEST(approval_ends_with_the_key_of_its_evidence)
 }
 END_TEST
 
+/* The review, the version and the data set must all list the failure, or all omit it. */
+static void must_list_failure(bool is_listed)
+{
+    static const char *const commands[] = {"show dataset/d", "show m/1", "pending m/1"};
+
+    for (size_t i = 0; i < COUNT(commands); i++) {
+        ck_assert_int_eq(cli_run("%s --cluster=u", commands[i]), 0);
+        ck_assert_msg((strstr(cli_run_out, "data_quality dbt: failed") != NULL) == is_listed,
+                      "%s: %s", commands[i], cli_run_out);
+    }
+}
+
+/* Set the hash of the newest attestation that the data set lists. */
+static void newest_event(char ret_hex[HEX_SIZE])
+{
+    ck_assert_int_eq(cli_run("show dataset/d --json --cluster=u"), 0);
+    json_t *shown = json_loads(cli_run_out, 0, NULL);
+    const char *event = NULL;
+
+    ck_assert_int_eq(json_unpack(shown, "{s:[{s:s}]}", "evidence", "event", &event), 0);
+    (void)snprintf(ret_hex, HEX_SIZE, "%s", event);
+    json_decref(shown);
+}
+
+enum { BY_PASS, BY_RETRACTION, BY_OVERRIDE, ENDINGS_COUNT };
+
+START_TEST(list_follows_the_end_of_a_failure)
+{
+    char failure[HEX_SIZE];
+
+    open_with(CHECKED);
+    team_do(ADMINS, "role grant --principal=ria --role=evaluator");
+    cli_run_write_text("failed.json", DBT("fail"));
+    cli_run_write_text("passed.json", DBT("pass"));
+    team_do("ria", "attest --subject=dataset/d --check=dbt failed.json");
+    newest_event(failure);
+    (void)must_attest(FIXTURE_EVALUATOR, "dataset/d", OTHER_PASS);
+    evidence_must_be_denied("m/1", "the check dbt of dataset/d has failed");
+    team_do("ann", REQUEST "m/1");
+    must_list_failure(true);
+    const unsigned long long since = ledger_size(run->ledger);
+
+    if (_i == BY_PASS) {
+        team_do("ria", "attest --subject=dataset/d --check=dbt passed.json");
+    } else if (_i == BY_RETRACTION) {
+        char text[512];
+
+        (void)snprintf(text, sizeof text, RETRACTION, failure);
+        cli_run_write_text("retraction.json", text);
+        team_do("ria", "append retraction.json");
+    } else {
+        team_do("ria+rob", "override --subject=dataset/d --event=%s --file=report", failure);
+    }
+    must_list_failure(false);
+    ck_assert_ptr_null(strstr(cli_run_out, "has failed")); /* in the requirement */
+    team_do(ADMINS, "key revoke --principal=ria --public-key=ria.pub --compromised-since=%llu",
+            since);
+    must_list_failure(true);
+    must_lack("failure");
+    team_close();
+}
+END_TEST
+
+START_TEST(list_agrees_about_an_uncompared_signature)
+{
+    open_with("{input_evidence: {of: base, kind: oms}}");
+    (void)must_attest(FIXTURE_EVALUATOR, "base/b", SIGNATURE("FAILED"));
+    verifier = "v-signature-only";
+    (void)must_attest(FIXTURE_EVALUATOR, "base/b", SIGNATURE("VERIFIED"));
+    verifier = "v";
+    evidence_must_be_denied("m/1", "the oms attestation of base/b has failed");
+    ck_assert_int_eq(cli_run("show base/b --cluster=u"), 0);
+    cli_must_print("oms: failed");
+    team_close();
+}
+END_TEST
+
+START_TEST(list_of_an_older_node_omits_what_was_retracted)
+{
+    open_with(CHECKED);
+    (void)must_attest(FIXTURE_AUTHOR, "dataset/d", OTHER_PASS);
+    const struct tally_hash failure = must_attest(FIXTURE_AUTHOR, "dataset/d", CHECK("FAILED"));
+
+    team_do("ann", REQUEST "m/1");
+    ledger_cluster.lacks_validity = true;
+    must_list_failure(true);
+    ck_assert_uint_eq(retract(FIXTURE_AUTHOR, failure), 0);
+    must_list_failure(false);
+    team_close();
+}
+END_TEST
+
 START_TEST(recipe_needs_the_evidence_too)
 {
     open_with(CHECKED ", {recipe: {role: [approver], count: 1}}");
@@ -243,6 +353,9 @@ static Suite *make_suite(void)
     tcase_add_test(all, late_pass_clears_no_failure);
     tcase_add_test(all, conversion_needs_the_evidence_of_an_unapproved_source);
     tcase_add_test(all, approval_ends_with_the_key_of_its_evidence);
+    tcase_add_loop_test(all, list_follows_the_end_of_a_failure, 0, ENDINGS_COUNT);
+    tcase_add_test(all, list_agrees_about_an_uncompared_signature);
+    tcase_add_test(all, list_of_an_older_node_omits_what_was_retracted);
     tcase_add_test(all, recipe_needs_the_evidence_too);
     tcase_add_test(all, check_needs_level_8);
     suite_add_tcase(suite, all);

@@ -7,6 +7,7 @@
 #include "base/count.h"
 #include "config/policy_cases.h"
 #include "config/policy_config.h"
+#include "governance/policy/policy_inputs.h"
 #include "governance/policy/policy_text.h"
 #include "support/check_main.h"
 
@@ -196,6 +197,49 @@ START_TEST(clause_holds_for_other_events)
 }
 END_TEST
 
+/* The program is linked so that this counts each read of a check's name. */
+static size_t comparisons_count;
+__typeof__(strcmp) __real_strcmp, __wrap_strcmp;
+int __wrap_strcmp(const char *a, const char *b)
+{
+    comparisons_count++;
+    return __real_strcmp(a, b);
+}
+
+/* Count the comparisons for an input of which this many checks failed and then passed. */
+static size_t comparisons_for(uint32_t checks_count)
+{
+    const struct policy_input_need need = {true, POLICY_ATTESTATION_DATA_QUALITY,
+                                           POLICY_VERDICT_PASSED, 0};
+    struct policy_attested input = {.subject = "dataset/a", .is_data = true};
+    struct policy_miss miss;
+
+    for (uint32_t i = 0; i < 2 * checks_count; i++) {
+        const struct policy_attestation item = {
+            .kind = need.kind,
+            .verdict = i < checks_count ? POLICY_VERDICT_FAILED : POLICY_VERDICT_PASSED,
+            .check = arena_printf(arena, "check-%u", i % checks_count),
+            .recorder = "sam",
+            .index = i + 1};
+
+        ck_assert_int_eq(ARENA_APPEND(arena, input.items, input.count, item), TALLY_OK);
+    }
+    comparisons_count = 0;
+    policy_input_sort(&input);
+    ck_assert(policy_inputs_hold(&need, &input, 1, &miss));
+    return comparisons_count;
+}
+
+START_TEST(work_does_not_grow_with_the_square_of_the_checks)
+{
+    const size_t few = comparisons_for(500), many = comparisons_for(4000);
+
+    /* Eight times the checks give 64 times the work if it is quadratic. */
+    ck_assert_uint_ge(few, 500);
+    ck_assert_uint_le(many, 12 * few);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("policy_inputs");
@@ -207,6 +251,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, invalid_encoding);
     tcase_add_loop_test(all, promotion, 0, (int)COUNT(decisions));
     tcase_add_test(all, clause_holds_for_other_events);
+    tcase_add_test(all, work_does_not_grow_with_the_square_of_the_checks);
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -1,5 +1,6 @@
-// Shows the quality checks, documents and signatures of a data set or a base: on its own page from its records, and in a
-// review from the dossier. Both select them as lib/auditor/review/input_evidence.h describes.
+// Shows the quality checks, documents and signatures of a data set or a base, on its own page and in a review. The server
+// selects them, as lib/auditor/review/input_evidence.h describes.
+import { askJson } from '../api.js';
 import { unverified } from './diff-files.js';
 import { reportsOf } from '../ui/documents.js';
 import { stepwiseList } from '../ui/folds.js';
@@ -12,7 +13,6 @@ import { moment, word } from '../ui/words.js';
 /** @typedef {import('./evaluations.js').Row} Row */
 
 const FIRST = 20;
-const DECISIVE = ['passed', 'verified', 'failed'];
 const TITLES = new Map([
   ['data quality', 'Quality check'],
   ['dpia', 'Data protection impact assessment'],
@@ -28,33 +28,10 @@ const resultBadge = (result) =>
   badge(result === 'failed' ? 'danger' : result === 'inconclusive' ? 'warning' : 'neutral', capitalised(inert(result)));
 
 /** @param {Row} row */
-const resultOf = ({ payload }) => word(payload.result ?? payload.verdict.replace('_VERDICT', ''));
-
-/** Only its recorder can take back a failure. @param {Row} row @param {Row[]} retractions */
-const isRetracted = (row, retractions) =>
-  retractions.some(
-    ({ actor, event }) =>
-      event.refs?.some((/** @type {any} */ ref) => ref.rel === 'REL_CORRECTS' && ref.event_hash === row.hash) &&
-      (actor === row.actor || resultOf(row) !== 'failed'),
-  );
-
-/**
- * Each recorder's newest attestation of each kind and check. An inconclusive one hides no earlier pass or failure.
- * @param {Row[]} rows The allowed records of one subject, newest first.
- */
-function currentOf(rows) {
-  const retractions = rows.filter(({ type }) => type === 'attestation.retracted');
-  /** Whether the newest listed one is decisive. @type {Map<string, boolean>} */
-  const listed = new Map();
-  return rows.filter((row) => {
-    if (row.type !== 'attestation.attached' || isRetracted(row, retractions)) return false;
-    const key = [row.payload.kind, row.payload.check, row.actor].join(' ');
-    const isDecisive = DECISIVE.includes(resultOf(row));
-    if (isDecisive ? listed.get(key) : listed.has(key)) return false;
-    listed.set(key, isDecisive);
-    return true;
-  });
-}
+const resultOf = ({ payload }) =>
+  payload.verifier?.endsWith('-signature-only')
+    ? 'not compared'
+    : word(payload.result ?? payload.verdict.replace('_VERDICT', ''));
 
 /** @param {Row} row */
 const section = (row) =>
@@ -65,15 +42,27 @@ const section = (row) =>
     reportsOf(row),
   );
 
-/** @param {string} subject @param {Row[]} history Newest first. @param {boolean} abridged It lacks older results. */
-export function inputEvidenceCard(subject, history, abridged) {
-  const current = currentOf(history.filter((row) => row.allowed && row.subject === subject));
-  const failedFirst = current.sort((a, b) => Number(resultOf(b) === 'failed') - Number(resultOf(a) === 'failed'));
+/** An attestation whose record the page has not read. @param {any} item */
+const unreadSection = ({ kind, check, result, by }) =>
+  h.section(
+    { class: 'evaluation' },
+    h.div({ class: 'row' }, h.h3(titleOf(word(kind), check)), resultBadge(word(result))),
+    h.p({ class: 'note' }, 'Recorded by ', personLink(by), ' ', unverified()),
+  );
+
+/** @param {string} subject @param {Row[]} history It may lack older results. */
+export async function inputEvidenceCard(subject, history) {
+  /** @type {{evidence: any[], evidence_partial?: boolean}} */
+  const { evidence, evidence_partial: isPartial } = await askJson('input-evidence', { subject });
+  const rows = new Map(history.filter((row) => row.allowed && row.subject === subject).map((row) => [row.hash, row]));
+  const failedFirst = evidence.sort((a, b) => Number(b.result === 'failed') - Number(a.result === 'failed'));
+  const show = (/** @type {any} */ item) => (rows.has(item.event) ? section(rows.get(item.event)) : unreadSection(item));
   return card(
     { title: 'Evidence', id: 'evidence' },
-    current.length > 0 && stepwiseList(failedFirst, section, FIRST),
-    current.length === 0 && !abridged && h.p({ class: 'quiet' }, 'No check, document or signature is attached.'),
-    abridged && h.p({ class: 'note' }, 'The history is long, so older documents and passes may be missing here.'),
+    evidence.length > 0 && stepwiseList(failedFirst, show, FIRST),
+    evidence.length === 0 && !isPartial && h.p({ class: 'quiet' }, 'No check, document or signature counts.'),
+    isPartial && h.p({ class: 'note' }, 'The history is long, so older attestations were not read.'),
+    h.p({ class: 'note' }, 'The server says which attestations still count. ', unverified()),
   );
 }
 

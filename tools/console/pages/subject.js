@@ -85,7 +85,11 @@ export async function subjectPage(address) {
   const [{ rows, abridged }, { serving }] = await Promise.all([readHistory(subject), readServing()]);
   if (rows.some((row) => row.allowed && row.type === 'incident.opened' && row.subject === subject))
     return incidentPage(subject, rows, serving, completeness(subject, rows, abridged));
-  const [inherited, incidents] = await Promise.all([readInherited(subject, rows), openIncidentsOf(subject, rows, serving)]);
+  const [inherited, incidents, evidence] = await Promise.all([
+    readInherited(subject, rows),
+    openIncidentsOf(subject, rows, serving),
+    /^(base|dataset)\//.test(subject) && isRegistered(rows) && inputEvidenceCard(subject, rows),
+  ]);
   const [header, ...cards] = (await summary(subject, rows, serving, inherited)).flat(Infinity);
   const impact = hasUsers(subject) && isRegistered(rows) ? impactCards(subject) : [];
   // After a finding, the first question is what it affects. That long list must not hide the inherited findings.
@@ -96,7 +100,7 @@ export async function subjectPage(address) {
     incidents,
     affected,
     cards,
-    /^(base|dataset)\//.test(subject) && isRegistered(rows) && inputEvidenceCard(subject, rows, abridged),
+    evidence,
     subject.startsWith('endpoint/') && isRegistered(rows) && [periodsCard({ endpoint: subject }), monitoringCard(subject)],
     impact,
     card('History', completeness(subject, rows, abridged), recordList(abridged ? backwards({ subject }, 500) : [{ rows, from: 0 }])),

@@ -37,7 +37,9 @@ SCHEMA(attestation, "FactAttestation", "An attestation of a data set or a base."
        HASH("digest", "The digest of the attested document."));
 SCHEMA(input, "FactInput", "A base model, a data set or a source of a version.", INPUT_FIELDS,
        LIST("evidence", &attestation,
-            "Each recorder's newest attestations of each kind and check, newest first.", MAYBE),
+            "Each recorder's newest attestations of each kind and check that still count, "
+            "newest first.",
+            MAYBE),
        FLAG("evidence_partial", "Older attestations were not read.", MAYBE));
 SCHEMA(licence, "FactLicence", "The licence of an input.",
        TEXT("input", "The subject of the input."),

@@ -6,6 +6,7 @@
 
 #include "auditor/log/cluster.h"
 #include "auditor/review/dossier_json.h"
+#include "auditor/review/input_evidence.h"
 #include "auditor/review/review_json.h"
 #include "auditor/status/answer.h"
 #include "auditor/status/live_reader.h"
@@ -397,6 +398,27 @@ enum tally_err models_inherited(struct call *call)
             err = TALLY_E_NO_MEMORY;
     cluster_calls->free_result(result);
     return call_result(call, err, json_pack("{s:o}", "inherited", list));
+}
+
+enum tally_err models_input_evidence(struct call *call)
+{
+    const char *subject = call_text(call, "subject");
+    const enum event_subject_kind kind =
+        subject == NULL ? SUBJECT_NONE : event_subject_kind(subject, NULL);
+    const struct records records = {
+        .cluster = cluster_of(call->client), .arena = call->arena, .diag = &call->diag};
+    struct dossier_evidence evidence;
+
+    if (kind != SUBJECT_DATASET && kind != SUBJECT_BASE)
+        return call_fail(call, TALLY_E_INVALID,
+                         "'subject' must have the form dataset/NAME or base/NAME");
+    const enum tally_err err = input_evidence_read(records, subject, call->region, &evidence);
+
+    if (err != TALLY_OK) return err;
+    json_t *object = json_object();
+
+    input_evidence_put_json(object, &evidence);
+    return call_result(call, err, object);
 }
 
 enum tally_err models_undone_releases(struct call *call)

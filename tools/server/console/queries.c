@@ -279,6 +279,7 @@ const struct route console_queries[] = {
     OF_NODES("/api/growth", answer_growth, WITH(MAY("since", API_NUMBER))),
     OF_NODES("/api/inbox", answer_inbox, WITH(MAY_TEXT("principal"))),
     OF_NODES("/api/inherited", models_inherited, WITH(NEEDS("subject", API_TEXT))),
+    OF_NODES("/api/input-evidence", models_input_evidence, WITH(NEEDS("subject", API_TEXT))),
     OF_NODES("/api/inputs", batches_inputs, WITH(MAY_TEXT("from"), NEEDS("to", API_TEXT))),
     OF_NODES("/api/ledger", answer_ledger),
     OF_NODES("/api/lineage", reads_lineage, WITH(NEEDS("subject", API_TEXT))),

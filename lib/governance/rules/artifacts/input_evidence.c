@@ -7,6 +7,7 @@
 #include "governance/rules/artifacts/input_evidence.h"
 
 #include "formats/event/feature.h"
+#include "formats/event/outcome.h"
 #include "governance/authority/person.h"
 #include "governance/policy/policy_inputs.h"
 #include "governance/rules/artifacts/evidence.h"
@@ -92,17 +93,18 @@ struct search {
 /* As for the results of a version, the retraction of a pass always counts, and so does a
  * failure whose key is compromised. Set whether the attestation counts, and the record that
  * retracted a failure. */
-static enum tally_err judge(const struct facts *facts, const struct attestation *stored,
-                            bool *ret_counts, uint64_t *ret_retraction_index)
+static enum tally_err judge(const struct entries *entries,
+                            const struct compromises *compromises,
+                            const struct attestation *stored, bool *ret_counts,
+                            uint64_t *ret_retraction_index)
 {
     const bool is_failure = stored->verdict == POLICY_VERDICT_FAILED;
     bool is_retracted = false, is_compromised = false;
     uint64_t retraction = 0;
-    enum tally_err err =
-        retracted_get(facts->entries, &stored->event, &is_retracted, &retraction);
+    enum tally_err err = retracted_get(entries, &stored->event, &is_retracted, &retraction);
 
     if (err == TALLY_OK && (is_retracted || !is_failure))
-        err = compromise_check_record(facts->entries, &facts->compromises,
+        err = compromise_check_record(entries, compromises,
                                       is_failure ? retraction : stored->index, &is_compromised);
     if (is_failure)
         *ret_counts = !is_retracted || is_compromised;
@@ -110,6 +112,25 @@ static enum tally_err judge(const struct facts *facts, const struct attestation 
         *ret_counts = !is_retracted && !is_compromised;
     *ret_retraction_index = *ret_counts ? 0 : retraction;
     return err;
+}
+
+enum tally_err input_evidence_counts(const struct entries *entries,
+                                     const struct compromises *compromises,
+                                     const struct event *event, uint64_t index,
+                                     bool *ret_counts)
+{
+    struct attestation stored;
+    uint64_t retraction_index = 0;
+    const enum tally_err err = attestation_get(entries, index, &stored);
+
+    if (err != TALLY_OK) return err;
+    if (stored.index == 0)
+        stored = (struct attestation){.index = index,
+                                      .event = event->hash,
+                                      .verdict = event_attestation_failed(event)
+                                                     ? POLICY_VERDICT_FAILED
+                                                     : POLICY_VERDICT_INCONCLUSIVE};
+    return judge(entries, compromises, &stored, ret_counts, &retraction_index);
 }
 
 /* Add the newest attestation of a series that counts, and the retracted failures after it. */
@@ -129,7 +150,7 @@ static enum tally_err add_series(const struct search *search, uint64_t index,
         if (stored.index != index)
             return entry_damaged(facts->entries, "attestation of an input");
         index = stored.previous_index;
-        err = judge(facts, &stored, &counts, &retraction_index);
+        err = judge(facts->entries, &facts->compromises, &stored, &counts, &retraction_index);
         if (err != TALLY_OK || (!counts && stored.verdict != POLICY_VERDICT_FAILED)) continue;
         err = compromise_principal_get(facts->entries, &facts->compromises, stored.recorder,
                                        search->recorder);
@@ -175,6 +196,7 @@ static enum tally_err add_input(struct search *search, const struct provenance_i
     for (; kinds != 0 && err == TALLY_OK; kinds &= kinds - 1)
         err = add_kind(search, (uint8_t)__builtin_ctz(kinds), &input);
     if (err != TALLY_OK) return err;
+    policy_input_sort(&input);
     return ARENA_APPEND(search->facts->entries->arena, search->inputs, search->inputs_count,
                         input);
 }

@@ -9,6 +9,7 @@
 #include "governance/rules/module.h"
 #include "governance/state/attestations.h"
 
+struct compromises;
 struct policy;
 struct policy_view;
 struct provenance;
@@ -23,6 +24,14 @@ govern_const_step input_evidence_change;
 TALLY_NODISCARD enum tally_err input_evidence_named_failure(const struct event *event,
                                                             const struct facts *facts,
                                                             struct attestation *ret_failure);
+
+/* Does the attestation in record `index` still count, given the retractions, overrides and
+ * compromises? One that is older than feature level 8 is judged in the same way, although no
+ * clause reads it. */
+TALLY_NODISCARD enum tally_err input_evidence_counts(const struct entries *entries,
+                                                     const struct compromises *compromises,
+                                                     const struct event *event, uint64_t index,
+                                                     bool *ret_counts);
 
 /* Append to view->inputs those that a promotion of the provenance's subject to
  * view->environment examines, with the kinds of attestations that the policy names. */
