@@ -1,16 +1,19 @@
 """The reference model: a late event undoes no stop ("Late events" in docs/spec/rules.md).
 
-It has no marks, and searches the records instead. No step updates an incident or changes the readers.
+It has no marks, and searches the records instead. No step updates an incident or changes the readers,
+and no check of a data set is delayed.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
+from evidence import is_about
 from forgeries import Forgeries
-from history import Step
+from history import PEOPLE, Clause, Step, in_scope
 from lineage import Subject, are_twins
 from state import Record
+from thresholds import RELATIVE, is_missed, lacks, misses_absolute, values
 
 RETRACTIONS = {"evaluate": "evaluate retract", "attest": "attest retract"}
 KINDS = ("development", "test", "staging", "production")
@@ -18,6 +21,27 @@ KINDS = ("development", "test", "staging", "production")
 
 def suite_of(step: Step) -> tuple[str, str] | None:
     return (step.test.category, step.test.suite) if step.test else None
+
+
+def may_meet_instead(clause: Clause, step: Step, other: Step) -> bool:
+    """Can a result meet the clause where the other one misses a limit? Any worse value may miss a relative limit."""
+    if not is_about(clause, step) or step.samples < clause.min_samples:
+        return False
+    if lacks(clause.limits, step.metrics) or misses_absolute(clause.limits, step.metrics):
+        return False
+    limits = (each._replace(value="0") if each.kind in RELATIVE else each for each in clause.limits)
+    return any(is_missed(each, values(each, other.metrics), values(each, step.metrics)) for each in limits)
+
+
+def cuts_role(record: Record, earlier: list[Record]) -> bool:
+    """Does a record revoke a role, or bring its expiry forward? `earlier` are the previous changes of that role."""
+    step = record.step
+    if step.command == "role revoke":
+        return True
+    held = max(earlier, key=lambda each: each.step.id).step if earlier else None
+    if held is None:  # only a role from the genesis can be held
+        return bool(step.time) and not step.other and step.word in PEOPLE[step.subject.removeprefix("principal/")]
+    return held.command == "role grant" and bool(step.time) and not 0 < held.time <= step.time
 
 
 class LateEvents(Forgeries):
@@ -31,7 +55,7 @@ class LateEvents(Forgeries):
         upgrades = [each.time for each in self.all("cluster upgrade") if each.step.level == 8]
         for record in self.stops(step):
             yield min(record.step.drafted or record.time, record.time) if record.level > 7 else upgrades[0]
-        for record in self.settings(step):
+        for record in self.settings(step) + self.declarations(step):
             if record.level > 7:
                 yield min(record.step.drafted or record.time, record.time)
         if step.command == "policy publish" and not self.pending:
@@ -44,7 +68,8 @@ class LateEvents(Forgeries):
     def stops(self, step: Step) -> list[Record]:
         version = self.lineage.subjects.get(step.subject)
         if version and step.command in RETRACTIONS:
-            return self.stops_of_result(self.classified(step, version), version)
+            result = self.classified(step, version)
+            return self.stops_of_result(result, version) + self.misses(result.step, version)
         if not version or step.command != "promote" or step.target:
             return []
         return [
@@ -72,12 +97,14 @@ class LateEvents(Forgeries):
             for target, _ in self.targets(record, version)
         )
 
+    def failures_of_test(self, step: Step) -> list[Record]:
+        return [each for each in self.all(step.command) if each.step.test == step.test and each.step.word == "failed"]
+
     def stops_of_result(self, result: Record, version: Subject) -> list[Record]:
         step = result.step
         if not result.clears and step.word not in ("passed", "inconclusive"):
             return []
-        same_test = (each for each in self.all(step.command) if each.step.test == step.test)
-        failures = [each for each in same_test if each.step.word == "failed"]
+        failures = self.failures_of_test(step)
         found = [each for each in failures if result.clears and self.follows_weights(each, version)]
         for each in self.all(RETRACTIONS[step.command]):
             retracted = self.records[each.step.target]
@@ -87,6 +114,32 @@ class LateEvents(Forgeries):
             if may_reopen or self.is_result_of(retracted, version):
                 found.append(each)
         return found
+
+    def misses(self, step: Step, version: Subject) -> list[Record]:
+        """Return the results that are no failures, but may miss a limit that the step meets."""
+        return [
+            each
+            for each in self.with_archived(version)
+            if each.step.test == step.test and {each.step.word, step.word} <= {"passed", "measured"}
+            if any(may_meet_instead(clause, step, each.step) for clause in self.policy.quality)
+        ]
+
+    def declarations(self, step: Step) -> list[Record]:
+        """Return the declarations of compromises, if a compromise may concern the step's result."""
+        version, declared = self.lineage.subjects.get(step.subject), self.all("key revoke")
+        if not (version and declared and step.command in RETRACTIONS):
+            return []
+        result = self.classified(step, version)
+        if not result.clears and result.step.word not in ("passed", "inconclusive"):
+            return []
+        replaces = any(
+            each.step.word != "failed" and suite_of(each.step) == suite_of(step) and not self.trusted(each)
+            for each in self.with_archived(version, step.command)
+            if each.place == "listed" or each.step.test == step.test
+        )
+        earlier = (each for each in self.failures_of_test(step) if each.step.id < declared[-1].step.id)
+        clears = result.clears and any(self.follows_weights(each, version) for each in earlier)
+        return declared if replaces or clears else []
 
     # ---- Events that replace a setting ----
 
@@ -99,14 +152,23 @@ class LateEvents(Forgeries):
         expiry = self.expiries.get((person, step.word, step.other))
         return (step.word, step.other) not in self.roles[person] or bool(expiry and not 0 < step.time <= expiry)
 
+    def changes_of_role(self, step: Step) -> Iterator[Record]:
+        """Yield the changes of the role with the step's scope, and the cuts with a scope that overlaps it."""
+        changes = [each for each in self.of_subject(step, "role grant", "role revoke") if each.step.word == step.word]
+        for each in changes:
+            scope = each.step.other
+            earlier = [one for one in changes if one.step.other == scope and one.step.id < each.step.id]
+            overlaps = in_scope(scope, step.other) or in_scope(step.other, scope)
+            if scope == step.other or (overlaps and cuts_role(each, earlier)):
+                yield each
+
     def settings(self, step: Step) -> list[Record]:
         same = self.of_subject(step, step.command)
         if step.command == "assess":
             same = [each for each in same if each.step.by[0] == step.by[0]]
         match step.command:
             case "role grant" if self.extends_role(step):
-                changes = self.of_subject(step, "role grant", "role revoke")
-                return [each for each in changes if (each.step.word, each.step.other) == (step.word, step.other)]
+                return list(self.changes_of_role(step))
             case "delegation grant":
                 return self.of_subject(step, "delegation revoke")
             case "principal update" if same and step.other not in ("", same[-1].step.other):

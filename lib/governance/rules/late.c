@@ -1,7 +1,7 @@
 /* Stores the marks of restrictions, and finds those that an event precedes (late.h).
  *
- * `restrictions`, near the end, has one row for each kind of restriction. These invariants
- * hold:
+ * `restrictions`, near the end, has one row for each kind of restriction, except for those of
+ * late_results.c. These invariants hold:
  *
  * - A mark is never later than its record, so a fast clock cannot block later events. The
  *   exception is the mark of a delayed policy, which counts only once its time has come.
@@ -16,51 +16,22 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
-#include "formats/event/outcome.h"
 #include "governance/authority/person.h"
-#include "governance/eligibility/adverse.h"
 #include "governance/eligibility/corrected.h"
-#include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/govern.h"
+#include "governance/rules/late_work.h"
 #include "governance/rules/release/requests.h"
 #include "governance/state/classes.h"
-#include "governance/state/hash_index.h"
 #include "governance/state/reading.h"
-#include "governance/state/result_marks.h"
-
-/* The work on one event for one row of the table. */
-struct work {
-    const struct event *event;
-    const struct facts *facts;
-    const struct entries *entries;
-    const struct restriction *restriction;
-    struct late_mark own;     /* storing: the mark that the event leaves */
-    struct late_mark upgrade; /* searching: the mark of the upgrade, if the event precedes it */
-    struct decide_late *late; /* searching: the result */
-};
-
-typedef enum tally_err work_step(const struct work *work);
-typedef enum tally_err work_test(const struct work *work, bool *ret_holds);
-
-struct restriction {
-    char tag;                   /* part of the topics of its marks; stored */
-    const char *text;           /* names it in a denial */
-    enum event_type made_by[2]; /* the events that can leave its mark */
-    enum event_type lifted_by[2];
-    work_step *store;  /* NULL: every such event leaves a mark on its subject */
-    work_step *search; /* NULL: read the mark on the event's subject */
-    work_test *lifts;  /* may this event lift it? NULL: every such event may */
-};
 
 /* ---- topics and marks ---- */
 
 /* The tags of the topics that belong to no row. */
-enum { TAG_LATEST = '*', TAG_UPGRADE = '^', TAG_POLICY = 'P' };
+enum { TAG_LATEST = '*', TAG_UPGRADE = '^', TAG_POLICY = 'P', TAG_SCOPE = '/' };
 
-static struct tally_hash topic_of(char tag, uint64_t number, const char *name,
-                                  struct bytes rest)
+struct tally_hash late_topic_of(char tag, uint64_t number, const char *name, struct bytes rest)
 {
     uint8_t head[1 + sizeof number];
     struct bytes_writer writer = bytes_writer(head, sizeof head);
@@ -79,7 +50,7 @@ static struct tally_hash topic_of(char tag, uint64_t number, const char *name,
 
 static struct tally_hash plain_topic(char tag, uint64_t number)
 {
-    return topic_of(tag, number, "", text_bytes(""));
+    return late_topic_of(tag, number, "", text_bytes(""));
 }
 
 static enum tally_err raise_latest(const struct entries *entries, struct late_mark mark)
@@ -89,29 +60,28 @@ static enum tally_err raise_latest(const struct entries *entries, struct late_ma
     return late_mark_raise(entries, &latest, NULL, mark);
 }
 
-static enum tally_err store_mark(const struct work *work, const struct tally_hash *topic,
-                                 const struct tally_hash *place)
+enum tally_err late_store_mark(const struct late_work *work, const struct tally_hash *topic,
+                               const struct tally_hash *place)
 {
     const enum tally_err err = late_mark_raise(work->entries, topic, place, work->own);
 
     return err == TALLY_OK ? raise_latest(work->entries, work->own) : err;
 }
 
-/* An event without a claimed time precedes every mark, because nothing shows that it is newer
- * than the restriction. */
-static bool precedes(const struct event *event, struct late_mark mark)
+bool late_precedes(const struct event *event, struct late_mark mark)
 {
     return event->claimed_time_ms < mark.time_ms;
 }
 
-static void compare(const struct work *work, struct late_mark mark, const char *restriction)
+static void compare(const struct late_work *work, struct late_mark mark,
+                    const char *restriction)
 {
-    if (precedes(work->event, mark) && mark.time_ms > work->late->mark.time_ms)
+    if (late_precedes(work->event, mark) && mark.time_ms > work->late->mark.time_ms)
         *work->late = (struct decide_late){work->event->claimed_time_ms, mark, restriction};
 }
 
-static enum tally_err search_mark(const struct work *work, const struct tally_hash *topic,
-                                  const struct tally_hash *place)
+enum tally_err late_search_mark(const struct late_work *work, const struct tally_hash *topic,
+                                const struct tally_hash *place)
 {
     struct late_mark mark;
     const enum tally_err err = late_mark_get(work->entries, topic, place, &mark);
@@ -120,8 +90,7 @@ static enum tally_err search_mark(const struct work *work, const struct tally_ha
     return err;
 }
 
-/* A restriction from before the upgrade left no mark, and can be as late as the upgrade. */
-static void compare_unmarked(const struct work *work, uint64_t index)
+void late_compare_unmarked(const struct late_work *work, uint64_t index)
 {
     if (index != 0 && index < work->upgrade.index)
         compare(work, work->upgrade,
@@ -131,39 +100,40 @@ static void compare_unmarked(const struct work *work, uint64_t index)
 /* ---- restrictions of one subject ---- */
 
 /* The topic is the subject, with the event's role, corrected field or assessor. */
-static struct tally_hash subject_topic(const struct work *work)
+static struct tally_hash subject_topic(const struct late_work *work)
 {
     const struct event *event = work->event;
     const char tag = work->restriction->tag;
 
     if (event->type == EVENT_ROLE_GRANTED || event->type == EVENT_ROLE_REVOKED) {
         const struct tally_hash role =
-            topic_of(tag, 0, event->role.role, text_bytes(event->role.scope));
+            late_topic_of(tag, 0, event->role.role, text_bytes(event->role.scope));
 
-        return topic_of(tag, 0, event->subject, hash_bytes(&role));
+        return late_topic_of(tag, 0, event->subject, hash_bytes(&role));
     }
     if (event->type == EVENT_CORRECTION_RECORDED)
-        return topic_of(tag, 0, event->subject, text_bytes(event->correction_recorded.field));
+        return late_topic_of(tag, 0, event->subject,
+                             text_bytes(event->correction_recorded.field));
     if (event->type == EVENT_RISK_ASSESSED)
-        return topic_of(tag, 0, event->subject, text_bytes(event->actor));
-    return topic_of(tag, 0, event->subject, text_bytes(""));
+        return late_topic_of(tag, 0, event->subject, text_bytes(event->actor));
+    return late_topic_of(tag, 0, event->subject, text_bytes(""));
 }
 
-static enum tally_err store_on_subject(const struct work *work)
+enum tally_err late_store_on_subject(const struct late_work *work)
 {
     const struct tally_hash topic = subject_topic(work);
 
-    return store_mark(work, &topic, NULL);
+    return late_store_mark(work, &topic, NULL);
 }
 
-static enum tally_err search_subject(const struct work *work)
+static enum tally_err search_subject(const struct late_work *work)
 {
     const struct tally_hash topic = subject_topic(work);
 
-    return search_mark(work, &topic, NULL);
+    return late_search_mark(work, &topic, NULL);
 }
 
-static enum tally_err read_about(const struct work *work, struct about *ret_about)
+static enum tally_err read_about(const struct late_work *work, struct about *ret_about)
 {
     const char *subject = work->event->subject;
 
@@ -171,7 +141,7 @@ static enum tally_err read_about(const struct work *work, struct about *ret_abou
 }
 
 /* A grant that only brings the expiry of a role forward is a restriction. */
-static enum tally_err extends_role(const struct work *work, bool *ret_holds)
+static enum tally_err extends_role(const struct late_work *work, bool *ret_holds)
 {
     const struct principal *target = &work->facts->target;
     const uint64_t expires_ms = work->event->role.expires_ms;
@@ -186,8 +156,59 @@ static enum tally_err extends_role(const struct work *work, bool *ret_holds)
     return TALLY_OK;
 }
 
+/* Does the event revoke a role, or bring its expiry forward? */
+static bool cuts_role(const struct late_work *work)
+{
+    const struct principal *target = &work->facts->target;
+    const struct event *event = work->event;
+    const uint64_t expires_ms = event->role.expires_ms;
+    const struct held_role *held =
+        role_find(target->roles, target->roles_count, event->role.role, event->role.scope);
+
+    if (event->type == EVENT_ROLE_REVOKED) return true;
+    return held != NULL && expires_ms != 0 &&
+           (held->expires_ms == 0 || expires_ms < held->expires_ms);
+}
+
+/* Two scopes overlap if one covers the other. The mark of a cut role is therefore stored at its
+ * scope, and within each scope that covers it. A grant reads the marks within its own scope,
+ * and those at each scope that covers it. */
+enum scope_place { AT_SCOPE, WITHIN_SCOPE };
+typedef enum tally_err mark_step(const struct late_work *work, const struct tally_hash *topic,
+                                 const struct tally_hash *place);
+
+static enum tally_err visit_scopes(const struct late_work *work, mark_step *step,
+                                   enum scope_place of_own, enum scope_place of_covering)
+{
+    const struct event *event = work->event;
+    const struct bytes scope = text_bytes(event->role.scope);
+    const struct tally_hash topic =
+        late_topic_of(work->restriction->tag, 0, event->subject, text_bytes(event->role.role));
+    struct tally_hash place = late_topic_of(TAG_SCOPE, of_own, "", scope);
+    enum tally_err err = step(work, &topic, &place);
+
+    for (size_t size = 0; size <= scope.size && err == TALLY_OK; size++) {
+        if (size != 0 && size != scope.size && scope.data[size] != '/') continue;
+        place = late_topic_of(TAG_SCOPE, of_covering, "",
+                              (struct bytes){.data = scope.data, .size = size});
+        err = step(work, &topic, &place);
+    }
+    return err;
+}
+
+static enum tally_err store_cut_role(const struct late_work *work)
+{
+    return cuts_role(work) ? visit_scopes(work, late_store_mark, AT_SCOPE, WITHIN_SCOPE)
+                           : TALLY_OK;
+}
+
+static enum tally_err search_cut_roles(const struct late_work *work)
+{
+    return visit_scopes(work, late_search_mark, WITHIN_SCOPE, AT_SCOPE);
+}
+
 /* Clearing the responsible person ends delegations, which is a restriction. */
-static enum tally_err changes_principal(const struct work *work, bool *ret_holds)
+static enum tally_err changes_principal(const struct late_work *work, bool *ret_holds)
 {
     const struct principal *target = &work->facts->target;
     const struct event *event = work->event;
@@ -199,7 +220,7 @@ static enum tally_err changes_principal(const struct work *work, bool *ret_holds
     return TALLY_OK;
 }
 
-static enum tally_err relaxes_model(const struct work *work, bool *ret_holds)
+static enum tally_err relaxes_model(const struct late_work *work, bool *ret_holds)
 {
     const struct bytes owner = text_bytes(work->event->model.owner);
     const uint32_t tier = work->event->model.tier;
@@ -216,7 +237,7 @@ static enum tally_err relaxes_model(const struct work *work, bool *ret_holds)
 
 /* Comparing the texts recognises a list that is unchanged, or has lost certificates at its
  * ends, without parsing certificates in the rules. */
-static enum tally_err admits_readers(const struct work *work, bool *ret_holds)
+static enum tally_err admits_readers(const struct late_work *work, bool *ret_holds)
 {
     const struct bytes stated = work->event->reading.authorities;
     struct reading_state reading;
@@ -230,7 +251,7 @@ static enum tally_err admits_readers(const struct work *work, bool *ret_holds)
     return TALLY_OK;
 }
 
-static enum tally_err lowers_severity(const struct work *work, bool *ret_holds)
+static enum tally_err lowers_severity(const struct late_work *work, bool *ret_holds)
 {
     struct about about;
     const enum tally_err err = read_about(work, &about);
@@ -239,17 +260,17 @@ static enum tally_err lowers_severity(const struct work *work, bool *ret_holds)
     return err;
 }
 
-static enum tally_err store_rise_in_severity(const struct work *work)
+static enum tally_err store_rise_in_severity(const struct late_work *work)
 {
     struct about about;
     const enum tally_err err = read_about(work, &about);
 
     if (err != TALLY_OK || work->event->incident.severity <= about.severity) return err;
-    return store_on_subject(work);
+    return late_store_on_subject(work);
 }
 
 /* An advisory replaces the earlier advisory or deprecation of its base. */
-static enum tally_err is_advisory(const struct work *work, bool *ret_holds)
+static enum tally_err is_advisory(const struct late_work *work, bool *ret_holds)
 {
     enum { BASE_STATUS_ADVISORY = 1 }; /* of event.proto */
 
@@ -257,13 +278,13 @@ static enum tally_err is_advisory(const struct work *work, bool *ret_holds)
     return TALLY_OK;
 }
 
-static enum tally_err store_correction(const struct work *work)
+static enum tally_err store_correction(const struct late_work *work)
 {
-    return event_corrects_registration(work->event) ? store_on_subject(work) : TALLY_OK;
+    return event_corrects_registration(work->event) ? late_store_on_subject(work) : TALLY_OK;
 }
 
 /* Licences have no order, so any other licence may permit more. */
-static enum tally_err relaxes_registration(const struct work *work, bool *ret_holds)
+static enum tally_err relaxes_registration(const struct late_work *work, bool *ret_holds)
 {
     const struct event *event = work->event;
     enum tally_err err = TALLY_OK;
@@ -286,7 +307,7 @@ static enum tally_err relaxes_registration(const struct work *work, bool *ret_ho
     return err;
 }
 
-static enum tally_err lowers_assessment(const struct work *work, bool *ret_holds)
+static enum tally_err lowers_assessment(const struct late_work *work, bool *ret_holds)
 {
     const struct event *event = work->event;
     struct findings findings;
@@ -305,10 +326,16 @@ static enum tally_err lowers_assessment(const struct work *work, bool *ret_holds
     return err;
 }
 
-/* ---- results ---- */
+/* ---- approvals ---- */
 
-/* The content keys that the event's subject owns, or else those of its artifact. */
-static enum tally_err own_keys(const struct work *work, struct hashes *ret_keys)
+static struct tally_hash environment_topic(const struct late_work *work,
+                                           struct bytes environment)
+{
+    return late_topic_of(work->restriction->tag, 0, SUBJECT_TOP(work->event->subject),
+                         environment);
+}
+
+enum tally_err late_own_keys(const struct late_work *work, struct hashes *ret_keys)
 {
     const struct subject_state *subject = &work->facts->subject;
     struct registration registration;
@@ -321,284 +348,19 @@ static enum tally_err own_keys(const struct work *work, struct hashes *ret_keys)
     return registrations_keys_of(work->entries, &subject->manifest_root, ret_keys);
 }
 
-/* The mark without a place is the latest for any weights. */
-static enum tally_err store_on_weights(const struct work *work, const struct tally_hash *topic)
-{
-    struct hashes keys = {.count = 0};
-    enum tally_err err = own_keys(work, &keys);
-
-    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
-        err = late_mark_raise(work->entries, topic, &keys.items[i], work->own);
-    return err == TALLY_OK ? store_mark(work, topic, NULL) : err;
-}
-
-/* The content keys whose failures concern the event's subject. */
-static enum tally_err concerned_keys(const struct work *work, struct hashes *ret_keys)
-{
-    const struct finding failure = {.kind = FINDING_FAILURE, .subject = ""};
-    const struct inquiry inquiry = facts_inquiry(work->facts);
-    const char *subject = work->event->subject;
-    struct provenance provenance;
-
-    if (event_subject_kind(subject, NULL) != SUBJECT_VERSION ||
-        !work->facts->subject.registered)
-        return own_keys(work, ret_keys);
-    enum tally_err err = provenance_read_current(work->entries, work->facts->governance.level,
-                                                 subject, NULL, NULL, &provenance);
-    struct hash_index index = hash_index_of(work->entries->arena, ret_keys);
-
-    for (uint32_t i = 0; err == TALLY_OK && i < provenance.count; i++)
-        if (adverse_reaches(&inquiry, &provenance, &provenance.items[i], &failure))
-            err = hash_index_add_all(&index, provenance.items[i].registration.keys);
-    return err;
-}
-
-static enum tally_err search_weights(const struct work *work, const struct tally_hash *topic)
-{
-    struct hashes keys = {.count = 0};
-    struct late_mark latest;
-    enum tally_err err = late_mark_get(work->entries, topic, NULL, &latest);
-
-    if (err != TALLY_OK || !precedes(work->event, latest)) return err;
-    err = concerned_keys(work, &keys);
-    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
-        err = search_mark(work, topic, &keys.items[i]);
-    return err;
-}
-
-static struct tally_hash test_topic(const struct work *work)
-{
-    const struct test test = evidence_test(work->event);
-
-    return topic_of(work->restriction->tag, test.kind, test.suite, hash_bytes(&test.digest));
-}
-
-/* The classification decides, so a typed pass that misses a limit leaves a mark. */
-static enum tally_err store_failure(const struct work *work)
-{
-    if (!evidence_adds(work->event) || work->facts->result.verdict != POLICY_VERDICT_FAILED)
-        return TALLY_OK;
-    const struct tally_hash topic = test_topic(work);
-
-    return store_on_weights(work, &topic);
-}
-
-static enum tally_err clears_failure(const struct work *work, bool *ret_holds)
-{
-    *ret_holds = evidence_adds(work->event) && evidence_clears(work->event, work->facts);
-    return TALLY_OK;
-}
-
-static bool is_failure_of(const struct finding *finding, const struct test *test)
-{
-    return finding->kind == FINDING_FAILURE && finding->detail == test->kind &&
-           strcmp(finding->label, test->suite) == 0 &&
-           hash_equal(&finding->test_digest, &test->digest);
-}
-
-static enum tally_err search_unmarked_failures(const struct work *work)
-{
-    const struct test test = evidence_test(work->event);
-    struct hashes keys = {.count = 0};
-    bool has_failed = false;
-    enum tally_err err = test_has_failed(work->entries, &test, &has_failed);
-
-    if (err == TALLY_OK && has_failed) err = concerned_keys(work, &keys);
-    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
-        struct content content;
-
-        err = content_get(work->entries, &keys.items[i], &content);
-        for (uint32_t k = 0; err == TALLY_OK && k < content.findings.count; k++)
-            if (is_failure_of(&content.findings.items[k], &test))
-                compare_unmarked(work, content.findings.items[k].index);
-    }
-    return err;
-}
-
-static enum tally_err search_failures(const struct work *work)
-{
-    const struct tally_hash topic = test_topic(work);
-    const enum tally_err err = search_weights(work, &topic);
-
-    return err == TALLY_OK && work->upgrade.index != 0 ? search_unmarked_failures(work) : err;
-}
-
-static struct tally_hash suite_topic(const struct work *work, const struct result *result)
-{
-    return topic_of(work->restriction->tag, result->kind, "", result->suite);
-}
-
-/* The topic of all suites of evaluations, or of all kinds of attestation. */
-static struct tally_hash any_suite_topic(const struct work *work)
-{
-    const enum event_type type = work->event->type;
-    const bool attests =
-        type == EVENT_ATTESTATION_ATTACHED || type == EVENT_ATTESTATION_RETRACTED;
-
-    return topic_of(work->restriction->tag, 0, attests ? "attestation" : "evaluation",
-                    text_bytes(""));
-}
-
-/* A list of results can be named by a manifest root, which is also a content key. */
-static struct tally_hash list_place(const struct tally_hash *list)
-{
-    return topic_of('l', 0, "", hash_bytes(list));
-}
-
-/* The retraction of a failure restricts nothing. The suite of a result that has left its list
- * is unknown, but an approval can still depend on it, so its mark counts for every suite. */
-static enum tally_err store_retraction(const struct work *work)
-{
-    const struct event *event = work->event;
-    const struct subject_state *subject = &work->facts->subject;
-    struct registration artifact;
-    struct result result;
-    uint32_t number = 0;
-
-    if (!subject->has_bytes) return TALLY_OK;
-    enum tally_err err =
-        content_registration(work->entries, event->subject, &subject->manifest_root, &artifact);
-
-    if (err == TALLY_OK)
-        err = result_find(work->entries, registration_results(&artifact),
-                          &event_ref(event, REL_CORRECTS)->event_hash, &result, &number);
-    if (err != TALLY_OK) return err;
-    if (result.index != 0 && result.verdict == POLICY_VERDICT_FAILED) return TALLY_OK;
-    const struct tally_hash list = list_place(registration_results(&artifact));
-    const struct tally_hash topic =
-        result.index == 0 ? any_suite_topic(work) : suite_topic(work, &result);
-
-    err = store_mark(work, &topic, &list);
-    return err == TALLY_OK ? store_on_weights(work, &topic) : err;
-}
-
-/* A typed pass that lacks a metric clears no failure, but may meet a clause without limits. So
- * may a result without a verdict. If that lacks something, it may also miss a limit. */
-static enum tally_err replaces_result(const struct work *work, bool *ret_holds)
-{
-    const struct facts *facts = work->facts;
-
-    *ret_holds = false;
-    if (!evidence_adds(work->event) || facts->result.verdict == POLICY_VERDICT_FAILED)
-        return TALLY_OK;
-    *ret_holds =
-        facts->result.verdict == POLICY_VERDICT_PASSED || facts->recheck != RECHECK_LACKING;
-    return TALLY_OK;
-}
-
-static enum tally_err search_unmarked_retractions(const struct work *work)
-{
-    const struct result *own = &work->facts->result;
-    uint32_t count = 0;
-    enum tally_err err = results_count(work->entries, &own->list, &count);
-
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        struct result result;
-        bool retracted = false;
-        uint64_t index = 0;
-
-        err = result_get(work->entries, &own->list, i, &result);
-        if (err != TALLY_OK || result.kind != own->kind ||
-            !bytes_equal(result.suite, own->suite) || result.verdict == POLICY_VERDICT_FAILED)
-            continue;
-        err = retracted_get(work->entries, &result.event, &retracted, &index);
-        if (retracted) compare_unmarked(work, index);
-    }
-    return err;
-}
-
-/* A retraction stops the versions that share the list of results. It reaches others only if the
- * retracted pass had cleared a failure. */
-static enum tally_err search_retractions(const struct work *work)
-{
-    const struct result *own = &work->facts->result;
-    const struct tally_hash topics[] = {suite_topic(work, own), any_suite_topic(work)};
-    const struct tally_hash list = list_place(&own->list);
-    const struct test test = evidence_test(work->event);
-    bool has_failed = false;
-    enum tally_err err = test_has_failed(work->entries, &test, &has_failed);
-
-    for (size_t i = 0; i < COUNT(topics) && err == TALLY_OK; i++) {
-        err = search_mark(work, &topics[i], &list);
-        if (err == TALLY_OK && has_failed) err = search_weights(work, &topics[i]);
-    }
-    return err == TALLY_OK && work->upgrade.index != 0 ? search_unmarked_retractions(work)
-                                                       : err;
-}
-
-/* ---- attestations of inputs ---- */
-
-/* A policy can require attestations of bases and data sets, which count only for their own
- * subject. */
-static bool is_about_input(const struct event *event)
-{
-    const enum event_subject_kind kind = event_subject_kind(event->subject, NULL);
-
-    return kind == SUBJECT_BASE || kind == SUBJECT_DATASET;
-}
-
-static struct tally_hash check_topic(const struct work *work)
-{
-    const struct event *event = work->event;
-
-    return topic_of(work->restriction->tag, event->judged.kind, event->subject,
-                    text_bytes(event->judged.check));
-}
-
-static enum tally_err store_failed_check(const struct work *work)
-{
-    if (!is_about_input(work->event) || !event_attestation_failed(work->event)) return TALLY_OK;
-    const struct tally_hash topic = check_topic(work);
-
-    return store_mark(work, &topic, NULL);
-}
-
-static enum tally_err search_failed_check(const struct work *work)
-{
-    const struct tally_hash topic = check_topic(work);
-
-    return search_mark(work, &topic, NULL);
-}
-
-static enum tally_err passes_check(const struct work *work, bool *ret_holds)
-{
-    *ret_holds = is_about_input(work->event) &&
-                 evidence_verdict(work->event, work->facts) == POLICY_VERDICT_PASSED;
-    return TALLY_OK;
-}
-
-static enum tally_err store_on_input(const struct work *work)
-{
-    return is_about_input(work->event) ? store_on_subject(work) : TALLY_OK;
-}
-
-/* A clause can accept an unsigned document, such as a data sheet, or an inconclusive check. */
-static enum tally_err replaces_attestation(const struct work *work, bool *ret_holds)
-{
-    *ret_holds = !event_attestation_failed(work->event);
-    return TALLY_OK;
-}
-
-/* ---- approvals ---- */
-
-static struct tally_hash environment_topic(const struct work *work, struct bytes environment)
-{
-    return topic_of(work->restriction->tag, 0, SUBJECT_TOP(work->event->subject), environment);
-}
-
 /* Twins own some of the same weights, or have the same manifest root. */
-static enum tally_err twin_keys(const struct work *work, struct hashes *ret_keys)
+static enum tally_err twin_keys(const struct late_work *work, struct hashes *ret_keys)
 {
     struct arena *arena = work->entries->arena;
     struct hashes own = {.count = 0};
-    enum tally_err err = own_keys(work, &own);
+    enum tally_err err = late_own_keys(work, &own);
 
     if (err == TALLY_OK) err = hashes_add_all(arena, ret_keys, own);
     return err == TALLY_OK ? hashes_add(arena, ret_keys, &work->facts->subject.manifest_root)
                            : err;
 }
 
-static enum tally_err store_refusal(const struct work *work)
+static enum tally_err store_refusal(const struct late_work *work)
 {
     const struct facts *facts = work->facts;
 
@@ -609,18 +371,18 @@ static enum tally_err store_refusal(const struct work *work)
     enum tally_err err = twin_keys(work, &keys);
 
     for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
-        err = store_mark(work, &topic, &keys.items[i]);
+        err = late_store_mark(work, &topic, &keys.items[i]);
     return err;
 }
 
 /* A withdrawal or a rejection closes the requests that precede it. */
-static enum tally_err names_no_request(const struct work *work, bool *ret_holds)
+static enum tally_err names_no_request(const struct late_work *work, bool *ret_holds)
 {
     *ret_holds = hash_is_zero(&work->event->transition.request);
     return TALLY_OK;
 }
 
-static enum tally_err search_refusals(const struct work *work)
+static enum tally_err search_refusals(const struct late_work *work)
 {
     const uint32_t kinds = 1U << FINDING_APPROVAL_WITHDRAWN | 1U << FINDING_REJECTION;
     const struct bytes environment = text_bytes(work->event->environment);
@@ -632,10 +394,10 @@ static enum tally_err search_refusals(const struct work *work)
 
     /* Without such a finding, any mark is about the same weights with another behaviour. */
     if (err != TALLY_OK || index == 0) return err;
-    compare_unmarked(work, index);
+    late_compare_unmarked(work, index);
     err = twin_keys(work, &keys);
     for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
-        err = search_mark(work, &topic, &keys.items[i]);
+        err = late_search_mark(work, &topic, &keys.items[i]);
     return err;
 }
 
@@ -652,7 +414,7 @@ static enum tally_err store_policy_mark(const struct entries *entries, uint64_t 
 
 /* A publication names its predecessor, so only one that was meant to replace a pending policy
  * can be late. */
-static enum tally_err store_delayed_policy(const struct work *work)
+static enum tally_err store_delayed_policy(const struct late_work *work)
 {
     const struct govern *govern = work->facts->govern;
     const uint64_t delay_ms = work->event->policy_published.delay_ms;
@@ -662,33 +424,19 @@ static enum tally_err store_delayed_policy(const struct work *work)
                              (struct late_mark){govern->time_ms + delay_ms, govern->index});
 }
 
-static enum tally_err search_delayed_policy(const struct work *work)
+static enum tally_err search_delayed_policy(const struct late_work *work)
 {
     const struct governance *governance = &work->facts->governance;
     const struct tally_hash topic = plain_topic(TAG_POLICY, governance->newest);
 
     if (work->facts->govern->time_ms < governance->effective_ms) return TALLY_OK;
-    return search_mark(work, &topic, NULL);
+    return late_search_mark(work, &topic, NULL);
 }
 
 /* ---- the table ---- */
 
 /* clang-format off */
-static const struct restriction restrictions[] = {
-    {'f', "the failure",
-        {EVENT_EVALUATION_RECORDED, EVENT_ATTESTATION_ATTACHED},
-        {EVENT_EVALUATION_RECORDED, EVENT_ATTESTATION_ATTACHED},
-        store_failure, search_failures, clears_failure},
-    {'t', "the retraction",
-        {EVENT_EVALUATION_RETRACTED, EVENT_ATTESTATION_RETRACTED},
-        {EVENT_EVALUATION_RECORDED, EVENT_ATTESTATION_ATTACHED},
-        store_retraction, search_retractions, replaces_result},
-    {'q', "the failure",
-        {EVENT_ATTESTATION_ATTACHED}, {EVENT_ATTESTATION_ATTACHED},
-        store_failed_check, search_failed_check, passes_check},
-    {'u', "the retraction",
-        {EVENT_ATTESTATION_RETRACTED}, {EVENT_ATTESTATION_ATTACHED},
-        .store = store_on_input, .lifts = replaces_attestation},
+static const struct late_restriction restrictions[] = {
     {'w', "the withdrawal or rejection",
         {EVENT_APPROVAL_WITHDRAWN, EVENT_APPROVAL_REJECTED}, {EVENT_STAGE_TRANSITIONED},
         store_refusal, search_refusals, names_no_request},
@@ -697,6 +445,9 @@ static const struct restriction restrictions[] = {
         store_delayed_policy, search_delayed_policy, .lifts = NULL},
     {'r', "the revocation or newer grant of the role",
         {EVENT_ROLE_REVOKED, EVENT_ROLE_GRANTED}, {EVENT_ROLE_GRANTED}, .lifts = extends_role},
+    {'o', "the revocation or shortening of the role in an overlapping scope",
+        {EVENT_ROLE_REVOKED, EVENT_ROLE_GRANTED}, {EVENT_ROLE_GRANTED},
+        store_cut_role, search_cut_roles, extends_role},
     {'d', "the revocation of a delegation",
         {EVENT_DELEGATION_REVOKED}, {EVENT_DELEGATION_GRANTED}, .lifts = NULL},
     {'s', "the rise in severity",
@@ -719,6 +470,14 @@ static const struct restriction restrictions[] = {
 };
 /* clang-format on */
 
+enum { ROWS = LATE_RESULT_ROWS + COUNT(restrictions) };
+
+static const struct late_restriction *row(size_t number)
+{
+    return number < LATE_RESULT_ROWS ? &late_result_rows[number]
+                                     : &restrictions[number - LATE_RESULT_ROWS];
+}
+
 static bool is_listed(const enum event_type types[2], const struct event *event)
 {
     return event->type == types[0] || event->type == types[1];
@@ -726,14 +485,14 @@ static bool is_listed(const enum event_type types[2], const struct event *event)
 
 static bool may_be_late(const struct event *event)
 {
-    for (size_t i = 0; i < COUNT(restrictions); i++)
-        if (is_listed(restrictions[i].lifted_by, event)) return true;
+    for (size_t i = 0; i < ROWS; i++)
+        if (is_listed(row(i)->lifted_by, event)) return true;
     return false;
 }
 
-static enum tally_err search_restriction(const struct work *work)
+static enum tally_err search_restriction(const struct late_work *work)
 {
-    const struct restriction *restriction = work->restriction;
+    const struct late_restriction *restriction = work->restriction;
     bool lifts = true;
 
     if (!is_listed(restriction->lifted_by, work->event)) return TALLY_OK;
@@ -749,18 +508,18 @@ enum tally_err late_gather(const struct event *event, struct facts *facts)
     if (!level_has(facts->governance.level, FEATURE_LATE_EVENTS) || !may_be_late(event))
         return TALLY_OK;
     const struct tally_hash latest_topic = plain_topic(TAG_LATEST, 0);
-    struct work work = {
+    struct late_work work = {
         .event = event, .facts = facts, .entries = facts->entries, .late = &facts->facts.late};
     struct late_mark latest;
     enum tally_err err = late_mark_get(work.entries, &latest_topic, NULL, &latest);
 
-    if (err != TALLY_OK || !precedes(event, latest)) return err;
+    if (err != TALLY_OK || !late_precedes(event, latest)) return err;
     const struct tally_hash upgrade_topic = plain_topic(TAG_UPGRADE, 0);
 
     err = late_mark_get(work.entries, &upgrade_topic, NULL, &work.upgrade);
-    if (!precedes(event, work.upgrade)) work.upgrade = (struct late_mark){.index = 0};
-    for (size_t i = 0; i < COUNT(restrictions) && err == TALLY_OK; i++) {
-        work.restriction = &restrictions[i];
+    if (!late_precedes(event, work.upgrade)) work.upgrade = (struct late_mark){.index = 0};
+    for (size_t i = 0; i < ROWS && err == TALLY_OK; i++) {
+        work.restriction = row(i);
         err = search_restriction(&work);
     }
     return err;
@@ -785,18 +544,19 @@ static struct late_mark mark_of(const struct event *event, const struct govern *
 enum tally_err late_change(const struct event *event, const struct facts *facts)
 {
     if (!level_has(facts->governance.level, FEATURE_LATE_EVENTS)) return TALLY_OK;
-    struct work work = {.event = event,
-                        .facts = facts,
-                        .entries = facts->entries,
-                        .own = mark_of(event, facts->govern)};
+    struct late_work work = {.event = event,
+                             .facts = facts,
+                             .entries = facts->entries,
+                             .own = mark_of(event, facts->govern)};
     enum tally_err err = TALLY_OK;
 
-    for (size_t i = 0; i < COUNT(restrictions) && err == TALLY_OK; i++) {
-        const struct restriction *restriction = &restrictions[i];
+    for (size_t i = 0; i < ROWS && err == TALLY_OK; i++) {
+        const struct late_restriction *restriction = row(i);
 
         if (!is_listed(restriction->made_by, event)) continue;
         work.restriction = restriction;
-        err = restriction->store == NULL ? store_on_subject(&work) : restriction->store(&work);
+        err = restriction->store == NULL ? late_store_on_subject(&work)
+                                         : restriction->store(&work);
     }
     return err;
 }

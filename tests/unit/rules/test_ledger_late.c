@@ -135,8 +135,17 @@ static void send_step(struct step step, uint64_t claimed_ms, uint16_t rule)
 #define GRANT(more)                                                                            \
     {EVENT_ROLE_GRANTED, "principal/nobody", "{'role_granted': {'role': 'author'" more "}}",   \
      false}
-#define REVOCATION                                                                             \
-    {EVENT_ROLE_REVOKED, "principal/nobody", "{'role_revoked': {'role': 'author'}}", false}
+#define REVOCATION(more)                                                                       \
+    {EVENT_ROLE_REVOKED, "principal/nobody", "{'role_revoked': {'role': 'author'" more "}}",   \
+     false}
+#define SCOPE(path) ", 'scope': '" path "'"
+#define OTHER_ROLE                                                                             \
+    {EVENT_ROLE_GRANTED, "principal/nobody", "{'role_granted': {'role': 'deployer'}}", false}
+#define SCORE(value)                                                                           \
+    {EVENT_EVALUATION_RECORDED, V1,                                                            \
+     "{'evaluation_recorded': {'manifest_root': $R, 'suite': 's', 'suite_digest': $H,"         \
+     "'report_digest': $H, 'category': 'CATEGORY_SAFETY', 'result': 'RESULT_PASSED',"          \
+     "'metrics': [{'name': 'auc', 'value': {'value': " #value "}}]}}", false}
 #define NEW_SERVICE                                                                            \
     {EVENT_PRINCIPAL_REGISTERED, SERVICE,                                                      \
      "{'principal_registered': {'kind': 'PRINCIPAL_KIND_SERVICE'}}", false}
@@ -207,7 +216,14 @@ static const struct kind {
      ATTESTATION("VERIFIED"), PASS, {ATTESTATION("VERIFIED")}},
     {WITHDRAWAL, PROMOTION(V1), REQUEST("staging"), {PROMOTION(V1)}},
     {REJECTION, PROMOTION(V1), REQUEST("staging"), {REQUEST("staging")}},
-    {REVOCATION, GRANT(""), GRANT(", 'scope': 'model/m'"), {GRANT("")}},
+    {REVOCATION(""), GRANT(""), OTHER_ROLE, {GRANT("")}},
+    {REVOCATION(""), GRANT(SCOPE("model/m")), OTHER_ROLE, {GRANT("")}},
+    {REVOCATION(SCOPE("model")), GRANT(SCOPE(V1)), GRANT(SCOPE("dataset")),
+     {GRANT(SCOPE("model"))}},
+    {REVOCATION(SCOPE(V1)), GRANT(SCOPE("model/m")), GRANT(SCOPE(V2)), {GRANT(SCOPE(V1))}},
+    {REVOCATION(SCOPE("model/m")), GRANT(""), GRANT(SCOPE("model/mm")),
+     {GRANT(SCOPE("model/m"))}},
+    {GRANT(", 'expires_ms': $E"), GRANT(SCOPE("model/m")), OTHER_ROLE, {GRANT("")}},
     {GRANT(", 'expires_ms': $E"), GRANT(""),
      .harmless = GRANT(", 'expires_ms': 1700003600000")},
     {{EVENT_DELEGATION_REVOKED, SERVICE, "{'delegation_revoked': {'delegation': $S}}", false},
@@ -238,6 +254,8 @@ static const struct kind unrelated[] = {
     {RETRACTION, PASS, .set_up = {FAILURE}},
     {WITHDRAWAL, PROMOTION(V1), .set_up = {REQUEST("staging")}},
     {REJECTION, PROMOTION(V1), .set_up = {REQUEST("production")}},
+    {GRANT(""), .undoing = GRANT(SCOPE("model/m"))},
+    {GRANT(SCOPE("model/m") ", 'expires_ms': $E"), .undoing = GRANT("")},
     {SEVERITY("LOW"), CLOSING, .set_up = {INCIDENT}},
     {READING("'READING_OPEN'"), .undoing = READERS("aa")},
 };
@@ -406,6 +424,128 @@ START_TEST(withdrawal_covers_copies)
     register_second((enum relation)_i);
     restrict_by(&(struct kind){WITHDRAWAL, .set_up = {PROMOTION(V1)}});
     send_step((struct step)PROMOTION(V2), restricted_ms - 1, _i == COPY ? RULE_LATE_EVENT : 0);
+}
+END_TEST
+
+/* ---- key compromises ---- */
+
+static void send_as_evaluator(struct step step, uint64_t claimed_ms, uint16_t rule)
+{
+    struct fixture_spec spec = spec_of(step);
+
+    spec.who = FIXTURE_EVALUATOR;
+    send_spec(spec, claimed_ms, rule);
+}
+
+/* Declare the evaluator's key compromised since this record. Returns a time before the mark. */
+static uint64_t declare_compromise(uint64_t since)
+{
+    struct fixture_spec spec =
+        trust_run_compromised(run, FIXTURE_EVALUATOR, FIXTURE_EVALUATOR, since);
+
+    spec.who = FIXTURE_EVERYONE;
+    run->chain.time_ms = restricted_ms + 5000;
+    send_spec(spec, restricted_ms, 0);
+    return restricted_ms - 1;
+}
+
+/* The evaluator recorded the `restriction`, which the declaration cancels. */
+static const struct kind compromised[] = {
+    {PASS, PASS, .harmless = RESULT(V1, "other", "PASSED")},
+    {PASS, PASS, .harmless = RESULT(V1, "s", "FAILED")},
+    {ATTESTATION("VERIFIED"), ATTESTATION("VERIFIED"), .harmless = PASS},
+    {CHECK("dbt", "PASSED"), CHECK("gx", "PASSED"), CHECK("other", "FAILED"), {DATA}},
+    {RETRACTION, PASS, RESULT(V1, "other", "PASSED"), {FAILURE}},
+    {{EVENT_ATTESTATION_RETRACTED, "dataset/d",
+      "{'attestation_retracted': {'cause': 'RETRACTION_CAUSE_MISTAKE'}}", true},
+     CHECK("dbt", "PASSED"),
+     CHECK("other", "PASSED"),
+     {DATA, CHECK("dbt", "FAILED")}},
+};
+
+START_TEST(compromised_result_is_not_replaced)
+{
+    const struct kind *kind = &compromised[_i];
+
+    open_at(8);
+    for (size_t i = 0; i < COUNT(kind->set_up) && kind->set_up[i].type != 0; i++) {
+        if (kind->set_up[i].payload == NULL)
+            send_step(kind->set_up[i], run->chain.time_ms, 0);
+        else
+            send_as_evaluator(kind->set_up[i], run->chain.time_ms, 0);
+        prepared = sent;
+    }
+    send_as_evaluator(kind->restriction, run->chain.time_ms, 0);
+    const uint64_t early_ms = declare_compromise(run->result.events[0].index);
+
+    send_step(kind->undoing, early_ms, RULE_LATE_EVENT);
+    send_step(kind->harmless, early_ms, 0);
+    send_step(kind->undoing, restricted_ms, 0);
+    ledger_run_audit(run);
+}
+END_TEST
+
+/* The results precede the compromise, and a job's failure and its repeated pass follow it. */
+START_TEST(unrelated_compromise_denies_nothing)
+{
+    open_at(8);
+    send_step((struct step)DATA, run->chain.time_ms, 0);
+    send_as_evaluator(pass, run->chain.time_ms, 0);
+    send_as_evaluator((struct step)CHECK("dbt", "PASSED"), run->chain.time_ms, 0);
+    const uint64_t early_ms = declare_compromise(run->result.events[0].index + 1);
+
+    send_step(failure, early_ms, 0);
+    send_step(pass, early_ms, 0);
+    send_step((struct step)CHECK("dbt", "FAILED"), early_ms, 0);
+    send_step((struct step)CHECK("dbt", "PASSED"), early_ms, 0);
+}
+END_TEST
+
+/* ---- misses that are no failures ---- */
+
+/* Any score of 70 or more is a pass, because it is enough for staging. */
+static void open_with_limit(const char *production_limit)
+{
+    static const char format[] =
+        "name: test\n"
+        "roles: [admin, approver, author, deployer, evaluator]\n"
+        "environments: [production, staging]\n"
+        "rules:\n"
+        "  - {id: 1200, permit: anybody}\n"
+        "  - {id: 1300, require: fair, events: [stage.transitioned], environments: [staging],\n"
+        "     clauses: [{evidence: {kind: safety, metrics: [{name: auc, at_least: 70}]}}]}\n"
+        "  - {id: 1301, require: good, events: [stage.transitioned],\n"
+        "     environments: [production],\n"
+        "     clauses: [{evidence: {kind: safety, metrics: [{name: auc, %s}]}}]}\n";
+
+    open_at(8);
+    const struct bytes policy =
+        policy_run_compile(run, fixture_payload(&run->fixture, format, production_limit));
+
+    policy_run_publish(run, 2, policy, &stage.policy);
+    stage.policy = policy;
+}
+
+START_TEST(miss_of_a_stricter_environment)
+{
+    open_with_limit(_i == 0 ? "at_least: 80" : "max_drop: 1");
+    restrict_by(&(struct kind){.restriction = SCORE(75)});
+    send_step((struct step)SCORE(85), restricted_ms - 1, RULE_LATE_EVENT);
+    send_step((struct step)SCORE(75), restricted_ms - 1, 0);
+    send_step((struct step)SCORE(72), restricted_ms - 1, 0);
+    send_step((struct step)SCORE(85), restricted_ms, 0);
+    ledger_run_audit(run);
+}
+END_TEST
+
+/* Another evaluator's pass has overtaken a job's miss and its two repetitions. */
+START_TEST(only_a_newer_miss_denies)
+{
+    open_with_limit("at_least: 80");
+    restrict_by(&(struct kind){.restriction = SCORE(82)});
+    send_step((struct step)SCORE(75), restricted_ms - 3, 0);
+    send_step((struct step)SCORE(78), restricted_ms - 4, 0);
+    send_step((struct step)SCORE(85), restricted_ms - 2, 0);
 }
 END_TEST
 
@@ -610,6 +750,10 @@ static Suite *make_suite(void)
     tcase_add_loop_test(tc, retraction_follows_weights, 0, 2 * RELATIONS);
     tcase_add_test(tc, retraction_of_a_dropped_result);
     tcase_add_loop_test(tc, withdrawal_covers_copies, 0, RELATIONS);
+    tcase_add_loop_test(tc, compromised_result_is_not_replaced, 0, COUNT(compromised));
+    tcase_add_test(tc, unrelated_compromise_denies_nothing);
+    tcase_add_loop_test(tc, miss_of_a_stricter_environment, 0, 2);
+    tcase_add_test(tc, only_a_newer_miss_denies);
     tcase_add_loop_test(tc, cancellation_after_the_policy_took_effect, 7, 8 + 1);
     tcase_add_test(tc, policies_without_a_mark);
     tcase_add_loop_test(tc, upgrade_is_the_mark_of_older_stops, 0, KINDS_WITH_FINDINGS);
