@@ -417,6 +417,13 @@ def data_evidence(pages, ledger):
     pages.open("review/scorer/5/production", "failed the check dbt", "Data sheet")
     badges = pages.texts(".input-evidence .badge")
     check(sorted(badges) == sorted(result for _, result in expected), "the review differs")
+    listed = json.loads(ledger.tally("show", "dataset/new", "--json"))["evidence"]
+    failure = next(one["event"] for one in listed if one["result"] == "failed")
+    reason = ledger.write("reason", "The test had a flaw")
+    ledger.record("officer officer2", "override", subject="dataset/new", event=failure, file=reason)
+    ledger.publish()
+    pages.open("subject/dataset%2Fnew", "Quality check dbt")
+    check("Failed" not in pages.texts("#evidence .badge"), "the page lists an overridden failure")
 
 
 def data_sets(pages):
@@ -539,7 +546,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="tally-models.") as folder:
         ledger = Ledger(Path(folder))
         try:
-            ledger.start(ROLES | {"deployer": "deployer"})
+            ledger.start(ROLES | {"deployer": "deployer", "officer2": "approver"})
             make_history(ledger)
             with ledger.console() as url, Browser() as browser:
                 queries(url)
