@@ -195,11 +195,10 @@ static struct bytes encode_event(const struct record *record, struct arena *aren
     return bytes_of(to.at, (size_t)(end - to.at));
 }
 
-static bool is_late(const struct record_decision *decision)
+bool record_is_only_late(const struct record_decision *decision)
 {
-    for (uint32_t i = 0; i < decision->failed_rules_count; i++)
-        if (decision->failed_rules[i] == RECORD_RULE_LATE_EVENT) return true;
-    return false;
+    return decision->failed_rules_count == 1 &&
+           decision->failed_rules[0] == RECORD_RULE_LATE_EVENT;
 }
 
 static struct bytes encode_event_record(const struct record *record, struct arena *arena)
@@ -208,7 +207,8 @@ static struct bytes encode_event_record(const struct record *record, struct aren
     struct record cut;
 
     if (bytes.data == NULL || record->event.decision.allowed || record->event.cut ||
-        record_fits_denied(record, bytes.size) || is_late(&record->event.decision)) {
+        record_fits_denied(record, bytes.size) ||
+        record_is_only_late(&record->event.decision)) {
         return bytes;
     }
     cut = *record;

@@ -75,12 +75,15 @@ struct record {
     };
 };
 
-/* The number of the rule late_event. A record that names it keeps the whole event, because
- * clients compare their events with it so as not to draft the same one again. */
-enum { RECORD_RULE_LATE_EVENT = 166 };
+enum { RECORD_RULE_LATE_EVENT = 166 }; /* the number of the rule late_event */
+
+/* Did only that rule fail? The record then keeps the whole event, because clients compare their
+ * events with it so as not to draft the same one again. Its actor could have stored an allowed
+ * event of the same size. */
+bool record_is_only_late(const struct record_decision *decision);
 
 /* Encode into the arena. A denied event's record is truncated if it exceeds
- * LIMIT_DENIED_LEAF_SIZE without its assertions, unless the event is late. Anything that a
+ * LIMIT_DENIED_LEAF_SIZE without its assertions, unless record_is_only_late(). Anything that a
  * committed block can hold fits LIMIT_RECORD_SIZE. `data` is NULL if out of memory. */
 struct bytes record_encode(const struct record *record, struct arena *arena);
 /* Decode and check the form; the event inside is not decoded (record_event does).

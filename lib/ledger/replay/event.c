@@ -213,7 +213,7 @@ static enum tally_err check_cut(const struct replay_item *item, const struct fac
     if (!record_fits_denied(&item->record, item->leaf.size)) {
         tally_diag_set(diag, "the record of a denied event should have at most %d bytes",
                        (int)LIMIT_DENIED_LEAF_SIZE);
-    } else if (failed(recorded, RULE_LATE_EVENT)) {
+    } else if (record_is_only_late(recorded)) {
         tally_diag_set(diag, "the record of a late event should not be truncated");
     } else if (failed(recorded, RULE_KEY_REVOKED) != facts->facts.signer_revoked) {
         tally_diag_set(

@@ -213,6 +213,28 @@ START_TEST(cut)
 }
 END_TEST
 
+/* An old claimed time must not let a principal without a role store large denials. */
+START_TEST(late_event_stays_whole_only_without_another_failure)
+{
+    static const uint16_t failed[] = {RECORD_RULE_LATE_EVENT, 1000};
+    struct record decoded;
+
+    begin();
+    event = make_event(20000);
+    struct record record = event_record(false);
+
+    record.event.decision.failed_rules = failed;
+    for (uint16_t count = 1; count <= 2; count++) {
+        record.event.decision.failed_rules_count = count;
+        const struct bytes bytes = record_encode(&record, fixture.arena);
+
+        ck_assert_int_eq(record_decode(bytes, fixture.arena, &decoded, NULL), TALLY_OK);
+        ck_assert_int_eq(decoded.event.cut, count > 1);
+    }
+    fixture_close(&fixture);
+}
+END_TEST
+
 /* The largest event with the most signers fits a leaf. */
 START_TEST(largest)
 {
@@ -412,6 +434,7 @@ static Suite *make_suite(void)
     tcase_add_test(cases, known_answers);
     tcase_add_loop_test(cases, round_trip, RECORD_EVENT, RECORD_VOID + 1);
     tcase_add_test(cases, cut);
+    tcase_add_test(cases, late_event_stays_whole_only_without_another_failure);
     tcase_add_test(cases, largest);
     tcase_add_test(cases, refused);
     tcase_add_test(cases, other_kinds_and_sizes);
