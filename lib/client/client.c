@@ -65,6 +65,7 @@ struct call {
     bool election;          /* the last response was TALLY_E_NOT_LEADER */
     bool leaderless;        /* the last TALLY_E_NOT_LEADER named no leader */
     size_t troubled;        /* responses that reported a fault of the node itself */
+    uint32_t responses;     /* all that were received */
     enum tally_err refusal; /* the last refusal that did not end the call, or TALLY_OK */
     char last[sizeof(struct tally_diag)]; /* why the last attempt failed */
     struct tally_diag unchecked; /* the last response with RPC_ERROR_UNCHECKED, or "" */
@@ -342,6 +343,7 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
     if (!call->busy || response->code != TALLY_E_NOT_LEADER)
         set_last(call, response->message[0] != '\0' ? response->message
                                                     : tally_err_text(response->code));
+    call->responses++;
     call->busy |= response->code == TALLY_E_BUSY;
     if (call->busy && call->request->kind == RPC_CHECK) call->refusal = TALLY_E_BUSY;
     switch (response->code) {
@@ -396,6 +398,7 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
         break;
     }
     call->client->error_cause = (enum rpc_error_cause)response->error_cause;
+    call->client->refused_event = response->refused_event;
     *ret_err = fail(diag, response->code, "%s", response->message);
     return true;
 }
@@ -470,6 +473,8 @@ static bool pause_between(struct call *call)
 
     if (left_from + (call->unknown ? 0 : ANSWER_MS_MIN) >= call->deadline_ms) return false;
     if (reach_interrupted(call->client->reach)) return false;
+    if (call->client->responses_max != 0 && call->responses >= call->client->responses_max)
+        return false;
     if (call->straight) {
         call->straight = false;
         return true;
@@ -526,6 +531,7 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
     enum tally_err err = forks_check(diag);
 
     client->error_cause = RPC_ERROR_UNSTATED;
+    client->refused_event = 0;
     if (err == TALLY_OK && client->memo != NULL &&
         memo_answer(client->memo, request, ret_result, &err, diag))
         return err;
@@ -545,6 +551,7 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
         objections_withdraw(&client->objections, request);
     else
         objections_note_handshakes(&client->objections, client->reach, call.began_ms);
+    client->outcome_unknown = call.unknown;
     buffer_release(call.bytes);
     return err;
 }

@@ -32,6 +32,9 @@ struct tally_client {
     bool has_approached;          /* it has moved to a nearer node, and sent nothing since */
     bool fresh, demands_newest;
     enum rpc_error_cause error_cause; /* see client_error_cause() */
+    uint32_t refused_event;           /* of the response that set `error_cause` */
+    bool outcome_unknown;             /* an attempt of the latest call may have taken effect */
+    uint32_t responses_max;           /* a call gives up after so many; 0: at its deadline */
     struct objections objections;
     char leader_url[LIMIT_URL_SIZE + 1]; /* from the last response, if it was forwarded */
 };

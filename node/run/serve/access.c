@@ -14,7 +14,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
-#include "client/rpc/rpc.h"
+#include "client/rpc/relayed.h"
 #include "crypto/sign.h"
 #include "formats/event/ledger_config.h"
 #include "governance/state/reading.h"
@@ -115,8 +115,7 @@ struct access {
 
 enum reader_access access_needed(enum rpc_kind kind)
 {
-    return kind == RPC_CHECK || kind == RPC_STATUS || kind == RPC_CONFIGS ? READER_GATE
-                                                                          : READER_FULL;
+    return rpc_is_open_to_gates(kind) ? READER_GATE : READER_FULL;
 }
 
 /* ---- the log ---- */

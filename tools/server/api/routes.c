@@ -36,6 +36,7 @@ static const struct route *const routes[] = {
     &route_draft,
     &route_dry_run,
     &route_batch,
+    &route_rpc,
     &route_upload_dry_run,
     &route_command_dry_run,
     &route_draft_dry_run,
@@ -219,7 +220,7 @@ static enum tally_err admit_caller(struct call *call)
                                   .name = "an unconfirmed key"};
     }
     if (caller->access >= route->access) return TALLY_OK;
-    if (caller->may_stop && route == &route_batch) return TALLY_OK; /* the writer decides */
+    if (caller->may_stop && route->takes_stops) return TALLY_OK; /* the writer decides */
     if (caller->refusal != NULL) return refuse_caller(call);
     if (caller->access == ACCESS_NONE || caller->anonymous)
         return call_refuse(call, 401,

@@ -27,11 +27,12 @@ struct route {
     const char *id;   /* OpenAPI's operationId */
     const char *summary, *text;
     enum access access;
-    bool writes;     /* a read-only console does not have it */
-    bool takes_keys; /* an enrolled key gives access; see key_callers.h */
-    bool dry_run;    /* its handler must neither record nor store anything */
-    bool asks_nodes; /* call->client is set before its handler runs */
-    bool slashes;    /* the parameter of its path may contain slashes */
+    bool writes;      /* a read-only console does not have it */
+    bool takes_keys;  /* an enrolled key gives access; see key_callers.h */
+    bool takes_stops; /* a caller that may only stop gets as far as its handler */
+    bool dry_run;     /* its handler must neither record nor store anything */
+    bool asks_nodes;  /* call->client is set before its handler runs */
+    bool slashes;     /* the parameter of its path may contain slashes */
     /* It ignores unknown and empty parameters. Its problems name the cause even with the status
      * 500, because only callers with full access get them, and the pages show them. */
     bool of_console;
@@ -70,7 +71,7 @@ extern const struct route route_health, route_openapi, route_ledger, route_statu
 extern const struct route route_named_draft, route_named_draft_dry_run, route_warnings;
 extern const struct route route_signature_requests, route_request_signatures;
 extern const struct route route_impact, route_inventory, route_inventory_csv;
-extern const struct route route_service_periods, route_document_batch;
+extern const struct route route_service_periods, route_document_batch, route_rpc;
 
 /* Deletes the signature requests that no longer wait, and with them their comments. Errors:
  * TALLY_E_IO, and those of the client. */

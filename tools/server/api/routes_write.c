@@ -558,7 +558,7 @@ WRITE_ROUTE(
     .errors = warnings_errors);
 WRITE_ROUTE(route_batch, post_batch, "/v1/batches", "recordBatch",
             "Record events that the caller has signed",
-            "Sending the same batch again returns the same records.",
+            "Sending the same batch again returns the same records.", .takes_stops = true,
             .request = &batch_request_schema, .response = &batch_result_schema,
             .errors = record_errors);
 WRITE_ROUTE(route_command, post_command, "/v1/commands/{name}", "recordCommand",

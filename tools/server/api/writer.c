@@ -123,6 +123,15 @@ static enum tally_err screen_event(struct call *call, const struct event *event)
     return repeated ? TALLY_OK : err;
 }
 
+static enum tally_err screen_batch(struct call *call, const struct batch *batch)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++)
+        err = screen_event(call, &batch->events[i]);
+    return err;
+}
+
 /* Returns the server's store for one step of a batch. If the batch has a stop, all documents of
  * that step share one time limit. */
 static struct documents store_for(const struct call *call, const struct sending *sending)
@@ -179,9 +188,7 @@ static enum tally_err take_batch(struct call *call, struct sending *sending)
     enum tally_err err = TALLY_OK;
     uint64_t cost = 0;
 
-    for (uint32_t i = 0; i < sending->count && err == TALLY_OK; i++)
-        err = screen_event(call, &sending->events[i]);
-    if (err != TALLY_OK || json_array_size(list) == 0) return err;
+    if (json_array_size(list) == 0) return TALLY_OK;
     sending->documents =
         arena_zalloc(call->arena, json_array_size(list), sizeof *sending->documents);
     if (sending->documents == NULL) return TALLY_E_NO_MEMORY;
@@ -465,18 +472,27 @@ static enum tally_err admit_stops(struct call *call, const struct batch *batch)
     return futile ? TALLY_E_ACCESS : TALLY_OK;
 }
 
+enum tally_err writer_admit_batch(struct call *call, struct bytes batch,
+                                  struct batch *ret_batch)
+{
+    enum tally_err err =
+        batch_decode(batch, &call->ledger_id, call->arena, ret_batch, &call->diag);
+
+    if (err == TALLY_OK && call->caller.access < ACCESS_FULL)
+        err = admit_stops(call, ret_batch);
+    for (uint32_t i = 0; err == TALLY_OK && i < ret_batch->events_count; i++)
+        err = writer_admit(call, &ret_batch->events[i]);
+    return err == TALLY_OK ? screen_batch(call, ret_batch) : err;
+}
+
 enum tally_err writer_send_batch(struct call *call, struct bytes batch)
 {
     struct writer *writer = call->api->writer;
     struct sending *sending = arena_alloc(call->arena, sizeof *sending);
     struct batch decoded;
-    enum tally_err err = sending == NULL ? TALLY_E_NO_MEMORY
-                                         : batch_decode(batch, &call->ledger_id, call->arena,
-                                                        &decoded, &call->diag);
+    enum tally_err err =
+        sending == NULL ? TALLY_E_NO_MEMORY : writer_admit_batch(call, batch, &decoded);
 
-    if (err == TALLY_OK && call->caller.access < ACCESS_FULL) err = admit_stops(call, &decoded);
-    for (uint32_t i = 0; err == TALLY_OK && i < decoded.events_count; i++)
-        err = writer_admit(call, &decoded.events[i]);
     if (err != TALLY_OK) return err;
     *sending = (struct sending){.events = decoded.events,
                                 .count = decoded.events_count,
@@ -501,9 +517,10 @@ enum tally_err writer_send_batch(struct call *call, struct bytes batch)
 enum tally_err writer_check_batch(struct call *call, struct bytes batch,
                                   struct batch *ret_batch)
 {
-    const enum tally_err err =
+    enum tally_err err =
         batch_check(batch, &call->ledger_id, call->arena, ret_batch, &call->diag);
 
+    if (err == TALLY_OK) err = screen_batch(call, ret_batch);
     if (err != TALLY_OK) return err;
     return take_batch(
         call, &(struct sending){.events = ret_batch->events, .count = ret_batch->events_count});

@@ -88,6 +88,12 @@ TALLY_NODISCARD enum tally_err writer_send_once(struct call *call, writer_build 
 TALLY_NODISCARD enum tally_err writer_check_batch(struct call *call, struct bytes batch,
                                                   struct batch *ret_batch);
 
+/* Decodes a batch that the caller sends to the nodes itself, and applies the guards of
+ * writer_send_batch(). The nodes verify its signatures. Errors: TALLY_E_ACCESS (the caller may
+ * only stop), TALLY_E_INVALID (a credential), and those of batch_decode() and writer_admit(). */
+TALLY_NODISCARD enum tally_err writer_admit_batch(struct call *call, struct bytes batch,
+                                                  struct batch *ret_batch);
+
 /* Sets a problem with status 422 and the members of the object `members`, which is borrowed.
  * Its detail names the first of the object's failed_rules. Returns TALLY_OK. */
 enum tally_err writer_deny(struct call *call, bool recorded, struct json_t *members);

@@ -131,7 +131,8 @@ static bool screen_api(const struct server *server, const struct http_request *r
         key_callers_offered(server->api, request))
         return false;
     const struct caller caller = callers_presume(server, request);
-    const bool may_be_stop = caller.may_stop && strcmp(request->path, route_batch.path) == 0;
+    const bool may_be_stop = caller.may_stop && (strcmp(request->path, route_batch.path) == 0 ||
+                                                 strcmp(request->path, route_rpc.path) == 0);
 
     if (!settings->console)
         *ret_response = problem_response(404, TALLY_E_NOT_FOUND,

@@ -1,0 +1,33 @@
+#include "client/rpc/relayed.h"
+
+#include "base/limits.h"
+#include "client/rpc/proto.h"
+#include "rpc.pb-c.h"
+
+bool rpc_is_open_to_gates(enum rpc_kind kind)
+{
+    return kind == RPC_CHECK || kind == RPC_STATUS || kind == RPC_CONFIGS;
+}
+
+enum tally_err rpc_response_relayed(struct bytes response, struct buffer **ret_bytes,
+                                    struct tally_diag *diag)
+{
+    static const Tally__Response empty = TALLY__RESPONSE__INIT;
+    struct arena *arena = NULL;
+    void *decoded = NULL;
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err == TALLY_OK)
+        err = proto_decode(&tally__response__descriptor, response, LIMIT_RESPONSE_SIZE,
+                           PROTO_LENIENT, arena, &decoded, diag);
+    if (err == TALLY_OK) {
+        Tally__Response *message = decoded;
+
+        message->leader_url = empty.leader_url;
+        message->member_urls = empty.member_urls;
+        message->pipeline_max = RPC_PIPELINE_MAX;
+        err = proto_encode(message, LIMIT_RESPONSE_SIZE, ret_bytes, diag);
+    }
+    arena_close(arena);
+    return err;
+}
