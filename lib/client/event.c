@@ -1,5 +1,5 @@
-/* Implements tally/event.h: converts public keys and signatures, opens signers, and builds
- * events from JSON as one batch.
+/* Implements tally/event.h: converts public keys and signatures, and builds events from JSON as
+ * one batch. client/job/signer_open.c opens signers.
  *
  * Nothing here contacts a node. A batch owns one arena with everything that it points to. */
 #include <string.h>
@@ -10,9 +10,8 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "client/sign_batch.h"
-#include "crypto/keys/key_source.h"
-#include "crypto/keys/keyfile.h"
 #include "crypto/pubkey.h"
+#include "crypto/sign.h"
 #include "formats/event/draft.h"
 #include "formats/receipt/receipt.h"
 
@@ -57,37 +56,6 @@ const uint8_t *tally_signer_public_key(const struct tally_signer *signer, size_t
 enum tally_err tally_signature_from_der(const void *der, size_t size, uint8_t ret_signature[64])
 {
     return p256_signature_from_der(bytes_of(der, size), ret_signature);
-}
-
-/* ---- signers ---- */
-
-enum tally_err tally_signer_open_passphrase(const char *key_file, const void *passphrase,
-                                            size_t passphrase_size,
-                                            struct tally_signer *ret_signer,
-                                            struct tally_diag *diag)
-{
-    struct user_key key = {.name = ""};
-    enum tally_err err = sign_init();
-
-    if (err == TALLY_OK) err = keyfile_user_load(key_file, &key, diag);
-    if (err == TALLY_OK)
-        err = key_source_unlock(&key.signer, bytes_of(passphrase, passphrase_size), diag);
-    if (err == TALLY_OK)
-        *ret_signer = key.signer;
-    else
-        keyfile_user_wipe(&key);
-    return err;
-}
-
-enum tally_err tally_signer_open(const char *key_file, struct tally_signer *ret_signer,
-                                 struct tally_diag *diag)
-{
-    return tally_signer_open_passphrase(key_file, NULL, 0, ret_signer, diag);
-}
-
-void tally_signer_close(struct tally_signer *signer)
-{
-    key_source_close(signer);
 }
 
 /* ---- batches ---- */

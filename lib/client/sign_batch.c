@@ -3,6 +3,7 @@
 #include "base/fail.h"
 #include "base/limits.h"
 #include "crypto/hash.h"
+#include "crypto/keys/job_key.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/pubkey.h"
 
@@ -87,10 +88,12 @@ enum tally_err sign_batch(const struct bytes *events, uint32_t events_count,
     if (err != TALLY_OK) return err;
     batch_root(&batch, &root);
     for (uint32_t i = 0; i < signers_count && err == TALLY_OK; i++) {
+        struct job_key_batch whole = {asked[i], events, events_count};
+        const struct tally_signer signer = job_key_for_batch(&whole);
         uint8_t message[BATCH_MESSAGE_BYTES];
 
         batch_message(ledger_id, ordered[i].meaning, events_count, &root, message);
-        err = batch_sign_message(message, ordered[i].meaning, asked[i], &ordered[i], diag);
+        err = batch_sign_message(message, ordered[i].meaning, &signer, &ordered[i], diag);
     }
     if (err != TALLY_OK) return err;
     batch.signers = ordered;

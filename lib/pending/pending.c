@@ -9,6 +9,7 @@
 #include "base/text/lines.h"
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
+#include "crypto/keys/job_key.h"
 #include "formats/event/event_leaks.h"
 
 static const char magic[] = "tally-pending v1\n";
@@ -163,12 +164,14 @@ enum tally_err pending_sign(struct pending *pending, const struct tally_signer *
                     OUT_HEX(key_id.bytes));
     if (ret_added != NULL) *ret_added = false;
     if (signed_by(pending, &key_id)) return TALLY_OK;
+    struct job_key_batch whole = {key, &pending->event.bytes, 1};
+    const struct tally_signer signer = job_key_for_batch(&whole);
     enum tally_err err = event_is_stop(&pending->event)
                              ? TALLY_OK
                              : event_screen(&pending->event.bytes, pending->arena, diag);
     if (err == TALLY_OK)
         err = batch_sign_by(&pending->event.bytes, 1, &pending->event.ledger_id, want->meaning,
-                            key, &pending->signers[pending->signers_count], diag);
+                            &signer, &pending->signers[pending->signers_count], diag);
     if (err != TALLY_OK) return err;
     struct bytes *public_key = &pending->signers[pending->signers_count].public_key;
     *public_key = arena_copy(pending->arena, *public_key); /* the key may be closed first */

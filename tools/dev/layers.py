@@ -28,7 +28,7 @@ STATE = EVENT | below("lib/governance", "policy state")
 GOVERNANCE = STATE | below("lib/governance", "authority eligibility")
 CLIENT = FORMATS | below("lib", "wire client governance/eligibility governance/proof")
 LIB = CLIENT | GOVERNANCE | below("lib", "artifact config store ledger formats/state_tree")
-LIB |= below("lib/governance", "rule_table rules") | below("lib/client", "documents read older workflow recorder")
+LIB |= below("lib/governance", "rule_table rules") | below("lib/client", "documents job read older workflow recorder")
 LIB |= below("lib/gate", "check enforcement replica watch")
 HTTP = {"lib/http_server"}
 NODE = below("node", "fastpath raft store net core run")
@@ -65,9 +65,10 @@ MAY = {
     "lib/client": CLIENT,
     "lib/client/read": FORMATS | below("lib", "governance/policy governance/eligibility client"),
     "lib/client/documents": FORMATS | below("lib", "wire client/read"),
+    "lib/client/job": FORMATS | below("lib", "wire client/documents"),
     "lib/client/older": FORMATS | below("lib", "governance/policy client client/read"),
     "lib/client/recorder": FORMATS | below("lib", "client client/read"),
-    "lib/client/workflow": FORMATS | below("lib", "artifact governance/policy client client/documents client/read client/recorder"),
+    "lib/client/workflow": FORMATS | below("lib", "artifact governance/policy client client/documents client/job client/read client/recorder"),
     "lib/gate/enforcement": {"lib/governance/eligibility"},
     "lib/gate/replica": EVENT,
     "lib/gate/check": CLIENT | below("lib", "artifact governance/state client/read client/workflow gate/enforcement"),

@@ -22,6 +22,7 @@
 #include "base/text/text.h"
 #include "client/documents/download_cache.h"
 #include "crypto/hash.h"
+#include "crypto/keys/job_key.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/signer.h"
 #include "crypto/secret.h"
@@ -310,9 +311,11 @@ static enum tally_err sign_with_any_key(const struct documents_server *server,
     enum tally_err err = sign_init();
 
     if (err != TALLY_OK) return err;
+    /* A signer for jobs signs no credential. The job's token for the server replaces it. */
+    if (job_key_of(client->signer) != NULL) return TALLY_OK;
     if (client->signer != NULL && client->signer->sign != NULL)
         return sign_credential(server, client->signer, ret_text, diag);
-    if (text_or_null(path) == NULL) return TALLY_OK;
+    if (text_or_null(path) == NULL || job_key_is_url(path)) return TALLY_OK;
     /* The path may be the secret itself by mistake, so it is not repeated. */
     if (!disk_exists(path))
         return fail(diag, TALLY_E_INVALID, "the key file of %s does not exist",

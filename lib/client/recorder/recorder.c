@@ -21,6 +21,7 @@
 #include "client/sign_batch.h"
 #include "client/stops.h"
 #include "crypto/hash.h"
+#include "crypto/keys/job_key.h"
 #include "formats/event/draft.h"
 #include "formats/record/batch.h"
 
@@ -230,6 +231,13 @@ static struct queued_event *queued_event_new(const struct event *event, bool own
     return queued;
 }
 
+/* A signer for jobs signs only events of the current job, and may refuse any one of them. Each
+ * event is therefore signed once and alone, and a signed batch is sent as it is. */
+static bool may_sign_again(const struct tally_service *service)
+{
+    return job_key_of(&service->signers[0]) == NULL;
+}
+
 /* Creates a queued batch from a signed one. `loose` allows its events to be regrouped. The
  * errors are those of batch_check(). */
 static enum tally_err outgoing_from_batch(const struct tally_service *service,
@@ -245,9 +253,9 @@ static enum tally_err outgoing_from_batch(const struct tally_service *service,
     if (err == TALLY_OK) err = batch_check(bytes, &service->ledger_id, arena, &batch, diag);
     if (err == TALLY_OK && (outgoing->batch = buffer_copy(bytes)) == NULL)
         err = TALLY_E_NO_MEMORY;
-    const bool own =
-        err == TALLY_OK && sign_batch_fits(&batch.events[0], service->signers,
-                                           service->signers_count, NULL) == TALLY_OK;
+    const bool own = err == TALLY_OK && may_sign_again(service) &&
+                     sign_batch_fits(&batch.events[0], service->signers, service->signers_count,
+                                     NULL) == TALLY_OK;
 
     if (own) outgoing->loose = loose;
     for (uint32_t i = 0; err == TALLY_OK && i < batch.events_count; i++) {
@@ -285,6 +293,9 @@ static enum tally_err take_signers(struct tally_service *service,
     if (err != TALLY_OK) return err;
     memcpy(service->signers, options->signers, count * sizeof *service->signers);
     service->signers_count = (uint32_t)count;
+    struct job_key *job = job_key_of(&service->signers[0]);
+
+    if (job != NULL && options->outbox != NULL) job->queues = true;
     return TALLY_OK;
 }
 
@@ -717,7 +728,7 @@ enum tally_err recorder_post_event(struct tally_service *service, const struct e
         if (queued != NULL) queued_event_free(queued);
         return TALLY_E_NO_MEMORY;
     }
-    outgoing->loose = true;
+    outgoing->loose = may_sign_again(service);
     outgoing_add(outgoing, queued);
     return post_outgoing(service, outgoing, diag);
 }

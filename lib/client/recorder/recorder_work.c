@@ -23,6 +23,7 @@
 #include "client/sign_batch.h"
 #include "client/stops.h"
 #include "crypto/hash.h"
+#include "crypto/keys/job_key.h"
 
 /* ---- witness --------------------------------------------------------------------------- */
 
@@ -445,7 +446,14 @@ static enum tally_err deliver(struct tally_service *service, struct part *part,
                               struct tally_diag *diag)
 {
     for (bool first = true;; first = false) {
-        if (sign_events(service, part->first, part->count, &part->batch, diag) == TALLY_OK) {
+        const enum tally_err signing =
+            sign_events(service, part->first, part->count, &part->batch, diag);
+
+        /* Unlike a key service, a signer for jobs tells a refusal from an outage. */
+        if (signing != TALLY_OK && !tally_err_retry(signing) &&
+            job_key_of(&service->signers[0]) != NULL)
+            return signing;
+        if (signing == TALLY_OK) {
             const enum tally_err err = append_part(service, part, diag);
 
             if (err == TALLY_OK || is_verdict(service, err)) return err;

@@ -4,6 +4,7 @@
 
 #include "base/text/text.h"
 #include "client/workflow/defaults/defaults.h"
+#include "crypto/keys/job_key.h"
 #include "formats/event/feature.h"
 
 /* A job often names one person twice, for example as the committer and as its initiator. */
@@ -20,6 +21,9 @@ enum tally_err authors_take(struct workflow_run *run)
     const struct event_field *field = run->fields->fields;
     json_t *list = NULL;
 
+    if (text == NULL && job_key_of(run->signer) != NULL)
+        return find_require_level(run, FEATURE_LEVEL(FEATURE_NAMED_AUTHORS),
+                                  "naming the job's starter");
     if (text == NULL) return TALLY_OK;
     /* A job's unset variable must not silently leave its initiator free to vote. */
     if (text[0] == '\0')

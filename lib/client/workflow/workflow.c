@@ -967,7 +967,8 @@ enum tally_err workflow_encode(const struct workflow_run *run, size_t signers_co
                                     .signers = run->signer,
                                     .signers_count =
                                         run->signer == NULL ? 0 : (uint32_t)signers_count,
-                                    .time_ms = run->now_ms};
+                                    .time_ms = run->now_ms,
+                                    .omits_job = true};
     json_t *draft = json_deep_copy(run->event);
     const enum tally_err err = draft == NULL
                                    ? TALLY_E_NO_MEMORY

@@ -8,6 +8,7 @@
 #include "base/os/clock.h"
 #include "base/text/decimal.h"
 #include "base/text/inert.h"
+#include "crypto/keys/job_key.h"
 #include "crypto/keys/passphrase.h"
 #include "crypto/keys/ssh_agent.h"
 #include "crypto/secret.h"
@@ -262,7 +263,12 @@ enum tally_err key_source_open(const struct key_spec *spec, const char *path,
 void key_source_close(struct tally_signer *signer)
 {
     struct key_source *source = signer->context;
+    struct job_key *job = job_key_of(signer);
 
+    if (job != NULL) {
+        job->close(job);
+        *signer = (struct tally_signer){0};
+    }
     if (signer->sign != sign) return;
     pthread_mutex_destroy(&source->lock);
     pthread_cond_destroy(&source->idle);

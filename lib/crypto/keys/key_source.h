@@ -16,7 +16,8 @@
  * decrypted, contacted or started before the first signature. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err key_source_open(const struct key_spec *spec, const char *path,
                                                struct tally_signer *ret_signer);
-/* Wipes, frees and zeroes a signer from key_source_open(). Any other is left unchanged. */
+/* Wipes, frees and zeroes a signer from key_source_open() or job_key_signer(). Any other is
+ * left unchanged. */
 void key_source_close(struct tally_signer *signer);
 
 /* Decrypts an encrypted key now; for other keys it does nothing. Errors: those of

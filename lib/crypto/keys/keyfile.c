@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/fail.h"
+#include "crypto/keys/job_key.h"
 #include "crypto/keys/key_source.h"
 #include "crypto/keys/passphrase.h"
 #include "crypto/secret.h"
@@ -56,6 +57,11 @@ enum tally_err keyfile_user_load(const char *path, struct user_key *ret_key,
                                  struct tally_diag *diag)
 {
     struct key_spec spec;
+
+    if (job_key_is_url(path))
+        return fail(
+            diag, TALLY_E_INVALID,
+            "a signer for jobs can only be the key of an event's actor; use a key file");
     enum tally_err err = key_spec_read(path, &spec, diag);
 
     if (err == TALLY_OK) err = key_source_open(&spec, path, &ret_key->signer);

@@ -11,6 +11,7 @@
 #include "base/text/out_values.h"
 #include "crypto/pubkey.h"
 #include "crypto/secret.h"
+#include "formats/event/draft_job.h"
 #include "formats/event/event_leaks.h"
 #include "formats/event/event_types.h"
 #include "formats/event/json/event_describe.h"
@@ -175,8 +176,11 @@ enum tally_err draft_encode(struct json_t *draft, const struct draft_fill *fill,
             diag, TALLY_E_MALFORMED,
             "the event has no payload of a known type, such as \"model_created\"; 'tally "
             "events' lists them");
-    const enum tally_err err = fill_envelope(draft, fill, type, diag);
+    const struct job_key *job = fill->signers_count == 0 ? NULL : job_key_of(fill->signers);
+    enum tally_err err = fill_envelope(draft, fill, type, diag);
 
+    if (err == TALLY_OK && job != NULL && !fill->omits_job)
+        err = draft_job_add(draft, type->type, job, fill->earlier, arena, diag);
     return err == TALLY_OK ? event_json_decode(draft, arena, ret_event, diag) : err;
 }
 

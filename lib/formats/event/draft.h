@@ -2,7 +2,8 @@
  *
  * These envelope fields are filled in if absent: schema, ledger_id, event_id, claimed_time_ms,
  * actor (the first signer) and required_signers (see draft_signers()). They are signed like all
- * other fields. Thread-safe. */
+ * other fields. If the first signer is a signer for jobs, the event also names the job
+ * (draft_job.h). Thread-safe. */
 #ifndef EVENT_DRAFT_H
 #define EVENT_DRAFT_H
 
@@ -19,10 +20,11 @@ struct json_t;
 
 struct draft_fill {
     const struct tally_hash *ledger_id; /* NULL: refuse an event that names none */
-    const struct tally_signer *signers; /* `sign` and `context` are not used */
+    const struct tally_signer *signers; /* they are not asked to sign */
     uint32_t signers_count; /* 0: refuse an event that leaves out actor or required_signers */
     const struct event *earlier; /* take event id and time from this one; NULL: new ones */
     uint64_t time_ms;            /* since 1970 */
+    bool omits_job;              /* the event is only compared or asked about */
 };
 
 /* Parse the text of EVENT.json. Errors: TALLY_E_MALFORMED (with line and column),
@@ -34,7 +36,7 @@ TALLY_NODISCARD enum tally_err draft_parse(struct bytes text, struct json_t **re
 const struct event_type_info *draft_type(struct json_t *draft);
 /* Fill in the missing fields of `draft` in place, and encode it into the arena. Errors:
  * TALLY_E_MALFORMED (no known payload; or as event_json_decode), TALLY_E_INVALID (`fill` lacks
- * a needed value), TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+ * a needed value), TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY, and those of draft_job_add(). */
 TALLY_NODISCARD enum tally_err draft_encode(struct json_t *draft, const struct draft_fill *fill,
                                             struct arena *arena, struct bytes *ret_event,
                                             struct tally_diag *diag);

@@ -88,6 +88,12 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_signature_from_der(const void *de
  * The callback returns TALLY_E_IO if that fails. A later signature tries again, unless a PIN
  * was rejected.
  *
+ * If `key_file` is an https:// URL, it names a `tally signer`, which is contacted at once with
+ * the token of the CI job. As the first signer of a batch, it makes each event name the job,
+ * and each registration of a version and start of a run also name the job's starter. It signs
+ * nothing else. Opening it and signing with it can fail with TALLY_E_ACCESS (there is no token,
+ * or the signer refuses), and with TALLY_E_TIMEOUT or TALLY_E_BUSY (try again).
+ *
  * Errors:
  *   TALLY_E_NOT_FOUND  The file does not exist.
  *   TALLY_E_INVALID    It is not a regular file, users other than its owner can read it, or
@@ -105,8 +111,16 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_signer_open_passphrase(
     const char *key_file, const void *passphrase, size_t passphrase_size,
     struct tally_signer *ret_signer, struct tally_diag *diag);
 
+/* Names the document store to which a signer for jobs uploads the job document. It does nothing
+ * for another signer. `documents` is a folder or a server's URL, and `trust_file` may name the
+ * server instead. NULL keeps the earlier value, at first $TALLY_DOCUMENTS and $TALLY_TRUST.
+ * tally_workflow_make() passes its options "documents" and "trust" on by itself. */
+TALLY_API void tally_signer_use_documents(const struct tally_signer *signer,
+                                          const char *documents, const char *trust_file);
+
 /* Wipes and frees the key of a signer from tally_signer_open(). A zeroed signer, or one that
- * the caller filled in, is left unchanged. */
+ * the caller filled in, is left unchanged. A signer for jobs first completes the upload of a
+ * job document that a stop did not wait for, which takes a few seconds at most. */
 TALLY_API void tally_signer_close(struct tally_signer *signer);
 
 /* One event of a signed batch. */

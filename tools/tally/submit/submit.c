@@ -18,9 +18,11 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
+#include "client/job/job_signer.h"
 #include "client/stops.h"
 #include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
+#include "crypto/keys/job_key.h"
 #include "crypto/keys/public_file.h"
 #include "formats/event/draft.h"
 #include "formats/event/event_leaks.h"
@@ -348,6 +350,18 @@ static void lend_key(const struct submit *submit, const struct tally_signer *sig
     if (context != NULL && context->documents != NULL) context->documents->signer = signer;
 }
 
+/* Makes submit->key the key for which events are built. */
+static void take_actor(struct submit *submit)
+{
+    const struct command_context *context = submit->options.workflow;
+
+    submit->has_key = true;
+    submit->actor = submit->key.signer;
+    submit->actor.name = submit->key.name;
+    if (context != NULL && context->documents != NULL)
+        job_signer_use_store(&submit->actor, submit->options.documents, context->documents);
+}
+
 enum tally_err submit_open(struct output *output, const struct submit_options *options,
                            struct submit *ret_submit)
 {
@@ -370,8 +384,7 @@ enum tally_err submit_open(struct output *output, const struct submit_options *o
     if (key != NULL) {
         err = signers_load_own(key, &ret_submit->key, &diag);
         if (err != TALLY_OK) return output_fail(output, err, &diag);
-        ret_submit->has_key = true;
-        ret_submit->actor.public_key = ret_submit->key.signer.public_key;
+        take_actor(ret_submit);
         if (!options->as_root) lend_key(ret_submit, &ret_submit->key.signer);
     }
     if (trust != NULL) err = open_trust(ret_submit, trust);
@@ -389,6 +402,10 @@ static void wipe_signers(struct submit *submit)
 
 void submit_close(struct submit *submit)
 {
+    struct tally_diag warning = {""};
+
+    if (!job_signer_finish(&submit->key.signer, &warning))
+        output_note(submit->output, "warning: %s", warning.text);
     wipe_signers(submit);
     lend_key(submit, NULL);
     if (!submit->borrows_keys) keyfile_user_wipe(&submit->key);
@@ -849,7 +866,7 @@ enum tally_err signers_load_own(const char *path, struct user_key *ret_key,
                                 struct tally_diag *diag)
 {
     const char *variable = getenv("TALLY_KEY");
-    const enum tally_err err = keyfile_user_load(path, ret_key, diag);
+    const enum tally_err err = job_signer_load(path, ret_key, diag);
 
     if (err != TALLY_E_NOT_FOUND && err != TALLY_E_IO) return err;
     const struct tally_diag cause = *diag;
@@ -870,6 +887,10 @@ enum tally_err signers_load(struct output *output, const char *option, char *tex
         signer->meaning = event_meaning_name(meaning);
         *colon = '\0';
     }
+    if (job_key_is_url(text))
+        return output_failf(output, TALLY_E_INVALID,
+                            "--%s: a signer for jobs signs only as the actor; give it as --key",
+                            option);
     enum tally_err err = public_file_load(text, &file, &diag);
     if (err == TALLY_OK) {
         pubkey_wrap(pubkey_bytes(&file.key), &signer->public_key);
@@ -947,9 +968,9 @@ enum tally_err signers_open_listed(struct submit *submit)
 enum tally_err signers_lend(struct submit *submit, struct lent_signers lent,
                             enum event_type type, struct json_t *event)
 {
-    submit->has_key = submit->borrows_keys = true;
+    submit->borrows_keys = true;
     submit->key = *lent.key;
-    submit->actor.public_key = submit->key.signer.public_key;
+    take_actor(submit);
     submit->options.key_file = lent.key_file;
     submit->signers = lent.with;
     submit->signers_count = lent.with_count;

@@ -79,7 +79,7 @@ struct submit {
     bool has_own_id;             /* the user supplied the event's id */
     enum tally_err unreadable;   /* the error of reading OUT.pending, if a stop may go on */
     struct user_key key;         /* secret; wiped by submit_close() */
-    struct tally_signer actor;   /* only its name and public key, for building events */
+    struct tally_signer actor;   /* a copy of its signer, for building events */
     struct bytes trust;          /* contents of the trust file */
     struct tally_hash ledger_id; /* from the trust file, or else fetched from a node */
     bool has_ledger_id;
@@ -166,7 +166,7 @@ struct json_t *submit_json_missing(const struct pending *pending);
  * submit_draft() or submit_file(), which sign with the secret keys and then wipe them. After an
  * error, submit_close() wipes those that remain. */
 
-/* Loads the key of --key like keyfile_user_load(). If the file cannot be read, `diag`, which
+/* Loads the key of --key like job_signer_load(). If the file cannot be read, `diag`, which
  * must not be NULL, also says where its path came from. */
 TALLY_NODISCARD enum tally_err signers_load_own(const char *path, struct user_key *ret_key,
                                                 struct tally_diag *diag);

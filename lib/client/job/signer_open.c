@@ -1,0 +1,44 @@
+/* Implements the functions of tally/event.h that open and close a signer, which is a key file
+ * or a signer for jobs. */
+#include <tally/event.h>
+
+#include "client/documents/documents_client.h"
+#include "client/job/job_signer.h"
+#include "crypto/keys/job_key.h"
+#include "crypto/keys/key_source.h"
+
+enum tally_err tally_signer_open_passphrase(const char *key_file, const void *passphrase,
+                                            size_t passphrase_size,
+                                            struct tally_signer *ret_signer,
+                                            struct tally_diag *diag)
+{
+    struct user_key key = {.name = ""};
+    enum tally_err err = sign_init();
+
+    if (err == TALLY_OK) err = job_signer_load(key_file, &key, diag);
+    if (err == TALLY_OK && job_key_of(&key.signer) == NULL)
+        err = key_source_unlock(&key.signer, bytes_of(passphrase, passphrase_size), diag);
+    if (err == TALLY_OK)
+        *ret_signer = key.signer;
+    else
+        keyfile_user_wipe(&key);
+    return err;
+}
+
+enum tally_err tally_signer_open(const char *key_file, struct tally_signer *ret_signer,
+                                 struct tally_diag *diag)
+{
+    return tally_signer_open_passphrase(key_file, NULL, 0, ret_signer, diag);
+}
+
+void tally_signer_use_documents(const struct tally_signer *signer, const char *documents,
+                                const char *trust_file)
+{
+    job_signer_use_store(signer, documents,
+                         &(struct documents_client){.trust_file = trust_file});
+}
+
+void tally_signer_close(struct tally_signer *signer)
+{
+    key_source_close(signer);
+}
