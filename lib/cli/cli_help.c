@@ -58,7 +58,7 @@ static const struct cli_section sections[] = {
      "recipe propose, recipe show, recipe list, recipe approve, recipe withdraw"},
     {"ledger", "Set up a ledger, and run its server",
      "setup, serve init, genesis new, genesis sign, genesis seal, trust, trust require, "
-     "trust witness, trust documents, serve, gateway, gateway token"},
+     "trust witness, trust documents, serve, gateway, gateway token, signer"},
     {"readers", "Restrict who may read",
      "reader init, reader issue, reader renew, reader revoke, reader list, reader restrict, "
      "reader open"},

@@ -114,6 +114,7 @@ MAY = {
     "tools/server/console": TOOL | LOG | ANSWERS | HTTP | auditor("report evidence") | server("api"),
     "tools/server/notify": TOOL | LOG | ANSWERS | SERVER | auditor("report"),
     "tools/server/sign_in": TOOL | HTTP | server("runtime api"),
+    "tools/server/signer": TOOL | HTTP | server("runtime api sign_in"),
     "tools/server/tiles": TOOL | LOG | HTTP | server("runtime"),
     "tools/server/witness": TOOL | LOG | SERVER | auditor("report") | server("notify tiles"),
     "tools/server/serve": TOOL | LOG | SERVER | {"lib/bucket"} | server("api console notify sign_in tiles"),

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/limits.h"
 #include "base/text/text.h"
 
@@ -47,6 +48,27 @@ bool delegation_type_allowed(const struct event_type_info *info)
     default:
         return false;
     }
+}
+
+/* The words for the types of a whole task. */
+static const char *const tasks[][2] = {
+    {"train", "base_model.registered dataset.registered code.registered model.created "
+              "run.started run.completed run.failed version.registered attestation.attached"},
+    {"evaluate", "evaluation.recorded"},
+    {"release", "change.requested approval.requested stage.transitioned alias.set "
+                "alias.removed"},
+    {"deploy", "deployment.started deployment.activated deployment.failed "
+               "deployment.rolled_back deployment.retired"},
+    {"monitor", "deployment.observed monitoring.reported oplog.anchored incident.opened"},
+    {"retire", "version.deprecated version.retired model.archived"},
+};
+
+bool delegation_word_covers(const char *word, const struct event_type_info *info)
+{
+    for (size_t i = 0; i < COUNT(tasks); i++)
+        if (strcmp(word, tasks[i][0]) == 0)
+            return text_word_in(tasks[i][1], info->name, strlen(info->name));
+    return strcmp(word, info->name) == 0;
 }
 
 bool delegation_scope_valid(const char *scope)

@@ -17,6 +17,9 @@ enum {
 
 /* Can a delegation cover events of this type? `info` may be NULL. */
 bool delegation_type_allowed(const struct event_type_info *info);
+/* Is `word` the name of this type, or one of DELEGATION_TASKS that includes the type? */
+bool delegation_word_covers(const char *word, const struct event_type_info *info);
+#define DELEGATION_TASKS "train, evaluate, release, deploy, monitor, retire"
 /* Is it the first segments of a subject, optionally with a final '*' after the first slash? */
 bool delegation_scope_valid(const char *scope);
 /* Does the delegation list this event type? */

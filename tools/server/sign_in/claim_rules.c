@@ -60,11 +60,11 @@ static bool value_matches(const json_t *value, const char *pattern)
                                    : strcmp(text, pattern) == 0;
 }
 
-static bool rule_matches(const struct claim_rule *rule, const json_t *claims)
+bool claims_match(const struct config_texts *wanted, const json_t *claims)
 {
-    for (uint32_t i = 0; i < rule->claims.count; i += 2) {
-        const json_t *claim = claim_named(claims, rule->claims.items[i].text);
-        const char *pattern = rule->claims.items[i + 1].text;
+    for (uint32_t i = 0; i < wanted->count; i += 2) {
+        const json_t *claim = claim_named(claims, wanted->items[i].text);
+        const char *pattern = wanted->items[i + 1].text;
         bool found = value_matches(claim, pattern);
 
         for (size_t k = 0; !found && k < json_array_size(claim); k++)
@@ -109,7 +109,7 @@ const struct claim_rule *claim_rules_apply(const struct issuer_settings *issuer,
     uint32_t first = 0;
 
     *ret_caller = caller;
-    while (first < issuer->rules.count && !rule_matches(&rules[first], claims)) first++;
+    while (first < issuer->rules.count && !claims_match(&rules[first].claims, claims)) first++;
     if (first == issuer->rules.count) {
         ret_caller->refusal =
             "no rule of this server gives access to this account; ask the server's operator";

@@ -8,6 +8,8 @@
 struct json_t;
 struct text;
 
+/* Do the claims match all of `wanted`, which has names and patterns in turn? */
+bool claims_match(const struct config_texts *wanted, const struct json_t *claims);
 /* Applies the first rule that matches, and returns it. Returns NULL, and gives the caller only
  * a refusal, if none matches or that rule finds no person. The caller gets no name. */
 const struct claim_rule *claim_rules_apply(const struct issuer_settings *issuer,

@@ -14,6 +14,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
 #include "server/sign_in/provider.h"
 
@@ -110,6 +111,11 @@ static void save(struct key_cache *cache, json_t *set)
 {
     struct tally_diag diag = {""};
 
+    if (cache->folder == NULL) {
+        json_decref(cache->saved);
+        cache->saved = json_incref(set);
+        return;
+    }
     if (json_equal(set, cache->saved) && disk_exists(cache->saved_path)) return;
     char *text = allocated(json_dumps(set, JSON_COMPACT));
 
@@ -245,6 +251,7 @@ enum tally_err key_cache_open(const struct issuer_settings *settings, const char
                                 .file.path = settings->keys.text};
     clock_condition_init(&cache->wanted);
     if (cache->file.path == NULL) {
+        if (folder == NULL) return check_ca(settings->ca.text, diag);
         hash_sha256(settings->issuer.text, strlen(settings->issuer.text), &name);
         (void)snprintf(cache->saved_path, sizeof cache->saved_path, "%s/%s.json", folder,
                        OUT_HEX(name.bytes));
@@ -297,4 +304,23 @@ struct key_cache_health key_cache_health(struct key_cache *cache)
 
     (void)pthread_mutex_unlock(&cache->mutex);
     return health;
+}
+
+void key_cache_metrics(struct key_cache *const *caches, size_t count, FILE *out)
+{
+    static const struct metrics_family families[] = {
+        {"issuer_up", "1 if the latest attempt to get the issuer's keys succeeded."},
+        {"keys", "Usable keys of the issuer."},
+        {"fetch_failures_total", "Failed attempts to get the issuer's keys."}};
+
+    for (size_t k = 0; k < COUNT(families); k++) {
+        metrics_begin(out, "tally_oidc", &families[k]);
+        for (size_t i = 0; i < count; i++) {
+            const struct key_cache_health health = key_cache_health(caches[i]);
+            const uint64_t values[] = {health.up, health.keys, health.failures};
+            const char *const labels[] = {"issuer", caches[i]->settings->issuer.text, NULL};
+
+            metrics_put_series(out, "tally_oidc", &families[k], labels, values[k]);
+        }
+    }
 }

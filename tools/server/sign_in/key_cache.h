@@ -6,6 +6,8 @@
 #ifndef SIGN_IN_KEY_CACHE_H
 #define SIGN_IN_KEY_CACHE_H
 
+#include <stdio.h>
+
 #include "http_server/server.h"
 #include "server/sign_in/jose.h"
 #include "server/sign_in/settings.h"
@@ -18,8 +20,8 @@ enum {
 
 struct key_cache;
 
-/* Reads the key file, or else the keys that were saved in `folder`. Close the result even after
- * an error. Errors: TALLY_E_INVALID (the key file or `ca`), and those of file_read(). */
+/* Reads the key file, or else the keys that were saved in `folder`. If that is NULL, none are
+ * saved. Close the result even after an error. Errors: TALLY_E_INVALID (the key file or `ca`), and those of file_read(). */
 TALLY_NODISCARD enum tally_err key_cache_open(const struct issuer_settings *settings,
                                               const char *folder, struct key_cache **ret_cache,
                                               struct tally_diag *diag);
@@ -51,5 +53,7 @@ struct key_cache_health {
     uint64_t keys, failures;
 };
 struct key_cache_health key_cache_health(struct key_cache *cache);
+/* Writes the health of several caches as the metrics tally_oidc_*. */
+void key_cache_metrics(struct key_cache *const *caches, size_t count, FILE *out);
 
 #endif

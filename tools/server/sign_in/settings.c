@@ -124,7 +124,7 @@ static void check_client(struct config *file, const struct sign_in_settings *set
                    "other rule lets anybody sign in");
 }
 
-static void check_issuer(struct config *file, const struct issuer_settings *issuer)
+void sign_in_issuer_check(struct config *file, const struct issuer_settings *issuer)
 {
     const struct claim_rule *rules = issuer->rules.items;
     struct http_url url;
@@ -162,7 +162,7 @@ void sign_in_settings_check(struct config *file, struct sign_in_settings *settin
                      "'session_lifetime' must be a duration from 1s to 30d, such as 8h");
     config_check_path(file, &settings->session_secret);
     for (uint32_t i = 0; i < settings->issuers.count; i++) {
-        check_issuer(file, &issuers[i]);
+        sign_in_issuer_check(file, &issuers[i]);
         check_client(file, settings, &issuers[i]);
         for (uint32_t k = 0; k < i; k++) {
             config_require(file, issuers[i].issuer.location,

@@ -38,5 +38,7 @@ extern const struct config_table sign_in_table;
 
 /* Adds the faults that the table cannot express, and fills in the defaults. */
 void sign_in_settings_check(struct config *file, struct sign_in_settings *settings);
+/* The part of that check which concerns one issuer and its rules. */
+void sign_in_issuer_check(struct config *file, const struct issuer_settings *issuer);
 
 #endif

@@ -7,7 +7,6 @@
 #include "base/count.h"
 #include "base/text/text.h"
 #include "http_server/bearer.h"
-#include "server/runtime/metrics.h"
 #include "server/sign_in/claim_rules.h"
 #include "server/sign_in/code_flow.h"
 #include "server/sign_in/key_cache.h"
@@ -89,21 +88,7 @@ void sign_in_start(struct sign_in *sign_in, struct http_server *listener)
 
 void sign_in_metrics(const struct sign_in *sign_in, FILE *out)
 {
-    static const struct metrics_family families[] = {
-        {"issuer_up", "1 if the latest attempt to get the issuer's keys succeeded."},
-        {"keys", "Usable keys of the issuer."},
-        {"fetch_failures_total", "Failed attempts to get the issuer's keys."}};
-
-    for (size_t k = 0; sign_in != NULL && k < COUNT(families); k++) {
-        metrics_begin(out, "tally_oidc", &families[k]);
-        for (size_t i = 0; i < sign_in->count; i++) {
-            const struct key_cache_health health = key_cache_health(sign_in->caches[i]);
-            const uint64_t values[] = {health.up, health.keys, health.failures};
-            const char *const labels[] = {"issuer", sign_in->settings[i].issuer.text, NULL};
-
-            metrics_put_series(out, "tally_oidc", &families[k], labels, values[k]);
-        }
-    }
+    if (sign_in != NULL) key_cache_metrics(sign_in->caches, sign_in->count, out);
 }
 
 bool sign_in_has_console(const struct sign_in *sign_in)

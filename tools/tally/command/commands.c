@@ -22,7 +22,7 @@
     X(pending) X(diff) X(recipe_show) X(recipe_list) X(append) X(outbox) X(sign) \
     X(key_passphrase) X(key_invite) X(key_show) X(events_describe) X(events) X(schema) \
     X(get) X(log) X(prove) X(check) X(exec) X(status) X(delegation_list) X(serve) X(console) \
-    X(console_link) X(notify) X(gateway) X(gateway_token) X(tiles) X(witness_init) \
+    X(console_link) X(notify) X(gateway) X(gateway_token) X(signer) X(tiles) X(witness_init) \
     X(witness_run) X(witness_status) X(witness_accept) X(verify) X(export) X(audit) \
     X(snapshot_save) X(snapshot_status) X(snapshot_drill) X(snapshot_restore) \
     X(documents_get) X(documents_check) X(documents_add) X(documents_upload) \

@@ -96,28 +96,12 @@ enum tally_err find_recovery(struct workflow_run *run)
 
 /* ---- delegations ------------------------------------------------------------------------- */
 
-/* The words that --events accepts for the types of a whole task. */
-static const char *const tasks[][2] = {
-    {"train", "base_model.registered dataset.registered code.registered model.created "
-              "run.started run.completed run.failed version.registered attestation.attached"},
-    {"evaluate", "evaluation.recorded"},
-    {"release", "change.requested approval.requested stage.transitioned alias.set "
-                "alias.removed"},
-    {"deploy", "deployment.started deployment.activated deployment.failed "
-               "deployment.rolled_back deployment.retired"},
-    {"monitor", "deployment.observed monitoring.reported oplog.anchored incident.opened"},
-    {"retire", "version.deprecated version.retired model.archived"},
-};
-
 static enum tally_err add_types(struct workflow_run *run, const char *word, json_t *list)
 {
-    const char *names = word;
     bool found = false;
 
-    for (size_t i = 0; i < COUNT(tasks); i++)
-        if (strcmp(word, tasks[i][0]) == 0) names = tasks[i][1];
     for (size_t i = 0; i < EVENT_TYPES_COUNT; i++) {
-        if (!workflow_word_in(names, event_types[i]->name)) continue;
+        if (!delegation_word_covers(word, event_types[i])) continue;
         if (!delegation_type_allowed(event_types[i]))
             return context_failf(run->context, TALLY_E_INVALID,
                                  "--events: %s cannot be delegated; a person must sign each "
@@ -127,10 +111,9 @@ static enum tally_err add_types(struct workflow_run *run, const char *word, json
         found = true;
     }
     if (found) return TALLY_OK;
-    return context_failf(run->context, TALLY_E_INVALID,
-                         "--events: '%.200s' is neither an event type nor one of train, "
-                         "evaluate, release, deploy, monitor, retire",
-                         word);
+    return context_failf(
+        run->context, TALLY_E_INVALID,
+        "--events: '%.200s' is neither an event type nor one of " DELEGATION_TASKS, word);
 }
 
 static enum tally_err add_scope(struct workflow_run *run, const char *scope, json_t *list)
