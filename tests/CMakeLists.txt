@@ -250,14 +250,14 @@ set(main
   # gates and libraries
   enforcement exec known_links library observer python refused_stops round_trips static store store_distance
   # the server, the console and the notifier
-  console_files curl_example gateway gateway_keys notify officer_week serve serve_barriers sign_in_tokens
+  console_files curl_example gateway gateway_keys job_signer notify officer_week serve serve_barriers sign_in_tokens
   # audits, witnesses and releases
   export offline pack pending_updates phrases release_signature release_tools report scrambled tile_server witness)
 # `--campaigns` has long runs of faults, and the ways to install that compile third-party code.
 set(campaigns install_llhttp site_loss wheel)
 # Process tests run what ships. Those that try commands, or input from strangers, also run with sanitizers.
-set(sanitized bad_input console console_https disk_fault enforcement gateway_checks halt hostile http http_client library
-  recorder root serve sign_in_tokens stop store story trial workflow)
+set(sanitized bad_input console console_https disk_fault enforcement gateway_checks halt hostile http http_client job_signer
+  library recorder root serve sign_in_tokens stop store story trial workflow)
 # These have thread-sanitized nodes, which are ten times as slow and still have to elect a leader.
 set(threaded_nodes damage_running members)
 # Where nodes are what is tested, commands come from the release: a sanitized one takes ten times as long to start.

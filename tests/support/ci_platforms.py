@@ -133,7 +133,9 @@ def signer_issuer(issuer: Issuer, platform: str, starter: str = "alice", **rule:
     has_starter = platform != "kubernetes"
     defaults = {"claims": RULE_CLAIMS[platform], "authors": None if has_starter else [starter]}
     people = {STARTER_ID: starter} if has_starter else None
-    return present({"issuer": issuer.url, "platform": platform, "people": people, "rules": [present(defaults | rule)]})
+    web_url = "https://gitlab.example.com" if platform == "gitlab" else None  # the issuer's own URL may lack TLS
+    entry = {"issuer": issuer.url, "platform": platform, "people": people, "web_url": web_url}
+    return present(entry | {"rules": [present(defaults | rule)]})
 
 
 class GitHubTokens:
