@@ -157,7 +157,7 @@ def events(table: Table, job: Job, platform: str) -> None:
         ("a longer actor", note(job) | {6: "principal/trainer2"}, "403 actor"),
         ("for a person", note(job) | {7: "principal/alice"}, "403 on_behalf_of"),
         ("a vote", vote, "403 event_type"),
-        ("an unlisted type", job.event(VERSION, {5: HASH, 205: {1: HASH}}), "403 event_type"),
+        ("an unlisted type", job.event(VERSION, {5: HASH, 204: {1: HASH, 2: 1}}), "403 event_type"),
         ("another model", note(job, "model/other"), "403 subject"),
         ("a longer model", note(job, "model/scorer2"), "403 subject"),
         ("a rollout of another model", rollout(job, "model/other/version/1"), "403 subject"),
