@@ -26,6 +26,7 @@
 #include "cli/cli_help.h"
 #include "cli/cli_subject.h"
 #include "client/documents/documents_client.h"
+#include "client/server_address.h"
 #include "client/workflow/missing.h"
 #include "crypto/sign.h"
 #include "output/expiring.h"
@@ -223,13 +224,25 @@ static bool share_option(const char *variable, const char *value)
     return !shared || setenv(variable, value, 1) == 0;
 }
 
+/* $TALLY_GATEWAY replaces an empty $TALLY_CLUSTER. A command that cannot use a server ignores
+ * it, unless it would otherwise fail with a less helpful message. */
+static const char *variable_value(const struct cli *cli, const struct cli_option *option)
+{
+    const char *value = option->variable == NULL ? NULL : getenv(option->variable);
+
+    if (!text_same(option->variable, "TALLY_CLUSTER") || text_or_null(value) != NULL ||
+        (cli->command->needs_nodes && !option->required))
+        return value;
+    return getenv("TALLY_GATEWAY");
+}
+
 /* Read absent options from their environment variables. Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err take_variables(struct cli *cli, struct texts *texts)
 {
     for (size_t i = 0; i < cli->command->options_count; i++) {
         const char *variable = cli->command->options[i].variable,
                    *given = cli->options[i].value;
-        const char *value = variable == NULL ? NULL : getenv(variable);
+        const char *value = variable_value(cli, &cli->command->options[i]);
         const enum cli_type type = cli->command->options[i].type;
 
         ASSERT(variable == NULL || type == CLI_TEXT || type == CLI_URLS);
@@ -242,6 +255,30 @@ static enum tally_err take_variables(struct cli *cli, struct texts *texts)
         text_unquote(copy);
         value = keep_text(texts, type, copy);
         if (value[0] != '\0') cli->options[i].value = value;
+    }
+    return TALLY_OK;
+}
+
+/* A required address is the server's that the trust file names, if nothing else gives one.
+ * Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err take_address_of_trust(struct cli *cli, struct texts *texts)
+{
+    char path[PATH_MAX], address[LIMIT_URL_SIZE + 1];
+    const char *trust = cli_has(cli, "trust") ? cli_text(cli, "trust")
+                                              : text_variable("TALLY_TRUST", path, sizeof path);
+
+    for (size_t i = 0; i < cli->command->options_count; i++) {
+        const struct cli_option *option = &cli->command->options[i];
+
+        if (!text_same(option->variable, "TALLY_CLUSTER") || !option->required ||
+            cli->options[i].value != NULL || !server_address_of_trust(trust, address))
+            continue;
+        /* A log's URL needs no mark, because only the variables give it the server's token. */
+        char *copy = strdup(text_same(option->name, "cluster") ? address
+                                                               : server_address_url(address));
+
+        if (copy == NULL) return TALLY_E_NO_MEMORY;
+        cli->options[i].value = keep_text(texts, CLI_URLS, copy);
     }
     return TALLY_OK;
 }
@@ -493,7 +530,10 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
         return usage(cli, "no command was given; end the line with -- COMMAND...");
     if (status == 0) status = take_arguments(cli, context, texts);
     if (status != 0) return status;
-    if (take_variables(cli, texts) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (take_variables(cli, texts) != TALLY_OK || take_address_of_trust(cli, texts) != TALLY_OK)
+        return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (cli->command->needs_nodes && server_is_address(cli_text_if_any(cli, "cluster")))
+        return usage(cli, "this command " SERVER_NEEDS_NODES);
     if (check_variables(cli) != 0 || check_complete(cli) != 0) return CLI_USAGE;
     return expand_paths(cli, texts);
 }
@@ -536,6 +576,7 @@ static enum tally_err run_parsed(struct cli *cli)
 {
     struct documents_client client = {.trust_file = cli_text_if_any(cli, "trust"),
                                       .ca_file = cli_text_if_any(cli, "ca"),
+                                      .address = cli_text_if_any(cli, "cluster"),
                                       .timeout_ms =
                                           cli_has(cli, "documents") && cli_has(cli, "timeout")
                                               ? (uint32_t)cli_duration_ms(cli, "timeout", 0)

@@ -84,6 +84,7 @@ struct cli_command {
     const char *arguments; /* as in the usage line, which cli_arity() reads; NULL for none */
     bool takes_program;    /* "--" and the command line of another program must follow */
     bool is_stop;          /* it always records a stop, so no key in --comment refuses it */
+    bool needs_nodes;      /* its --cluster cannot be a server's address */
     const struct cli_option *options;
     size_t options_count;
     const char *summary;     /* one line, without a full stop */
@@ -201,7 +202,7 @@ static inline enum tally_err cli_status(struct cli *cli, enum tally_err err,
 #define CLI_JSON OPTION_FLAG("json", "print the result as JSON")
 #define CLI_CLUSTER_AS(...)                                                                    \
     OPTION_URLS("cluster", "URL[,URL]",                                                        \
-                "client addresses of one or more nodes, as tls+tcp://host:port",               \
+                "the server's https:// address, or the nodes' as tls+tcp://host:port",         \
                 .variable = "TALLY_CLUSTER", __VA_ARGS__)
 #define CLI_CLUSTER    CLI_CLUSTER_AS(.required = true)
 #define CLI_TRUST(...) OPTION_TEXT("trust", "FILE", __VA_ARGS__, .variable = "TALLY_TRUST")

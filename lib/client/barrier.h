@@ -6,6 +6,8 @@
  * another round between the nodes. Such reads can miss what was acknowledged after the barrier,
  * so a barrier exists only inside a scope (client/terms.h), and for BARRIER_MS at most.
  *
+ * Requests through a server get no barrier here, because each POST may reach another replica.
+ *
  * Times are those of clock_boot_ms(). A zeroed structure has no scope. One thread. */
 #ifndef CLIENT_BARRIER_H
 #define CLIENT_BARRIER_H

@@ -1,4 +1,3 @@
-#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -18,6 +17,7 @@
 #include "client/memo.h"
 #include "client/perform.h"
 #include "client/proof_age.h"
+#include "client/relay.h"
 #include "client/rpc/rpc.h"
 
 /* Implements the client's handle and its retry loop.
@@ -43,6 +43,7 @@ enum {
     REDIALS_QUICK = 8,      /* after this many in vain, the interval doubles with each */
     REDIAL_DOUBLINGS = 5,
     PAUSED_CHECKS = 100, /* an older node then gets 1% more requests */
+    SERVER_ATTEMPT_MS = 15 * 1000, /* the server tries the nodes in turn itself */
     LARGE_REQUEST_SIZE = 256 * 1024,
 };
 
@@ -58,6 +59,8 @@ struct call {
     uint32_t wait_ms;     /* how long the request may wait at the node */
     uint32_t patience_ms; /* the next attempt's timeout, in addition to wait_ms */
     uint32_t pause_ms;
+    uint32_t asked_pause_ms; /* what the server asked for after the last attempt, or 0 */
+    bool refused; /* the server's refusal ends the call; it is `refusal`, explained by `last` */
     bool straight;          /* this is the first redirect, so follow it without a pause */
     bool named;             /* a redirect was received before */
     bool unknown;           /* an attempt may have taken effect */
@@ -204,7 +207,7 @@ const char *client_receive(struct tally_client *client, const struct sending *se
         client_result_free(result);
         return "the connection changed during the request";
     }
-    if (same_connection && sending->fresh)
+    if (same_connection && sending->fresh && client_server(client) == NULL)
         barrier_note(&client->barrier, sending->request, &result->response, sending->connection,
                      sending->sent_ms);
     if (same_connection && result->response.code == TALLY_OK) {
@@ -255,8 +258,41 @@ uint32_t client_patience_ms(const struct tally_client *client, size_t request_si
 {
     const uint32_t usual_ms = ATTEMPT_ANSWERS * client->answer_ms;
 
+    if (client_server(client) != NULL)
+        return (uint32_t)min_u64(max_u64(client_attempt_ms(client), SERVER_ATTEMPT_MS),
+                                 client->timeout_ms);
     if (request_size >= LARGE_REQUEST_SIZE) return client_attempt_ms(client);
     return (uint32_t)min_u64(max_u64(usual_ms, ATTEMPT_MS_MIN), client_attempt_ms(client));
+}
+
+/* Ends an attempt whose request to the server failed. Returns false. */
+static bool take_server_failure(struct call *call)
+{
+    struct tally_client *client = call->client;
+    const struct relay_failure *failure = reach_failure(client->reach);
+    const bool is_append = call->request->kind == RPC_APPEND;
+
+    objections_note_failure(&client->objections, client->reach, call->request);
+    call->asked_pause_ms = failure->pause_ms;
+    call->leaderless = false;
+    call->busy = failure->cause == RELAY_BUSY;
+    call->cause = "the request through the server was not completed before the deadline";
+    (void)snprintf(call->last, sizeof call->last, "%s", failure->why.text);
+    switch (failure->cause) {
+    case RELAY_OUTAGE:
+    case RELAY_FAULT:
+        call->unknown = true;
+        break;
+    case RELAY_BUSY:
+        call->refusal = TALLY_E_BUSY;
+        break;
+    case RELAY_REFUSED:
+        call->refusal = failure->err;
+        /* A refusal does not settle the outcome of an earlier attempt. */
+        call->refused = !is_append || !call->unknown;
+        break;
+    }
+    return false;
 }
 
 /* Sends the request and waits for a response. If it returns true, the caller must release
@@ -269,6 +305,7 @@ static bool exchange(struct call *call, struct buffer **ret_answer)
     const enum reach_result result =
         reach_ask(reach, buffer_bytes(call->bytes), until, ret_answer);
 
+    if (result == REACH_FAILED) return take_server_failure(call);
     if (result == REACH_UNSENT) return try_next(call, reach_trouble(reach));
     call->unknown = true; /* until a response settles it */
     if (result == REACH_GARBLED)
@@ -469,8 +506,10 @@ uint32_t client_attempt_ms(const struct tally_client *client)
  * starts only if there is time for its response. */
 static bool pause_between(struct call *call)
 {
-    const uint64_t left_from = clock_monotonic_ms() + (call->straight ? 0 : call->pause_ms);
+    const uint32_t pause_ms = (uint32_t)max_u64(call->pause_ms, call->asked_pause_ms);
+    const uint64_t left_from = clock_monotonic_ms() + (call->straight ? 0 : pause_ms);
 
+    if (call->refused) return false;
     if (left_from + (call->unknown ? 0 : ANSWER_MS_MIN) >= call->deadline_ms) return false;
     if (reach_interrupted(call->client->reach)) return false;
     if (call->client->responses_max != 0 && call->responses >= call->client->responses_max)
@@ -479,7 +518,8 @@ static bool pause_between(struct call *call)
         call->straight = false;
         return true;
     }
-    (void)poll(NULL, 0, (int)call->pause_ms);
+    reach_pause(call->client->reach, pause_ms);
+    call->asked_pause_ms = 0;
     call->pause_ms = (uint32_t)min_u64(2 * call->pause_ms,
                                        call->election ? PAUSE_MS_ELECTION : PAUSE_MS_MAX);
     return true;
@@ -493,16 +533,22 @@ static bool pause_between(struct call *call)
 static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
 {
     const char *what = "no node completed the request before the deadline";
-    const bool undecided = call->request->kind == RPC_APPEND && call->unknown;
+    /* The HTTP client and proxies may resend a request, so a busy server settles nothing. */
+    const bool undecided = call->request->kind == RPC_APPEND &&
+                           (call->unknown || client_server(call->client) != NULL);
+    const bool busy = call->busy && !call->unknown && !undecided;
 
+    if (call->refused) return fail(diag, call->refusal, "%s", call->last);
     if (!undecided && call->client->tls.refused_until_ms > call->began_ms)
         return fail(diag, TALLY_E_ACCESS, MEMBERS_REFUSED);
-    if (call->busy && !call->unknown) {
+    if (busy) {
         what = "the ledger was busy until the deadline; try again later";
     } else if (undecided) {
         what = call->leaderless ? "no leader was found, and " OUTCOME_UNKNOWN : OUTCOME_UNKNOWN;
     } else if (call->refusal != TALLY_OK) {
-        what = "a node refused the request, and none completed it before the deadline";
+        what = client_server(call->client) != NULL
+                   ? "the server refused the request, and did not complete it before the deadline"
+                   : "a node refused the request, and none completed it before the deadline";
     } else if (call->leaderless) {
         what = "no leader was found; a majority of the nodes must be running and connected to "
                "each other";
@@ -512,7 +558,7 @@ static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
         what = call->cause;
     }
     tally_diag_set(diag, "%s (%s)", what, call->last);
-    if (call->busy && !call->unknown) return TALLY_E_BUSY;
+    if (busy) return TALLY_E_BUSY;
     return undecided || call->refusal == TALLY_OK ? TALLY_E_TIMEOUT : call->refusal;
 }
 
@@ -630,6 +676,11 @@ bool client_next_check_omits_links(struct tally_client *client)
 const char *client_ca_file(const struct tally_client *client)
 {
     return client == NULL ? NULL : client->tls.path;
+}
+
+const char *client_server(const struct tally_client *client)
+{
+    return client == NULL ? NULL : reach_server(client->reach);
 }
 
 uint32_t client_proof_age_ms(const struct tally_client *client)

@@ -147,7 +147,8 @@ static void notice_new_file(struct members_tls *tls, struct reach *reach)
 enum tally_err members_connect(struct members_tls *tls, struct reach *reach, uint64_t until_ms,
                                bool *ret_connected, struct tally_diag *diag)
 {
-    if (tls->path == NULL || strcmp(tls->path, WIRE_ANYONE) == 0)
+    /* A server has no node's key. Its responses carry the proofs of the changes. */
+    if (tls->path == NULL || strcmp(tls->path, WIRE_ANYONE) == 0 || reach_server(reach) != NULL)
         return reach_connect(reach, until_ms, ret_connected, diag);
     if (tls->version != 0) notice_new_file(tls, reach); /* it has followed proofs */
     for (;;) {

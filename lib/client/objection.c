@@ -2,6 +2,7 @@
 
 #include "base/count.h"
 #include "client/reach.h"
+#include "client/relay.h"
 #include "client/rpc/rpc.h"
 
 /* Returns an index of `requests`. A success settles nothing about a lower index: a node that
@@ -53,6 +54,14 @@ void objections_note_response(struct objections *objections, const struct reach 
                        response->message[0] != '\0' ? response->message
                                                     : tally_err_text(response->code));
     }
+}
+
+void objections_note_failure(struct objections *objections, const struct reach *reach,
+                             const struct rpc_request *request)
+{
+    const struct relay_failure *failure = reach_failure(reach);
+
+    if (failure->cause != RELAY_OUTAGE) objections->requests[class_of(request)] = failure->why;
 }
 
 void objections_note_handshakes(struct objections *objections, struct reach *reach,

@@ -28,6 +28,9 @@ void objections_add(struct objections *objections, const struct reach *reach,
 void objections_note_response(struct objections *objections, const struct reach *reach,
                               const struct rpc_request *request,
                               const struct rpc_response *response);
+/* Records reach_failure(), unless it is an outage. */
+void objections_note_failure(struct objections *objections, const struct reach *reach,
+                             const struct rpc_request *request);
 /* Records a refused handshake, unless a node has been connected since `began_ms` (monotonic).
  * Such a node shows that the client's settings are right, and withdraws an earlier refusal. */
 void objections_note_handshakes(struct objections *objections, struct reach *reach,

@@ -102,6 +102,8 @@ static bool perform_round(struct tally_client *client, struct client_read *reads
         buffer_release(round.encoded[i]);
     }
     if (result == REACH_SILENT) reach_next(client->reach);
+    if (result == REACH_FAILED)
+        objections_note_failure(&client->objections, client->reach, round.reads[0]->request);
     return settled;
 }
 
@@ -118,6 +120,8 @@ static void perform_alone(struct tally_client *client, struct client_read *read)
 /* Returns how many requests the node on the selected connection accepts at once. */
 static size_t pipeline_max(struct tally_client *client)
 {
+    if (client->pipeline_connection == 0 && client_server(client) != NULL)
+        return RPC_PIPELINE_MAX; /* every server accepts as many */
     if (client->pipeline_connection == 0 ||
         client->pipeline_connection != reach_connection(client->reach))
         return 1;

@@ -11,6 +11,7 @@
 enum {
     CONNECT_MS = 1000,
     RESPOND_MS = 1000,
+    SERVER_MS = 5000, /* for a server, which asks the nodes in the client's place */
     ATTEMPTS = 2, /* a connection may close before the request arrives */
 };
 
@@ -19,14 +20,17 @@ static struct result *ask_node(struct tally_client *client, size_t node,
                                const struct rpc_request *request, struct bytes encoded)
 {
     struct reach *reach = client_reach(client);
+    const uint32_t respond_ms = reach_server(reach) != NULL ? SERVER_MS : RESPOND_MS;
     enum reach_result outcome = REACH_UNSENT;
     struct buffer *response = NULL;
     struct result *result = NULL;
 
     for (int attempt = 0; outcome != REACH_ANSWERED && outcome != REACH_GARBLED; attempt++) {
         if (attempt == ATTEMPTS || !reach_await(reach, node, CONNECT_MS)) return NULL;
-        outcome = reach_ask(reach, encoded, clock_monotonic_ms() + RESPOND_MS, &response);
-        if (outcome == REACH_SILENT) return NULL;
+        outcome = reach_ask(reach, encoded, clock_monotonic_ms() + respond_ms, &response);
+        if (outcome == REACH_FAILED)
+            objections_note_failure(client_objections(client), reach, request);
+        if (outcome == REACH_SILENT || outcome == REACH_FAILED) return NULL;
     }
     const bool decoded = response != NULL &&
                          client_result_new(buffer_bytes(response), &result, NULL) == TALLY_OK;

@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +14,8 @@
 #include "base/os/clock.h"
 #include "base/os/watched_file.h"
 #include "base/text/text.h"
+#include "client/relay.h"
+#include "client/server_address.h"
 #include "crypto/secret.h"
 #include "wire/dialer.h"
 #include "wire/identity.h"
@@ -57,6 +60,8 @@ struct reach {
     uint64_t approached_ms; /* when reach_approach() last changed the node, or 0 */
     uint64_t stay_ms;       /* the pause of reach_approach() after `left_ms` */
     atomic_bool interrupted;
+    struct relay *relay; /* NULL unless the only node is a server */
+    struct relay_failure failure;
     struct identity *identity; /* of all dialers; it outlasts them */
     char *cert, *key;          /* paths, or PEM texts; both NULL: no certificate */
     struct watched_file cert_file;
@@ -183,19 +188,31 @@ static enum tally_err take_certificate(struct reach *reach,
     return TALLY_OK;
 }
 
-enum tally_err reach_open(const char *urls, const char *ca_file,
-                          const struct tally_certificate *certificate, struct reach **ret_reach,
-                          struct tally_diag *diag)
+static enum tally_err open_server(struct reach *reach, const char *address,
+                                  const struct tally_certificate *certificate,
+                                  struct tally_diag *diag)
 {
-    struct reach *reach = calloc(1, sizeof *reach);
+    struct node *node = &reach->nodes[0];
+    enum tally_err err = take_certificate(reach, certificate, diag);
+
+    if (err == TALLY_OK)
+        err = relay_open(address, reach_certificate(reach), &reach->interrupted, &reach->relay,
+                         diag);
+    if (err != TALLY_OK) return err;
+    (void)snprintf(node->url, sizeof node->url, "%s", address);
+    node->reach = reach;
+    reach->count = reach->named = 1;
+    set_connected(node, true);
+    return TALLY_OK;
+}
+
+static enum tally_err open_nodes(struct reach *reach, const char *urls, const char *ca_file,
+                                 const struct tally_certificate *certificate,
+                                 struct tally_diag *diag)
+{
     bool connected;
     enum tally_err err = TALLY_OK;
 
-    if (reach == NULL) return TALLY_E_NO_MEMORY;
-    (void)pthread_mutex_init(&reach->lock, NULL);
-    clock_condition_init(&reach->changed);
-    reach->number = 1;
-    reach->stay_ms = STAY_MS_MIN;
     for (const char *at = urls, *end; err == TALLY_OK; at = end + 1) {
         end = strchrnul(at, ',');
         err = add_url(reach, at, (size_t)(end - at), diag);
@@ -207,7 +224,24 @@ enum tally_err reach_open(const char *urls, const char *ca_file,
 
     if (err == TALLY_OK)
         err = identity_open(false, reach->nodes[0].url, &tls, &reach->identity, diag);
-    if (err == TALLY_OK) err = reach_connect(reach, 0, &connected, diag);
+    return err == TALLY_OK ? reach_connect(reach, 0, &connected, diag) : err;
+}
+
+enum tally_err reach_open(const char *urls, const char *ca_file,
+                          const struct tally_certificate *certificate, struct reach **ret_reach,
+                          struct tally_diag *diag)
+{
+    struct reach *reach = calloc(1, sizeof *reach);
+
+    if (reach == NULL) return TALLY_E_NO_MEMORY;
+    (void)pthread_mutex_init(&reach->lock, NULL);
+    clock_condition_init(&reach->changed);
+    reach->number = 1;
+    reach->stay_ms = STAY_MS_MIN;
+    const enum tally_err err = server_is_address(urls)
+                                   ? open_server(reach, urls, certificate, diag)
+                                   : open_nodes(reach, urls, ca_file, certificate, diag);
+
     if (err != TALLY_OK) {
         reach_close(reach);
         return err;
@@ -220,6 +254,7 @@ void reach_close(struct reach *reach)
 {
     if (reach == NULL) return;
     for (size_t i = 0; i < reach->count; i++) dialer_close(reach->nodes[i].dialer);
+    relay_close(reach->relay);
     identity_close(reach->identity);
     if (reach->key != NULL) secret_wipe(reach->key, strlen(reach->key));
     free(reach->cert);
@@ -236,6 +271,11 @@ static struct node *node_from_wanted(struct reach *reach, size_t steps)
     return &reach->nodes[(reach->wanted + steps) % reach->count];
 }
 
+const char *reach_server(const struct reach *reach)
+{
+    return reach->relay == NULL ? NULL : reach->nodes[0].url;
+}
+
 size_t reach_count(const struct reach *reach)
 {
     return reach->count;
@@ -243,7 +283,7 @@ size_t reach_count(const struct reach *reach)
 
 const char *reach_url(const struct reach *reach)
 {
-    return reach->nodes[reach->wanted].url;
+    return server_address_url(reach->nodes[reach->wanted].url);
 }
 
 const char *reach_trouble(struct reach *reach)
@@ -321,6 +361,7 @@ struct tally_certificate reach_certificate(const struct reach *reach)
 
 bool reach_renew(struct reach *reach)
 {
+    if (reach->relay != NULL) return false; /* it renews its credential itself */
     if (!watched_files_differ(&reach->cert_file, 1) || reach->cert_file.seen.st_nlink == 0)
         return false;
     close_dialers(reach);
@@ -373,7 +414,7 @@ static struct node *find_or_add(struct reach *reach, const char *url)
 {
     for (size_t i = 0; i < reach->count; i++)
         if (strcmp(reach->nodes[i].url, url) == 0) return &reach->nodes[i];
-    if (add_url(reach, url, strlen(url), NULL) != TALLY_OK) return NULL;
+    if (reach->relay != NULL || add_url(reach, url, strlen(url), NULL) != TALLY_OK) return NULL;
     return &reach->nodes[reach->count - 1];
 }
 
@@ -408,7 +449,7 @@ static enum tally_err dial(struct node *node, uint64_t now_ms, struct tally_diag
                                          .events = &events,
                                          .context = node};
 
-    if (node->dialer != NULL) return TALLY_OK;
+    if (node->dialer != NULL || reach->relay != NULL) return TALLY_OK;
     node->dialled_ms = now_ms;
     node->down_ms = now_ms; /* without a dialer, no callback runs */
     return dialer_open(&config, &node->dialer, diag);
@@ -480,6 +521,16 @@ void reach_interrupt(struct reach *reach)
 bool reach_interrupted(const struct reach *reach)
 {
     return atomic_load(&reach->interrupted);
+}
+
+void reach_pause(struct reach *reach, uint32_t ms)
+{
+    const struct timespec until = clock_deadline(ms);
+
+    pthread_mutex_lock(&reach->lock);
+    while (!reach_interrupted(reach))
+        if (pthread_cond_timedwait(&reach->changed, &reach->lock, &until) != 0) break;
+    pthread_mutex_unlock(&reach->lock);
 }
 
 /* Selects the first connected node among the `count` nodes that start at the selected one.
@@ -639,12 +690,22 @@ static void await_answers(struct reach *reach, const struct node *node, unsigned
     }
 }
 
+const struct relay_failure *reach_failure(const struct reach *reach)
+{
+    return &reach->failure;
+}
+
 enum reach_result reach_ask_all(struct reach *reach, const struct bytes *requests, size_t count,
                                 uint64_t patience_ms, struct buffer **ret_answers)
 {
     const uint64_t sent_ms = clock_monotonic_ms();
     struct node *node = &reach->nodes[reach->wanted];
 
+    if (reach->relay != NULL)
+        return relay_ask(reach->relay, requests, count, (uint32_t)patience_ms, ret_answers,
+                         &reach->failure)
+                   ? REACH_ANSWERED
+                   : REACH_FAILED;
     for (size_t i = 0; i < count; i++) ret_answers[i] = NULL;
     pthread_mutex_lock(&reach->lock);
     reach->asked.answers = ret_answers;

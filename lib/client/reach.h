@@ -7,6 +7,9 @@
  * another node. Until the first connection exists, a node that does not accept a TCP connection
  * almost at once loses its head start, so a near node is used whatever the order of the URLs.
  *
+ * A handle for a server's address (server_address.h) has one node, which always counts as
+ * connected. Its requests go through relay.h, and it learns no other URL.
+ *
  * Only one thread may use a handle at a time, except for reach_interrupt(). */
 #ifndef CLIENT_REACH_H
 #define CLIENT_REACH_H
@@ -22,6 +25,7 @@
 enum { REACH_NODES_MAX = 32 };
 
 struct reach;
+struct relay_failure;
 
 /* Opens a handle and starts to dial the first node. The arguments are as in
  * tally/client.h. Errors: TALLY_E_INVALID (a bad URL, or a missing or unexpected `ca_file`),
@@ -31,6 +35,8 @@ TALLY_NODISCARD enum tally_err reach_open(const char *urls, const char *ca_file,
                                           struct reach **ret_reach, struct tally_diag *diag);
 void reach_close(struct reach *reach); /* NULL is accepted */
 
+/* Returns the server's address as reach_open() got it, or NULL if the handle is for nodes. */
+const char *reach_server(const struct reach *reach);
 size_t reach_count(const struct reach *reach);    /* the number of known nodes */
 const char *reach_url(const struct reach *reach); /* of the selected node; never NULL */
 /* Returns why the selected node has no connection. The text is valid until the next call. */
@@ -87,6 +93,8 @@ void reach_learn(struct reach *reach, const char *url);
 /* Ends the current wait and all later ones at once. Any thread may call it. */
 void reach_interrupt(struct reach *reach);
 bool reach_interrupted(const struct reach *reach);
+/* Waits for this time, or until reach_interrupt(). */
+void reach_pause(struct reach *reach, uint32_t ms);
 
 /* Waits until the selected node connects, or another node does and becomes the selected one.
  * The wait ends at `until_ms` (monotonic); *ret_connected is false if no node connected.
@@ -105,7 +113,10 @@ enum reach_result {
     REACH_LOST,    /* the connection closed before a response arrived */
     REACH_GARBLED, /* the same, because the node sent invalid data */
     REACH_SILENT,  /* no response arrived in time, so the connection was closed */
+    REACH_FAILED,  /* the request to the server failed; see reach_failure() */
 };
+/* Returns the cause of the last REACH_FAILED. */
+const struct relay_failure *reach_failure(const struct reach *reach);
 
 /* Sends a request to the selected node and waits for the response until `until_ms`. With
  * REACH_ANSWERED, the caller must release *ret_answer. */

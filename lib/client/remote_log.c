@@ -10,6 +10,7 @@
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/server_credential.h"
 #include "crypto/x509/reader_credential.h"
 #include "formats/note/tlogproof.h"
 #include "wire/http/token_file.h"
@@ -32,6 +33,8 @@ struct remote_log {
     char authorization[sizeof BEARER + HTTP_TOKEN_MAX]; /* the header's value, or "" */
     struct http_field headers[2];                       /* further ones, if they have a name */
     uint32_t timeout_ms;
+    bool is_on_server; /* the user has configured `server`, which has the log's origin */
+    struct server_address server;
     struct http_reply reply; /* to the latest request, or zeros */
     bool unreachable;        /* the latest request failed for that reason */
     struct http_client_connection *connection;
@@ -108,8 +111,10 @@ static enum tally_err read_token(struct remote_log *log, const struct http_url *
                                  struct tally_diag *diag)
 {
     char token[HTTP_TOKEN_MAX + 1];
-    const enum tally_err err = http_token_read("TALLY_LOG_TOKEN_FILE", url, true, token, diag);
+    enum tally_err err = http_token_read("TALLY_LOG_TOKEN_FILE", url, true, token, diag);
 
+    if (err == TALLY_OK && token[0] == '\0' && log->is_on_server)
+        err = server_token(&log->server, log->cert[0] != '\0', token, diag);
     if (err == TALLY_OK && token[0] != '\0')
         (void)snprintf(log->authorization, sizeof log->authorization, BEARER "%s", token);
     explicit_bzero(token, sizeof token);
@@ -177,6 +182,7 @@ enum tally_err remote_log_open(const char *url, const struct tally_certificate *
     log->timeout_ms = timeout_ms;
     format_base(&parsed, log->base);
     take_certificate(log, certificate);
+    log->is_on_server = server_address_of_variables(&parsed, &log->server);
     (void)snprintf(log->ca_file, sizeof log->ca_file, "%s", ca_file == NULL ? "" : ca_file);
     const enum tally_err err = read_token(log, &parsed, diag);
     if (err == TALLY_OK)
@@ -251,6 +257,7 @@ static enum tally_err refused(const struct remote_log *log, const char *path,
         meaning = log->authorization[0] == '\0'
                       ? "; set TALLY_LOG_TOKEN_FILE to a file with a token for this server, or "
                         "give a reader certificate (--cert)"
+                      : log->is_on_server ? ": the server refused your token"
                       : ": the server refused the token in TALLY_LOG_TOKEN_FILE";
     } else if (is_gateway_error(status)) {
         err = TALLY_E_BUSY;

@@ -90,6 +90,10 @@ enum { CLIENT_TRIES_MAX = 12 };
 /* Returns the client's option `ca_file`, or NULL. `client` may be NULL. */
 const char *client_ca_file(const struct tally_client *client);
 
+/* Returns the address (server_address.h) of the server through which the client works, or NULL
+ * if it connects to nodes. `client` may be NULL. */
+const char *client_server(const struct tally_client *client);
+
 /* Returns the client's memo for verifying status proofs. It lives as long as the client. */
 struct trust_memo *client_trust_memo(struct tally_client *client);
 

@@ -1,9 +1,12 @@
 #include "auditor/log/cluster.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/fail.h"
 #include "base/limits.h"
+#include "base/text/text.h"
+#include "client/server_address.h"
 
 const struct cluster_calls *cluster_calls = &cluster_client_calls;
 
@@ -29,6 +32,13 @@ struct tally_client_options cluster_client(const struct cluster_options *options
 
 enum tally_err cluster_check_ca(const struct cluster_options *options, struct tally_diag *diag)
 {
+    if (server_is_address(options->urls)) {
+        if (options->trust_file != NULL || text_or_null(getenv("TALLY_TRUST")) != NULL)
+            return TALLY_OK;
+        return fail(diag, TALLY_E_INVALID,
+                    "a server's address requires the ledger's trust file, with which its "
+                    "answers are verified; set $TALLY_TRUST");
+    }
     if (strstr(options->urls, "tls+") == NULL || cluster_ca(options) != NULL) return TALLY_OK;
     return fail(
         diag, TALLY_E_INVALID,

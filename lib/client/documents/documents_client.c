@@ -21,6 +21,10 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/documents/download_cache.h"
+#include "client/perform.h"
+#include "client/reach.h"
+#include "client/server_credential.h"
+#include "client/terms.h"
 #include "crypto/hash.h"
 #include "crypto/keys/job_key.h"
 #include "crypto/keys/keyfile.h"
@@ -161,6 +165,11 @@ static enum tally_err choose_store(struct documents_client *client, const char *
     if (err == TALLY_E_NOT_FOUND) err = read_trust(client->ca_file, &ledger, diag);
     if (location != NULL) return open_server(client, location, false, &ledger, ret_store, diag);
     if (err != TALLY_OK && err != TALLY_E_NOT_FOUND) return err;
+    if (server_is_address(client->address)) {
+        const char *url = server_address_url(client->address);
+
+        return open_server(client, url, url != client->address, &ledger, ret_store, diag);
+    }
     if (ledger.url[0] != '\0')
         return open_server(client, ledger.url, true, &ledger, ret_store, diag);
     return documents_open(NULL, ledger.has_id ? &ledger.id : NULL, ret_store, diag);
@@ -185,6 +194,12 @@ enum tally_err documents_choose(struct documents_client *client, const char *loc
     return err;
 }
 
+void documents_client_follow(struct documents_client *client, const struct tally_client *ledger)
+{
+    client->address = client_server(ledger);
+    if (client->address != NULL) client->certificate = reach_certificate(client_reach(ledger));
+}
+
 struct http_session *documents_client_session(struct documents_client *client)
 {
     if (client == NULL) return NULL;
@@ -206,7 +221,8 @@ void documents_client_prepare(struct documents_client *client, const char *locat
     location = documents_configured(location);
     if (client == NULL || (location != NULL && !documents_is_url(location))) return;
     struct documents_client own = {.trust_file = client->trust_file,
-                                   .ca_file = client->ca_file};
+                                   .ca_file = client->ca_file,
+                                   .address = client->address};
 
     if (choose_store(&own, location, NULL, &store, NULL) == TALLY_OK && store.server != NULL &&
         documents_client_session(client) != NULL)
@@ -231,6 +247,7 @@ bool documents_open_named(struct documents_client *client, const struct document
     named->trust_file = client->trust_file;
     named->ca_file = client->ca_file != NULL ? client->ca_file : client->nodes_ca_file;
     named->owner = client;
+    named->certificate = client->certificate;
     named->signer = client->signer;
     named->key_file = client->key_file;
     named->timeout_ms = NAMED_TIMEOUT_MS;
@@ -286,9 +303,38 @@ static enum tally_err sign_credential(const struct documents_server *server,
     return credential_sign(&server->ledger.id, &server->url, signer, ret_text, diag);
 }
 
+/* Returns true if the store is on the server through which the caller reaches the ledger. */
+static bool is_on_address(const struct documents_server *server,
+                          struct server_address *ret_address)
+{
+    const char *address = server->client->address;
+
+    if (!server_is_address(address) ||
+        server_address_parse(address, ret_address, NULL) != TALLY_OK ||
+        !http_url_same_origin(&ret_address->url, &server->url))
+        return server_address_of_variables(&server->url, ret_address);
+    ret_address->from_trust &= server->from_trust;
+    return true;
+}
+
+/* `paths` holds the values of the variables. */
+static struct tally_certificate certificate_of(const struct documents_client *client,
+                                               char paths[2][DISK_PATH_MAX])
+{
+    if (client->certificate.cert_file != NULL) return client->certificate;
+    return (struct tally_certificate){text_variable("TALLY_CERT", paths[0], DISK_PATH_MAX),
+                                      text_variable("TALLY_CERT_KEY", paths[1], DISK_PATH_MAX)};
+}
+
 static enum tally_err find_token(const struct documents_server *server,
                                  char ret_token[HTTP_TOKEN_MAX + 1], struct tally_diag *diag)
 {
+    struct server_address address;
+    char paths[2][DISK_PATH_MAX];
+
+    if (is_on_address(server, &address))
+        return server_token(&address, certificate_of(server->client, paths).cert_file != NULL,
+                            ret_token, diag);
     if (server->from_trust ||
         text_variable("TALLY_TOKEN", ret_token, HTTP_TOKEN_MAX + 1) == NULL)
         return http_token_read("TALLY_TOKEN_FILE", &server->url, !server->from_trust, ret_token,
@@ -330,6 +376,8 @@ static enum tally_err sign_with_any_key(const struct documents_server *server,
 static enum tally_err server_authorise(struct documents_server *server, struct tally_diag *diag)
 {
     char text[HTTP_TOKEN_MAX + 1] = "";
+    char paths[2][DISK_PATH_MAX];
+    struct server_address address;
 
     if (clock_boot_ms() < server->renew_ms) return TALLY_OK;
     enum tally_err err = find_token(server, text, diag);
@@ -339,6 +387,8 @@ static enum tally_err server_authorise(struct documents_server *server, struct t
         server->renew_ms = clock_boot_ms() + UINT64_C(1000) * CREDENTIAL_LIFE_S / 2;
         err = sign_with_any_key(server, text, diag);
     }
+    if (err == TALLY_OK && text[0] == '\0' && is_on_address(server, &address))
+        err = server_credential(&address, certificate_of(server->client, paths), text, diag);
     if (err == TALLY_OK && text[0] != '\0')
         (void)snprintf(server->authorization, sizeof server->authorization, "Bearer %s", text);
     secret_wipe(text, sizeof text);
@@ -958,6 +1008,8 @@ enum tally_err documents_ask_server(struct documents_client *client, const char 
 {
     struct documents_client own = {.trust_file = client->trust_file,
                                    .ca_file = client->ca_file,
+                                   .address = client->address,
+                                   .certificate = client->certificate,
                                    .signer = client->signer,
                                    .key_file = client->key_file,
                                    .owner = client,

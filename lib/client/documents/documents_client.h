@@ -4,9 +4,10 @@
  * The functions of documents.h then send their requests through the client. It authenticates
  * with the first of these that it has:
  *
- *   TALLY_TOKEN       a bearer token
- *   TALLY_TOKEN_FILE  a private file with a token, or with lines "URL TOKEN"
- *   a key             which signs one credential for all requests
+ *   a token        from TALLY_TOKEN or TALLY_TOKEN_FILE; for a server's address, also from the
+ *                  job's platform (client/server_credential.h)
+ *   a key          which signs one credential for all requests
+ *   a certificate  the reader certificate, only for a server's address
  *
  * A trust file can come from another organisation, so a URL that only the trust file names gets
  * no token except that of a line "URL TOKEN". TALLY_LOG_CA names a PEM file that replaces the
@@ -18,6 +19,7 @@
 #ifndef DOCUMENTS_DOCUMENTS_CLIENT_H
 #define DOCUMENTS_DOCUMENTS_CLIENT_H
 
+#include <tally/client.h>
 #include <tally/event.h>
 
 #include "client/documents/credential.h"
@@ -28,6 +30,10 @@ struct documents_client {
     /* The first of these files that is a trust file of the ledger may name the server.
      * $TALLY_TRUST replaces a missing `trust_file`. */
     const char *trust_file, *ca_file;
+    /* The URLs with which the caller reaches the ledger. If they are a server's address
+     * (client/server_address.h), that server takes the place of the trust file's. */
+    const char *address;
+    struct tally_certificate certificate; /* without `cert_file`, $TALLY_CERT applies */
     const struct tally_signer *signer;
     const char *key_file; /* is loaded if there is no `signer`; NULL: $TALLY_KEY; "": none */
     uint32_t timeout_ms;  /* of a request with its retries, plus time for its bytes; 0: 30 s */
@@ -48,9 +54,13 @@ struct documents_client {
     struct tally_diag why;
 };
 void documents_client_close(struct documents_client *client);
+/* Borrows `address` and `certificate` from `ledger`, if that works through a server. `ledger`
+ * may be NULL. */
+void documents_client_follow(struct documents_client *client,
+                             const struct tally_client *ledger);
 
 /* Opens the first of these stores: documents_configured(location), which is a folder or a URL;
- * the server that the trust file names; the ledger's default folder. `ledger_id` may be NULL
+ * the server of `address`; the server that the trust file names; the ledger's default folder. `ledger_id` may be NULL
  * if the trust file has it. Without a client, this is documents_open(). Nothing is sent, and
  * the store is valid until the client is closed. Errors: TALLY_E_INVALID, TALLY_E_MALFORMED
  * (a trust file that names a server), TALLY_E_NO_MEMORY. */

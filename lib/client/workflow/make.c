@@ -224,6 +224,7 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
                                .cluster = {&cluster_client_calls, client},
                                .signer = workflow->signers};
 
+    documents_client_follow(&documents, client);
     if (run.row == NULL)
         return context_failf(&context, TALLY_E_INVALID,
                              "'%s' is not a command that records an event", workflow->command);
@@ -335,6 +336,7 @@ static struct workflow_run *run_for(const struct tally_documents *store,
         to->documents =
             (struct documents_client){.trust_file = user->trust_file, .signer = user->signer};
     to->documents.nodes_ca_file = client_ca_file(store->client);
+    documents_client_follow(&to->documents, store->client);
     to->run.ledger_id = (const struct tally_hash *)store->ledger_id;
     return &to->run;
 }

@@ -561,6 +561,11 @@ static enum tally_err ask_without_trust(const struct asking *asking,
 {
     struct gate_reply reply = {0};
     struct gate_result *result = NULL;
+
+    if (gate_uses_server(asking->cluster))
+        return fail(diag, TALLY_E_INVALID,
+                    "a check through a server requires the ledger's trust file; give one, as "
+                    "with --trust or TALLY_TRUST");
     enum tally_err err = ask_node(asking, asking->keeps_proof, UINT32_MAX, &reply, diag);
 
     if (asking->keeps_proof && gate_is_unprovable(err) &&
@@ -600,7 +605,7 @@ static enum tally_err ask_with_trust(struct asking *asking, struct gate_result *
     asking->trust = trust_chain_now(asking->chain);
     asking->lenient = !asking->gate->needs_proof && asking->gate->cache == NULL &&
                       !asking->trust->needs_proofs && !trust_needs_outsiders(asking->trust) &&
-                      gate_proof_age_ms(asking->cluster) == 0;
+                      gate_proof_age_ms(asking->cluster) == 0 && !gate_uses_server(asking->cluster);
     /* A client that checks repeatedly accepts an earlier checkpoint, because it may have
      * verified its signatures already. A stored proof needs the newest checkpoint, because it
      * expires and is compared with other proofs. */

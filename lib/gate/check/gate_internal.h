@@ -72,6 +72,12 @@ static inline uint32_t gate_proof_age_ms(struct cluster cluster)
     return is_real ? client_proof_age_ms(cluster.client) : 0;
 }
 
+/* Returns true if the answers pass through a Tally server, whose yes needs a proof. */
+static inline bool gate_uses_server(struct cluster cluster)
+{
+    return cluster.calls == &cluster_client_calls && client_server(cluster.client) != NULL;
+}
+
 /* Returns true if the gate does not wait for the servers before it reads its cache. */
 static inline bool gate_in_outage(const struct tally_gate *gate)
 {

@@ -1,0 +1,268 @@
+/* Invariant: only an unreachable server and the statuses 502 and 504 are an outage. A gate
+ * answers from its cache in an outage, so no refusal may look like one. */
+#include "client/relay.h"
+
+#include <jansson.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/count.h"
+#include "base/fail.h"
+#include "base/os/clock.h"
+#include "base/text/inert.h"
+#include "base/text/json_tree.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "client/rpc/rpc.h"
+#include "client/server_credential.h"
+#include "crypto/secret.h"
+#include "wire/http/client.h"
+
+#define RPC_PATH    "/v1/rpc"
+#define FRAMES_TYPE "application/octet-stream"
+#define BEARER      "Bearer "
+
+enum {
+    PREFIX_SIZE = 4, /* a frame begins with its size */
+    REPLY_SIZE_MAX = 16 * (PREFIX_SIZE + LIMIT_RESPONSE_SIZE),
+    PAUSE_S_MAX = 60,
+};
+
+struct relay {
+    struct server_address address;
+    char url[LIMIT_URL_SIZE + sizeof RPC_PATH];
+    char ca_file[PATH_MAX]; /* or "" */
+    struct tally_certificate certificate;
+    const atomic_bool *cancelled;
+    struct http_client_connection *connection;
+    char authorization[sizeof BEARER + HTTP_TOKEN_MAX]; /* the header's value, or "" */
+};
+
+enum tally_err relay_open(const char *address, struct tally_certificate certificate,
+                          const atomic_bool *cancelled, struct relay **ret_relay,
+                          struct tally_diag *diag)
+{
+    struct relay *relay = calloc(1, sizeof *relay);
+
+    if (relay == NULL) return TALLY_E_NO_MEMORY;
+    relay->certificate = certificate;
+    relay->cancelled = cancelled;
+    (void)text_variable("TALLY_LOG_CA", relay->ca_file, sizeof relay->ca_file);
+    enum tally_err err = server_address_parse(address, &relay->address, diag);
+
+    (void)snprintf(relay->url, sizeof relay->url, "%s" RPC_PATH, relay->address.text);
+    if (err == TALLY_OK)
+        err = http_call_check(&(struct http_call){.method = "POST", .url = relay->url}, diag);
+    if (err != TALLY_OK) {
+        relay_close(relay);
+        return err;
+    }
+    *ret_relay = relay;
+    return TALLY_OK;
+}
+
+void relay_close(struct relay *relay)
+{
+    if (relay == NULL) return;
+    http_connection_close(relay->connection);
+    secret_wipe(relay, sizeof *relay);
+    free(relay);
+}
+
+/* ---- frames ---- */
+
+/* Returns NULL if memory runs out. */
+static struct buffer *join_frames(const struct bytes *requests, size_t count)
+{
+    size_t size = 0;
+
+    for (size_t i = 0; i < count; i++) size += PREFIX_SIZE + requests[i].size;
+    struct buffer *body = buffer_new(size);
+
+    if (body == NULL) return NULL;
+    struct bytes_writer writer = bytes_writer(body->data, size);
+
+    for (size_t i = 0; i < count; i++) bytes_put_sized(&writer, requests[i], PREFIX_SIZE);
+    return body;
+}
+
+/* Returns false, and sets no answer, unless the body has exactly `count` frames. */
+static bool split_frames(const struct http_reply *reply, size_t count,
+                         struct buffer **ret_answers)
+{
+    struct bytes_reader reader = bytes_reader(reply->body, reply->size);
+    bool valid = true;
+
+    for (size_t i = 0; i < count && valid; i++) {
+        const struct bytes frame = bytes_get_sized(&reader, PREFIX_SIZE);
+
+        if (!reader.bad && frame.size <= LIMIT_RESPONSE_SIZE)
+            ret_answers[i] = buffer_copy(frame);
+        valid = ret_answers[i] != NULL;
+    }
+    if (valid && bytes_reader_done(&reader)) return true;
+    for (size_t i = 0; i < count; i++) {
+        buffer_release(ret_answers[i]);
+        ret_answers[i] = NULL;
+    }
+    return false;
+}
+
+/* ---- failures ---- */
+
+/* Copies the `detail` of a problem document as inert text, or else `absent`. */
+static void copy_detail(const struct http_reply *reply, const char *absent,
+                        struct tally_diag *ret_detail)
+{
+    json_t *problem = json_tree_of(bytes_of(reply->body, reply->size));
+    const char *detail = out_text_or_null(problem, "detail");
+
+    tally_diag_set(ret_detail, "%s", detail == NULL ? absent : detail);
+    (void)inert_copy(text_bytes(ret_detail->text), false, ret_detail->text);
+    json_decref(problem);
+}
+
+/* Returns what the client knows better than the server about a refusal, or NULL. */
+static const char *own_advice(const struct relay *relay, unsigned status)
+{
+    if (status == 401 && relay->authorization[0] == '\0')
+        return relay->address.from_trust
+                   ? "run 'tally login' or set TALLY_CERT; TALLY_TOKEN is sent only if you also "
+                     "set TALLY_CLUSTER to this address"
+                   : "it needs a credential; set TALLY_TOKEN or TALLY_CERT, or run 'tally login'";
+    if (status == 404 || status == 405 || status == 501)
+        return "it does not pass requests on to the nodes; check the address, have the server "
+               "upgraded, or set TALLY_CLUSTER to the nodes' URLs";
+    if (status == 407) return "the proxy needs a credential; add it to the proxy's URL";
+    if (status == 413)
+        return "the request is larger than the server or its proxy accepts; ask its operator";
+    return status / 100 == 3 ? "redirects are not followed; give the final address" : NULL;
+}
+
+static enum relay_cause cause_of(unsigned status)
+{
+    if (status == 502 || status == 504) return RELAY_OUTAGE;
+    if (status == 429 || status == 503) return RELAY_BUSY;
+    if (status == 501 || status / 100 == 3) return RELAY_REFUSED;
+    return status / 100 == 4 && status != 408 ? RELAY_REFUSED : RELAY_FAULT;
+}
+
+static void describe_reply(const struct relay *relay, const struct http_reply *reply,
+                           struct relay_failure *failure)
+{
+    static const char *const absent[] = {
+        [RELAY_OUTAGE] = "the server reaches no node, or a proxy does not reach the server",
+        [RELAY_BUSY] = "it is busy or not ready",
+        [RELAY_FAULT] = "the reply is not usable; check that this is a Tally server",
+        [RELAY_REFUSED] = "it refuses the request; check the address and your credential",
+    };
+    const char *advice = own_advice(relay, reply->status);
+    struct tally_diag detail = {""};
+
+    failure->cause = cause_of(reply->status);
+    failure->err = reply->status == 413 ? TALLY_E_TOO_LARGE : TALLY_E_ACCESS;
+    failure->pause_ms = 1000 * (uint32_t)min_u64(reply->retry_after_s, PAUSE_S_MAX);
+    copy_detail(reply, absent[failure->cause], &detail);
+    tally_diag_set(&failure->why, "%.80s answered %u: %s", relay->address.text, reply->status,
+                   advice != NULL ? advice : detail.text);
+}
+
+/* ---- requests ---- */
+
+/* Sets `authorization`. Tokens and certificates are short-lived, so each POST looks again. */
+static bool authorise(struct relay *relay, struct relay_failure *failure)
+{
+    char credential[HTTP_TOKEN_MAX + 1];
+    const enum tally_err err = server_credential(&relay->address, relay->certificate,
+                                                 credential, &failure->why);
+
+    relay->authorization[0] = '\0';
+    if (err == TALLY_OK && credential[0] != '\0')
+        (void)snprintf(relay->authorization, sizeof relay->authorization, BEARER "%s",
+                       credential);
+    secret_wipe(credential, sizeof credential);
+    failure->cause = tally_err_retry(err) ? RELAY_BUSY : RELAY_REFUSED;
+    return err == TALLY_OK;
+}
+
+/* Returns false, and sets *failure, if there is no reply. */
+static bool post(struct relay *relay, struct bytes body, uint64_t until_ms,
+                 struct http_reply *ret_reply, struct relay_failure *failure)
+{
+    const struct http_field headers[] = {{"Content-Type", FRAMES_TYPE},
+                                         {"Authorization", relay->authorization}};
+    const uint64_t now_ms = clock_monotonic_ms();
+    bool unreachable = false, untrusted = false;
+    const struct http_call call = {
+        .method = "POST",
+        .url = relay->url,
+        .headers = {headers, relay->authorization[0] == '\0' ? 1 : COUNT(headers)},
+        .body = body,
+        .ca_file = text_or_null(relay->ca_file),
+        .timeout_ms = until_ms > now_ms ? (uint32_t)(until_ms - now_ms) : 1,
+        .body_max = REPLY_SIZE_MAX,
+        .kept = &relay->connection,
+        .cancelled = relay->cancelled,
+        .ret_unreachable = &unreachable,
+        .ret_untrusted = &untrusted,
+    };
+    struct tally_diag why = {"the process is out of memory"};
+    const enum tally_err err = http_call(&call, ret_reply, &why);
+
+    if (err == TALLY_OK) return true;
+    failure->cause = unreachable                           ? RELAY_OUTAGE
+                     : untrusted || err == TALLY_E_INVALID ? RELAY_REFUSED
+                                                           : RELAY_FAULT;
+    tally_diag_set(&failure->why, "%.200s%s", why.text,
+                   untrusted ? "; set TALLY_LOG_CA to trust a private authority" : "");
+    return false;
+}
+
+/* Works like post(). After a 401, it tries once more if it gets another credential. */
+static bool post_authorised(struct relay *relay, struct bytes body, uint64_t until_ms,
+                            struct http_reply *ret_reply, struct relay_failure *failure)
+{
+    char refused[sizeof relay->authorization];
+
+    if (!authorise(relay, failure) || !post(relay, body, until_ms, ret_reply, failure))
+        return false;
+    if (ret_reply->status != 401) return true;
+    memcpy(refused, relay->authorization, sizeof refused);
+    const bool authorised = authorise(relay, failure);
+    const bool same = strcmp(refused, relay->authorization) == 0;
+
+    secret_wipe(refused, sizeof refused);
+    if (authorised && same) return true;
+    free(ret_reply->body);
+    if (authorised && post(relay, body, until_ms, ret_reply, failure)) return true;
+    /* The server has refused this caller, so it is not absent. */
+    if (failure->cause == RELAY_OUTAGE) failure->cause = RELAY_FAULT;
+    return false;
+}
+
+bool relay_ask(struct relay *relay, const struct bytes *requests, size_t count,
+               uint32_t timeout_ms, struct buffer **ret_answers,
+               struct relay_failure *ret_failure)
+{
+    const uint64_t until_ms = clock_monotonic_ms() + timeout_ms;
+    struct relay_failure failure = {
+        .cause = RELAY_FAULT, .err = TALLY_E_ACCESS, .why = {"the process is out of memory"}};
+    struct buffer *body = join_frames(requests, count);
+    struct http_reply reply;
+    bool answered = false;
+
+    ASSERT(count > 0 && count <= RPC_PIPELINE_MAX);
+    for (size_t i = 0; i < count; i++) ret_answers[i] = NULL;
+    if (body != NULL &&
+        post_authorised(relay, buffer_bytes(body), until_ms, &reply, &failure)) {
+        answered = reply.status == 200 && split_frames(&reply, count, ret_answers);
+        if (!answered) describe_reply(relay, &reply, &failure);
+        free(reply.body);
+    }
+    buffer_release(body);
+    if (!answered) *ret_failure = failure;
+    return answered;
+}
