@@ -10,6 +10,7 @@
 #include "cli/cli.h"
 
 #include <jansson.h>
+#include <limits.h>
 #include <popt.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -259,13 +260,18 @@ static enum tally_err take_variables(struct cli *cli, struct texts *texts)
     return TALLY_OK;
 }
 
-/* A required address is the server's that the trust file names, if nothing else gives one.
+static const char *trust_path(const struct cli *cli, char to[PATH_MAX])
+{
+    return cli_has(cli, "trust") ? cli_text(cli, "trust")
+                                 : text_variable("TALLY_TRUST", to, PATH_MAX);
+}
+
+/* If nothing else gives a required address, it is that of the server in the trust file.
  * Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err take_address_of_trust(struct cli *cli, struct texts *texts)
 {
     char path[PATH_MAX], address[LIMIT_URL_SIZE + 1];
-    const char *trust = cli_has(cli, "trust") ? cli_text(cli, "trust")
-                                              : text_variable("TALLY_TRUST", path, sizeof path);
+    const char *trust = trust_path(cli, path);
 
     for (size_t i = 0; i < cli->command->options_count; i++) {
         const struct cli_option *option = &cli->command->options[i];
@@ -274,8 +280,8 @@ static enum tally_err take_address_of_trust(struct cli *cli, struct texts *texts
             cli->options[i].value != NULL || !server_address_of_trust(trust, address))
             continue;
         /* A log's URL needs no mark, because only the variables give it the server's token. */
-        char *copy = strdup(text_same(option->name, "cluster") ? address
-                                                               : server_address_url(address));
+        char *copy =
+            strdup(text_same(option->name, "cluster") ? address : server_address_url(address));
 
         if (copy == NULL) return TALLY_E_NO_MEMORY;
         cli->options[i].value = keep_text(texts, CLI_URLS, copy);
@@ -570,13 +576,33 @@ void cli_expiry_warn(struct cli *cli)
     expiring_warn(cli->output, &expiring, false);
 }
 
+/* Returns the URLs for documents_client.address. A URL from which the command reads the log may
+ * be that of any copy, so it does not replace a server that the trust file names. */
+static const char *documents_address(const struct cli *cli)
+{
+    const char *urls = cli_text_if_any(cli, "cluster");
+    char path[PATH_MAX], named[LIMIT_URL_SIZE + 1];
+    struct server_address given, own;
+
+    if (urls != NULL && !text_same(cli->command->name, "export")) return urls;
+    if (urls == NULL) urls = text_or_null(getenv("TALLY_CLUSTER"));
+    if (urls == NULL) urls = getenv("TALLY_GATEWAY");
+    if (!server_is_address(urls) || server_address_parse(urls, &given, NULL) != TALLY_OK)
+        return NULL;
+    if (!server_address_of_trust(trust_path(cli, path), named)) return urls;
+    const bool same = server_address_parse(named, &own, NULL) == TALLY_OK &&
+                      http_url_same_origin(&own.url, &given.url);
+
+    return same ? urls : NULL;
+}
+
 /* Runs the command with its arena, and with cli->context.documents set from its options. If the
  * command succeeds although it could not use the store's server, a warning gives the cause. */
 static enum tally_err run_parsed(struct cli *cli)
 {
     struct documents_client client = {.trust_file = cli_text_if_any(cli, "trust"),
                                       .ca_file = cli_text_if_any(cli, "ca"),
-                                      .address = cli_text_if_any(cli, "cluster"),
+                                      .address = documents_address(cli),
                                       .timeout_ms =
                                           cli_has(cli, "documents") && cli_has(cli, "timeout")
                                               ? (uint32_t)cli_duration_ms(cli, "timeout", 0)

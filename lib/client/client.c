@@ -42,7 +42,7 @@ enum {
     REDIAL_MS = 250,        /* the interval of reconnections while nodes cannot serve a call */
     REDIALS_QUICK = 8,      /* after this many in vain, the interval doubles with each */
     REDIAL_DOUBLINGS = 5,
-    PAUSED_CHECKS = 100, /* an older node then gets 1% more requests */
+    PAUSED_CHECKS = 100,           /* an older node then gets 1% more requests */
     SERVER_ATTEMPT_MS = 15 * 1000, /* the server tries the nodes in turn itself */
     LARGE_REQUEST_SIZE = 256 * 1024,
 };
@@ -546,9 +546,10 @@ static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
     } else if (undecided) {
         what = call->leaderless ? "no leader was found, and " OUTCOME_UNKNOWN : OUTCOME_UNKNOWN;
     } else if (call->refusal != TALLY_OK) {
-        what = client_server(call->client) != NULL
-                   ? "the server refused the request, and did not complete it before the deadline"
-                   : "a node refused the request, and none completed it before the deadline";
+        what =
+            client_server(call->client) != NULL
+                ? "the server refused the request, and did not complete it before the deadline"
+                : "a node refused the request, and none completed it before the deadline";
     } else if (call->leaderless) {
         what = "no leader was found; a majority of the nodes must be running and connected to "
                "each other";

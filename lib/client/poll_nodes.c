@@ -12,7 +12,7 @@ enum {
     CONNECT_MS = 1000,
     RESPOND_MS = 1000,
     SERVER_MS = 5000, /* for a server, which asks the nodes in the client's place */
-    ATTEMPTS = 2, /* a connection may close before the request arrives */
+    ATTEMPTS = 2,     /* a connection may close before the request arrives */
 };
 
 /* Returns the node's response, or NULL. */

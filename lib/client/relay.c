@@ -129,10 +129,11 @@ static void copy_detail(const struct http_reply *reply, const char *absent,
 static const char *own_advice(const struct relay *relay, unsigned status)
 {
     if (status == 401 && relay->authorization[0] == '\0')
-        return relay->address.from_trust
-                   ? "run 'tally login' or set TALLY_CERT; TALLY_TOKEN is sent only if you also "
-                     "set TALLY_CLUSTER to this address"
-                   : "it needs a credential; set TALLY_TOKEN or TALLY_CERT, or run 'tally login'";
+        return relay->address.from_trust ? "run 'tally login' or set TALLY_CERT; TALLY_TOKEN "
+                                           "is sent only if you also "
+                                           "set TALLY_CLUSTER to this address"
+                                         : "it needs a credential; set TALLY_TOKEN or "
+                                           "TALLY_CERT, or run 'tally login'";
     if (status == 404 || status == 405 || status == 501)
         return "it does not pass requests on to the nodes; check the address, have the server "
                "upgraded, or set TALLY_CLUSTER to the nodes' URLs";
@@ -176,8 +177,8 @@ static void describe_reply(const struct relay *relay, const struct http_reply *r
 static bool authorise(struct relay *relay, struct relay_failure *failure)
 {
     char credential[HTTP_TOKEN_MAX + 1];
-    const enum tally_err err = server_credential(&relay->address, relay->certificate,
-                                                 credential, &failure->why);
+    const enum tally_err err =
+        server_credential(&relay->address, relay->certificate, credential, &failure->why);
 
     relay->authorization[0] = '\0';
     if (err == TALLY_OK && credential[0] != '\0')

@@ -33,8 +33,7 @@ struct remote_log {
     char authorization[sizeof BEARER + HTTP_TOKEN_MAX]; /* the header's value, or "" */
     struct http_field headers[2];                       /* further ones, if they have a name */
     uint32_t timeout_ms;
-    bool is_on_server; /* the user has configured `server`, which has the log's origin */
-    struct server_address server;
+    bool sends_server_token;
     struct http_reply reply; /* to the latest request, or zeros */
     bool unreachable;        /* the latest request failed for that reason */
     struct http_client_connection *connection;
@@ -111,10 +110,8 @@ static enum tally_err read_token(struct remote_log *log, const struct http_url *
                                  struct tally_diag *diag)
 {
     char token[HTTP_TOKEN_MAX + 1];
-    enum tally_err err = http_token_read("TALLY_LOG_TOKEN_FILE", url, true, token, diag);
+    const enum tally_err err = http_token_read("TALLY_LOG_TOKEN_FILE", url, true, token, diag);
 
-    if (err == TALLY_OK && token[0] == '\0' && log->is_on_server)
-        err = server_token(&log->server, log->cert[0] != '\0', token, diag);
     if (err == TALLY_OK && token[0] != '\0')
         (void)snprintf(log->authorization, sizeof log->authorization, BEARER "%s", token);
     explicit_bzero(token, sizeof token);
@@ -169,6 +166,31 @@ static bool sign_credential(struct remote_log *log, struct tally_diag *diag)
     return true;
 }
 
+/* Takes the token with which the user reaches the ledger, and returns whether it is new. Unless
+ * the variables name the log's server, only a token that is bound to its origin applies. */
+static bool take_server_token(struct remote_log *log)
+{
+    struct server_address server;
+    char token[HTTP_TOKEN_MAX + 1] = "";
+
+    if (server_address_parse(log->base, &server, NULL) != TALLY_OK) return false;
+    const struct http_url url = server.url;
+    struct server_address configured;
+
+    server.from_trust = true;
+    if (server_address_of_variables(&url, &configured)) server = configured;
+    const bool is_new = server_token(&server, false, token, NULL) == TALLY_OK &&
+                        token[0] != '\0' &&
+                        strcmp(log->authorization + strlen(BEARER), token) != 0;
+
+    if (is_new) {
+        (void)snprintf(log->authorization, sizeof log->authorization, BEARER "%s", token);
+        log->sends_server_token = true;
+    }
+    explicit_bzero(token, sizeof token);
+    return is_new;
+}
+
 enum tally_err remote_log_open(const char *url, const struct tally_certificate *certificate,
                                uint32_t timeout_ms, struct remote_log **ret_log,
                                struct tally_diag *diag)
@@ -182,7 +204,6 @@ enum tally_err remote_log_open(const char *url, const struct tally_certificate *
     log->timeout_ms = timeout_ms;
     format_base(&parsed, log->base);
     take_certificate(log, certificate);
-    log->is_on_server = server_address_of_variables(&parsed, &log->server);
     (void)snprintf(log->ca_file, sizeof log->ca_file, "%s", ca_file == NULL ? "" : ca_file);
     const enum tally_err err = read_token(log, &parsed, diag);
     if (err == TALLY_OK)
@@ -257,7 +278,8 @@ static enum tally_err refused(const struct remote_log *log, const char *path,
         meaning = log->authorization[0] == '\0'
                       ? "; set TALLY_LOG_TOKEN_FILE to a file with a token for this server, or "
                         "give a reader certificate (--cert)"
-                      : log->is_on_server ? ": the server refused your token"
+                  : log->sends_server_token
+                      ? ": the server refused your token"
                       : ": the server refused the token in TALLY_LOG_TOKEN_FILE";
     } else if (is_gateway_error(status)) {
         err = TALLY_E_BUSY;
@@ -328,6 +350,10 @@ static enum tally_err get_path(struct remote_log *log, const char *path, size_t 
 
     if (err != TALLY_E_ACCESS) return err;
     if (token_was_replaced(log)) return get_once(log, path, size_max, diag);
+    if (log->reply.status == 401 &&
+        (log->authorization[0] == '\0' || log->sends_server_token) && log->cert[0] == '\0' &&
+        take_server_token(log))
+        return get_once(log, path, size_max, diag);
     if (log->reply.status != 401 || log->cert[0] == '\0' ||
         (log->authorization[0] != '\0' && !sends_certificate(log)))
         return err;

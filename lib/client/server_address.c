@@ -38,10 +38,11 @@ enum tally_err server_address_parse(const char *address, struct server_address *
                     "a server's address cannot be part of a list; give either one https:// "
                     "address, or the nodes' URLs");
     if (size >= LIMIT_URL_SIZE || !http_url_parse_base(url, &parsed.url))
-        return fail(diag, TALLY_E_INVALID,
-                    "the server's address is not valid; use the form https://HOST[:PORT][/PATH] "
-                    "in at most %d bytes, without a user name or a query",
-                    LIMIT_URL_SIZE - 1);
+        return fail(
+            diag, TALLY_E_INVALID,
+            "the server's address is not valid; use the form https://HOST[:PORT][/PATH] "
+            "in at most %d bytes, without a user name or a query",
+            LIMIT_URL_SIZE - 1);
     if (!parsed.url.tls && !http_host_is_loopback(parsed.url.host))
         return fail(diag, TALLY_E_INVALID,
                     "http:// is allowed only for a server on this machine; use https://%.120s",

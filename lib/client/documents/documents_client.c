@@ -312,7 +312,7 @@ static bool is_on_address(const struct documents_server *server,
     if (!server_is_address(address) ||
         server_address_parse(address, ret_address, NULL) != TALLY_OK ||
         !http_url_same_origin(&ret_address->url, &server->url))
-        return server_address_of_variables(&server->url, ret_address);
+        return false;
     ret_address->from_trust &= server->from_trust;
     return true;
 }

@@ -605,7 +605,8 @@ static enum tally_err ask_with_trust(struct asking *asking, struct gate_result *
     asking->trust = trust_chain_now(asking->chain);
     asking->lenient = !asking->gate->needs_proof && asking->gate->cache == NULL &&
                       !asking->trust->needs_proofs && !trust_needs_outsiders(asking->trust) &&
-                      gate_proof_age_ms(asking->cluster) == 0 && !gate_uses_server(asking->cluster);
+                      gate_proof_age_ms(asking->cluster) == 0 &&
+                      !gate_uses_server(asking->cluster);
     /* A client that checks repeatedly accepts an earlier checkpoint, because it may have
      * verified its signatures already. A stored proof needs the newest checkpoint, because it
      * expires and is compared with other proofs. */

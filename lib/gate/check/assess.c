@@ -367,6 +367,7 @@ enum tally_err gate_assess(struct cluster cluster, const struct tally_gate *gate
         *ret_assessment = assessment_of_no(err, "unspecified", why.text, 0);
     else
         *ret_assessment = assessment_of_error(err, objected ? trace.objection.text : why.text);
+    ret_assessment->through_server = gate_uses_server(cluster);
     ASSERT(ret_assessment->outcome != TALLY_OUTCOME_YES); /* only a result gives a yes */
     /* Fail-open runs the artifact on these two fields. */
     if (ret_assessment->outcome == TALLY_OUTCOME_OUTAGE && ret_assessment->may_fail_open) {

@@ -34,6 +34,7 @@ enum tally_action tally_enforcement_decide(enum tally_enforcement mode,
     if (mode == TALLY_REPORT) return TALLY_ACTION_TOLERATE;
     if (mode != TALLY_FAIL_OPEN || assessment->outcome != TALLY_OUTCOME_OUTAGE)
         return TALLY_ACTION_BLOCK;
+    if (assessment->through_server) return TALLY_ACTION_BLOCK;
     if (!assessment->may_fail_open || has_expired(assessment)) return TALLY_ACTION_BLOCK;
     return is_within(assessment, OUTAGE_VALID_MS) ? TALLY_ACTION_TOLERATE : TALLY_ACTION_BLOCK;
 }
@@ -131,6 +132,7 @@ void tally_assessment_update(struct tally_assessment *known,
 
     if (known->outcome == TALLY_OUTCOME_NO && outweighs(known, latest)) {
         known->may_fail_open = latest->may_fail_open && !is_answer(latest);
+        known->through_server = latest->through_server;
         return;
     }
     if (known->outcome == TALLY_OUTCOME_OUTAGE && is_recovering(latest) &&

@@ -19,6 +19,7 @@
 #include "base/os/file.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/server_address.h"
 #include "gate/enforcement/schedule.h"
 #include "gate/enforcement/writable.h"
 
@@ -35,6 +36,7 @@ enum {
 struct tally_switch {
     enum tally_enforcement start;
     bool has_cache;
+    bool through_server; /* fail-open then counts as enforce */
     char path[PATH_MAX]; /* absolute, or "" */
 
     pthread_mutex_t lock; /* guards the rest, and is never held during I/O */
@@ -152,7 +154,10 @@ static void describe(const struct tally_switch *self, const struct tally_switch_
     else if (self->path[0] != '\0' && self->err != TALLY_OK)
         text_put(&text, "; the enforcement file '%.80s' is missing or names no mode",
                  self->path);
-    if (self->path[0] != '\0' && !self->has_cache)
+    if (self->through_server &&
+        schedule_mode(&self->schedule, clock_wall_ms()) == TALLY_FAIL_OPEN)
+        text_put(&text, "; this gate has only a server's address, so it cannot use fail-open");
+    else if (self->path[0] != '\0' && !self->has_cache)
         text_put(&text, "; this gate has no cache, so it cannot use fail-open");
 }
 
@@ -169,6 +174,9 @@ void tally_switch_read(struct tally_switch *mode_switch, struct tally_switch_sta
         .mode = schedule_mode(&self->schedule, now_ms),
         .until_ms = now_ms < self->schedule.until_ms ? self->schedule.until_ms : 0,
         .file_unusable = self->err != TALLY_OK && self->err != TALLY_E_NOT_FOUND};
+    if (self->through_server && ret_state->mode == TALLY_FAIL_OPEN)
+        *ret_state = (struct tally_switch_state){.mode = TALLY_ENFORCE,
+                                                 .file_unusable = ret_state->file_unusable};
     /* Only a file that is valid now can make the mode more lenient than that of the start. */
     ASSERT(IMPLIES(self->err != TALLY_OK, ret_state->mode <= self->start));
     describe(self, ret_state, &note);
@@ -178,7 +186,7 @@ void tally_switch_read(struct tally_switch *mode_switch, struct tally_switch_sta
 
 /* ---- opening and closing ---- */
 
-static enum tally_err find_start(const char *mode, const char *cache,
+static enum tally_err find_start(const char *mode, const char *cache, bool through_server,
                                  enum tally_enforcement *ret_start, struct tally_diag *diag)
 {
     struct tally_diag why = {""};
@@ -190,6 +198,11 @@ static enum tally_err find_start(const char *mode, const char *cache,
                     "'%.60s' is not an enforcement mode; use enforce, fail-open or report",
                     mode);
     if (*ret_start != TALLY_FAIL_OPEN) return TALLY_OK;
+    if (through_server)
+        return fail(diag, TALLY_E_INVALID,
+                    "fail-open needs the nodes' own addresses, because an unreachable server "
+                    "does not show that the ledger is down; use enforce with a cache, or set "
+                    "TALLY_CLUSTER to the nodes' URLs");
     if (cache == NULL)
         return fail(diag, TALLY_E_INVALID,
                     "fail-open requires a cache, in which it stores every no; give --cache and "
@@ -219,10 +232,18 @@ static enum tally_err find_path(const char *file, char to[PATH_MAX], struct tall
 enum tally_err tally_switch_open(const char *mode, const char *file, const char *cache,
                                  struct tally_switch **ret_switch, struct tally_diag *diag)
 {
+    return tally_switch_open_for(NULL, mode, file, cache, ret_switch, diag);
+}
+
+enum tally_err tally_switch_open_for(const char *urls, const char *mode, const char *file,
+                                     const char *cache, struct tally_switch **ret_switch,
+                                     struct tally_diag *diag)
+{
     struct tally_switch *self = calloc(1, sizeof *self);
 
     if (self == NULL) return TALLY_E_NO_MEMORY;
-    enum tally_err err = find_start(mode, cache, &self->start, diag);
+    self->through_server = server_is_address(urls);
+    enum tally_err err = find_start(mode, cache, self->through_server, &self->start, diag);
 
     /* The default needs no note. */
     describe(self, &(struct tally_switch_state){.mode = TALLY_ENFORCE}, &self->told);

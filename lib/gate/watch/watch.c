@@ -245,10 +245,11 @@ static void end_watch(struct tally_watch *watch, struct tally_gate_result *no,
  * The first and the last step can only end the watch; their yes confirms nothing. */
 
 enum {
-    ANSWER_MS = 1000,      /* the timeout of a check without a proof, in addition to its wait */
-    POLL_MS = 1000,        /* between checks at a node that does not hold them */
-    CLEARING_MS = 500,     /* how long a no waits for the removal of a cached yes */
-    ALONE_AFTER_TURNS = 3, /* other members have had time to connect */
+    ANSWER_MS = 1000, /* the timeout of a check without a proof, in addition to its wait */
+    SERVER_ANSWER_MS = 5000, /* the same through a server, with its handshakes and proxies */
+    POLL_MS = 1000,          /* between checks at a node that does not hold them */
+    CLEARING_MS = 500,       /* how long a no waits for the removal of a cached yes */
+    ALONE_AFTER_TURNS = 3,   /* other members have had time to connect */
 };
 
 /* ---- confirming ------------------------------------------------------------------------ */
@@ -421,6 +422,11 @@ static bool confirm(struct worker *worker)
 
 /* ---- listening ------------------------------------------------------------------------- */
 
+static uint32_t answer_ms(const struct worker *worker)
+{
+    return client_server(worker->client) != NULL ? SERVER_ANSWER_MS : ANSWER_MS;
+}
+
 /* Takes over a node's answer. The no is ready before the cache is touched, because a lock or a
  * disk can block. `asked` is one of the watch's two questions. */
 static void take_no(struct tally_watch *watch, const struct tally_question *asked,
@@ -471,7 +477,7 @@ static void ask_own_state(struct worker *worker, const struct tally_question *as
     struct gate_reply reply = {.free = tally_client_result_free};
 
     question.check.proof = false;
-    client_set_terms(worker->client, (struct client_terms){ANSWER_MS, false});
+    client_set_terms(worker->client, (struct client_terms){answer_ms(worker), false});
     if (client_answer(worker->client, &question, &reply.answer, NULL) != TALLY_OK) return;
     pthread_mutex_lock(&watch->lock);
     const bool later = lease_precedes(&watch->lease, reply.answer->check.size);
@@ -516,7 +522,7 @@ static void listen_once(struct worker *worker, uint32_t wait_ms)
     struct result *result = NULL;
 
     request.question.check.proof = false;
-    client_set_terms(worker->client, (struct client_terms){ANSWER_MS, true});
+    client_set_terms(worker->client, (struct client_terms){answer_ms(worker), true});
     enum tally_err err = client_perform(worker->client, &request, wait_ms, &result, NULL);
 
     if (err == TALLY_OK) {
@@ -847,5 +853,6 @@ void tally_watch_assess(struct tally_watch *watch, struct tally_assessment *ret_
     pthread_mutex_lock(&watch->lock);
     *ret_assessment = watch->end == TALLY_OK ? watch->yes : watch->latest;
     ret_assessment->confirmed_ms = watch->yes.confirmed_ms;
+    ret_assessment->through_server = client_server(watch->workers[0].client) != NULL;
     pthread_mutex_unlock(&watch->lock);
 }

@@ -48,11 +48,20 @@ struct tally_client;
 /* The options of tally_client_open(). */
 struct tally_client_options {
     /* The client URLs of 1 to 32 nodes, separated by commas. Either all have the form
-     * "tls+tcp://host:port" or all "tcp://host:port". Any subset of the nodes is enough. */
+     * "tls+tcp://host:port" or all "tcp://host:port". Any subset of the nodes is enough.
+     *
+     * Or the address of one Tally server: "https://host[:port][/path]", or "http://" for this
+     * machine. The client then honours HTTPS_PROXY, and TALLY_LOG_CA names a private authority.
+     * Its credential is the token in TALLY_TOKEN or TALLY_TOKEN_FILE, or else the reader
+     * certificate, or else the token of the job's platform. Put "trust+" before an address that
+     * the user did not give, so that it gets only a token that is bound to it. Checks with
+     * tally/gate.h then require a trust file, and a yes always needs a proof. The calls in this
+     * header verify nothing, as with nodes. A server that refuses the caller, is not trusted or
+     * is too old gives TALLY_E_ACCESS, and tally_client_transfer() is refused. */
     const char *urls;
     /* A PEM file with the certificates of the nodes or of their issuer, or a trust file that
      * lists the nodes' keys. A node's certificate must have the name "tally". The file is
-     * required with tls+tcp and refused with tcp. With a trust file, the client follows signed
+     * required with tls+tcp, refused with tcp, and does not apply to a server. With a trust file, the client follows signed
      * membership changes to nodes that joined later. While a trust file is missing or invalid,
      * the last valid content that the library has read from that path applies. */
     const char *ca_file;

@@ -63,6 +63,9 @@ struct tally_assessment {
     /* True for a no because an approval was withdrawn, which has the same code and reason as
      * one for a version that was never approved. A result has the whole cause. */
     bool withdrawn;
+    /* True if the gate asked through a server's address. An unreachable server does not show
+     * that the ledger is down, so TALLY_FAIL_OPEN then tolerates nothing. */
+    bool through_server;
     /* The number of records that the answer reflects, or 0. */
     uint64_t size;
     /* When the last yes was confirmed, and when it expires, since 1970; 0 if unknown. */
@@ -120,6 +123,13 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_switch_open(const char *mode, con
                                                            const char *cache,
                                                            struct tally_switch **ret_switch,
                                                            struct tally_diag *diag);
+
+/* Works like tally_switch_open(), for a gate whose client has these `urls`, which may be NULL.
+ * With a server's address, the starting mode "fail-open" is TALLY_E_INVALID, and the switch
+ * gives TALLY_ENFORCE whenever the enforcement file asks for that mode. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_switch_open_for(const char *urls, const char *mode, const char *file, const char *cache,
+                      struct tally_switch **ret_switch, struct tally_diag *diag);
 
 /* The state of a switch at one moment. */
 struct tally_switch_state {

@@ -16,6 +16,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from ._address import default_address
 from ._assessment import Assessment
 from ._calls import call, chars, setting, text
 from ._gate import Gate
@@ -86,8 +87,8 @@ class Enforcement:
         self._causes: dict[Hashable, object] = {}  # of what is tolerated, as last logged
         keep: list[Any] = []
         opened, process = ffi.new("struct tally_switch **"), os.getpid()
-        names = (chars(one, keep) for one in (*_start_and_file(), self.cache))
-        call(lib.tally_switch_open, *names, opened)
+        names = (chars(one, keep) for one in (default_address(), *_start_and_file(), self.cache))
+        call(lib.tally_switch_open_for, *names, opened)
         close, getpid = lib.tally_switch_close, os.getpid
         self._switch = ffi.gc(opened[0], lambda switch: getpid() == process and close(switch))
 

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
 from . import _deployments, _forms, _recording
+from ._address import default_address, is_server
 from ._artifacts import digest_options, keep_path
 from ._calls import ask, call, chars, closing, enter_network, setting, text, waits
 from ._command_types import Command, commands
@@ -1011,8 +1012,10 @@ def connect(
     that needs one.
 
     Args:
-        cluster: The URLs of one or more nodes, such as "tls+tcp://host:port", separated by commas.
-            The default is the environment variable TALLY_CLUSTER.
+        cluster: The server's address, such as "https://tally.example", or the URLs of one or more
+            nodes, such as "tls+tcp://host:port", separated by commas. The default is TALLY_CLUSTER,
+            then TALLY_GATEWAY, and then the server that the trust file names. A server requires
+            the trust file, and gets TALLY_TOKEN, the job's token or the reader certificate.
         ca: A file with the nodes' TLS certificates. The default is TALLY_CA. It is not needed if
             the trust file lists the nodes' keys.
         trust: The trust file against which receipts are verified. The default is TALLY_TRUST.
@@ -1027,8 +1030,8 @@ def connect(
         left_over: A callback that receives a completed future for each event that an earlier
             process left in the outbox. Without one, a denial as late is logged as a warning.
         documents: The document store: a folder, or a server's URL as a string. The default is
-            TALLY_DOCUMENTS, then the server that the trust file names, and then the ledger's
-            folder below ~/.local/share/tally.
+            TALLY_DOCUMENTS, then the server of `cluster` or of the trust file, and then the
+            ledger's folder below ~/.local/share/tally.
         cert: A PEM file with a reader certificate, for nodes that restrict access. The default is
             TALLY_CERT.
         cert_key: A PEM file with the certificate's private key, unless it is in the same file. If
@@ -1041,10 +1044,15 @@ def connect(
     """
     if max_proof_age is not None and not 1 <= max_proof_age.total_seconds() <= 600:
         raise InvalidError(f"max_proof_age is {max_proof_age}", "pass 1 second to 10 minutes")
-    cluster = cluster or setting("TALLY_CLUSTER")
+    cluster = cluster or default_address(trust)
     if not cluster:
         raise InvalidError("no node URL was given", "pass cluster=URL, or set TALLY_CLUSTER")
     cluster = ",".join(re.findall(r"[^\s,;]+", cluster))
+    if is_server(cluster) and not (trust or setting("TALLY_TRUST")):
+        raise InvalidError(
+            "a server's address requires the ledger's trust file",
+            "pass trust=FILE, or set TALLY_TRUST",
+        )
     keys = [key] if isinstance(key, str | os.PathLike | EncryptedKey | Signer) else key
     ca = ca or setting("TALLY_CA")
     if not ca and cluster.startswith("tls+"):

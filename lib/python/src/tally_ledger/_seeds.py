@@ -21,7 +21,14 @@ T = TypeVar("T")
 
 _SEED = re.compile(r"(?<![0-9a-f])[0-9a-f]{64}(?![0-9a-f])", re.IGNORECASE)
 _EXPECTS_HASH = re.compile(r"(root|hash|digest|ledger_id)$")
-_VARIABLES = ("TALLY_CA", "TALLY_CERT_KEY", "TALLY_CLUSTER", "TALLY_KEY", "TALLY_TRUST")
+_VARIABLES = (
+    "TALLY_CA",
+    "TALLY_CERT_KEY",
+    "TALLY_CLUSTER",
+    "TALLY_GATEWAY",
+    "TALLY_KEY",
+    "TALLY_TRUST",
+)
 _SHOWN, _MATCHED = 8, 11  # digits; a message may have only the start of a value
 
 

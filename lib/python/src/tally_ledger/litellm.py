@@ -20,6 +20,7 @@ import httpx
 import litellm
 from litellm.integrations.custom_logger import CustomLogger
 
+from ._address import default_address
 from ._calls import setting
 from ._enforcement import Enforcement
 from ._litellm import ANY_TYPE, models_of
@@ -59,7 +60,7 @@ class _Hook(CustomLogger):  # type: ignore[misc]
     def __init__(self) -> None:
         super().__init__()
         for name in ("TALLY_ENVIRONMENT", "TALLY_CLUSTER", "TALLY_TRUST"):
-            if not setting(name):
+            if not (default_address() if name == "TALLY_CLUSTER" else setting(name)):
                 raise InvalidError(f"{name} is not set", "set it in the proxy's environment")
         for name in _HOOKS:
             if not hasattr(CustomLogger, name):

@@ -551,6 +551,7 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_bench = {
     .name = "bench",
+    .needs_nodes = true,
     CLI_OPTIONS(options),
     .summary = "measure a cluster's throughput, latency and disk writes",
     .description =

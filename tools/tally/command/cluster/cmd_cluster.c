@@ -324,6 +324,7 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_cluster_status = {
     .name = "cluster status",
+    .needs_nodes = true,
     CLI_OPTIONS(options),
     .summary = "show whether the ledger accepts events, and the state of each node",
     .description = "Queries the nodes of --cluster and all other members. The first line of "
@@ -352,6 +353,7 @@ static const struct cli_exit watch_exits[] = {
 };
 const struct cli_command command_cluster_watch = {
     .name = "cluster watch",
+    .needs_nodes = true,
     CLI_OPTIONS(watch_options),
     .summary = "show the cluster status continuously",
     .description =

@@ -512,6 +512,7 @@ static const struct cli_exit exits[] = {
 
 const struct cli_command command_cluster_add = {
     .name = "cluster add",
+    .needs_nodes = true,
     .arguments = "[LINE]",
     CLI_OPTIONS(add_options),
     .summary = "add a node to the cluster as a learner",
@@ -531,6 +532,7 @@ const struct cli_command command_cluster_add = {
 };
 const struct cli_command command_cluster_promote = {
     .name = "cluster promote",
+    .needs_nodes = true,
     .arguments = "NAME",
     CLI_OPTIONS(change_options),
     .summary = "promote a learner to a voter once it has caught up",
@@ -543,6 +545,7 @@ const struct cli_command command_cluster_promote = {
 };
 const struct cli_command command_cluster_remove = {
     .name = "cluster remove",
+    .needs_nodes = true,
     .arguments = "NAME",
     CLI_OPTIONS(remove_options),
     .summary = "remove a member permanently",
@@ -696,6 +699,7 @@ static const struct cli_exit move_exits[] = {
 };
 const struct cli_command command_cluster_move = {
     .name = "cluster move",
+    .needs_nodes = true,
     .arguments = "NAME",
     CLI_OPTIONS(move_options),
     .summary = "change a member's address",

@@ -107,6 +107,7 @@ static const struct cli_exit exits[] = {
 
 const struct cli_command command_cluster_transfer = {
     .name = "cluster transfer",
+    .needs_nodes = true,
     .arguments = "NAME",
     CLI_OPTIONS(options),
     .summary = "transfer leadership to another member",

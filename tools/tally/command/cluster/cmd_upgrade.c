@@ -399,6 +399,7 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_cluster_upgrade = {
     .name = "cluster upgrade",
+    .needs_nodes = true,
     CLI_OPTIONS(options),
     .summary = "upgrade the ledger to the next feature level",
     .description =

@@ -46,8 +46,10 @@ enum tally_err check_open_switch(struct cli *cli, struct tally_switch **ret_swit
         text_or_null(getenv("TALLY_ENFORCEMENT")) == NULL &&
         text_or_null(getenv("TALLY_ENFORCEMENT_FILE")) == NULL)
         return TALLY_OK;
-    return cli_status(
-        cli, tally_switch_open(mode, file, cli_text(cli, "cache"), ret_switch, &diag), &diag);
+    return cli_status(cli,
+                      tally_switch_open_for(cli_text(cli, "cluster"), mode, file,
+                                            cli_text(cli, "cache"), ret_switch, &diag),
+                      &diag);
 }
 
 struct tally_switch_state check_read_mode(const struct check *check)

@@ -14,6 +14,7 @@
 #include "base/os/file.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
+#include "client/server_address.h"
 #include "command/everyday/exec.h"
 #include "command/everyday/follow.h"
 #include "crypto/hash.h"
@@ -154,6 +155,8 @@ static enum tally_err run_exec(struct cli *cli)
     replace_option(cli, "base", resolve_source(cli_text(cli, "base"), &exec.base));
     resolve_copy(cli, "copy", &exec.artifact);
     resolve_copy(cli, "copy-base", &exec.base);
+    if (cli_flag(cli, "store") && server_is_address(cli_text(cli, "cluster")))
+        return cli_usage(cli, "--store " SERVER_NEEDS_NODES);
     if (cli_flag(cli, "store")) return exec_store(cli, exec.base.served);
     if (cli_flag(cli, "restart-on-add"))
         return cli_invalid(cli, "--restart-on-add requires --store");

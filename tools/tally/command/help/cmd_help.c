@@ -142,7 +142,8 @@ static void print_adverse(FILE *out)
 
 static const char variables[] =
     "An option on the command line overrides its variable.\n\n"
-    "  TALLY_CLUSTER          client addresses of the nodes (--cluster, --from-log)\n"
+    "  TALLY_CLUSTER          the server's address, or the nodes' (--cluster, --from-log)\n"
+    "  TALLY_GATEWAY          the same, if TALLY_CLUSTER is not set\n"
     "  TALLY_TRUST            trust file (--trust)\n"
     "  TALLY_KEY              your secret key (--key); see below\n"
     "  TALLY_RECEIPTS         folder for receipts and .pending files, unless --out is given\n"

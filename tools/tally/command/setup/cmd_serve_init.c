@@ -362,6 +362,7 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_serve_init = {
     .name = "serve init",
+    .needs_nodes = true,
     CLI_OPTIONS(options),
     .summary = "write the configuration of a server for an existing ledger",
     .description =

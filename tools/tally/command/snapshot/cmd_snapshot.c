@@ -447,6 +447,7 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_snapshot_save = {
     .name = "snapshot save",
+    .needs_nodes = true,
     .arguments = "DIR",
     CLI_OPTIONS(save_options),
     .summary = "save a backup of the whole ledger to a directory, or update it",

@@ -29,6 +29,7 @@ from mlflow.utils.workspace_utils import DEFAULT_WORKSPACE_NAME
 from sqlalchemy import delete, func, insert, select, update
 from sqlalchemy.schema import CreateTable
 
+from .._address import default_address
 from .._calls import setting
 from .._effects import refusals
 from .._ledger import connect
@@ -82,7 +83,7 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
         if MLFLOW_ENABLE_WORKSPACES.get():
             raise MlflowException("tally: models in workspaces are not supported")
         for name in ("TALLY_KEY", "TALLY_CLUSTER", "TALLY_TRUST"):
-            if not setting(name):
+            if not (default_address() if name == "TALLY_CLUSTER" else setting(name)):
                 raise MlflowException(f"tally: {name} is not set; see docs/guides/mlflow.md")
         environments()
         stages()
