@@ -17,8 +17,8 @@
 #include "client/memo.h"
 #include "client/perform.h"
 #include "client/proof_age.h"
-#include "client/relay.h"
 #include "client/rpc/rpc.h"
+#include "client/server_link.h"
 
 /* Implements the client's handle and its retry loop.
  *
@@ -269,24 +269,24 @@ uint32_t client_patience_ms(const struct tally_client *client, size_t request_si
 static bool take_server_failure(struct call *call)
 {
     struct tally_client *client = call->client;
-    const struct relay_failure *failure = reach_failure(client->reach);
+    const struct server_link_failure *failure = reach_failure(client->reach);
     const bool is_append = call->request->kind == RPC_APPEND;
 
     objections_note_failure(&client->objections, client->reach, call->request);
     call->asked_pause_ms = failure->pause_ms;
     call->leaderless = false;
-    call->busy = failure->cause == RELAY_BUSY;
+    call->busy = failure->cause == SERVER_LINK_BUSY;
     call->cause = "the request through the server was not completed before the deadline";
     (void)snprintf(call->last, sizeof call->last, "%s", failure->why.text);
     switch (failure->cause) {
-    case RELAY_OUTAGE:
-    case RELAY_FAULT:
+    case SERVER_LINK_OUTAGE:
+    case SERVER_LINK_FAULT:
         call->unknown = true;
         break;
-    case RELAY_BUSY:
+    case SERVER_LINK_BUSY:
         call->refusal = TALLY_E_BUSY;
         break;
-    case RELAY_REFUSED:
+    case SERVER_LINK_REFUSED:
         call->refusal = failure->err;
         /* A refusal does not settle the outcome of an earlier attempt. */
         call->refused = !is_append || !call->unknown;

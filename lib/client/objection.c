@@ -2,8 +2,8 @@
 
 #include "base/count.h"
 #include "client/reach.h"
-#include "client/relay.h"
 #include "client/rpc/rpc.h"
+#include "client/server_link.h"
 
 /* Returns an index of `requests`. A success settles nothing about a lower index: a node that
  * answers a plain check may still be too busy to prove one. */
@@ -59,9 +59,10 @@ void objections_note_response(struct objections *objections, const struct reach 
 void objections_note_failure(struct objections *objections, const struct reach *reach,
                              const struct rpc_request *request)
 {
-    const struct relay_failure *failure = reach_failure(reach);
+    const struct server_link_failure *failure = reach_failure(reach);
 
-    if (failure->cause != RELAY_OUTAGE) objections->requests[class_of(request)] = failure->why;
+    if (failure->cause != SERVER_LINK_OUTAGE)
+        objections->requests[class_of(request)] = failure->why;
 }
 
 void objections_note_handshakes(struct objections *objections, struct reach *reach,

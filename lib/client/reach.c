@@ -14,8 +14,8 @@
 #include "base/os/clock.h"
 #include "base/os/watched_file.h"
 #include "base/text/text.h"
-#include "client/relay.h"
 #include "client/server_address.h"
+#include "client/server_link.h"
 #include "crypto/secret.h"
 #include "wire/dialer.h"
 #include "wire/identity.h"
@@ -60,8 +60,8 @@ struct reach {
     uint64_t approached_ms; /* when reach_approach() last changed the node, or 0 */
     uint64_t stay_ms;       /* the pause of reach_approach() after `left_ms` */
     atomic_bool interrupted;
-    struct relay *relay; /* NULL unless the only node is a server */
-    struct relay_failure failure;
+    struct server_link *server; /* NULL unless the only node is a server */
+    struct server_link_failure failure;
     struct identity *identity; /* of all dialers; it outlasts them */
     char *cert, *key;          /* paths, or PEM texts; both NULL: no certificate */
     struct watched_file cert_file;
@@ -196,8 +196,8 @@ static enum tally_err open_server(struct reach *reach, const char *address,
     enum tally_err err = take_certificate(reach, certificate, diag);
 
     if (err == TALLY_OK)
-        err = relay_open(address, reach_certificate(reach), &reach->interrupted, &reach->relay,
-                         diag);
+        err = server_link_open(address, reach_certificate(reach), &reach->interrupted,
+                               &reach->server, diag);
     if (err != TALLY_OK) return err;
     (void)snprintf(node->url, sizeof node->url, "%s", address);
     node->reach = reach;
@@ -254,7 +254,7 @@ void reach_close(struct reach *reach)
 {
     if (reach == NULL) return;
     for (size_t i = 0; i < reach->count; i++) dialer_close(reach->nodes[i].dialer);
-    relay_close(reach->relay);
+    server_link_close(reach->server);
     identity_close(reach->identity);
     if (reach->key != NULL) secret_wipe(reach->key, strlen(reach->key));
     free(reach->cert);
@@ -273,7 +273,7 @@ static struct node *node_from_wanted(struct reach *reach, size_t steps)
 
 const char *reach_server(const struct reach *reach)
 {
-    return reach->relay == NULL ? NULL : reach->nodes[0].url;
+    return reach->server == NULL ? NULL : reach->nodes[0].url;
 }
 
 size_t reach_count(const struct reach *reach)
@@ -361,7 +361,7 @@ struct tally_certificate reach_certificate(const struct reach *reach)
 
 bool reach_renew(struct reach *reach)
 {
-    if (reach->relay != NULL) return false; /* it renews its credential itself */
+    if (reach->server != NULL) return false; /* it renews its credential itself */
     if (!watched_files_differ(&reach->cert_file, 1) || reach->cert_file.seen.st_nlink == 0)
         return false;
     close_dialers(reach);
@@ -414,7 +414,8 @@ static struct node *find_or_add(struct reach *reach, const char *url)
 {
     for (size_t i = 0; i < reach->count; i++)
         if (strcmp(reach->nodes[i].url, url) == 0) return &reach->nodes[i];
-    if (reach->relay != NULL || add_url(reach, url, strlen(url), NULL) != TALLY_OK) return NULL;
+    if (reach->server != NULL || add_url(reach, url, strlen(url), NULL) != TALLY_OK)
+        return NULL;
     return &reach->nodes[reach->count - 1];
 }
 
@@ -449,7 +450,7 @@ static enum tally_err dial(struct node *node, uint64_t now_ms, struct tally_diag
                                          .events = &events,
                                          .context = node};
 
-    if (node->dialer != NULL || reach->relay != NULL) return TALLY_OK;
+    if (node->dialer != NULL || reach->server != NULL) return TALLY_OK;
     node->dialled_ms = now_ms;
     node->down_ms = now_ms; /* without a dialer, no callback runs */
     return dialer_open(&config, &node->dialer, diag);
@@ -690,7 +691,7 @@ static void await_answers(struct reach *reach, const struct node *node, unsigned
     }
 }
 
-const struct relay_failure *reach_failure(const struct reach *reach)
+const struct server_link_failure *reach_failure(const struct reach *reach)
 {
     return &reach->failure;
 }
@@ -701,9 +702,9 @@ enum reach_result reach_ask_all(struct reach *reach, const struct bytes *request
     const uint64_t sent_ms = clock_monotonic_ms();
     struct node *node = &reach->nodes[reach->wanted];
 
-    if (reach->relay != NULL)
-        return relay_ask(reach->relay, requests, count, (uint32_t)patience_ms, ret_answers,
-                         &reach->failure)
+    if (reach->server != NULL)
+        return server_link_ask(reach->server, requests, count, (uint32_t)patience_ms,
+                               ret_answers, &reach->failure)
                    ? REACH_ANSWERED
                    : REACH_FAILED;
     for (size_t i = 0; i < count; i++) ret_answers[i] = NULL;

@@ -8,7 +8,7 @@
  * almost at once loses its head start, so a near node is used whatever the order of the URLs.
  *
  * A handle for a server's address (server_address.h) has one node, which always counts as
- * connected. Its requests go through relay.h, and it learns no other URL.
+ * connected. Its requests go through server_link.h, and it learns no other URL.
  *
  * Only one thread may use a handle at a time, except for reach_interrupt(). */
 #ifndef CLIENT_REACH_H
@@ -25,7 +25,7 @@
 enum { REACH_NODES_MAX = 32 };
 
 struct reach;
-struct relay_failure;
+struct server_link_failure;
 
 /* Opens a handle and starts to dial the first node. The arguments are as in
  * tally/client.h. Errors: TALLY_E_INVALID (a bad URL, or a missing or unexpected `ca_file`),
@@ -116,7 +116,7 @@ enum reach_result {
     REACH_FAILED,  /* the request to the server failed; see reach_failure() */
 };
 /* Returns the cause of the last REACH_FAILED. */
-const struct relay_failure *reach_failure(const struct reach *reach);
+const struct server_link_failure *reach_failure(const struct reach *reach);
 
 /* Sends a request to the selected node and waits for the response until `until_ms`. With
  * REACH_ANSWERED, the caller must release *ret_answer. */

@@ -1,4 +1,5 @@
 #include "server/serve/config.h"
+#include "client/server_address.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -209,6 +210,16 @@ static const char *joined(struct server_config *config, const struct config_text
     return text.to;
 }
 
+static const char *node_urls(struct server_config *config, const struct config_texts *list)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        if (server_is_address(list->items[i].text))
+            config_fault(config->file, list->items[i].location,
+                         "the server needs the nodes' own addresses, such as "
+                         "tls+tcp://HOST:PORT, and not the address of a server");
+    return joined(config, list);
+}
+
 /* Returns the folder that a key names, or else the subfolder `name` of the state folder. */
 static const char *folder_or(struct server_config *config, const char *given, const char *name)
 {
@@ -332,7 +343,7 @@ static void take_settings(struct server_config *config)
                    .proxy_secret_file = access->proxy_secret.text,
                    .proxy = access_named(access->proxy.text),
                    .anonymous = access_named(access->anonymous.text)},
-        .api.cluster = {.urls = joined(config, &keys->cluster),
+        .api.cluster = {.urls = node_urls(config, &keys->cluster),
                         .ca_file = keys->ca.text,
                         .trust_file = keys->trust.text,
                         .certificate = reader_certificate(keys),

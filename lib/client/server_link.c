@@ -1,6 +1,6 @@
 /* Invariant: only an unreachable server and the statuses 502 and 504 are an outage. A gate
  * answers from its cache in an outage, so no refusal may look like one. */
-#include "client/relay.h"
+#include "client/server_link.h"
 
 #include <jansson.h>
 #include <limits.h>
@@ -31,7 +31,7 @@ enum {
     PAUSE_S_MAX = 60,
 };
 
-struct relay {
+struct server_link {
     struct server_address address;
     char url[LIMIT_URL_SIZE + sizeof RPC_PATH];
     char ca_file[PATH_MAX]; /* or "" */
@@ -41,35 +41,35 @@ struct relay {
     char authorization[sizeof BEARER + HTTP_TOKEN_MAX]; /* the header's value, or "" */
 };
 
-enum tally_err relay_open(const char *address, struct tally_certificate certificate,
-                          const atomic_bool *cancelled, struct relay **ret_relay,
-                          struct tally_diag *diag)
+enum tally_err server_link_open(const char *address, struct tally_certificate certificate,
+                                const atomic_bool *cancelled, struct server_link **ret_link,
+                                struct tally_diag *diag)
 {
-    struct relay *relay = calloc(1, sizeof *relay);
+    struct server_link *link = calloc(1, sizeof *link);
 
-    if (relay == NULL) return TALLY_E_NO_MEMORY;
-    relay->certificate = certificate;
-    relay->cancelled = cancelled;
-    (void)text_variable("TALLY_LOG_CA", relay->ca_file, sizeof relay->ca_file);
-    enum tally_err err = server_address_parse(address, &relay->address, diag);
+    if (link == NULL) return TALLY_E_NO_MEMORY;
+    link->certificate = certificate;
+    link->cancelled = cancelled;
+    (void)text_variable("TALLY_LOG_CA", link->ca_file, sizeof link->ca_file);
+    enum tally_err err = server_address_parse(address, &link->address, diag);
 
-    (void)snprintf(relay->url, sizeof relay->url, "%s" RPC_PATH, relay->address.text);
+    (void)snprintf(link->url, sizeof link->url, "%s" RPC_PATH, link->address.text);
     if (err == TALLY_OK)
-        err = http_call_check(&(struct http_call){.method = "POST", .url = relay->url}, diag);
+        err = http_call_check(&(struct http_call){.method = "POST", .url = link->url}, diag);
     if (err != TALLY_OK) {
-        relay_close(relay);
+        server_link_close(link);
         return err;
     }
-    *ret_relay = relay;
+    *ret_link = link;
     return TALLY_OK;
 }
 
-void relay_close(struct relay *relay)
+void server_link_close(struct server_link *link)
 {
-    if (relay == NULL) return;
-    http_connection_close(relay->connection);
-    secret_wipe(relay, sizeof *relay);
-    free(relay);
+    if (link == NULL) return;
+    http_connection_close(link->connection);
+    secret_wipe(link, sizeof *link);
+    free(link);
 }
 
 /* ---- frames ---- */
@@ -126,14 +126,14 @@ static void copy_detail(const struct http_reply *reply, const char *absent,
 }
 
 /* Returns what the client knows better than the server about a refusal, or NULL. */
-static const char *own_advice(const struct relay *relay, unsigned status)
+static const char *own_advice(const struct server_link *link, unsigned status)
 {
-    if (status == 401 && relay->authorization[0] == '\0')
-        return relay->address.from_trust ? "run 'tally login' or set TALLY_CERT; TALLY_TOKEN "
-                                           "is sent only if you also "
-                                           "set TALLY_CLUSTER to this address"
-                                         : "it needs a credential; set TALLY_TOKEN or "
-                                           "TALLY_CERT, or run 'tally login'";
+    if (status == 401 && link->authorization[0] == '\0')
+        return link->address.from_trust ? "run 'tally login' or set TALLY_CERT; TALLY_TOKEN "
+                                          "is sent only if you also "
+                                          "set TALLY_CLUSTER to this address"
+                                        : "it needs a credential; set TALLY_TOKEN or "
+                                          "TALLY_CERT, or run 'tally login'";
     if (status == 404 || status == 405 || status == 501)
         return "it does not pass requests on to the nodes; check the address, have the server "
                "upgraded, or set TALLY_CLUSTER to the nodes' URLs";
@@ -143,70 +143,71 @@ static const char *own_advice(const struct relay *relay, unsigned status)
     return status / 100 == 3 ? "redirects are not followed; give the final address" : NULL;
 }
 
-static enum relay_cause cause_of(unsigned status)
+static enum server_link_cause cause_of(unsigned status)
 {
-    if (status == 502 || status == 504) return RELAY_OUTAGE;
-    if (status == 429 || status == 503) return RELAY_BUSY;
-    if (status == 501 || status / 100 == 3) return RELAY_REFUSED;
-    return status / 100 == 4 && status != 408 ? RELAY_REFUSED : RELAY_FAULT;
+    if (status == 502 || status == 504) return SERVER_LINK_OUTAGE;
+    if (status == 429 || status == 503) return SERVER_LINK_BUSY;
+    if (status == 501 || status / 100 == 3) return SERVER_LINK_REFUSED;
+    return status / 100 == 4 && status != 408 ? SERVER_LINK_REFUSED : SERVER_LINK_FAULT;
 }
 
-static void describe_reply(const struct relay *relay, const struct http_reply *reply,
-                           struct relay_failure *failure)
+static void describe_reply(const struct server_link *link, const struct http_reply *reply,
+                           struct server_link_failure *failure)
 {
     static const char *const absent[] = {
-        [RELAY_OUTAGE] = "the server reaches no node, or a proxy does not reach the server",
-        [RELAY_BUSY] = "it is busy or not ready",
-        [RELAY_FAULT] = "the reply is not usable; check that this is a Tally server",
-        [RELAY_REFUSED] = "it refuses the request; check the address and your credential",
+        [SERVER_LINK_OUTAGE] =
+            "the server reaches no node, or a proxy does not reach the server",
+        [SERVER_LINK_BUSY] = "it is busy or not ready",
+        [SERVER_LINK_FAULT] = "the reply is not usable; check that this is a Tally server",
+        [SERVER_LINK_REFUSED] = "it refuses the request; check the address and your credential",
     };
-    const char *advice = own_advice(relay, reply->status);
+    const char *advice = own_advice(link, reply->status);
     struct tally_diag detail = {""};
 
     failure->cause = cause_of(reply->status);
     failure->err = reply->status == 413 ? TALLY_E_TOO_LARGE : TALLY_E_ACCESS;
     failure->pause_ms = 1000 * (uint32_t)min_u64(reply->retry_after_s, PAUSE_S_MAX);
     copy_detail(reply, absent[failure->cause], &detail);
-    tally_diag_set(&failure->why, "%.80s answered %u: %s", relay->address.text, reply->status,
+    tally_diag_set(&failure->why, "%.80s answered %u: %s", link->address.text, reply->status,
                    advice != NULL ? advice : detail.text);
 }
 
 /* ---- requests ---- */
 
 /* Sets `authorization`. Tokens and certificates are short-lived, so each POST looks again. */
-static bool authorise(struct relay *relay, struct relay_failure *failure)
+static bool authorise(struct server_link *link, struct server_link_failure *failure)
 {
     char credential[HTTP_TOKEN_MAX + 1];
     const enum tally_err err =
-        server_credential(&relay->address, relay->certificate, credential, &failure->why);
+        server_credential(&link->address, link->certificate, credential, &failure->why);
 
-    relay->authorization[0] = '\0';
+    link->authorization[0] = '\0';
     if (err == TALLY_OK && credential[0] != '\0')
-        (void)snprintf(relay->authorization, sizeof relay->authorization, BEARER "%s",
+        (void)snprintf(link->authorization, sizeof link->authorization, BEARER "%s",
                        credential);
     secret_wipe(credential, sizeof credential);
-    failure->cause = tally_err_retry(err) ? RELAY_BUSY : RELAY_REFUSED;
+    failure->cause = tally_err_retry(err) ? SERVER_LINK_BUSY : SERVER_LINK_REFUSED;
     return err == TALLY_OK;
 }
 
 /* Returns false, and sets *failure, if there is no reply. */
-static bool post(struct relay *relay, struct bytes body, uint64_t until_ms,
-                 struct http_reply *ret_reply, struct relay_failure *failure)
+static bool post(struct server_link *link, struct bytes body, uint64_t until_ms,
+                 struct http_reply *ret_reply, struct server_link_failure *failure)
 {
     const struct http_field headers[] = {{"Content-Type", FRAMES_TYPE},
-                                         {"Authorization", relay->authorization}};
+                                         {"Authorization", link->authorization}};
     const uint64_t now_ms = clock_monotonic_ms();
     bool unreachable = false, untrusted = false;
     const struct http_call call = {
         .method = "POST",
-        .url = relay->url,
-        .headers = {headers, relay->authorization[0] == '\0' ? 1 : COUNT(headers)},
+        .url = link->url,
+        .headers = {headers, link->authorization[0] == '\0' ? 1 : COUNT(headers)},
         .body = body,
-        .ca_file = text_or_null(relay->ca_file),
+        .ca_file = text_or_null(link->ca_file),
         .timeout_ms = until_ms > now_ms ? (uint32_t)(until_ms - now_ms) : 1,
         .body_max = REPLY_SIZE_MAX,
-        .kept = &relay->connection,
-        .cancelled = relay->cancelled,
+        .kept = &link->connection,
+        .cancelled = link->cancelled,
         .ret_unreachable = &unreachable,
         .ret_untrusted = &untrusted,
     };
@@ -214,53 +215,53 @@ static bool post(struct relay *relay, struct bytes body, uint64_t until_ms,
     const enum tally_err err = http_call(&call, ret_reply, &why);
 
     if (err == TALLY_OK) return true;
-    failure->cause = unreachable                           ? RELAY_OUTAGE
-                     : untrusted || err == TALLY_E_INVALID ? RELAY_REFUSED
-                                                           : RELAY_FAULT;
+    failure->cause = unreachable                           ? SERVER_LINK_OUTAGE
+                     : untrusted || err == TALLY_E_INVALID ? SERVER_LINK_REFUSED
+                                                           : SERVER_LINK_FAULT;
     tally_diag_set(&failure->why, "%.200s%s", why.text,
                    untrusted ? "; set TALLY_LOG_CA to trust a private authority" : "");
     return false;
 }
 
 /* Works like post(). After a 401, it tries once more if it gets another credential. */
-static bool post_authorised(struct relay *relay, struct bytes body, uint64_t until_ms,
-                            struct http_reply *ret_reply, struct relay_failure *failure)
+static bool post_authorised(struct server_link *link, struct bytes body, uint64_t until_ms,
+                            struct http_reply *ret_reply, struct server_link_failure *failure)
 {
-    char refused[sizeof relay->authorization];
+    char refused[sizeof link->authorization];
 
-    if (!authorise(relay, failure) || !post(relay, body, until_ms, ret_reply, failure))
+    if (!authorise(link, failure) || !post(link, body, until_ms, ret_reply, failure))
         return false;
     if (ret_reply->status != 401) return true;
-    memcpy(refused, relay->authorization, sizeof refused);
-    const bool authorised = authorise(relay, failure);
-    const bool same = strcmp(refused, relay->authorization) == 0;
+    memcpy(refused, link->authorization, sizeof refused);
+    const bool authorised = authorise(link, failure);
+    const bool same = strcmp(refused, link->authorization) == 0;
 
     secret_wipe(refused, sizeof refused);
     if (authorised && same) return true;
     free(ret_reply->body);
-    if (authorised && post(relay, body, until_ms, ret_reply, failure)) return true;
+    if (authorised && post(link, body, until_ms, ret_reply, failure)) return true;
     /* The server has refused this caller, so it is not absent. */
-    if (failure->cause == RELAY_OUTAGE) failure->cause = RELAY_FAULT;
+    if (failure->cause == SERVER_LINK_OUTAGE) failure->cause = SERVER_LINK_FAULT;
     return false;
 }
 
-bool relay_ask(struct relay *relay, const struct bytes *requests, size_t count,
-               uint32_t timeout_ms, struct buffer **ret_answers,
-               struct relay_failure *ret_failure)
+bool server_link_ask(struct server_link *link, const struct bytes *requests, size_t count,
+                     uint32_t timeout_ms, struct buffer **ret_answers,
+                     struct server_link_failure *ret_failure)
 {
     const uint64_t until_ms = clock_monotonic_ms() + timeout_ms;
-    struct relay_failure failure = {
-        .cause = RELAY_FAULT, .err = TALLY_E_ACCESS, .why = {"the process is out of memory"}};
+    struct server_link_failure failure = {.cause = SERVER_LINK_FAULT,
+                                          .err = TALLY_E_ACCESS,
+                                          .why = {"the process is out of memory"}};
     struct buffer *body = join_frames(requests, count);
     struct http_reply reply;
     bool answered = false;
 
     ASSERT(count > 0 && count <= RPC_PIPELINE_MAX);
     for (size_t i = 0; i < count; i++) ret_answers[i] = NULL;
-    if (body != NULL &&
-        post_authorised(relay, buffer_bytes(body), until_ms, &reply, &failure)) {
+    if (body != NULL && post_authorised(link, buffer_bytes(body), until_ms, &reply, &failure)) {
         answered = reply.status == 200 && split_frames(&reply, count, ret_answers);
-        if (!answered) describe_reply(relay, &reply, &failure);
+        if (!answered) describe_reply(link, &reply, &failure);
         free(reply.body);
     }
     buffer_release(body);

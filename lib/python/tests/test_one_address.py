@@ -1,0 +1,74 @@
+"""The package works with only the server's address and the trust file."""
+
+import hashlib
+import os
+
+import pytest
+from runner.one_address import Front, served, write_adapter
+
+import tally_ledger
+from tally_ledger import errors
+from tally_ledger._enforcement import Enforcement
+
+
+@pytest.fixture(scope="module")
+def server():
+    with served() as running:
+        yield running
+
+
+@pytest.fixture(autouse=True)
+def job(server, monkeypatch):
+    for name in list(os.environ):
+        if name not in server.plain:
+            monkeypatch.delenv(name)
+    for name, value in server.client.items():
+        monkeypatch.setenv(name, value)
+    monkeypatch.setenv("TALLY_GATEWAY", server.url)
+    monkeypatch.setenv("TALLY_TOKEN", server.job["TALLY_TOKEN"])
+    monkeypatch.chdir(server.folder)
+
+
+def test_a_job_registers_checks_and_stores_documents(server, tmp_path, monkeypatch):
+    monkeypatch.delenv("TALLY_GATEWAY")
+    note = tmp_path / "note"
+    note.write_text("the minutes")
+    digest = hashlib.sha256(note.read_bytes()).hexdigest()
+    with tally_ledger.connect(server.url, key="alice", outbox=tmp_path / "outbox") as ledger:
+        assert ledger.check("adapter", environment="production").verified
+        assert ledger.register("scorer/2", write_adapter(tmp_path / "next", 2), base="tiny")
+        ledger.command("annotate", subject="model/scorer", kind="minutes", file=note)
+    with tally_ledger.connect(server.url, key=()) as ledger:
+        assert ledger.document(digest) == note.read_bytes()
+
+
+def test_the_address_of_a_trust_file_gets_no_token(monkeypatch):
+    monkeypatch.delenv("TALLY_GATEWAY")
+    with tally_ledger.connect() as ledger, pytest.raises(errors.AccessError):
+        ledger.check("adapter", environment="production")
+    with tally_ledger.connect(cert="alice.pem") as ledger:
+        assert ledger.check("adapter", environment="production").verified
+
+
+def test_a_refused_token_is_read_again(server, tmp_path, monkeypatch):
+    file = tmp_path / "token"
+    file.touch(0o600)
+    file.write_text("expired")
+    monkeypatch.delenv("TALLY_TOKEN")
+    monkeypatch.setenv("TALLY_TOKEN_FILE", str(file))
+    with Front(server) as front, tally_ledger.connect(front.url) as ledger:
+        front.alter = lambda body: file.write_text(server.gate["TALLY_TOKEN"]) and body
+        assert ledger.check("adapter", environment="production").verified
+        assert front.credentials[0] == "Bearer expired"
+
+
+def test_the_trust_file_is_required(monkeypatch):
+    monkeypatch.delenv("TALLY_TRUST")
+    with pytest.raises(errors.InvalidError, match="trust file"):
+        tally_ledger.connect()
+
+
+def test_a_gate_refuses_fail_open(tmp_path, monkeypatch):
+    monkeypatch.setenv("TALLY_ENFORCEMENT", "fail-open")
+    with pytest.raises(errors.InvalidError, match="fail-open needs the nodes"):
+        Enforcement(str(tmp_path), 60)

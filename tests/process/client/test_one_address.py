@@ -1,0 +1,146 @@
+#!/usr/bin/env python3
+"""Goal: the command and C work with only the server's address and the trust file, and trust that server no more than a node.
+
+Method: a real node and server, with a stand-in in front of them that is a proxy, alters replies, or answers with a status.
+"""
+
+import hashlib
+import json
+import re
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from runner.one_address import NAME, Front, Served, served, write_adapter
+from support import check, model, until
+
+INVALID, BUSY, TIMEOUT, REVOKED, ACCESS, USAGE = 1, 9, 10, 21, 32, 64
+CHECK = "tally check --environment=production --timeout=1s adapter"
+CACHED = "tally check --environment=production --timeout=1s --cache=cache --max-age=1h adapter"
+
+
+def addresses_and_credentials(ledger: Served, front: Front) -> None:
+    token, certificate = {"TALLY_TOKEN": ledger.job["TALLY_TOKEN"]}, {"TALLY_CERT": ledger.direct["TALLY_CERT"]}
+    patient = CHECK.replace("1s", "20s")
+    for settings in (ledger.gate, token | {"TALLY_GATEWAY": ledger.url + "/"}, certificate, certificate | {"TALLY_CLUSTER": ledger.url},
+                     ledger.job | {"TALLY_CA": "no-such-file"}, ledger.direct | {"TALLY_GATEWAY": front.url}):
+        ledger.expect(patient, settings, text="verified")
+    check(not front.posts, "TALLY_GATEWAY took precedence over TALLY_CLUSTER")
+    ledger.expect(patient, token, ACCESS, "TALLY_TOKEN is sent only if")
+    ledger.expect(patient, ledger.job | {"TALLY_TOKEN": "wrong"}, ACCESS, "401")
+    ledger.expect(patient, ledger.job | {"TALLY_LOG_CA": ""}, ACCESS, "TALLY_LOG_CA")
+    ledger.expect(patient, ledger.job | {"TALLY_TRUST": ""}, INVALID, "trust file")
+    ledger.expect(patient, token | {"TALLY_CLUSTER": f"http://{NAME}"}, INVALID, "only for a server on this machine")
+    ledger.expect(patient, token | {"TALLY_CLUSTER": f"{ledger.url},{ledger.node}"}, INVALID, "part of a list")
+    ledger.expect("tally log", ledger.gate, ACCESS, "access level")
+
+
+def through_a_proxy(ledger: Served, front: Front) -> None:
+    """The trust file names the server differently, so the document must follow the address."""
+    job = ledger.job | {"TALLY_CLUSTER": f"https://{NAME}:7700", "HTTPS_PROXY": front.url}
+    (ledger.folder / "minutes").write_text("the minutes")
+    ledger.expect("tally annotate --key=alice --subject=model/scorer --kind=minutes --file=minutes", job)
+    check(front.tunnels == 2, f"{front.tunnels} connections, and not one for the ledger and one for documents")
+    ledger.expect(f"tally documents get {hashlib.sha256(b'the minutes').hexdigest()}", ledger.job, text="the minutes")
+
+
+def every_command(ledger: Served) -> None:
+    for line in ("status scorer/1", "show scorer/1", "log", "get 1", "list models", "pending --key=bob", "delegation list",
+                 "recipe list", "key show --key=alice", "reader list", "documents check", "prove --out=one.tlog-proof 1",
+                 "diff scorer/1 scorer/1", "export copy", "audit", "trust update", "exec --environment=production adapter -- true"):
+        ledger.expect("tally " + line, ledger.job)
+    for line in ("bench", "cluster status", "cluster watch", "cluster add x", "cluster promote n1", "cluster remove n1", "cluster move n1",
+                 "cluster transfer n1", "cluster upgrade", "console", "gateway", "notify", "tiles", "serve init", "snapshot save saved",
+                 "exec --environment=production --store=store adapter -- true"):
+        ledger.expect("tally " + line, ledger.job, USAGE, "needs the nodes' own addresses")
+    config = (ledger.folder / "server/server.yaml").read_text()
+    (ledger.folder / "server/looped.yaml").write_text(config.replace(ledger.node, ledger.url))
+    result = ledger.run("tally serve --config=server/looped.yaml", {})
+    check(result.status != 0 and "the nodes' own addresses" in result.text, result.text)
+
+
+def from_c(ledger: Served) -> None:
+    """The programs take an empty argument for no authority and no outbox."""
+    (ledger.folder / "event.json").write_text(json.dumps(model("from-c") | {"model_created": {
+        "name": "from-c", "owner": "principal/alice", "risk_tier": "RISK_TIER_LOW"}}))
+    ledger.expect(f"record_event {ledger.url} ledger.trust alice ledger.trust outbox event.json", ledger.job, text="event.json: OK")
+    ledger.expect(f"gate_loader {ledger.url} ledger.trust ledger.trust production adapter", ledger.gate, text="loading adapter")
+
+
+def alter_signatures(body: bytes) -> bytes:
+    """Change one character of each signature of a checkpoint, after the key's id."""
+    return re.sub("(— \\S+ \\S{40})(\\S)".encode(), lambda found: found[1] + (b"B" if found[2] == b"A" else b"A"), body)
+
+
+def a_lying_server(ledger: Served, front: Front) -> None:
+    job = ledger.job | {"TALLY_CLUSTER": front.url}
+    front.posts.clear()
+    ledger.expect(CHECK.replace("1s", "20s"), job, text="verified")
+    check(len(front.posts) == 1, f"a check took {len(front.posts)} round trips")
+    front.alter = alter_signatures
+    write_adapter(ledger.folder / "next", 1)
+    for line in CHECK, "tally register scorer/2 --key=alice --base=tiny --timeout=2s --out=v2.tlog-proof next":
+        result = ledger.run(line, job)
+        check(result.status != 0 and "signature" in result.text, f"{line}: exit {result.status}\n{result.text}")
+    check(not (ledger.folder / "v2.tlog-proof").exists(), "an altered receipt was saved")
+    front.alter = lambda body: body[:-1]
+    ledger.expect(CHECK, job, TIMEOUT, "not usable")
+    front.alter = lambda body: body
+
+
+def only_an_outage_opens_the_cache(ledger: Served, front: Front) -> None:
+    gate = ledger.gate | {"TALLY_CLUSTER": front.url}
+    front.statuses = [503, 429, 502, 200]
+    ledger.expect(CACHED.replace("1s", "20s"), gate, text="verified")
+    for status, code, text in ((401, ACCESS, "401"), (403, ACCESS, "403"), (404, ACCESS, "have the server upgraded"),
+                               (302, ACCESS, "redirects"), (429, BUSY, "429"), (503, BUSY, "503"), (500, TIMEOUT, "500"),
+                               (502, 0, "cache"), (504, 0, "cache")):
+        front.statuses = [status]
+        ledger.expect(CACHED, gate, code, text)
+    front.statuses = []
+
+
+def a_failed_append_is_unknown(ledger: Served, front: Front) -> None:
+    (ledger.folder / "unknown.json").write_text(json.dumps(model("unknown")))
+    front.statuses = [200, 503]
+    ledger.expect("tally append --key=alice --ack=committed --timeout=1s unknown.json", ledger.job | {"TALLY_CLUSTER": front.url},
+                  TIMEOUT, "unknown")
+    front.statuses = []
+
+
+def a_watch_polls(ledger: Served, front: Front) -> None:
+    """The watch sees the revocation after four of its requests, which must not all come at once."""
+    front.posts.clear()
+    ledger.start("watch", "tally check --environment=production --watch adapter", ledger.gate | {"TALLY_CLUSTER": front.url})
+    until(lambda: len(front.posts) >= 4, "the watch polls")
+    ledger.expect("tally revoke scorer/1 --key=alice --with=bob --cause=safety", ledger.job)
+    check(ledger.processes["watch"].wait(30) == REVOKED, (ledger.folder / "watch.log").read_text())
+    check(len(front.posts) < 40, f"the watch sent {len(front.posts)} requests")
+
+
+def outages(ledger: Served) -> None:
+    """Nothing is stored about the second adapter, so fail-open would run it if the gate had the nodes' addresses."""
+    unknown = "tally check --environment=production --timeout=2s --cache=cache --max-age=1h next"
+    (ledger.folder / "mode").write_text("fail-open\n")
+    ledger.expect(f"{CACHED} --enforcement=fail-open", ledger.gate, INVALID, "fail-open needs the nodes")
+    ledger.stop("node")
+    ledger.expect(f"{unknown} --enforcement-file=mode", ledger.gate, TIMEOUT, "cannot use fail-open")
+    ledger.stop("server")
+    ledger.expect(f"{unknown} --enforcement-file=mode", ledger.gate, TIMEOUT, ledger.host)
+    ledger.expect(f"{unknown} --enforcement-file=mode", ledger.direct, text="tolerated under fail-open")
+
+
+def main() -> None:
+    with served() as ledger, Front(ledger) as front:
+        addresses_and_credentials(ledger, front)
+        through_a_proxy(ledger, front)
+        every_command(ledger)
+        from_c(ledger)
+        a_lying_server(ledger, front)
+        only_an_outage_opens_the_cache(ledger, front)
+        a_failed_append_is_unknown(ledger, front)
+        a_watch_polls(ledger, front)
+        outages(ledger)
+
+
+main()
