@@ -52,7 +52,7 @@ static const struct cli_section sections[] = {
      "principal suspend, principal reinstate, principal offboard, "
      "organisation register, key invite, key show, "
      "key enrol, key rotate, key revoke, role grant, role revoke, delegation grant, "
-     "delegation revoke, delegation list, root rotate"},
+     "delegation revoke, delegation list, signer add, root rotate"},
     {"policies", "Write policies and approval recipes",
      "policy check, policy test, policy explain, policy compile, policy publish, "
      "recipe propose, recipe show, recipe list, recipe approve, recipe withdraw"},

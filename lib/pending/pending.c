@@ -91,7 +91,8 @@ enum tally_err pending_parse(struct bytes file, struct arena *arena,
     if (err != TALLY_OK) return err;
     if (events_count != 1)
         return fail(diag, TALLY_E_MALFORMED,
-                    "the file contains %u events, but a .pending file must contain exactly one",
+                    "the file contains %u events, and only a file with exactly one can be used "
+                    "here; sign it with 'tally sign', and repeat the command that created it",
                     events_count);
     err = pending_new(events[0], arena, ret_pending, diag);
     for (uint32_t i = 0; i < signers_count && err == TALLY_OK; i++)

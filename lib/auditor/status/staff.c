@@ -43,7 +43,7 @@ static void take_genesis(struct staff *staff, const struct event_genesis *genesi
     for (uint32_t i = 0; i < genesis->principals_count; i++) {
         const struct event_principal *principal = &genesis->principals[i];
 
-        (void)principal_of(staff, principal->id);
+        principal_of(staff, principal->id)->kind = principal->kind;
         for (uint32_t k = 0; k < principal->roles_count; k++)
             set_role(staff, principal->id, (struct identity_role){principal->roles[k], "", 0},
                      false);
@@ -60,10 +60,12 @@ static enum tally_err take_event(struct staff *staff, const struct event *event)
         MAP_EACH (&staff->root_keys, valid) *valid = false;
         break;
     case EVENT_PRINCIPAL_REGISTERED:
-        (void)principal_of(staff, event->subject);
+        principal_of(staff, event->subject)->kind = event->principal_registered.kind;
         break;
     case EVENT_PRINCIPAL_UPDATED:
         principal_of(staff, event->subject)->responsible = event->principal_updated.responsible;
+        principal_of(staff, event->subject)->unit = event->principal_updated.unit;
+        principal_of(staff, event->subject)->site = event->principal_updated.site;
         break;
     case EVENT_PRINCIPAL_SUSPENDED:
     case EVENT_PRINCIPAL_REINSTATED:

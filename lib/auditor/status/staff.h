@@ -13,9 +13,11 @@ struct staff_role {
 };
 
 struct staff_principal {
+    uint32_t kind; /* such as POLICY_ACTOR_HUMAN */
     bool suspended;
     bool was_suspended;
     const char *responsible; /* principal/<id>; NULL or "": nobody */
+    const char *unit, *site; /* NULL or "": none */
     MAP_OF(bool) keys;       /* by id in hexadecimal; false once it is revoked or replaced */
     MAP_OF(struct staff_role) roles;
 };

@@ -9,6 +9,7 @@
 #include "base/text/inert.h"
 #include "client/workflow/workflow_documents.h"
 #include "command/options.h"
+#include "command/people/admin_batch.h"
 #include "crypto/hash.h"
 #include "governance/policy/policy_text.h"
 #include "pending/pending.h"
@@ -23,18 +24,24 @@ enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, TIMEOUT_S = 10 };
 
 /* ---- the dry run ---- */
 
-/* Errors, not reported: those of opening the client and of the request. */
-static enum tally_err ask(struct cli *cli, struct preview *preview, struct tally_diag *diag)
+/* Errors, not reported: those of opening the client. */
+static enum tally_err connect_briefly(struct cli *cli, struct tally_client **ret_client,
+                                      struct tally_diag *diag)
 {
-    const struct bytes event = preview->event->bytes;
-
     if (!cli_flag(cli, "cluster"))
         return fail(diag, TALLY_E_INVALID,
                     "no node was asked; pass --cluster or set TALLY_CLUSTER");
     struct cluster_options options = options_cluster(cli);
 
     options.timeout_ms = options_timeout_ms(cli, TIMEOUT_S);
-    const enum tally_err err = cluster_connect(&options, true, &preview->client, diag);
+    return cluster_connect(&options, true, ret_client, diag);
+}
+
+/* Errors, not reported: those of opening the client and of the request. */
+static enum tally_err ask(struct cli *cli, struct preview *preview, struct tally_diag *diag)
+{
+    const struct bytes event = preview->event->bytes;
+    const enum tally_err err = connect_briefly(cli, &preview->client, diag);
 
     return err == TALLY_OK ? cluster_calls->effects(preview->client, event.data, event.size,
                                                     &preview->result, diag)
@@ -233,6 +240,92 @@ static json_t *describe(struct cli *cli, const struct event *event)
     return object;
 }
 
+/* ---- a file with several events ---- */
+
+/* As with one event, only --dry-run needs a node's consent. Sets the `verdict` of `object`. */
+static enum tally_err dry_run_several(struct cli *cli, const struct batch_file *file,
+                                      json_t *object)
+{
+    struct tally_client *client = NULL;
+    struct tally_diag diag = {""};
+    enum tally_err err = connect_briefly(cli, &client, &diag);
+
+    if (err == TALLY_OK)
+        err = admin_batch_foresee(cli, client, file->events, file->count, &diag);
+    if (client != NULL) cluster_calls->close(client);
+    if (err != TALLY_OK && err != TALLY_E_DENIED) {
+        if (cli_flag(cli, "dry-run")) return cluster_fail(cli->output, err, &diag);
+        if (!cli->output->json) cli_line(cli, "effects", "unknown: %s", diag.text);
+        return TALLY_OK;
+    }
+    out_put(object, "verdict", json_string(err == TALLY_OK ? "allow" : "deny"));
+    if (!cli->output->json)
+        cli_line(cli, "decision", "%s",
+                 err == TALLY_OK ? "a node finds no reason to deny these events"
+                                 : "an event would be denied");
+    return TALLY_OK;
+}
+
+/* The file is read again, because another signer may have changed it during the dry run. */
+static enum tally_err add_to_several(struct cli *cli, const struct batch_file *shown,
+                                     json_t *object)
+{
+    const char *path = cli->arguments[0];
+    struct batch_file *file = region_zalloc(cli->region, 1, sizeof *file);
+    struct tally_diag diag = {""};
+    enum tally_err err = options_load_key(cli);
+
+    if (err != TALLY_OK) return err;
+    err = batch_file_read(path, cli->region, file, &diag);
+    if (err == TALLY_OK && !batch_file_same(file, shown))
+        err = fail(&diag, TALLY_E_CONFLICT,
+                   "'%s' now contains different events; run the command again", path);
+    const uint32_t before = file->signing.signers_count;
+
+    if (err == TALLY_OK) err = batch_file_sign(file, &cli->key.signer, &diag);
+    keyfile_user_wipe(&cli->key);
+    const bool added = file->signing.signers_count > before;
+
+    if (err == TALLY_OK && added) err = batch_file_write(path, file, true, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    out_put(object, "added", json_boolean(added));
+    out_put(object, "missing", submit_json_missing(&file->signing));
+    if (cli->output->json) return out_json(cli->output, json_incref(object));
+    cli_line(cli, "signed", "%s", added ? "yes" : "this key had already signed");
+    if (batch_file_is_signed(file))
+        cli_line(cli, "missing", "none; repeat the original command");
+    submit_print_missing(cli->output, &file->signing);
+    return TALLY_OK;
+}
+
+static enum tally_err sign_several(struct cli *cli)
+{
+    struct batch_file *file = region_zalloc(cli->region, 1, sizeof *file);
+    json_t *object = cli_keep(cli, allocated(json_object()));
+    struct tally_diag diag = {""};
+    enum tally_err err = batch_file_read(cli->arguments[0], cli->region, file, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    for (const struct event *event = file->events; event < file->events + file->count;
+         event++) {
+        const json_t *described = describe(cli, event);
+
+        if (described == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+        out_append(object, "events",
+                   json_pack("{s:s, s:s, s:s, s:O}", "event", event_type_name(event->type),
+                             "subject", event->subject, "actor", event->actor, "details",
+                             json_object_get(described, "details")));
+    }
+    err = dry_run_several(cli, file, object);
+    if (err != TALLY_OK) return err;
+    if (!cli_flag(cli, "dry-run")) return add_to_several(cli, file, object);
+    out_put(object, "dry_run", json_true());
+    if (cli->output->json) err = out_json(cli->output, json_incref(object));
+    return err == TALLY_OK && out_is(object, "verdict", "deny") ? TALLY_E_DENIED : err;
+}
+
+/* ---- any file ---- */
+
 static enum tally_err sign_file(struct cli *cli)
 {
     struct tally_diag diag = {""};
@@ -241,6 +334,7 @@ static enum tally_err sign_file(struct cli *cli)
     if (cli_flag(cli, "out"))
         return cli_invalid(cli, "signing a file records nothing, so it gives no receipt; omit "
                                 "--out, and send the file with 'tally append'");
+    if (batch_file_has_several(cli->arguments[0], cli->region)) return sign_several(cli);
     enum tally_err err = pending_read(cli->arguments[0], cli->arena, &pending, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
@@ -541,7 +635,9 @@ const struct cli_command command_sign = {
         "'tally append' creates a .pending file for an event that lists several "
         "required_signers. Each signer runs this command on that file, on their own "
         "machine. The command adds the signature and lists the signers that are "
-        "still missing. Signing again with the same key has no effect.\n\n"
+        "still missing. Signing again with the same key has no effect. A file of 'tally signer "
+        "add' "
+        "has several events, and one signature covers them all.\n\n"
         "HASH selects an event that waits on the server, as 'tally pending' lists it. "
         "The command verifies the earlier signatures and the comment, and at a terminal asks "
         "before it signs. The last signature records the event; until then, the "

@@ -8,6 +8,7 @@
 #include "client/read/validity.h"
 #include "command/offboard/offboard.h"
 #include "command/readers/reader_folder.h"
+#include "command/shell_word.h"
 
 #define CAUSES "departure compromise misuse investigation"
 #define SERVER_REFUSES                                                                         \
@@ -193,8 +194,9 @@ static const char *command_line(struct offboard *offboard)
 
     for (size_t i = 0; i < COUNT(kept); i++)
         if (cli_flag(offboard->cli, kept[i]))
-            line = OFFBOARD_TEXT(offboard, "%s --%s=%s", line, kept[i],
-                                 offboard_quote(offboard, cli_text(offboard->cli, kept[i])));
+            line =
+                OFFBOARD_TEXT(offboard, "%s --%s=%s", line, kept[i],
+                              shell_word(offboard->region, cli_text(offboard->cli, kept[i])));
     return line;
 }
 

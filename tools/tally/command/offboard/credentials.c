@@ -6,6 +6,7 @@
 #include "base/text/text.h"
 #include "command/offboard/offboard.h"
 #include "command/readers/reader_folder.h"
+#include "command/shell_word.h"
 #include "formats/event/event_types.h"
 #include "server/api/tokens.h"
 
@@ -41,7 +42,7 @@ static void revoke_token(struct offboard *offboard, const char *path, const char
                      OFFBOARD_TEXT(offboard, "%s: %s", action, diag.text),
                      OFFBOARD_TEXT(offboard,
                                    "tally gateway token --tokens=%s --name=%s --revoke",
-                                   offboard_quote(offboard, path), name),
+                                   shell_word(offboard->region, path), name),
                      .err = err);
 }
 
@@ -176,7 +177,7 @@ static void revoke_certificates_in(struct offboard *offboard, struct reader_fold
                      "only the nodes' configuration restricts reading, so copy the revocation "
                      "list to each node; this command cannot tell whether they have it",
                      OFFBOARD_TEXT(offboard, "scp %s/readers.crl NODE:DIR",
-                                   offboard_quote(offboard, folder->path)),
+                                   shell_word(offboard->region, folder->path)),
                      .err = TALLY_E_NOT_FOUND);
     else if (!ledger_lacked && !folder_lacked)
         OFFBOARD_ADD(offboard, FINDING_ALREADY, "certificates", folder->path,

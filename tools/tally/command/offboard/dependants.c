@@ -4,6 +4,7 @@
 #include "base/text/text.h"
 #include "client/read/delegations.h"
 #include "command/offboard/offboard.h"
+#include "command/shell_word.h"
 
 #define DEPENDS(offboard, ...) OFFBOARD_ADD(offboard, FINDING_DEPENDS, __VA_ARGS__)
 
@@ -66,8 +67,8 @@ static enum tally_err list_service(struct offboard *offboard, const char *name,
                 OFFBOARD_TEXT(
                     offboard,
                     "tally delegation grant --principal=%s --scope=%s --events=%s --expires=%s",
-                    name, offboard_quote(offboard, scopes), offboard_quote(offboard, types),
-                    OUT_TIME_S(terms->expires_ms / 1000)),
+                    name, shell_word(offboard->region, scopes),
+                    shell_word(offboard->region, types), OUT_TIME_S(terms->expires_ms / 1000)),
                 .index = grant->index);
     }
     return err;

@@ -63,21 +63,6 @@ bool offboard_has_read(struct offboard *offboard, const char *what, enum tally_e
     return false;
 }
 
-const char *offboard_quote(struct offboard *offboard, const char *text)
-{
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/,:+";
-
-    if (text[strspn(text, plain)] == '\0') return region_strdup(offboard->region, text);
-    const size_t size = 4 * strlen(text) + 1;
-    char *inner = region_alloc(offboard->region, size);
-    struct text quoted = text_begin(inner, size);
-
-    for (const char *c = text; *c != '\0'; c++)
-        text_put(&quoted, "%s%c", *c == '\'' ? "'\\'" : "", *c);
-    return OFFBOARD_TEXT(offboard, "'%s'", inner);
-}
-
 enum tally_err offboard_finish(struct offboard *offboard)
 {
     struct cli *cli = offboard->cli;

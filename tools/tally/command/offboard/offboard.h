@@ -58,8 +58,6 @@ void offboard_add(struct offboard *offboard, struct finding finding);
  * Returns whether they were read. */
 bool offboard_has_read(struct offboard *offboard, const char *what, enum tally_err err,
                        const struct tally_diag *diag);
-/* Returns the text as one word of a shell command. */
-const char *offboard_quote(struct offboard *offboard, const char *text);
 /* Prints the remaining findings, and returns the command's exit status. */
 TALLY_NODISCARD enum tally_err offboard_finish(struct offboard *offboard);
 

@@ -8,6 +8,7 @@
 #include "auditor/status/effects.h"
 #include "base/text/text.h"
 #include "command/offboard/offboard.h"
+#include "command/shell_word.h"
 #include "governance/rule_table/rules.h"
 
 /* The sets of signers, in the order in which they are tried. The actor alone can go on if the
@@ -184,7 +185,7 @@ static void send_step(struct offboard *offboard, const struct offboard_step *ste
               "signatures are missing; have the file signed, and run this command again");
         finding->pending = region_strdup(offboard->region, to_sign);
         finding->command = OFFBOARD_TEXT(offboard, "tally sign --key=FILE %s",
-                                         offboard_quote(offboard, finding->pending));
+                                         shell_word(offboard->region, finding->pending));
     } else {
         leave(offboard, finding, submit->expects_denial ? TALLY_E_DENIED : err,
               submit->expects_denial ? "the ledger denies it"

@@ -1,0 +1,413 @@
+#include "command/people/admin_batch.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "auditor/status/denial.h"
+#include "auditor/status/effects.h"
+#include "base/fail.h"
+#include "base/os/clock.h"
+#include "base/text/text.h"
+#include "command/shell_word.h"
+#include "formats/event/draft.h"
+#include "governance/rule_table/rules.h"
+#include "submit/submit_receipt.h"
+
+/* ---- the dry run ---- */
+
+/* A node judges one event against the present ledger. It therefore reports the rules that only
+ * an earlier event of the batch will satisfy. */
+static bool is_satisfied_earlier(const struct event *events, uint32_t at, uint16_t rule)
+{
+    const struct event *event = &events[at];
+    bool satisfied = false;
+
+    for (const struct event *earlier = events; earlier < event; earlier++) {
+        if (strcmp(earlier->subject, event->subject) != 0) continue;
+        if (earlier->type == EVENT_PRINCIPAL_REGISTERED && rule == RULE_PRINCIPAL_ABSENT)
+            satisfied = true;
+        if (earlier->type == EVENT_PRINCIPAL_UPDATED && rule == RULE_DELEGATION_NOT_YOURS)
+            satisfied = text_same(earlier->principal_updated.responsible, event->actor);
+    }
+    return satisfied;
+}
+
+static enum tally_err judge(struct cli *cli, struct tally_client *client,
+                            const struct event *events, uint32_t at,
+                            const struct tally_ask_result *result)
+{
+    struct tally_outcome outcome = result->outcome;
+    uint16_t *failed =
+        region_zalloc(cli->region, outcome.failed_rules_count + 1, sizeof *failed);
+    size_t count = 0;
+
+    for (size_t i = 0; i < outcome.failed_rules_count; i++)
+        if (!is_satisfied_earlier(events, at, outcome.failed_rules[i]))
+            failed[count++] = outcome.failed_rules[i];
+    if (count > 0) {
+        outcome.failed_rules = failed;
+        outcome.failed_rules_count = count;
+        denial_tell(cli->output, client,
+                    &(struct denial){.event = &events[at],
+                                     .outcome = &outcome,
+                                     .why = denial_why_of(result)});
+        return TALLY_E_DENIED;
+    }
+    if (!outcome.allowed) return TALLY_OK;
+    const json_t *effects = cli_keep(cli, effects_json(result->effects));
+
+    for (size_t i = 0; i < result->remarks_count; i++) cli_note(cli, "%s", result->remarks[i]);
+    if (!cli->output->json && effects != NULL && !effects_none(effects))
+        effects_print(cli->output, effects);
+    return TALLY_OK;
+}
+
+enum tally_err admin_batch_foresee(struct cli *cli, struct tally_client *client,
+                                   const struct event *events, uint32_t count,
+                                   struct tally_diag *diag)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        const struct tally_ask_result *result = NULL;
+        enum tally_err err =
+            cluster_foresee(cluster_of(client), events[i].bytes, true, &result, diag);
+
+        if (err != TALLY_OK) return err;
+        err = judge(cli, client, events, i, result);
+        cluster_calls->free_result(result);
+        if (err != TALLY_OK) return err;
+    }
+    return TALLY_OK;
+}
+
+/* ---- receipts ---- */
+
+/* Errors, not printed: TALLY_E_NOT_FOUND, those of the client and of record_decode(). */
+static enum tally_err find_record(struct admin_batch *batch, const struct event *event,
+                                  struct record *ret_record, struct tally_diag *diag)
+{
+    struct region *region = batch->cli->region;
+    const struct tally_get_result *found = NULL;
+    const enum tally_err err =
+        cluster_calls->event(batch->submit.client, event->hash.bytes, &found, diag);
+
+    if (err != TALLY_OK) return err;
+    const struct bytes leaf =
+        region_copy(region, bytes_of(found->record.data, found->record.size));
+
+    cluster_calls->free_result(found);
+    return record_decode(leaf, region_arena(region), ret_record, diag);
+}
+
+static enum tally_err save_receipt(struct admin_batch *batch, const struct event *event,
+                                   uint64_t index)
+{
+    struct submit *submit = &batch->submit;
+
+    options_name_receipt(batch->cli, event->subject, event->type, 0);
+    submit->out = batch->cli->receipt;
+    submit->unwitnessed = false;
+    const enum tally_err err =
+        submit_receipt_found(submit, &(struct history_event){.index = index, .event = *event});
+
+    if (err != TALLY_E_QUORUM || !submit->unwitnessed) return err;
+    /* Each further receipt would wait for the same witnesses. */
+    submit->options.cluster.timeout_ms = 0;
+    batch->unwitnessed = true;
+    return TALLY_OK;
+}
+
+/* Saves the receipts of the recorded batch, and removes its file. `steps` are those of its
+ * events, or NULL for an earlier attempt. */
+static enum tally_err conclude(struct admin_batch *batch, struct admin_step *steps)
+{
+    struct cli *cli = batch->cli;
+    struct tally_diag diag = {""};
+    bool denied = false;
+
+    for (uint32_t i = 0; i < batch->file.count; i++) {
+        const struct event *event = &batch->file.events[i];
+        struct record record;
+        enum tally_err err = find_record(batch, event, &record, &diag);
+
+        if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
+        if (record.kind != RECORD_EVENT || !record.event.decision.allowed) {
+            cli_note(cli, "%s was denied; see 'tally get --index=%llu'",
+                     event_type_name(event->type), (unsigned long long)record.index);
+            denied = true;
+            continue;
+        }
+        err = save_receipt(batch, event, record.index);
+        if (err != TALLY_OK) return err;
+        if (steps != NULL) steps[i].index = record.index;
+    }
+    const enum tally_err err = disk_remove(batch->path, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    batch->has_file = false;
+    if (!denied) return TALLY_OK;
+    return cli_failf(cli, TALLY_E_DENIED,
+                     "the ledger has denied a part of the events; run the command again, which "
+                     "keeps what was allowed");
+}
+
+/* ---- opening ---- */
+
+static enum tally_err load_cosigners(struct admin_batch *batch)
+{
+    struct submit *submit = &batch->submit;
+    const char *with = cli_text(batch->cli, "with");
+    enum tally_err err = TALLY_OK;
+    char text[DISK_PATH_MAX];
+
+    submit->signers =
+        region_zalloc(batch->cli->region, LIMIT_EVENT_SIGNERS, sizeof(struct signer));
+    while (err == TALLY_OK && text_part(&with, text, sizeof text)) {
+        if (submit->signers_count + 1 == LIMIT_EVENT_SIGNERS)
+            return cli_invalid(
+                batch->cli,
+                "--with lists too many keys; an event can have at most %d additional signers",
+                LIMIT_EVENT_SIGNERS - 1);
+        err = signers_load(submit->output, "with", text,
+                           &submit->signers[submit->signers_count++]);
+    }
+    return err;
+}
+
+/* The file lies beside the receipts. */
+static const char *pending_path(struct cli *cli, const char *subject, const char *label)
+{
+    options_name_receipt(cli, subject, EVENT_PRINCIPAL_REGISTERED, 0);
+    const int folder_size = (int)(text_last_segment(cli->receipt) - cli->receipt);
+
+    return region_printf(cli->region, "%.*s%s.%s.pending", folder_size, cli->receipt,
+                         text_last_segment(subject), label);
+}
+
+static enum tally_err resume(struct admin_batch *batch)
+{
+    struct cli *cli = batch->cli;
+    struct tally_diag diag = {""};
+    struct record record;
+    enum tally_err err = batch_file_read(batch->path, cli->region, &batch->file, &diag);
+
+    if (err == TALLY_E_NOT_FOUND) return TALLY_OK;
+    if (err != TALLY_OK)
+        return cli_failf(cli, err, "cannot resume %s; delete that file to start again",
+                         diag.text);
+    err = find_record(batch, &batch->file.events[0], &record, &diag);
+    if (err == TALLY_OK) return conclude(batch, NULL);
+    if (err != TALLY_E_NOT_FOUND) return cluster_fail(cli->output, err, &diag);
+    batch->has_file = true;
+    return TALLY_OK;
+}
+
+enum tally_err admin_batch_open(struct cli *cli, const char *subject, const char *label,
+                                struct admin_batch *ret_batch)
+{
+    const struct submit_options options = {.cluster = options_cluster(cli),
+                                           .key_file = cli_text(cli, "key"),
+                                           .trust_file = cli_text(cli, "trust"),
+                                           .ack =
+                                               "committed", /* conclude() gets the receipts */
+                                           .workflow = &cli->context};
+
+    *ret_batch =
+        (struct admin_batch){.cli = cli, .subject = subject, .now_ms = clock_wall_ms()};
+    enum tally_err err = submit_open(cli->output, &options, &ret_batch->submit);
+
+    if (err == TALLY_OK) err = load_cosigners(ret_batch);
+    if (err == TALLY_OK) err = submit_ledger(&ret_batch->submit);
+    if (err != TALLY_OK || cli_flag(cli, "dry-run")) return err;
+    ret_batch->path = pending_path(cli, subject, label);
+    return resume(ret_batch);
+}
+
+void admin_batch_close(struct admin_batch *batch)
+{
+    submit_close(&batch->submit);
+}
+
+/* ---- the events ---- */
+
+static bool is_actors_own(enum event_type type)
+{
+    return type == EVENT_DELEGATION_GRANTED;
+}
+
+/* Returns the number of steps from `first` on that have the same signers. */
+static uint32_t run_length(const struct admin_batch *batch, uint32_t first)
+{
+    uint32_t end = first;
+
+    while (end < batch->steps_count &&
+           is_actors_own(batch->steps[end].type) == is_actors_own(batch->steps[first].type))
+        end++;
+    return end - first;
+}
+
+uint64_t admin_batch_time_ms(const struct admin_batch *batch, enum event_type type)
+{
+    for (uint32_t i = 0; batch->has_file && i < batch->file.count; i++)
+        if (batch->file.events[i].type == type) return batch->file.events[i].claimed_time_ms;
+    return batch->now_ms;
+}
+
+void admin_batch_add(struct admin_batch *batch, enum event_type type, json_t *payload,
+                     const char *action)
+{
+    struct cli *cli = batch->cli;
+    char *key = region_strdup(cli->region, event_type_name(type));
+
+    *strchr(key, '.') = '_';
+    json_t *draft = allocated(json_pack("{s:s, s:o}", "subject", batch->subject, key, payload));
+
+    REGION_APPEND(cli->region, batch->steps, batch->steps_count,
+                  (struct admin_step){type, cli_keep(cli, draft), action, 0});
+}
+
+static enum tally_err encode_step(struct admin_batch *batch, uint32_t at,
+                                  struct tally_diag *diag)
+{
+    const struct submit *submit = &batch->submit;
+    const struct admin_step *step = &batch->steps[at];
+    const uint32_t cosigners = is_actors_own(step->type) ? 0 : submit->signers_count;
+    struct tally_signer signers[LIMIT_EVENT_SIGNERS] = {submit->actor};
+    const struct draft_fill fill = {
+        .ledger_id = &submit->ledger_id,
+        .signers = signers,
+        .signers_count = cosigners + 1,
+        .earlier = batch->has_file && at < batch->file.count ? &batch->file.events[at] : NULL,
+        .time_ms = batch->now_ms};
+    struct bytes encoded = {0};
+
+    for (uint32_t i = 0; i < cosigners; i++) {
+        const uint8_t *key = submit->signers[i].public_key.bytes;
+
+        if (pubkey_is_passkey(pubkey_unwrap(key)) && run_length(batch, 0) > 1)
+            return fail(
+                diag, TALLY_E_INVALID,
+                "--with: a passkey signs only one event at a time; name a key of another "
+                "kind, or record the events with their own commands");
+        signers[i + 1].public_key = key;
+        signers[i + 1].meaning = submit->signers[i].meaning;
+    }
+    const enum tally_err err = draft_encode(step->draft, &fill, submit->arena, &encoded, diag);
+
+    return err == TALLY_OK ? event_decode(encoded, submit->arena, &batch->events[at], diag)
+                           : err;
+}
+
+/* Begins the file of the steps from `first` on that have the same signers. */
+static enum tally_err new_file(const struct admin_batch *batch, uint32_t first,
+                               struct batch_file *ret_file, struct tally_diag *diag)
+{
+    struct region *region = batch->cli->region;
+    const uint32_t count = run_length(batch, first);
+    struct bytes *encoded = region_zalloc(region, count, sizeof *encoded);
+
+    for (uint32_t i = 0; i < count; i++) encoded[i] = batch->events[first + i].bytes;
+    return batch_file_new(encoded, count, region, ret_file, diag);
+}
+
+static enum tally_err refuse_other_events(const struct admin_batch *batch)
+{
+    return cli_failf(
+        batch->cli, TALLY_E_CONFLICT,
+        "'%s' contains other events, because the options or the ledger have changed; "
+        "repeat the command that created the file, or delete it to abandon them",
+        batch->path);
+}
+
+enum tally_err admin_batch_check(struct admin_batch *batch)
+{
+    struct cli *cli = batch->cli;
+    struct batch_file *wanted = region_zalloc(cli->region, 1, sizeof *wanted);
+    struct tally_diag diag = {""};
+    enum tally_err err = TALLY_OK;
+
+    if (batch->steps_count == 0) return batch->has_file ? refuse_other_events(batch) : TALLY_OK;
+    batch->events = region_zalloc(cli->region, batch->steps_count, sizeof *batch->events);
+    for (uint32_t i = 0; err == TALLY_OK && i < batch->steps_count; i++)
+        err = encode_step(batch, i, &diag);
+    if (err == TALLY_OK) err = new_file(batch, 0, wanted, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (batch->has_file && !batch_file_same(wanted, &batch->file))
+        return refuse_other_events(batch);
+    err = admin_batch_foresee(cli, batch->submit.client, batch->events, batch->steps_count,
+                              &diag);
+    if (err == TALLY_E_DENIED) cli_note(cli, "nothing was recorded");
+    return err == TALLY_OK || err == TALLY_E_DENIED ? err
+                                                    : cluster_fail(cli->output, err, &diag);
+}
+
+/* ---- recording ---- */
+
+static enum tally_err sign_and_store(struct admin_batch *batch, struct tally_diag *diag)
+{
+    const struct submit *submit = &batch->submit;
+    struct batch_file *file = &batch->file;
+    enum tally_err err = batch_file_sign(file, &submit->key.signer, diag);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < submit->signers_count; i++)
+        if (submit->signers[i].signs_now && !batch_file_is_signed(file))
+            err = batch_file_sign(file, &submit->signers[i].key.signer, diag);
+    if (err != TALLY_OK) return err;
+    err = batch_file_write(batch->path, file, batch->has_file, diag);
+    if (err == TALLY_E_CONFLICT)
+        return fail(diag, err, "another process has just created '%s'; run the command again",
+                    batch->path);
+    batch->has_file = err == TALLY_OK;
+    return err;
+}
+
+bool admin_batch_waits(const struct admin_batch *batch)
+{
+    return batch->has_file && !batch_file_is_signed(&batch->file);
+}
+
+static enum tally_err send_file(struct admin_batch *batch)
+{
+    struct cli *cli = batch->cli;
+    const struct tally_append_result *result = NULL;
+    struct tally_diag diag = {""};
+
+    if (admin_batch_waits(batch)) {
+        cli_note(cli,
+                 "the events were not sent because signatures are missing; give the file to "
+                 "each missing signer, and then run this command again");
+        cli_note(cli, "next: tally sign --key=FILE %s", shell_word(cli->region, batch->path));
+        return TALLY_E_SIGNERS;
+    }
+    const struct bytes encoded = batch_file_batch(&batch->file);
+
+    if (encoded.data == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    const enum tally_err err = cluster_calls->append(
+        batch->submit.client, encoded.data, encoded.size, TALLY_ACK_COMMITTED, &result, &diag);
+
+    if (err == TALLY_OK) {
+        cluster_calls->free_result(result);
+        return TALLY_OK;
+    }
+    (void)cluster_fail(cli->output, err, &diag);
+    cli_note(cli,
+             "run the same command again, which cannot record the events twice, or "
+             "delete %s to abandon them",
+             batch->path);
+    return err;
+}
+
+enum tally_err admin_batch_record(struct admin_batch *batch)
+{
+    for (uint32_t first = 0; first < batch->steps_count; first += run_length(batch, first)) {
+        struct tally_diag diag = {""};
+        enum tally_err err =
+            batch->has_file ? TALLY_OK : new_file(batch, first, &batch->file, &diag);
+
+        if (err == TALLY_OK) err = sign_and_store(batch, &diag);
+        if (err != TALLY_OK) return cli_fail(batch->cli, err, &diag);
+        err = send_file(batch);
+        if (err == TALLY_OK) err = conclude(batch, &batch->steps[first]);
+        if (err != TALLY_OK) return err;
+    }
+    return TALLY_OK;
+}

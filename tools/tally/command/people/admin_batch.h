@@ -1,0 +1,77 @@
+/* admin_batch - Records several administrative events with one signature from each signer.
+ *
+ * A command opens the batch, reads the ledger, adds the events that are still needed, checks
+ * them and records them. They form one Batch, so either all or none get a record. The ledger
+ * decides each in turn, however, and may deny one if it has changed since the check. A
+ * delegation needs a signature with another meaning, so it follows in a batch that only the
+ * actor signs.
+ *
+ * The pending file (batch_file.h) is written before the batch is sent, and is removed after the
+ * receipts are saved. The same command can therefore be repeated after any interruption.
+ *
+ * The command must have --key, --with, --trust, --dry-run and the options of a client. Errors
+ * are printed. One thread. */
+#ifndef PEOPLE_ADMIN_BATCH_H
+#define PEOPLE_ADMIN_BATCH_H
+
+#include "command/options.h"
+#include "command/people/batch_file.h"
+
+struct admin_step {
+    enum event_type type;
+    struct json_t *draft; /* kept by the command */
+    const char *action;   /* such as "grant the role author" */
+    uint64_t index;       /* of its record, once that is known to be allowed; otherwise 0 */
+};
+
+struct admin_batch {
+    struct cli *cli;
+    struct submit submit; /* has the client, the actor's key and the ledger's id */
+    const char *subject;  /* of all events */
+    const char *path;     /* of the pending file */
+    struct admin_step *steps;
+    uint32_t steps_count;
+    bool unwitnessed; /* a receipt lacks its outside cosignatures */
+
+    struct batch_file file; /* the events that are being signed and sent */
+
+    /* Private: */
+    uint64_t now_ms;
+    struct event *events; /* of the steps, after admin_batch_check() */
+    bool has_file;        /* `path` holds `file` */
+};
+
+/* Opens the keys and the client. If an earlier attempt was recorded, it saves the receipts of
+ * that attempt. `label` ends the name of the pending file. Close the batch even after an
+ * error. */
+TALLY_NODISCARD enum tally_err admin_batch_open(struct cli *cli, const char *subject,
+                                                const char *label,
+                                                struct admin_batch *ret_batch);
+void admin_batch_close(struct admin_batch *batch);
+
+/* Returns the time that an event of this type will claim. Derive any expiry from it, so that a
+ * repeated command builds the same event. */
+uint64_t admin_batch_time_ms(const struct admin_batch *batch, enum event_type type);
+/* Adds an event, and takes over `payload`. Add a delegation last. `action` must outlive the
+ * batch. */
+void admin_batch_add(struct admin_batch *batch, enum event_type type, struct json_t *payload,
+                     const char *action);
+/* Encodes the events and asks a node about them; it signs and writes nothing. Errors:
+ * TALLY_E_DENIED, TALLY_E_CONFLICT (the pending file has other events), TALLY_E_INVALID, and
+ * those of draft_encode() and of the client. */
+TALLY_NODISCARD enum tally_err admin_batch_check(struct admin_batch *batch);
+/* Signs and sends the events that were checked, and saves their receipts. Errors:
+ * TALLY_E_DENIED, TALLY_E_IO, those of the client, and TALLY_E_SIGNERS, above all if
+ * admin_batch_waits(). */
+TALLY_NODISCARD enum tally_err admin_batch_record(struct admin_batch *batch);
+/* After admin_batch_record(): does the pending file wait for an absent signer? */
+bool admin_batch_waits(const struct admin_batch *batch);
+
+/* Asks a node how it would decide the events in their order, and prints their remarks, their
+ * effects and the first denial. Errors: TALLY_E_DENIED, and, not printed, those of the
+ * client. */
+TALLY_NODISCARD enum tally_err admin_batch_foresee(struct cli *cli, struct tally_client *client,
+                                                   const struct event *events, uint32_t count,
+                                                   struct tally_diag *diag);
+
+#endif
