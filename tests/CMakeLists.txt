@@ -246,7 +246,7 @@ set(main
   trust unit watch
   # approvals, stops, documents and keys
   behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted mistakes
-  policy_report prompts root signer_add signers silent_server stops workflow
+  policy_report prompts repeated_jobs root signer_add signers silent_server stops workflow
   # gates and libraries
   enforcement exec known_links library observer python refused_stops round_trips static store store_distance
   # the server, the console and the notifier

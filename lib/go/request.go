@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -26,23 +27,76 @@ type ApprovalRequest struct {
 // The server selects the results and the policy. Before signing, RequestApproval verifies that
 // the log has each result, for this artifact or a copy, and that policy. The ledger decides
 // whether they are current.
+//
+// With [Once], RequestApproval returns the writer's earlier request for the version and environment
+// if the server reports it as open or approved. If it was rejected or withdrawn, the error matches
+// [ErrConflict]. A request that has expired is made again.
 func (w *Writer) RequestApproval(ctx context.Context, r ApprovalRequest, opts ...WriteOption) (Result, error) {
+	var chosen draft
+	for _, opt := range opts {
+		if err := opt(&chosen); err != nil {
+			return Result{}, err
+		}
+	}
+	for race := 1; ; race++ {
+		d, recorded, err := w.draftRequest(ctx, r, chosen.once)
+		if err != nil {
+			return Result{}, err
+		}
+		if recorded != 0 {
+			return w.findRequest(ctx, d.event, recorded)
+		}
+		result, err := w.record(ctx, d, append(slices.Clip(opts), func(d *draft) error {
+			d.once = false
+			return nil
+		}))
+		if !chosen.once || httpStatus(err) != http.StatusConflict || race == maxRaces {
+			return result, err
+		}
+	}
+}
+
+// findRequest verifies that the record has the writer's request for the wanted version and environment.
+func (w *Writer) findRequest(ctx context.Context, wanted *tallypb.Event, index uint64) (Result, error) {
+	matches := func(r Record) bool {
+		return r.Index == index && r.Event.Actor == w.actor &&
+			r.Event.GetApprovalRequested().GetEnvironment() == wanted.GetApprovalRequested().GetEnvironment()
+	}
+	for p, err := range w.client.search(ctx, wanted.Subject, "approval.requested", matches) {
+		if err == nil {
+			p, err = w.client.awaitWitnesses(ctx, p)
+		}
+		if err != nil {
+			return Result{}, err
+		}
+		return Result{Record: p.Record, Proof: p.proof, Repeated: true}, nil
+	}
+	return Result{}, errorf(ErrMismatch, "the server names record %d, which is not the wanted request for %s", index, wanted.Subject)
+}
+
+// draftRequest builds a request. With once, it has the id that concurrent attempts share. If the server
+// has found the request instead, recorded is its index, and the draft has only its subject and environment.
+func (w *Writer) draftRequest(ctx context.Context, r ApprovalRequest, once bool) (d *draft, recorded uint64, err error) {
 	if !r.Expires.IsZero() && !r.Expires.After(w.client.now()) {
-		return Result{}, errorf(ErrInvalid, "the request's expiry %v is in the past", r.Expires)
+		return nil, 0, errorf(ErrInvalid, "the request's expiry %v is in the past", r.Expires)
 	}
 	version, artifact, err := w.client.lookupVersion(ctx, r.Version)
 	if err != nil {
-		return Result{}, err
+		return nil, 0, err
 	}
 	subject := version.Event.Subject
 	environment := strings.TrimPrefix(r.Environment, "environment/")
-	offer, err := w.suggestAt(ctx, "/v1/drafts", "request", stepOptions(subject, environment, Hash{}), nil)
+	options := map[string]any{"version": subject, "environment": environment}
+	if once {
+		options["once"] = true
+	}
+	offer, err := w.suggestAt(ctx, "/v1/drafts", "request", options, nil)
 	if err != nil {
-		return Result{}, err
+		return nil, 0, err
 	}
 	suggested := offer.event.GetApprovalRequested()
 	if suggested == nil {
-		return Result{}, errorf(ErrMalformed, "the server's draft is not a request for approval")
+		return nil, 0, errorf(ErrMalformed, "the server's draft is not a request for approval")
 	}
 	payload := &tallypb.ApprovalRequested{
 		Environment:  environment,
@@ -51,18 +105,24 @@ func (w *Writer) RequestApproval(ctx context.Context, r ApprovalRequest, opts ..
 		ToStage:      "approved",
 		PolicyDigest: suggested.GetPolicyDigest(),
 	}
+	d = &draft{event: &tallypb.Event{Subject: subject, Payload: &tallypb.Event_ApprovalRequested{ApprovalRequested: payload}}}
+	if once && offer.Recorded != 0 {
+		return d, offer.Recorded, nil
+	}
+	if once {
+		d.event.EventId = offer.event.EventId
+	}
 	if !bytes.Equal(payload.PolicyDigest, version.Raw.GetEvent().GetDecision().GetPolicyDigest()) {
 		if err := w.client.verifyPolicy(ctx, payload.PolicyDigest); err != nil {
-			return Result{}, err
+			return nil, 0, err
 		}
 	}
 	if payload.Evidence, err = w.client.verifyEvidence(ctx, subject, artifact, suggested.GetEvidence()); err != nil {
-		return Result{}, err
+		return nil, 0, err
 	}
 	if !r.Expires.IsZero() {
 		payload.ExpiresMs = uint64(r.Expires.UnixMilli())
 	}
-	d := &draft{event: &tallypb.Event{Subject: subject, Payload: &tallypb.Event_ApprovalRequested{ApprovalRequested: payload}}}
 	d.note(offer.Notes...)
 	if r.Reason != "" {
 		d.documents = []document{{kind: "reason", content: []byte(r.Reason)}}
@@ -70,14 +130,14 @@ func (w *Writer) RequestApproval(ctx context.Context, r ApprovalRequest, opts ..
 	if r.Change != "" {
 		change, err := w.client.Lookup(ctx, withPrefix("request/", r.Change))
 		if err != nil {
-			return Result{}, err
+			return nil, 0, err
 		}
 		if model := change.Event.GetChangeRequested().GetModel(); !strings.HasPrefix(subject, model+"/") {
-			return Result{}, errorf(ErrInvalid, "%s is about %s, which is not the model of %s", change.Event.Subject, model, subject)
+			return nil, 0, errorf(ErrInvalid, "%s is about %s, which is not the model of %s", change.Event.Subject, model, subject)
 		}
 		d.event.Refs = []*tallypb.Ref{{Rel: tallypb.Rel_REL_CAUSED_BY, EventHash: change.EventHash[:]}}
 	}
-	return w.record(ctx, d, opts)
+	return d, 0, nil
 }
 
 // verifyPolicy checks that the log has a policy with the digest.

@@ -19,6 +19,8 @@ type suggestion struct {
 	event   *tallypb.Event
 	Notes   []string
 	Sources []string // that the command would record for a data set, if it would add one
+	// Recorded is the index of the event if the option "once" has found it, and otherwise 0.
+	Recorded uint64
 }
 
 // suggest asks for a draft, for which the server stores nothing. It omits empty options. files
@@ -28,7 +30,7 @@ func (w *Writer) suggest(ctx context.Context, command string, options map[string
 	return w.suggestAt(ctx, "/v1/dry-runs/drafts", command, options, files)
 }
 
-func (w *Writer) suggestAt(ctx context.Context, route, command string, options map[string]string, files json.RawMessage) (suggestion, error) {
+func (w *Writer) suggestAt(ctx context.Context, route, command string, options any, files json.RawMessage) (suggestion, error) {
 	request := map[string]any{
 		"command":      command,
 		"actor":        strings.TrimPrefix(w.actor, "principal/"),

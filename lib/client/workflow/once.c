@@ -7,6 +7,7 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/read/decision.h"
 #include "client/read/late.h"
 #include "client/read/mistakes.h"
 #include "client/read/rivals.h"
@@ -21,9 +22,17 @@
 bool once_is_offered(enum event_type type)
 {
     static const enum event_type types[] = {
-        EVENT_BASE_MODEL_REGISTERED, EVENT_DATASET_REGISTERED,  EVENT_CODE_REGISTERED,
-        EVENT_MODEL_CREATED,         EVENT_RUN_STARTED,         EVENT_RUN_COMPLETED,
-        EVENT_VERSION_REGISTERED,    EVENT_EVALUATION_RECORDED, EVENT_STAGE_TRANSITIONED,
+        EVENT_BASE_MODEL_REGISTERED,
+        EVENT_DATASET_REGISTERED,
+        EVENT_CODE_REGISTERED,
+        EVENT_MODEL_CREATED,
+        EVENT_RUN_STARTED,
+        EVENT_RUN_COMPLETED,
+        EVENT_VERSION_REGISTERED,
+        EVENT_EVALUATION_RECORDED,
+        EVENT_STAGE_TRANSITIONED,
+        EVENT_APPROVAL_REQUESTED,
+        EVENT_DEPLOYMENT_ROLLED_BACK,
     };
 
     for (size_t i = 0; i < COUNT(types); i++)
@@ -31,7 +40,7 @@ bool once_is_offered(enum event_type type)
     return false;
 }
 
-/* Can a subject have only one event of this offered type? */
+/* Can a subject have only one event of this type, which find_same() searches for? */
 static bool is_unique(enum event_type type)
 {
     return type != EVENT_EVALUATION_RECORDED && type != EVENT_STAGE_TRANSITIONED;
@@ -364,6 +373,46 @@ static enum tally_err check_late(struct workflow_run *run, const struct event *w
         is_result ? "if you ran the test again" : "to approve the version");
 }
 
+/* ---- requests ---- */
+
+static bool is_same_request(void *context, const struct history_event *item)
+{
+    const struct event *wanted = context;
+
+    return strcmp(item->event.subject, wanted->subject) == 0 &&
+           strcmp(item->event.actor, wanted->actor) == 0 &&
+           text_same(item->event.environment, wanted->environment);
+}
+
+/* Evidence is not compared, because a further result must not reopen a decided request. */
+static enum tally_err find_same_request(struct workflow_run *run, struct event *wanted)
+{
+    const struct history_search search = {.subject = run->subject,
+                                          .types = SEARCH_TYPES(EVENT_APPROVAL_REQUESTED),
+                                          .accept = is_same_request,
+                                          .context = wanted};
+    struct decision decision;
+    enum tally_err err = find_first(run, &search, &run->repeated);
+
+    if (err != TALLY_OK || run->repeated == NULL) return err;
+    err = decision_read(run->cluster, run->repeated, &decision, &run->diag);
+    if (err != TALLY_OK || decision.state == DECISION_EXPIRED) {
+        run->repeated = NULL;
+        return find_checked(run, err);
+    }
+    if (decision.state != DECISION_REJECTED && decision.state != DECISION_WITHDRAWN &&
+        decision.state != DECISION_ENDED)
+        return TALLY_OK;
+    /* The HTTP status of a conflict tells the caller not to try again. */
+    return context_failf(
+        run->context, run->context->remote == NULL ? decision.told.status : TALLY_E_CONFLICT,
+        "record %llu has the same request, but %s%s", (unsigned long long)run->repeated->index,
+        decision.told.why,
+        decision.state == DECISION_ENDED
+            ? ""
+            : OPTION_WORDS(run->context, "; to ask the approvers again, omit --once"));
+}
+
 /* ---- the shared id ---- */
 
 /* Returns the n-th id of the attempts that exclude each other. Its time field is zero. Clients
@@ -376,7 +425,8 @@ static json_t *shared_id(const struct event *wanted, uint32_t n)
     struct tally_hash hash;
 
     text_put(&text, "tally once %u %s %s", n, event_type_name(wanted->type), wanted->subject);
-    if (wanted->type == EVENT_STAGE_TRANSITIONED) text_put(&text, " %s", wanted->environment);
+    if (wanted->type == EVENT_STAGE_TRANSITIONED || wanted->type == EVENT_APPROVAL_REQUESTED)
+        text_put(&text, " %s", wanted->environment);
     if (wanted->type == EVENT_EVALUATION_RECORDED)
         text_put(&text, " %u %u %u", wanted->judged.kind, wanted->judged.verdict,
                  term_of_evaluation(wanted));
@@ -437,6 +487,18 @@ static bool find_unused_id(struct workflow_run *run, const struct event *wanted,
     return low < IDS_MAX;
 }
 
+static enum tally_err find_recorded(struct workflow_run *run, struct event *wanted)
+{
+    if (wanted->type == EVENT_APPROVAL_REQUESTED) return find_same_request(run, wanted);
+    if (wanted->type == EVENT_DEPLOYMENT_ROLLED_BACK) {
+        find_concurrent_rollback(run);
+        return TALLY_OK;
+    }
+    const enum tally_err err = find_same(run, wanted);
+
+    return err == TALLY_OK && run->repeated == NULL ? check_late(run, wanted) : err;
+}
+
 enum tally_err once_find(struct workflow_run *run)
 {
     struct bytes event = {0};
@@ -445,7 +507,8 @@ enum tally_err once_find(struct workflow_run *run)
 
     if (!once_is_offered(run->row->type) || !context_flag(run->context, "once"))
         return TALLY_OK;
-    if (context_text(run->context, "commit") != NULL)
+    if (context_text(run->context, "commit") != NULL &&
+        run->row->type != EVENT_DEPLOYMENT_ROLLED_BACK)
         return context_failf(run->context, TALLY_E_INVALID,
                              "--once cannot compare the files of --commit; omit one of them");
     /* Encoding gives the event the canonical form that recorded events have. */
@@ -457,11 +520,11 @@ enum tally_err once_find(struct workflow_run *run)
     err = event_decode(event, run->arena, &wanted, &run->diag);
     if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     /* The id is chosen first, so an attempt that the search misses has taken that id. */
-    const bool shares_id = run->before == NULL && !context_flag(run->context, "draft") &&
+    const bool shares_id = run->before == NULL && run->repeated == NULL &&
+                           !context_flag(run->context, "draft") &&
                            find_unused_id(run, &wanted, &number);
 
-    err = find_same(run, &wanted);
-    if (err == TALLY_OK && run->repeated == NULL) err = check_late(run, &wanted);
+    if (run->repeated == NULL) err = find_recorded(run, &wanted);
     if (err != TALLY_OK) return err;
     if (shares_id && run->repeated == NULL)
         return workflow_put(run, run->event, "event_id", shared_id(&wanted, number));

@@ -24,6 +24,11 @@ bool once_is_offered(enum event_type type);
  * give run->event the shared id, if one can be derived. A result or promotion that was denied
  * as late is TALLY_E_INVALID, unless it is a failure now.
  *
+ * Requests are compared by actor, version and environment. One that has expired is made again.
+ * For one that was rejected, withdrawn or ended by a stop, run->repeated is set, and the error
+ * is the status of tally/decision.h, or TALLY_E_CONFLICT in a remote context. A rollback is
+ * compared by what it replaces, whoever has recorded it.
+ *
  * Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those of the client. If the subject
  * was recorded differently or retracted, a remote context or one with "detect-races" gets
  * TALLY_E_CONFLICT. Others get a note, and the ledger denies their event. */

@@ -456,7 +456,11 @@ static const struct workflow rows[] = {
          "is open changes nothing.\n\nTo renew an approval, before or after it "
          "expires, run request, approve and promote again (from feature level 4 on). The "
          "old approval stays in force until the new one replaces it. A request that is "
-         "older than the last promotion or withdrawal cannot be used.",
+         "older than the last promotion or withdrawal cannot be used.\n\nWith --once, a "
+         "repeated job asks nobody again: the command records nothing if your earlier request "
+         "for the version and environment is open or approved, and fails if it was rejected or "
+         "withdrawn. With --wait, it succeeds once the version can be promoted or has been. If "
+         "the time ends first, the status is 10 and the request stays open.",
      .example = "credit-scorer/7 --environment=production --expires=14d"},
     {.name = "approve",
      .type = EVENT_APPROVAL_GRANTED,
@@ -591,11 +595,14 @@ static const struct workflow rows[] = {
      .text =
          "A rollback replaces one live version. If several are live, --from selects the one to "
          "replace.\n\nThe target is the version that was live before, unless --to names "
-         "another. At an endpoint that has served several versions at once, it is the previous "
-         "version of the same model that was not itself rolled back. If that version may not "
+         "another. A version whose last deployment there was rolled back is skipped, and so "
+         "are other models at an endpoint that has served several versions at once. If the "
+         "version may not "
          "run, the newest earlier one of the same model that may run is preferred. The target "
          "must have been approved for the environment, and must not be revoked or in "
-         "quarantine.",
+         "quarantine.\n\nA job should give --from. Like --to, it implies --once: if that "
+         "rollback is recorded, the command succeeds without a record. Without both, the "
+         "command fails if your own rollback with the same cause made the version live.",
      .example = "scoring-eu --cause=safety"},
     {.name = "deploy retire",
      .type = EVENT_DEPLOYMENT_RETIRED,

@@ -3,14 +3,16 @@
 import socket
 import urllib.parse
 import uuid
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 import pytest
 from support import Cluster, digest, good, until
 
 import tally_ledger
-from tally_ledger.errors import ConflictError, DeniedError, InvalidError
+from tally_ledger.errors import ConflictError, DeniedError, InvalidError, NotApprovedError
 
 
 def test_eight_replicas_share_one_record(cluster: Cluster, tmp_path: Path) -> None:
@@ -73,3 +75,48 @@ def test_a_late_pass_is_reported_and_not_recorded_again(
         with pytest.raises(DeniedError, match="late_event"):
             job.post(posted).result()
     assert caplog.text.count("denied as late") == 2
+
+
+@pytest.mark.usefixtures("adapter")
+def test_a_job_with_a_request_and_a_rollback_can_be_repeated(
+    cluster: Cluster, ledger: tally_ledger.Ledger
+) -> None:
+    def four(step: Callable[[], Any]) -> int:
+        """Return the only record of a step that runs four times at once, and then again."""
+        with ThreadPoolExecutor(4) as pool:
+            (index,) = {*pool.map(lambda _: step().index, range(4)), step().index}
+        return int(index)
+
+    def request(version: str) -> int:
+        root, where = digest(version), {"environment": "production", "once": True}
+        names = {"model": "again", "version": version[-1], "base": "tiny-llama"}
+        four(lambda: ledger.register(root=root, once=True, **names))
+        return four(lambda: ledger.request(version, **where))
+
+    def release(version: str, approver: tally_ledger.Ledger) -> None:
+        index = request(version)
+        assert ledger.wait_for_decision(index, timeout=0).state == "open"
+        with ThreadPoolExecutor(1) as pool:
+            waiting = pool.submit(ledger.wait_for_decision, index, timeout=60)
+            approver.command("approve", version=version)
+            assert waiting.result().state == "ready"
+        four(lambda: ledger.command("promote", version=version, once=True))
+        assert request(version) == index
+        assert ledger.wait_for_decision(index, timeout=60)
+        ledger.command("deploy start", endpoint="again", version=version, deployment=version[-1])
+        ledger.command("deploy activate", endpoint="again", root=digest(version))
+
+    ledger.command("model create", model="again", owner="author", risk_tier="low")
+    ledger.command("endpoint register", endpoint="again", environment="production", kind="online")
+    with tally_ledger.connect(key=cluster.key("approver")) as approver:
+        release("again/1", approver)
+        release("again/2", approver)
+        rejected = request("again/3")
+        rejection = approver.command("reject", version="again/3", cause="safety")
+    decision = ledger.wait_for_decision(rejected, timeout=60)
+    assert (bool(decision), decision.state, decision.index) == (False, "rejected", rejection.index)
+    with pytest.raises(NotApprovedError, match="rejected"):
+        request("again/3")
+    four(lambda: ledger.command("deploy rollback", endpoint="again", from_="again/2", cause="safety"))
+    log = good("tally", "log", "--fresh", "--json", "--subject=endpoint/again").out
+    assert len(log.splitlines()) == 6

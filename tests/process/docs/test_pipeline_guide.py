@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from support import SOURCE, check
@@ -76,6 +77,14 @@ def test_retraining(box: Sandbox) -> None:
     check(box.events() == before, "the first round is not recorded again after the second")
 
 
+def test_four_runs_at_once(box: Sandbox) -> None:
+    box.run(retrain(6))
+    before = box.events()
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda _: box.run("n=6", *STEPS), range(4)))
+    check(box.events() == before + len(STEPS) - 2, "each step of a later round has one record")
+
+
 def test_data_of_another_customer(box: Sandbox) -> None:
     for number, other in ((3, "customer-70"), (4, "customer-7.eu")):
         box.run(retrain(number), *(line.replace("customer-7", other) for line in STEPS[:2]))
@@ -102,6 +111,7 @@ def main() -> None:
         test_interruptions(box)
         test_other_content(box)
         test_retraining(box)
+        test_four_runs_at_once(box)
         test_data_of_another_customer(box)
         test_later_decisions_stay(box)
     finally:

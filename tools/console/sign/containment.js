@@ -67,23 +67,36 @@ export async function rollbackNote(endpoint, payload) {
   return h.p('The rollback replaces ', h.b(from), ' with ', h.b(to), '.');
 }
 
-/** The other versions that were last live at an endpoint, newest first. @param {string} endpoint @param {string} from */
+/**
+ * The other versions that were last live at an endpoint, newest first, and whether a rollback has ended each.
+ * @param {string} endpoint @param {string} from
+ */
 async function earlierVersions(endpoint, from) {
-  const roots = new Set();
-  for await (const { allowed, payload } of newestFirst({ subject: endpoint, type: 'deployment.activated,deployment.rolled_back' }))
-    if (allowed && roots.add(payload.to_root ?? payload.manifest_root).size > TARGETS_MAX) break;
-  const versions = await Promise.all([...roots].map((root) => deployedAs(endpoint, root)));
-  return [...new Set(versions)].flatMap((one) => (one && one !== from ? one : []));
+  /** @type {Map<string, boolean>} */
+  const roots = new Map();
+  for await (const { allowed, payload } of newestFirst({ subject: endpoint, type: 'deployment.activated,deployment.rolled_back' })) {
+    if (!allowed) continue;
+    const live = payload.to_root ?? payload.manifest_root;
+    if (!roots.has(live)) roots.set(live, false);
+    if (payload.from_root && !roots.has(payload.from_root)) roots.set(payload.from_root, true);
+    if (roots.size > TARGETS_MAX) break;
+  }
+  const named = await Promise.all(
+    [...roots].map(async ([root, rolledBack]) => ({ version: await deployedAs(endpoint, root), rolledBack })),
+  );
+  return named.flatMap(({ version, rolledBack }) => (version && version !== from ? { version, rolledBack } : []));
 }
 
 /** @param {string} subject An endpoint. @param {string} from The version that is live there. @param {string} id */
 function rollBack(subject, from, id) {
   const comment = commentBox('reason');
-  const options = `--endpoint=${subjectName(subject)} --cause=CAUSE --incident=${id}`;
+  const options = `--endpoint=${subjectName(subject)} --from=${from} --cause=CAUSE --incident=${id}`;
   return decide(`Roll back ${subjectName(from)} at ${subjectName(subject)}`, commandOf('deploy rollback', options), async (steps) => {
     const earlier = await earlierVersions(subject, from);
-    const target = selection('target', earlier.map((version) => [version, subjectName(version)]));
-    if (earlier.length === 1) [target.value] = earlier;
+    const target = selection('target', earlier.map(({ version, rolledBack }) =>
+      [version, subjectName(version) + (rolledBack ? ' (was rolled back here)' : '')]));
+    const sound = earlier.filter((one) => !one.rolledBack);
+    if (sound.length === 1) target.value = sound[0].version;
     const cause = enumSelection('cause', 'DeploymentFault');
     const controls = [labelled('Version that is live again', target), labelled('Cause', cause)];
     await fillIn(steps, controls, labelled('Comment (optional)', comment));
@@ -126,7 +139,8 @@ export const quarantineDataButton = (dataset, id) =>
 
 /** @param {string} endpoint @param {string} version It is live there. @param {string} id The id of an incident. */
 export async function rollBackButton(endpoint, version, id) {
-  const [to] = await earlierVersions(endpoint, version);
+  const earlier = await earlierVersions(endpoint, version);
+  const to = (earlier.find((one) => !one.rolledBack) ?? earlier[0])?.version;
   const text = `Roll back ${subjectName(endpoint)}`;
   if (!to) return h.span({ class: 'note withheld', 'data-no-rollback': '' }, h.b(text), ': no other version was live there.');
   return actionButton('roll-back', text, () => rollBack(endpoint, version, id), '', {

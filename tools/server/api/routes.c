@@ -26,6 +26,7 @@ static const struct route *const routes[] = {
     &route_subject,
     &route_records,
     &route_record,
+    &route_decision,
     &route_receipt,
     &route_document,
     &route_document_batch,

@@ -72,6 +72,7 @@ extern const struct route route_named_draft, route_named_draft_dry_run, route_wa
 extern const struct route route_signature_requests, route_request_signatures;
 extern const struct route route_impact, route_inventory, route_inventory_csv;
 extern const struct route route_service_periods, route_document_batch, route_rpc;
+extern const struct route route_decision;
 
 /* Deletes the signature requests that no longer wait, and with them their comments. Errors:
  * TALLY_E_IO, and those of the client. */

@@ -9,6 +9,7 @@
 
 #include "auditor/log/cluster.h"
 #include "base/limits.h"
+#include "client/read/decision.h"
 #include "client/read/history.h"
 #include "client/receipt_renew.h"
 #include "formats/record/record.h"
@@ -213,6 +214,32 @@ READ_ROUTE(route_record, reads_record, "/v1/records/{index}", "getRecord", "Get 
            "The record is an unverified response. Its receipt proves it.", .asks_nodes = true,
            ROUTE_PARAMETERS(record_parameters), .response = &record_schema,
            .errors = no_record);
+
+/* ---- the decision on a request --------------------------------------------------------- */
+
+static enum tally_err get_decision(struct call *call)
+{
+    struct tally_decision decision;
+    const enum tally_err err = tally_client_decision(
+        call->client, call_number(call, "index", 0), 0, &decision, &call->diag);
+
+    return err == TALLY_OK ? call_json(call, decision_json(&decision)) : err;
+}
+
+SCHEMA(decision_schema, "RequestDecision", "What has become of a request for approval.",
+       TEXT("state", "`open`, `ready` (every requirement for a promotion is met), `approved` "
+                     "(promoted), `rejected`, `withdrawn`, `expired` (a new request is needed) "
+                     "or `stopped`."),
+       TEXT("why", "A sentence about the state. For an open request, it says what is missing."),
+       NUMBER("index", "The record of the promotion, rejection or withdrawal; otherwise 0."),
+       NUMBER("size", "The number of records that the node had applied."));
+READ_ROUTE(route_decision, get_decision, "/v1/decisions/{index}", "getRequestDecision",
+           "Get the decision on a request for approval",
+           "The result is an unverified response. While the state is `open`, wait with "
+           "`/v1/records`, the version as `subject` and `size` as `from`, and then ask again.",
+           .asks_nodes = true, ROUTE_PARAMETERS(record_parameters),
+           .response = &decision_schema,
+           ROUTE_ERRORS({404, .text = "The record is not an allowed request for approval."}));
 
 /* ---- receipts -------------------------------------------------------------------------- */
 

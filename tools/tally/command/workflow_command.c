@@ -21,6 +21,7 @@
 #include "command/offboard/offboard.h"
 #include "command/old_observations.h"
 #include "command/options.h"
+#include "command/request_wait.h"
 #include "command/version_list.h"
 #include "crypto/secret.h"
 #include "formats/event/event.h"
@@ -479,21 +480,19 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, uint32_t yields,
     for (uint32_t races = 1; row->type == EVENT_DATASET_REGISTERED && made->submit.passed_over;
          races++)
         err = resend_data_set(cli, made, races);
+    if (made->run.repeated != NULL) made->submit.index = made->run.repeated->index;
     submit_workflow_close(made);
     return err;
 }
 
-static enum tally_err run_workflow(struct cli *cli)
+/* Sets *ret_index to the record that the command has made or found, or to 0. */
+static enum tally_err attempt_until_done(struct cli *cli, uint64_t *ret_index)
 {
-    if (cli_any(cli, "older-than")) return old_observations_run(cli);
-    if (cli_any(cli, "list", "conversions"))
-        return version_list_run(cli, workflow_row((size_t)(cli->command - commands)));
-    if (cli_any(cli, "include", "confirm"))
-        return cli_usage(cli, "--include and --confirm need --list=FILE or --conversions");
     for (uint32_t skip = 0, yields = 0;;) {
         struct submit_workflow made;
         const enum tally_err err = attempt(cli, skip, yields, &made);
 
+        *ret_index = made.submit.index;
         if (made.submit.yielded)
             yields++;
         else if (made.submit.passed_over)
@@ -503,6 +502,24 @@ static enum tally_err run_workflow(struct cli *cli)
     }
 }
 
+static enum tally_err run_workflow(struct cli *cli)
+{
+    const struct workflow *row = workflow_row((size_t)(cli->command - commands));
+    uint64_t index = 0;
+
+    if (cli_any(cli, "older-than")) return old_observations_run(cli);
+    if (cli_any(cli, "list", "conversions") && cli_any(cli, "wait"))
+        return cli_usage(cli, "--wait waits for one request, so omit it with a list");
+    if (cli_any(cli, "list", "conversions")) return version_list_run(cli, row);
+    if (cli_any(cli, "include", "confirm"))
+        return cli_usage(cli, "--include and --confirm need --list=FILE or --conversions");
+    if (cli_any(cli, "wait")) return request_wait_run(cli, attempt_until_done);
+    if (row->type == EVENT_DEPLOYMENT_ROLLED_BACK && cli_any(cli, "from", "to") &&
+        !cli_any(cli, "draft", "dry-run"))
+        cli_default(cli, "once", "");
+    return attempt_until_done(cli, &index);
+}
+
 /* ---- commands ------------------------------------------------------------------------ */
 
 static const struct cli_option common[] = {
@@ -510,6 +527,8 @@ static const struct cli_option common[] = {
     SUBMIT_RECEIPT, CLI_CLUSTER,    CLI_CA,          SUBMIT_TRUST,   SUBMIT_ACK,
     SUBMIT_DENIAL,  SUBMIT_DRY_RUN, CLI_TIMEOUT,     CLI_JSON,
 };
+/* The last REQUEST_EXITS of them apply only to a request. */
+enum { REQUEST_EXITS = 3 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "a value is invalid, or the options conflict"},
     {TALLY_E_NOT_FOUND, "a file, or a subject that the event refers to, does not exist"},
@@ -520,6 +539,11 @@ static const struct cli_exit exits[] = {
     SUBMIT_DENIED,
     {TALLY_E_UNKNOWN_KEY, "the event was refused because a key is not enrolled"},
     {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"},
+    {TALLY_E_NOT_APPROVED, "with --once or --wait: the request was rejected"},
+    {TALLY_E_STALE, "with --once or --wait: the request or its approval was withdrawn; with "
+                    "--wait: it has expired, or must be replaced"},
+    {TALLY_E_BLOCKED, "with --once or --wait: the version is stopped; as in 'tally check', the "
+                      "status can also be 21, 23, 27, 28 or 29"},
 };
 
 /* Returns the options that can replace an option of `evaluate` or `observe`, or NULL. */
@@ -582,6 +606,7 @@ static size_t make_options(const struct workflow *row, struct cli_option to[CLI_
         if (to[i].required) to[i].unless = list;
     count += listed;
     if (row->type == EVENT_DEPLOYMENT_OBSERVED) to[count++] = old_observations_option;
+    if (row->type == EVENT_APPROVAL_REQUESTED) to[count++] = request_wait_option;
     if (role_may(ROLE_ADMIN, (uint32_t)row->type))
         to[count++] = (struct cli_option)SIGNERS_AS_ROOT;
     if (once_is_offered(row->type)) to[count++] = (struct cli_option)WORKFLOW_ONCE;
@@ -615,7 +640,9 @@ static void make_command(const struct workflow *row, struct cli_command *command
                   "(ROOT), the 64 hexadecimal digits that 'tally adapter root' prints.",
             row->text == NULL ? "" : "\n\n", row->text == NULL ? "" : row->text),
         .examples = keep_help_text("tally %s %s", row->name, row->example),
-        CLI_EXITS(exits),
+        .exits = exits,
+        .exits_count =
+            COUNT(exits) - (row->type == EVENT_APPROVAL_REQUESTED ? 0 : REQUEST_EXITS),
         .run = run_workflow,
     };
 }

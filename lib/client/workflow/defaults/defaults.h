@@ -127,8 +127,12 @@ enum tally_err take_served(struct workflow_run *run);
 enum tally_err take_version(struct workflow_run *run);
 /* The live deployment that the options name, or the only one; else an observed artifact. */
 enum tally_err find_retired(struct workflow_run *run);
-/* The live deployment that the options name, or the only one; and what was live before it. */
+/* The live deployment that the options name, or the only one; and what was live before it.
+ * With --once, sets run->repeated if the rollback that the options name is recorded. */
 enum tally_err find_rolled_back(struct workflow_run *run);
+/* Sets run->repeated if the rollback in run->event has been recorded meanwhile. A failed search
+ * changes nothing, because a stop must go on. */
+void find_concurrent_rollback(struct workflow_run *run);
 /* The only live artifact. The period ends at the current time. */
 enum tally_err find_monitored(struct workflow_run *run);
 

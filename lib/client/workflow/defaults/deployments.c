@@ -151,9 +151,9 @@ enum tally_err find_alias(struct workflow_run *run)
 /* Finds the default target of a rollback.
  *
  * The target is the artifact that became live at the endpoint before the one that is rolled
- * back. If the endpoint has ever served several versions at once, other models are skipped, and
- * so are artifacts whose last deployment there ended in a rollback. If the target may not
- * run, the newest such artifact before it that may run is preferred. */
+ * back. Artifacts whose last deployment there ended in a rollback are skipped, and so are other
+ * models if the endpoint has ever served several versions at once. If the target may not run,
+ * the newest such artifact before it that may run is preferred. */
 
 enum { TRIES_MAX = 32 }; /* targets that are checked */
 
@@ -173,6 +173,7 @@ struct rollback {
     uint32_t tries;
     struct tally_hash target; /* set by the first try */
     bool skipped;             /* a newer target may not run */
+    bool met_rolled_back;     /* an artifact was skipped because it was rolled back */
 };
 
 struct deployed {
@@ -272,8 +273,9 @@ static enum tally_err is_candidate(struct rollback *rollback, const struct tally
                                    enum last_change change, bool *ret_candidate)
 {
     *ret_candidate = false;
-    enum tally_err err =
-        change == ROLLED_BACK ? TALLY_OK : is_own(rollback, root, ret_candidate);
+    rollback->met_rolled_back |= change == ROLLED_BACK;
+    if (change == ROLLED_BACK) return TALLY_OK;
+    enum tally_err err = is_own(rollback, root, ret_candidate);
 
     if (err != TALLY_OK || *ret_candidate || rollback->tries > 0) return err;
     err = read_mode(rollback);
@@ -355,10 +357,11 @@ static enum tally_err find_rollback_target(struct workflow_run *run,
     if (rollback.tries == 0)
         return context_failf(
             run->context, TALLY_E_NOT_FOUND,
-            "cannot find a rollback target: %s was live at %s before; name the "
-            "target with --to=MODEL/VERSION",
-            rollback.same_model ? "no suitable version of this model" : "nothing",
-            run->subject);
+            "cannot find a rollback target: %s was live at %s before%s; name the "
+            "target with --to=MODEL/VERSION, or end the live version with 'tally deploy "
+            "retire'",
+            rollback.same_model ? "no suitable version of this model" : "nothing", run->subject,
+            rollback.met_rolled_back ? ", except for what was rolled back there" : "");
     if (rollback.skipped)
         context_note(run->context,
                      "the version that was live before may not run, so the target is an "
@@ -660,17 +663,122 @@ enum tally_err find_retired(struct workflow_run *run)
     return err == TALLY_OK ? workflow_default(run, "deployment", json_string("observed")) : err;
 }
 
+/* ---- repeated rollbacks ------------------------------------------------------------------ */
+
+static bool changes_root(void *root, const struct history_event *item)
+{
+    return hash_equal(&item->event.deployment.manifest_root, root) ||
+           hash_equal(&item->event.deployment.to_root, root);
+}
+
+/* Returns the endpoint's last activation or rollback that concerns the artifact, if that is a
+ * rollback. A failed search gives NULL, because a stop must go on. */
+static const struct history_event *last_rollback(struct workflow_run *run,
+                                                 struct tally_hash root)
+{
+    const struct history_search changes = {
+        .subject = run->subject,
+        .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK),
+        .accept = changes_root,
+        .context = &root};
+    const struct history_event *last = NULL;
+
+    if (search_first(run->cluster, &changes, run->arena, &last, NULL) != TALLY_OK) return NULL;
+    return last != NULL && last->event.type == EVENT_DEPLOYMENT_ROLLED_BACK ? last : NULL;
+}
+
+/* Returns the rollback that has ended the payload's `from_root` for good, or NULL. */
+static const struct history_event *rollback_from(struct workflow_run *run)
+{
+    const char *name = out_text_or_null(run->payload, "deployment");
+    struct tally_hash from;
+
+    if (!out_hash_in(run->payload, "from_root", &from)) return NULL;
+    const struct history_event *last = last_rollback(run, from);
+
+    if (last == NULL || hash_equal(&last->event.deployment.to_root, &from) ||
+        (name != NULL && strcmp(name, last->event.deployment.deployment) != 0))
+        return NULL;
+    return workflow_allows(run, "to_root", last->event.deployment.to_root.bytes) ? last : NULL;
+}
+
+void find_concurrent_rollback(struct workflow_run *run)
+{
+    run->repeated = rollback_from(run);
+}
+
+/* Completes the event like the recorded one, which the caller gets in its place. */
+static enum tally_err take_recorded(struct workflow_run *run, const struct history_event *done)
+{
+    const struct event_deployment *rollback = &done->event.deployment;
+
+    if (!context_flag(run->context, "once"))
+        return context_failf(run->context, TALLY_E_NOT_FOUND,
+                             "record %llu already has this rollback at %s, so there is nothing "
+                             "to record",
+                             (unsigned long long)done->index, run->subject);
+    run->repeated = done;
+    const enum tally_err err =
+        set_deployment(run, rollback->deployment, "from_root", rollback->manifest_root.bytes);
+
+    return err == TALLY_OK ? workflow_set_hash(run, "to_root", rollback->to_root.bytes) : err;
+}
+
+/* Has the signer recorded this rollback with the cause that the command gives? */
+static bool has_same_signer_and_cause(struct workflow_run *run,
+                                      const struct history_event *done)
+{
+    json_t *payload = event_json_payload(&done->event, run->arena);
+    const bool same = out_is(payload, "cause", out_text_in(run->payload, "cause"));
+
+    json_decref(payload);
+    return same && find_is_signer(run, done->event.actor);
+}
+
+/* A command that does not name what it replaces may repeat the rollback that made `live` live.
+ * Without --to, it may also mean a further rollback, so it must not appear to succeed. */
+static enum tally_err check_unnamed(struct workflow_run *run, const struct tally_serving *live)
+{
+    char version[LIMIT_SUBJECT_SIZE + 1];
+    struct tally_hash root;
+
+    memcpy(root.bytes, live->manifest_root, sizeof root.bytes);
+    const struct history_event *done = last_rollback(run, root);
+
+    if (done == NULL || !hash_equal(&done->event.deployment.to_root, &root)) return TALLY_OK;
+    if (workflow_has(run, "to_root"))
+        return workflow_allows(run, "to_root", root.bytes) ? take_recorded(run, done)
+                                                           : TALLY_OK;
+    if (!has_same_signer_and_cause(run, done)) return TALLY_OK;
+    (void)find_short_version(live->version, version);
+    return context_failf(
+        run->context, TALLY_E_INVALID,
+        "your rollback in record %llu has the same cause and made %s live at "
+        "%s, so nothing was recorded; to roll that version back too, give "
+        "--from=%s or --to=MODEL/VERSION, or end it with 'tally deploy retire'",
+        (unsigned long long)done->index, version, run->subject, version);
+}
+
 enum tally_err find_rolled_back(struct workflow_run *run)
 {
     const struct tally_serving *item = NULL;
     enum tally_err err = choose_live(run, "from_root", "from", &item);
 
     if (err != TALLY_OK) return err;
-    if (item == NULL) return fail_not_live(run);
+    if (item == NULL) {
+        const struct history_event *done = rollback_from(run);
+
+        return done == NULL ? fail_not_live(run) : take_recorded(run, done);
+    }
+    if (!workflow_has(run, "from_root") && !workflow_has(run, "deployment"))
+        err = check_unnamed(run, item);
+    if (err != TALLY_OK || run->repeated != NULL) return err;
     err = set_deployment(run, item->name, "from_root", item->manifest_root);
     if (err != TALLY_OK || workflow_has(run, "to_root")) return err;
     return find_rollback_target(run, item);
 }
+
+/* ---- monitoring -------------------------------------------------------------------------- */
 
 enum tally_err find_monitored(struct workflow_run *run)
 {

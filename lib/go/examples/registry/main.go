@@ -119,7 +119,7 @@ func (r *registry) approve(ctx context.Context) error {
 	if err := logged(r.alice.Evaluate(ctx, evaluation, tally.Once())); err != nil {
 		return err
 	}
-	request, err := r.alice.RequestApproval(ctx, tally.ApprovalRequest{Version: version, Environment: environment})
+	request, err := r.alice.RequestApproval(ctx, tally.ApprovalRequest{Version: version, Environment: environment}, tally.Once())
 	if err := logged(request, err); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ Example:
 from . import errors
 from ._cause import Cause
 from ._command_types import Command
+from ._decision import Decision
 from ._dry_run import DryRun, Late, Remark
 from ._effects import Effect, Effects
 from ._folder import manifest_root
@@ -35,6 +36,7 @@ __all__ = [
     "Cause",
     "Command",
     "Cursor",
+    "Decision",
     "DeniedError",
     "DryRun",
     "Effect",

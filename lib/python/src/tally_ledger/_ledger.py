@@ -11,7 +11,7 @@ import threading
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
-from . import _deployments, _forms, _recording
+from . import _decision, _deployments, _forms, _recording
 from ._address import default_address, is_server
 from ._artifacts import digest_options, keep_path
 from ._calls import ask, call, chars, closing, enter_network, setting, text, waits
@@ -575,8 +575,31 @@ class Ledger:
 
     @records
     def request(self, version: str, /, *, environment: str, **more: Option) -> Receipt | DryRun:
-        """Request approval of a version for an environment, as `tally request` does."""
+        """Request approval of a version for an environment, as `tally request` does.
+
+        With `once=True`, the method returns the receipt of your earlier request if that is open or
+        approved. It raises `NotApprovedError` if that request was rejected, and `StaleError` if it
+        or its approval was withdrawn.
+        """
         return self._command("request", version=version, environment=environment, **more)
+
+    def wait_for_decision(
+        self, request: Receipt | int, /, *, timeout: SupportsFloat
+    ) -> _decision.Decision:
+        """Wait while a request is open, as `tally request --wait` does.
+
+        A refusal raises no error, so test the result. Its state is "open" if the time has ended.
+        The method outlasts outages, and logs what is missing at the level INFO.
+
+        Args:
+            request: The receipt of `request()`, or the index of its record.
+            timeout: The time limit, in seconds. With 0, the method returns the present state.
+
+        Raises:
+            DeadlineError: No node responded at the end of the wait, so the state is unknown.
+        """
+        index = request if isinstance(request, int) else request.index
+        return _decision.wait(self, index, seconds(timeout))
 
     @records
     def renew(self, version: str, /, *, environment: str, **more: Option) -> Receipt | DryRun:

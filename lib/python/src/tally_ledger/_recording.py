@@ -102,6 +102,8 @@ def command(
     dry_run, skip = options.pop("dry_run", False), bool(options.pop("skip_effects", False))
     if dry_run:
         refuse_once(options, "a dry run")
+    elif name == "deploy rollback" and any(map(options.get, ("from_", "from", "to"))):
+        options["once"] = True
     store = ledger._store_of(options)
     options["documents"] = store
     yields_left = ONCE_ATTEMPTS_MAX - 1 if options.get("once") else 0

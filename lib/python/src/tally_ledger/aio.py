@@ -195,6 +195,7 @@ class Ledger:
     draft = _awaited(_ledger.Ledger.draft)
     document = _awaited(_ledger.Ledger.document)
     delegations = _awaited(_ledger.Ledger.delegations)
+    wait_for_decision = _awaited(_ledger.Ledger.wait_for_decision)
     conversions = _awaited(_ledger.Ledger.conversions)
     models = _awaited(_ledger.Ledger.models)
     versions = _awaited(_ledger.Ledger.versions)
