@@ -279,6 +279,24 @@ def rate(table: Table, issuer: Issuer) -> None:
         table.expect("another job", other.sign(note(other)), "ok")
 
 
+def links(table: Table, issuer: Issuer) -> None:
+    """The issuers have a key file, so the signer contacts none of them."""
+    rows = [
+        ("github", "https://token.actions.github.example", "https://github.com/acme/"),
+        ("github", "https://git.acme.example/_services/token", "https://git.acme.example/acme/"),
+        ("gitlab", "https://gitlab.acme.example/", "https://gitlab.acme.example/acme/"),
+    ]
+    Path("keys.jwks").write_text(json.dumps(issuer.jwks()))
+    entries = [
+        present(signer_issuer(issuer, platform, **RULE) | {"issuer": name, "keys": "keys.jwks", "web_url": None})
+        for platform, name, _ in rows
+    ]
+    with Signer(*entries).running() as signer:
+        for platform, name, start in rows:
+            url = json.loads(Job(signer, job_token(issuer, platform, AUDIENCE, iss=name)).facts["job"])["url"]
+            table.expect(f"the link of {name}", url[: len(start)], start)
+
+
 def held_keys(table: Table, issuer: Issuer) -> None:
     """Several threads use keys that are encrypted, or that other programs hold."""
     for backend in ("passphrase", "aws", "pkcs11"):
@@ -373,6 +391,7 @@ def main() -> None:
         with Issuer() as github, Issuer() as gitlab, Issuer() as kubernetes:
             settings(table, github)
             rate(table, github)
+            links(table, github)
             held_keys(table, gitlab)
             slow_key(table, gitlab)
             checks(table, {"github": github, "gitlab": gitlab, "kubernetes": kubernetes})

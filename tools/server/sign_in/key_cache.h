@@ -21,7 +21,8 @@ enum {
 struct key_cache;
 
 /* Reads the key file, or else the keys that were saved in `folder`. If that is NULL, none are
- * saved. Close the result even after an error. Errors: TALLY_E_INVALID (the key file or `ca`), and those of file_read(). */
+ * saved. Close the result even after an error. Errors: TALLY_E_INVALID (the key file or `ca`),
+ * and those of file_read(). */
 TALLY_NODISCARD enum tally_err key_cache_open(const struct issuer_settings *settings,
                                               const char *folder, struct key_cache **ret_cache,
                                               struct tally_diag *diag);
