@@ -280,8 +280,11 @@ static bool take_server_failure(struct call *call)
     (void)snprintf(call->last, sizeof call->last, "%s", failure->why.text);
     switch (failure->cause) {
     case SERVER_LINK_OUTAGE:
+        call->unknown = true;
+        break;
     case SERVER_LINK_FAULT:
         call->unknown = true;
+        call->refusal = TALLY_E_IO; /* a timeout would let a gate answer from its cache */
         break;
     case SERVER_LINK_BUSY:
         call->refusal = TALLY_E_BUSY;
@@ -546,10 +549,9 @@ static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
     } else if (undecided) {
         what = call->leaderless ? "no leader was found, and " OUTCOME_UNKNOWN : OUTCOME_UNKNOWN;
     } else if (call->refusal != TALLY_OK) {
-        what =
-            client_server(call->client) != NULL
-                ? "the server refused the request, and did not complete it before the deadline"
-                : "a node refused the request, and none completed it before the deadline";
+        what = client_server(call->client) != NULL
+                   ? "the server is reachable, but did not complete the request"
+                   : "a node refused the request, and none completed it before the deadline";
     } else if (call->leaderless) {
         what = "no leader was found; a majority of the nodes must be running and connected to "
                "each other";

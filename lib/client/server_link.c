@@ -23,6 +23,7 @@
 
 #define RPC_PATH    "/v1/rpc"
 #define FRAMES_TYPE "application/octet-stream"
+#define UNUSABLE    "the server cannot be used: "
 #define BEARER      "Bearer "
 
 enum {
@@ -168,8 +169,8 @@ static void describe_reply(const struct server_link *link, const struct http_rep
     failure->err = reply->status == 413 ? TALLY_E_TOO_LARGE : TALLY_E_ACCESS;
     failure->pause_ms = 1000 * (uint32_t)min_u64(reply->retry_after_s, PAUSE_S_MAX);
     copy_detail(reply, absent[failure->cause], &detail);
-    tally_diag_set(&failure->why, "%.80s answered %u: %s", link->address.text, reply->status,
-                   advice != NULL ? advice : detail.text);
+    tally_diag_set(&failure->why, "the server %.80s answered %u: %s", link->address.text,
+                   reply->status, advice != NULL ? advice : detail.text);
 }
 
 /* ---- requests ---- */
@@ -178,14 +179,16 @@ static void describe_reply(const struct server_link *link, const struct http_rep
 static bool authorise(struct server_link *link, struct server_link_failure *failure)
 {
     char credential[HTTP_TOKEN_MAX + 1];
+    struct tally_diag why = {"the process is out of memory"};
     const enum tally_err err =
-        server_credential(&link->address, link->certificate, credential, &failure->why);
+        server_credential(&link->address, link->certificate, credential, &why);
 
     link->authorization[0] = '\0';
     if (err == TALLY_OK && credential[0] != '\0')
         (void)snprintf(link->authorization, sizeof link->authorization, BEARER "%s",
                        credential);
     secret_wipe(credential, sizeof credential);
+    if (err != TALLY_OK) tally_diag_set(&failure->why, UNUSABLE "%s", why.text);
     failure->cause = tally_err_retry(err) ? SERVER_LINK_BUSY : SERVER_LINK_REFUSED;
     return err == TALLY_OK;
 }
@@ -218,8 +221,10 @@ static bool post(struct server_link *link, struct bytes body, uint64_t until_ms,
     failure->cause = unreachable                           ? SERVER_LINK_OUTAGE
                      : untrusted || err == TALLY_E_INVALID ? SERVER_LINK_REFUSED
                                                            : SERVER_LINK_FAULT;
-    tally_diag_set(&failure->why, "%.200s%s", why.text,
-                   untrusted ? "; set TALLY_LOG_CA to trust a private authority" : "");
+    failure->why = why;
+    if (failure->cause == SERVER_LINK_REFUSED)
+        tally_diag_set(&failure->why, UNUSABLE "%.160s%s", why.text,
+                       untrusted ? "; set TALLY_LOG_CA to trust a private authority" : "");
     return false;
 }
 

@@ -14,9 +14,15 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.one_address import NAME, Front, Served, served, write_adapter
 from support import check, model, until
 
-INVALID, BUSY, TIMEOUT, REVOKED, ACCESS, USAGE = 1, 9, 10, 21, 32, 64
+INVALID, BUSY, TIMEOUT, IO, REVOKED, ACCESS, USAGE = 1, 9, 10, 11, 21, 32, 64
 CHECK = "tally check --environment=production --timeout=1s adapter"
 CACHED = "tally check --environment=production --timeout=1s --cache=cache --max-age=1h adapter"
+
+
+def write_event(ledger: Served, name: str) -> None:
+    event = model(name)
+    event["model_created"]["owner"] = "principal/alice"
+    (ledger.folder / f"{name}.json").write_text(json.dumps(event))
 
 
 def addresses_and_credentials(ledger: Served, front: Front) -> None:
@@ -45,8 +51,8 @@ def through_a_proxy(ledger: Served, front: Front) -> None:
 
 
 def every_command(ledger: Served) -> None:
-    for line in ("status scorer/1", "show scorer/1", "log", "get 1", "list models", "pending --key=bob", "delegation list",
-                 "recipe list", "key show --key=alice", "reader list", "documents check", "prove --out=one.tlog-proof 1",
+    for line in ("status --environment=production", "show scorer/1", "log", "get --index=1", "list", "pending --key=bob", "delegation list",
+                 "recipe list", "key show --key=alice", "reader list", "documents check", "prove --out=one.tlog-proof --index=1",
                  "diff scorer/1 scorer/1", "export copy", "audit", "trust update", "exec --environment=production adapter -- true"):
         ledger.expect("tally " + line, ledger.job)
     for line in ("bench", "cluster status", "cluster watch", "cluster add x", "cluster promote n1", "cluster remove n1", "cluster move n1",
@@ -60,10 +66,9 @@ def every_command(ledger: Served) -> None:
 
 
 def from_c(ledger: Served) -> None:
-    """The programs take an empty argument for no authority and no outbox."""
-    (ledger.folder / "event.json").write_text(json.dumps(model("from-c") | {"model_created": {
-        "name": "from-c", "owner": "principal/alice", "risk_tier": "RISK_TIER_LOW"}}))
-    ledger.expect(f"record_event {ledger.url} ledger.trust alice ledger.trust outbox event.json", ledger.job, text="event.json: OK")
+    """The programs pass the trust file as `ca_file`, which must not apply to the server."""
+    write_event(ledger, "from-c")
+    ledger.expect(f"record_event {ledger.url} ledger.trust alice ledger.trust outbox from-c.json", ledger.job, text="from-c.json: OK")
     ledger.expect(f"gate_loader {ledger.url} ledger.trust ledger.trust production adapter", ledger.gate, text="loading adapter")
 
 
@@ -84,7 +89,7 @@ def a_lying_server(ledger: Served, front: Front) -> None:
         check(result.status != 0 and "signature" in result.text, f"{line}: exit {result.status}\n{result.text}")
     check(not (ledger.folder / "v2.tlog-proof").exists(), "an altered receipt was saved")
     front.alter = lambda body: body[:-1]
-    ledger.expect(CHECK, job, TIMEOUT, "not usable")
+    ledger.expect(CHECK, job, IO, "not usable")
     front.alter = lambda body: body
 
 
@@ -93,7 +98,7 @@ def only_an_outage_opens_the_cache(ledger: Served, front: Front) -> None:
     front.statuses = [503, 429, 502, 200]
     ledger.expect(CACHED.replace("1s", "20s"), gate, text="verified")
     for status, code, text in ((401, ACCESS, "401"), (403, ACCESS, "403"), (404, ACCESS, "have the server upgraded"),
-                               (302, ACCESS, "redirects"), (429, BUSY, "429"), (503, BUSY, "503"), (500, TIMEOUT, "500"),
+                               (302, ACCESS, "redirects"), (429, BUSY, "429"), (503, BUSY, "503"), (500, IO, "500"),
                                (502, 0, "cache"), (504, 0, "cache")):
         front.statuses = [status]
         ledger.expect(CACHED, gate, code, text)
@@ -101,11 +106,11 @@ def only_an_outage_opens_the_cache(ledger: Served, front: Front) -> None:
 
 
 def a_failed_append_is_unknown(ledger: Served, front: Front) -> None:
-    (ledger.folder / "unknown.json").write_text(json.dumps(model("unknown")))
-    front.statuses = [200, 503]
+    write_event(ledger, "unknown")
+    front.refuses_appends = True
     ledger.expect("tally append --key=alice --ack=committed --timeout=1s unknown.json", ledger.job | {"TALLY_CLUSTER": front.url},
-                  TIMEOUT, "unknown")
-    front.statuses = []
+                  TIMEOUT, "the outcome is unknown")
+    front.refuses_appends = False
 
 
 def a_watch_polls(ledger: Served, front: Front) -> None:
@@ -120,9 +125,9 @@ def a_watch_polls(ledger: Served, front: Front) -> None:
 
 def outages(ledger: Served) -> None:
     """Nothing is stored about the second adapter, so fail-open would run it if the gate had the nodes' addresses."""
-    unknown = "tally check --environment=production --timeout=2s --cache=cache --max-age=1h next"
+    unknown = "tally check --gate --environment=production --timeout=2s --cache=cache --max-age=1h next"
     (ledger.folder / "mode").write_text("fail-open\n")
-    ledger.expect(f"{CACHED} --enforcement=fail-open", ledger.gate, INVALID, "fail-open needs the nodes")
+    ledger.expect(f"{CACHED} --gate --enforcement=fail-open", ledger.gate, INVALID, "fail-open needs the nodes")
     ledger.stop("node")
     ledger.expect(f"{unknown} --enforcement-file=mode", ledger.gate, TIMEOUT, "cannot use fail-open")
     ledger.stop("server")

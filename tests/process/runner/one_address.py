@@ -19,6 +19,7 @@ from pathlib import Path
 from support import Result, check, good, until
 
 NAME = "tally.test"  # only the proxy knows this host
+APPEND_TAG = b"\x0a"  # begins an encoded Request with an append
 ROLES = "admin+author+approver+deployer+evaluator"
 
 
@@ -124,6 +125,7 @@ class Front(http.server.ThreadingHTTPServer):
         self.posts: list[bytes] = []
         self.credentials: list[str] = []
         self.tunnels = 0
+        self.refuses_appends = False
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def handle_error(self, request: object, client_address: object) -> None:
@@ -166,6 +168,8 @@ class FrontHandler(http.server.BaseHTTPRequestHandler):
         if is_rpc:
             front.posts.append(body)
             status = front.statuses.pop(0) if len(front.statuses) > 1 else next(iter(front.statuses), 200)
+            if front.refuses_appends and body[4:5] == APPEND_TAG:
+                status = 503
             if status != 200:
                 self.reply(status, [], b"")
                 return
