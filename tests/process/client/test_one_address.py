@@ -7,6 +7,7 @@ Method: a real node and server, with a stand-in in front of them that is a proxy
 import hashlib
 import json
 import re
+import shutil
 import sys
 from pathlib import Path
 
@@ -17,6 +18,9 @@ from support import check, model, until
 INVALID, BUSY, TIMEOUT, IO, REVOKED, ACCESS, USAGE = 1, 9, 10, 11, 21, 32, 64
 CHECK = "tally check --environment=production --timeout=1s adapter"
 CACHED = "tally check --environment=production --timeout=1s --cache=cache --max-age=1h adapter"
+NEEDS_NODES = "needs the nodes' own addresses"
+NODE_COMMANDS = {"bench", "console", "gateway", "notify", "serve init", "snapshot save", "tiles"} | {
+    f"cluster {name}" for name in ("status", "watch", "add", "promote", "remove", "move", "transfer", "upgrade")}
 
 
 def write_event(ledger: Served, name: str) -> None:
@@ -55,14 +59,15 @@ def every_command(ledger: Served) -> None:
                  "recipe list", "key show --key=alice", "reader list", "documents check", "prove --out=one.tlog-proof --index=1",
                  "diff scorer/1 scorer/1", "export copy", "audit", "trust update", "exec --environment=production adapter -- true"):
         ledger.expect("tally " + line, ledger.job)
-    for line in ("bench", "cluster status", "cluster watch", "cluster add x", "cluster promote n1", "cluster remove n1", "cluster move n1",
-                 "cluster transfer n1", "cluster upgrade", "console", "gateway", "notify", "tiles", "serve init", "snapshot save saved",
-                 "exec --environment=production --store=store adapter -- true"):
-        ledger.expect("tally " + line, ledger.job, USAGE, "needs the nodes' own addresses")
+    names = re.findall(r"^  ([a-z][a-z-]*(?: [a-z-]+)?) +\S", ledger.expect("tally help --all", {}).out, re.MULTILINE)
+    connecting = {name for name in names if "--cluster" in ledger.run(f"tally help {name}", {}).out}
+    refused = {name for name in connecting if NEEDS_NODES in ledger.run(f"tally {name} --cluster={ledger.url}", ledger.job).text}
+    check(refused == NODE_COMMANDS and len(connecting) > 60, f"of {len(connecting)} commands, these differ: {refused ^ NODE_COMMANDS}")
+    ledger.expect("tally exec --environment=production --store=store adapter -- true", ledger.job, USAGE, NEEDS_NODES)
     config = (ledger.folder / "server/server.yaml").read_text()
     (ledger.folder / "server/looped.yaml").write_text(config.replace(ledger.node, ledger.url))
     result = ledger.run("tally serve --config=server/looped.yaml", {})
-    check(result.status != 0 and "the nodes' own addresses" in result.text, result.text)
+    check(result.status != 0 and NEEDS_NODES in result.text, result.text)
 
 
 def from_c(ledger: Served) -> None:
@@ -113,6 +118,18 @@ def a_failed_append_is_unknown(ledger: Served, front: Front) -> None:
     front.refuses_appends = False
 
 
+def a_new_member(ledger: Served) -> None:
+    """The trust file lacks the second voter, whose cosignature every later checkpoint needs."""
+    shutil.copy(ledger.folder / "ledger.trust", ledger.folder / "old.trust")
+    line = ledger.expect(f"tallyd setup --name=n2 --site=s2 --address={ledger.net}.2", {}).out.strip()
+    ledger.expect(f"tally cluster add --key=alice --with=bob {line}", ledger.direct)
+    ledger.start("joined", "tallyd run --config=n2.yaml --member=2", {})
+    ledger.expect("tally cluster promote n2 --key=alice --with=bob --timeout=60", ledger.direct)
+    old = {"TALLY_TRUST": "old.trust"}
+    ledger.expect("tally model create --key=alice --model=later --owner=alice --risk-tier=low", ledger.job | old)
+    ledger.expect(CHECK.replace("1s", "20s"), ledger.gate | old, text="cosigned by 2 members")
+
+
 def a_watch_polls(ledger: Served, front: Front) -> None:
     """The watch sees the revocation after four of its requests, which must not all come at once."""
     front.posts.clear()
@@ -129,6 +146,7 @@ def outages(ledger: Served) -> None:
     (ledger.folder / "mode").write_text("fail-open\n")
     ledger.expect(f"{CACHED} --gate --enforcement=fail-open", ledger.gate, INVALID, "fail-open needs the nodes")
     ledger.stop("node")
+    ledger.stop("joined")
     ledger.expect(f"{unknown} --enforcement-file=mode", ledger.gate, TIMEOUT, "cannot use fail-open")
     ledger.stop("server")
     ledger.expect(f"{unknown} --enforcement-file=mode", ledger.gate, TIMEOUT, ledger.host)
@@ -144,6 +162,7 @@ def main() -> None:
         a_lying_server(ledger, front)
         only_an_outage_opens_the_cache(ledger, front)
         a_failed_append_is_unknown(ledger, front)
+        a_new_member(ledger)
         a_watch_polls(ledger, front)
         outages(ledger)
 
