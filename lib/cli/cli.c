@@ -27,10 +27,10 @@
 #include "cli/cli_help.h"
 #include "cli/cli_subject.h"
 #include "client/documents/documents_client.h"
-#include "client/server_address.h"
 #include "client/workflow/missing.h"
 #include "crypto/sign.h"
 #include "output/expiring.h"
+#include "wire/http/server_address.h"
 
 enum {
     WORDS_MAX = 256,

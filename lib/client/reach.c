@@ -14,10 +14,10 @@
 #include "base/os/clock.h"
 #include "base/os/watched_file.h"
 #include "base/text/text.h"
-#include "client/server_address.h"
 #include "client/server_link.h"
 #include "crypto/secret.h"
 #include "wire/dialer.h"
+#include "wire/http/server_address.h"
 #include "wire/identity.h"
 
 /* Each node has one dialer, which is opened at first use and kept. A dialer's callbacks acquire

@@ -17,9 +17,9 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/rpc/rpc.h"
-#include "client/server_credential.h"
 #include "crypto/secret.h"
 #include "wire/http/client.h"
+#include "wire/http/server_credential.h"
 
 #define RPC_PATH    "/v1/rpc"
 #define FRAMES_TYPE "application/octet-stream"

@@ -6,7 +6,7 @@
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/text/text.h"
-#include "client/server_address.h"
+#include "wire/http/server_address.h"
 
 const struct cluster_calls *cluster_calls = &cluster_client_calls;
 

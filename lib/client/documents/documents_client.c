@@ -21,16 +21,11 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/documents/download_cache.h"
-#include "client/perform.h"
-#include "client/reach.h"
-#include "client/server_credential.h"
-#include "client/terms.h"
+#include "client/documents/store_access.h"
 #include "crypto/hash.h"
-#include "crypto/keys/job_key.h"
-#include "crypto/keys/keyfile.h"
-#include "crypto/keys/signer.h"
 #include "crypto/secret.h"
 #include "formats/note/trust_edit.h"
+#include "wire/http/server_address.h"
 #include "wire/http/session.h"
 #include "wire/http/token_file.h"
 #include "wire/trust_holder.h"
@@ -194,12 +189,6 @@ enum tally_err documents_choose(struct documents_client *client, const char *loc
     return err;
 }
 
-void documents_client_follow(struct documents_client *client, const struct tally_client *ledger)
-{
-    client->address = client_server(ledger);
-    if (client->address != NULL) client->certificate = reach_certificate(client_reach(ledger));
-}
-
 struct http_session *documents_client_session(struct documents_client *client)
 {
     if (client == NULL) return NULL;
@@ -290,105 +279,26 @@ void documents_client_close(struct documents_client *client)
 
 /* ---- credentials ----------------------------------------------------------------------- */
 
-/* Errors: those of signer_sign(), and TALLY_E_INVALID for a passkey or an unknown ledger. */
-static enum tally_err sign_credential(const struct documents_server *server,
-                                      const struct tally_signer *signer,
-                                      char ret_text[CREDENTIAL_TEXT_SIZE],
-                                      struct tally_diag *diag)
+static struct store_access access_of(const struct documents_server *server)
 {
-    if (!server->ledger.has_id)
-        return fail(diag, TALLY_E_INVALID,
-                    "a key opens the document store only with the ledger's id; give "
-                    "--trust=FILE, or set TALLY_TOKEN");
-    return credential_sign(&server->ledger.id, &server->url, signer, ret_text, diag);
-}
-
-/* Returns true if the store is on the server through which the caller reaches the ledger. */
-static bool is_on_address(const struct documents_server *server,
-                          struct server_address *ret_address)
-{
-    const char *address = server->client->address;
-
-    if (!server_is_address(address) ||
-        server_address_parse(address, ret_address, NULL) != TALLY_OK ||
-        !http_url_same_origin(&ret_address->url, &server->url))
-        return false;
-    ret_address->from_trust &= server->from_trust;
-    return true;
-}
-
-/* `paths` holds the values of the variables. */
-static struct tally_certificate certificate_of(const struct documents_client *client,
-                                               char paths[2][DISK_PATH_MAX])
-{
-    if (client->certificate.cert_file != NULL) return client->certificate;
-    return (struct tally_certificate){text_variable("TALLY_CERT", paths[0], DISK_PATH_MAX),
-                                      text_variable("TALLY_CERT_KEY", paths[1], DISK_PATH_MAX)};
-}
-
-static enum tally_err find_token(const struct documents_server *server,
-                                 char ret_token[HTTP_TOKEN_MAX + 1], struct tally_diag *diag)
-{
-    struct server_address address;
-    char paths[2][DISK_PATH_MAX];
-
-    if (is_on_address(server, &address))
-        return server_token(&address, certificate_of(server->client, paths).cert_file != NULL,
-                            ret_token, diag);
-    if (server->from_trust ||
-        text_variable("TALLY_TOKEN", ret_token, HTTP_TOKEN_MAX + 1) == NULL)
-        return http_token_read("TALLY_TOKEN_FILE", &server->url, !server->from_trust, ret_token,
-                               diag);
-    if (ret_token[strspn(ret_token, HTTP_ALPHANUMERIC "-._~+/=")] == '\0') return TALLY_OK;
-    return fail(diag, TALLY_E_INVALID,
-                "TALLY_TOKEN contains characters that no token has; copy it again");
-}
-
-static enum tally_err sign_with_any_key(const struct documents_server *server,
-                                        char ret_text[CREDENTIAL_TEXT_SIZE],
-                                        struct tally_diag *diag)
-{
-    const struct documents_client *client = server->client;
-    struct user_key key = {0};
-    char named[DISK_PATH_MAX];
-    const char *path = client->key_file != NULL
-                           ? client->key_file
-                           : text_variable("TALLY_KEY", named, sizeof named);
-    enum tally_err err = sign_init();
-
-    if (err != TALLY_OK) return err;
-    /* A signer for jobs signs no credential. The job's token for the server replaces it. */
-    if (job_key_of(client->signer) != NULL) return TALLY_OK;
-    if (client->signer != NULL && client->signer->sign != NULL)
-        return sign_credential(server, client->signer, ret_text, diag);
-    if (text_or_null(path) == NULL || job_key_is_url(path)) return TALLY_OK;
-    /* The path may be the secret itself by mistake, so it is not repeated. */
-    if (!disk_exists(path))
-        return fail(diag, TALLY_E_INVALID, "the key file of %s does not exist",
-                    client->key_file != NULL ? "--key" : "TALLY_KEY");
-    err = keyfile_user_load(path, &key, diag);
-    if (err == TALLY_OK) err = sign_credential(server, &key.signer, ret_text, diag);
-    keyfile_user_wipe(&key);
-    return err;
+    return (struct store_access){server->client, &server->url, server->from_trust,
+                                 server->ledger.has_id ? &server->ledger.id : NULL};
 }
 
 /* Sets server->authorization, unless it is current. It stays empty without a token or a key. */
 static enum tally_err server_authorise(struct documents_server *server, struct tally_diag *diag)
 {
     char text[HTTP_TOKEN_MAX + 1] = "";
-    char paths[2][DISK_PATH_MAX];
-    struct server_address address;
+    const struct store_access access = access_of(server);
 
     if (clock_boot_ms() < server->renew_ms) return TALLY_OK;
-    enum tally_err err = find_token(server, text, diag);
+    enum tally_err err = store_access_token(&access, text, diag);
 
     server->renew_ms = UINT64_MAX;
     if (err == TALLY_OK && text[0] == '\0') {
         server->renew_ms = clock_boot_ms() + UINT64_C(1000) * CREDENTIAL_LIFE_S / 2;
-        err = sign_with_any_key(server, text, diag);
+        err = store_access_sign(&access, text, diag);
     }
-    if (err == TALLY_OK && text[0] == '\0' && is_on_address(server, &address))
-        err = server_credential(&address, certificate_of(server->client, paths), text, diag);
     if (err == TALLY_OK && text[0] != '\0')
         (void)snprintf(server->authorization, sizeof server->authorization, "Bearer %s", text);
     secret_wipe(text, sizeof text);
@@ -400,7 +310,9 @@ static enum tally_err server_authorise(struct documents_server *server, struct t
 static bool token_was_replaced(struct documents_server *server)
 {
     char text[HTTP_TOKEN_MAX + 1] = "";
-    const bool replaced = find_token(server, text, NULL) == TALLY_OK && text[0] != '\0' &&
+    const struct store_access access = access_of(server);
+    const bool replaced = store_access_token(&access, text, NULL) == TALLY_OK &&
+                          text[0] != '\0' &&
                           strcmp(server->authorization + strlen("Bearer "), text) != 0;
 
     if (replaced)

@@ -5,7 +5,7 @@
  * with the first of these that it has:
  *
  *   a token        from TALLY_TOKEN or TALLY_TOKEN_FILE; for a server's address, also from the
- *                  job's platform (client/server_credential.h)
+ *                  job's platform (wire/http/server_credential.h)
  *   a key          which signs one credential for all requests
  *   a certificate  the reader certificate, only for a server's address
  *
@@ -31,7 +31,7 @@ struct documents_client {
      * $TALLY_TRUST replaces a missing `trust_file`. */
     const char *trust_file, *ca_file;
     /* The URLs with which the caller reaches the ledger. If they are a server's address
-     * (client/server_address.h), that server takes the place of the trust file's. */
+     * (wire/http/server_address.h), that server takes the place of the trust file's. */
     const char *address;
     struct tally_certificate certificate; /* without `cert_file`, $TALLY_CERT applies */
     const struct tally_signer *signer;
@@ -54,16 +54,12 @@ struct documents_client {
     struct tally_diag why;
 };
 void documents_client_close(struct documents_client *client);
-/* Borrows `address` and `certificate` from `ledger`, if that works through a server. `ledger`
- * may be NULL. */
-void documents_client_follow(struct documents_client *client,
-                             const struct tally_client *ledger);
 
 /* Opens the first of these stores: documents_configured(location), which is a folder or a URL;
- * the server of `address`; the server that the trust file names; the ledger's default folder. `ledger_id` may be NULL
- * if the trust file has it. Without a client, this is documents_open(). Nothing is sent, and
- * the store is valid until the client is closed. Errors: TALLY_E_INVALID, TALLY_E_MALFORMED
- * (a trust file that names a server), TALLY_E_NO_MEMORY. */
+ * the server of `address`; the server that the trust file names; the ledger's default folder.
+ * `ledger_id` may be NULL if the trust file has it. Without a client, this is documents_open().
+ * Nothing is sent, and the store is valid until the client is closed. Errors: TALLY_E_INVALID,
+ * TALLY_E_MALFORMED (a trust file that names a server), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err documents_choose(struct documents_client *client,
                                                 const char *location,
                                                 const struct tally_hash *ledger_id,

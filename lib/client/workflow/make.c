@@ -11,6 +11,8 @@
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
 #include "client/job/job_signer.h"
+#include "client/perform.h"
+#include "client/reach.h"
 #include "client/read/history.h"
 #include "client/terms.h"
 #include "client/workflow/erase.h"
@@ -203,6 +205,14 @@ struct tally_staged {
     bool stop;                    /* their event is a stop */
 };
 
+/* A client that works through a server stores its documents there. `client` may be NULL. */
+static void follow_server(struct documents_client *documents, const struct tally_client *client)
+{
+    documents->address = client_server(client);
+    if (documents->address != NULL)
+        documents->certificate = reach_certificate(client_reach(client));
+}
+
 /* Moves the documents and their arena into `staged`, or stores them if it is NULL. */
 static enum tally_err make(struct tally_client *client, const struct tally_workflow *workflow,
                            tally_note *routine, char **ret_event, struct tally_staged *staged,
@@ -224,7 +234,7 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
                                .cluster = {&cluster_client_calls, client},
                                .signer = workflow->signers};
 
-    documents_client_follow(&documents, client);
+    follow_server(&documents, client);
     if (run.row == NULL)
         return context_failf(&context, TALLY_E_INVALID,
                              "'%s' is not a command that records an event", workflow->command);
@@ -336,7 +346,7 @@ static struct workflow_run *run_for(const struct tally_documents *store,
         to->documents =
             (struct documents_client){.trust_file = user->trust_file, .signer = user->signer};
     to->documents.nodes_ca_file = client_ca_file(store->client);
-    documents_client_follow(&to->documents, store->client);
+    follow_server(&to->documents, store->client);
     to->run.ledger_id = (const struct tally_hash *)store->ledger_id;
     return &to->run;
 }

@@ -19,9 +19,9 @@
 #include "base/os/file.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/server_address.h"
 #include "gate/enforcement/schedule.h"
 #include "gate/enforcement/writable.h"
+#include "wire/http/server_address.h"
 
 enum {
     FILE_SIZE_MAX = 64 * 1024,

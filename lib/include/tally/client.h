@@ -61,9 +61,10 @@ struct tally_client_options {
     const char *urls;
     /* A PEM file with the certificates of the nodes or of their issuer, or a trust file that
      * lists the nodes' keys. A node's certificate must have the name "tally". The file is
-     * required with tls+tcp, refused with tcp, and does not apply to a server. With a trust file, the client follows signed
-     * membership changes to nodes that joined later. While a trust file is missing or invalid,
-     * the last valid content that the library has read from that path applies. */
+     * required with tls+tcp, refused with tcp, and does not apply to a server. With a trust
+     * file, the client follows signed membership changes to nodes that joined later. While a
+     * trust file is missing or invalid, the last valid content that the library has read from
+     * that path applies. */
     const char *ca_file;
     /* The time limit of each call, from 1 to 3600000 ms. 0 selects the default, 30000. */
     uint32_t timeout_ms;

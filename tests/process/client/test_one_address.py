@@ -127,7 +127,7 @@ def a_new_member(ledger: Served) -> None:
     ledger.expect("tally cluster promote n2 --key=alice --with=bob --timeout=60", ledger.direct)
     old = {"TALLY_TRUST": "old.trust"}
     ledger.expect("tally model create --key=alice --model=later --owner=alice --risk-tier=low", ledger.job | old)
-    ledger.expect(CHECK.replace("1s", "20s"), ledger.gate | old, text="cosigned by 2 members")
+    ledger.expect(CACHED.replace("1s", "20s"), ledger.gate | old, text="cosigned by 2 members")
 
 
 def a_watch_polls(ledger: Served, front: Front) -> None:

@@ -1,5 +1,5 @@
 #include "server/serve/config.h"
-#include "client/server_address.h"
+#include "wire/http/server_address.h"
 
 #include <stdlib.h>
 #include <string.h>

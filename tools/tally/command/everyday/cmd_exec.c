@@ -14,10 +14,10 @@
 #include "base/os/file.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
-#include "client/server_address.h"
 #include "command/everyday/exec.h"
 #include "command/everyday/follow.h"
 #include "crypto/hash.h"
+#include "wire/http/server_address.h"
 
 /* ---- paths ----------------------------------------------------------------------------- */
 

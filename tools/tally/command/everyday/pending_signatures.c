@@ -10,6 +10,7 @@
 #include "crypto/hash.h"
 #include "pending/waiting.h"
 #include "program/allocated.h"
+#include "wire/http/server_address.h"
 
 struct listing {
     struct cli *cli;
@@ -61,9 +62,9 @@ static const char *signing_command(struct cli *cli, const struct pending *pendin
     for (size_t i = 0; i < COUNT(options); i++) {
         const char *value = cli_text(cli, options[i][0]);
 
-        /* The trust file is the default of --ca. */
+        /* The trust file is the default of --ca, and may have supplied the address. */
         if (value != NULL && !text_same(value, getenv(options[i][1])) &&
-            !text_same(value, getenv("TALLY_TRUST")))
+            !text_same(value, getenv("TALLY_TRUST")) && !text_begins(value, SERVER_FROM_TRUST))
             command = with_option(cli, command, options[i][0], value);
     }
     return command;

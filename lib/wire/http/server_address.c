@@ -1,4 +1,4 @@
-#include "client/server_address.h"
+#include "wire/http/server_address.h"
 
 #include <stdio.h>
 #include <string.h>

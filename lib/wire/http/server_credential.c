@@ -1,4 +1,4 @@
-#include "client/server_credential.h"
+#include "wire/http/server_credential.h"
 
 #include <stdio.h>
 

@@ -1,12 +1,12 @@
-/* client/server_address - The address of a Tally server, which a client can use in place of the
+/* server_address - The address of a Tally server, which a client can use in place of the
  * nodes' URLs.
  *
  * An address is an https:// URL, or an http:// URL of this machine. A trust file can come from
  * another organisation, so an address that only the trust file names must not get the user's
  * token. Such an address has the prefix SERVER_FROM_TRUST, which stays with it wherever the
  * list of URLs is copied. Thread-safe. */
-#ifndef CLIENT_SERVER_ADDRESS_H
-#define CLIENT_SERVER_ADDRESS_H
+#ifndef HTTP_SERVER_ADDRESS_H
+#define HTTP_SERVER_ADDRESS_H
 
 #include <stdbool.h>
 #include <tally/err.h>

@@ -1,14 +1,14 @@
-/* client/server_credential - Chooses the bearer credential for a Tally server's address.
+/* server_credential - Chooses the bearer credential for a Tally server's address.
  *
  * The first of these counts: a token that the user has configured; a credential that the key of
  * the reader certificate signs; a token that the platform offers (wire/http/job_token.h). An
  * address from a trust file gets only a token that is bound to it. Thread-safe. */
-#ifndef CLIENT_SERVER_CREDENTIAL_H
-#define CLIENT_SERVER_CREDENTIAL_H
+#ifndef HTTP_SERVER_CREDENTIAL_H
+#define HTTP_SERVER_CREDENTIAL_H
 
 #include <tally/client.h>
 
-#include "client/server_address.h"
+#include "wire/http/server_address.h"
 #include "wire/http/token_file.h"
 
 /* Writes a current token, or "". With `has_certificate`, it looks for no platform's token. The
