@@ -112,7 +112,8 @@ tally_area(verifier
   TESTS "conformance/verifiers_.*"
   PROGRAMS parity chain_vectors client_data_forms)
 tally_area(notify
-  TESTS unit/delivery/ unit/notify/)
+  TESTS unit/delivery/ unit/notify/
+  PROGRAMS grow)
 tally_area(witness
   TESTS unit/tiles/ "fuzz/(add_checkpoint|status_query|tile_path)" process/test_witness_guide
   PROGRAMS signed_logs steady tally_killed)

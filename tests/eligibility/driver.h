@@ -22,6 +22,7 @@
  *   lineage SUBJECT                its inputs, licences, tier, class and open findings
  *   class SUBJECT                  the number of its highest stated data class, and its class
  *   impact SUBJECT                 list the versions that use it
+ *   stops VERSION                  list its stops, as /v1/stops does
  *   status                         list everything that is serving, with its answer
  *   preview                        the same, with the answer after an upgrade
  *   notices                        what the notifier has detected since the last such request

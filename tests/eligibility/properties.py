@@ -25,6 +25,7 @@ from properties_premises import premises
 from properties_reports import has_past, past, reports
 from properties_results import form, order, packaging
 from properties_retraction import is_local_registration, persistence, reversal
+from properties_stops import stops
 from properties_surfaces import agreement, disclosure
 from properties_votes import has_votes, votes
 from session import Played, Session
@@ -62,6 +63,7 @@ PROPERTIES = {
     "Reports": Property(reports, lambda trace, position: position >= len(trace) - TRIES, 0.05),
     "Past": Property(past, has_past, 0.07),
     "Impact": Property(impact, lambda trace, position: position >= len(trace) - TRIES, 0.06),
+    "Stops": Property(stops, lambda trace, position: position >= len(trace) - TRIES, 0.1),
     "Reversal": Property(reversal, is_local_registration, 0.15),
     "Persistence": Property(persistence, lambda trace, position: position >= len(trace) - TRIES, 0.15),
     "Classes": Property(classes, ends_history_with_classes, 0),  # see CLASS_PROPERTIES

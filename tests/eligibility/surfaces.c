@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "auditor/report/impact/impact_json.h"
+#include "auditor/report/stopped.h"
 #include "base/assert.h"
 #include "eligibility/driver.h"
 #include "formats/event/hosted.h"
@@ -249,6 +250,17 @@ static void list_users(struct driver *driver, const char *subject)
     impact_close(&impact);
 }
 
+static void list_stops(struct driver *driver, const char *version)
+{
+    json_t *items = json_array();
+
+    if (driver->replay == NULL) driver->replay = ledger_run_replay(&driver->run);
+    driver_must(driver, stopped_append(driver->replay, version, driver->run.chain.time_ms,
+                                       driver->scratch, items, &driver->diag));
+    ASSERT(json_dumpf(items, stdout, JSON_COMPACT) == 0);
+    json_decref(items);
+}
+
 bool surfaces_reply(struct driver *driver, const char *verb, char *request)
 {
     static const struct {
@@ -262,6 +274,10 @@ bool surfaces_reply(struct driver *driver, const char *verb, char *request)
 
     if (strcmp(verb, "status") == 0 || strcmp(verb, "preview") == 0) {
         list_serving(driver, verb[0] == 'p');
+        return true;
+    }
+    if (strcmp(verb, "stops") == 0) {
+        list_stops(driver, request);
         return true;
     }
     if (strcmp(verb, "impact") == 0) {

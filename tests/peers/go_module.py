@@ -22,7 +22,7 @@ import peer_cache
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "process"))
 from runner.http_api import sandbox, serve, token
-from support import SOURCE, check, good, run
+from support import SOURCE, check, good, run, until
 
 MODULE = Path(SOURCE, "lib", "go")
 STATICCHECK = "honnef.co/go/tools/cmd/staticcheck@v0.8.2"
@@ -95,6 +95,24 @@ def get() -> None:
             good("tally", "revoke", "assistant/1", "--key=bob", "--with=carol", "--cause=safety")
             no = run("empty/gate", "live-adapter", "base")
             check(no.status == 1 and "revoked" in no.text, no.text)
+        follow(first["go"], next(text for _, text in blocks if "client.Stopped(" in text))
+
+
+def follow(program: str, loop: str) -> None:
+    """The page's loop must report a version that was never approved, when only its base is revoked."""
+    start = program[: program.index("\tanswer, err :=")]
+    Path("empty/main.go").write_text(f"{start}log.Fatal(func() error {{\n{loop}return nil\n}}())\n}}\n")
+    subprocess.run(["go", "build"], cwd="empty", check=True)
+    good("tally", "register", "scorer/1", "--key=alice", "--base=tiny-llama", "adapter")
+    os.environ["TALLY_TOKEN"] = token("registry", "full")
+    with serve("--tokens=tokens") as address, Path("followed").open("w") as output:
+        os.environ["TALLY_GATEWAY"] = f"http://{address}"
+        with subprocess.Popen(["empty/gate"], stderr=output) as process:
+            try:
+                good("tally", "base", "status", "tiny-llama", "--status=revoked", "--key=alice", "--with=bob")
+                until(lambda: "model/scorer/version/1 input_revoked" in Path("followed").read_text(), "the stop")
+            finally:
+                process.terminate()
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ from support import SOURCE, check, run, until
 API = """/v1/health /v1/ledger /v1/openapi.json /v1/status?environment=production /v1/live?environment=production
     /v1/pending /v1/subjects?name=model/fine /v1/records?from=1&limit=2 /v1/records/{index} /v1/receipts/{index}
     /v1/inventory /v1/inventory.csv /v1/decided-review?version=fine/1 /v1/service-periods /v1/signature-requests
-    /v1/documents/{hash} /v1/diff?from=fine/1&to=fine/1 /v1/impact?subject=dataset/sound-data"""
+    /v1/documents/{hash} /v1/diff?from=fine/1&to=fine/1 /v1/impact?subject=dataset/sound-data /v1/stops"""
 GET = {
     "node": "/livez /readyz /metrics",
     "notifier": "/metrics",

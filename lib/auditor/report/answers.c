@@ -22,12 +22,14 @@
 #include "governance/state/governance.h"
 #include "governance/state/subject.h"
 #include "ledger/answers/check.h"
+#include "ledger/views/keys.h"
 #include "ledger/views/place.h"
 #include "output/out.h"
 #include "program/allocated.h"
 #include "program/region.h"
 
 enum { TAG_ENDPOINT = 'd', TAG_ALIAS = 'j', TAG_SUBJECT = 's', TAG_GOVERNANCE = 'g' };
+enum { TAG_REGISTRATION = 'O', TAG_STAGE = 'x' };
 
 /* One key that one item has read. It is in a list of each. */
 struct link {
@@ -50,6 +52,9 @@ struct followed {
     struct followed *next; /* that serves at the same place */
     uint64_t changes_ms;   /* of its answer */
     uint64_t basis;        /* as in struct answer_change */
+    const char *reason;    /* of its stop, if `visit_stop` is set and `is_no` */
+    uint64_t record;       /* likewise, of the stop's cause */
+    uint64_t from_ms;      /* likewise */
     bool serves, is_no, outdated;
     bool seen; /* only during follow_place() */
 };
@@ -200,6 +205,40 @@ static void outdate_readers(struct answers *answers, struct bytes key)
     }
 }
 
+static enum tally_err set_timer(struct answers *answers, struct followed *followed,
+                                uint64_t changes_ms)
+{
+    const bool is_new = changes_ms != 0 && changes_ms != followed->changes_ms;
+
+    followed->changes_ms = changes_ms;
+    return is_new ? timer_add(answers, (struct timer){changes_ms, followed->number}) : TALLY_OK;
+}
+
+static enum tally_err evaluate_stop(struct answers *answers, struct followed *followed,
+                                    const struct entries *entries,
+                                    const struct replay_item *record)
+{
+    const struct answers_options *options = &answers->options;
+    const struct answer_item *item = &followed->item;
+    struct stopped stopped;
+    uint64_t changes_ms = 0;
+    enum tally_err err = stopped_find(entries, item->model, item->environment,
+                                      answers->clock_ms, &stopped, &changes_ms);
+
+    if (err == TALLY_OK) err = set_timer(answers, followed, changes_ms);
+    if (err != TALLY_OK) return err;
+    const bool is_known = followed->is_no && text_same(followed->reason, stopped.reason) &&
+                          followed->record == stopped.cause.record &&
+                          followed->from_ms == stopped.from_ms;
+
+    followed->is_no = stopped.reason != NULL;
+    if (!followed->is_no || is_known) return TALLY_OK;
+    followed->reason = region_strdup(answers->region, stopped.reason);
+    followed->record = stopped.cause.record;
+    followed->from_ms = stopped.from_ms;
+    return record == NULL ? TALLY_OK : options->visit_stop(options->context, item, &stopped);
+}
+
 static enum tally_err evaluate(struct answers *answers, uint32_t number,
                                const struct replay_item *record)
 {
@@ -226,13 +265,13 @@ static enum tally_err evaluate(struct answers *answers, uint32_t number,
                                     .context = answers,
                                     .arena = answers->stored.arena,
                                     .diag = answers->stored.diag};
+
+    if (options->visit_stop != NULL) return evaluate_stop(answers, followed, &entries, record);
     enum tally_err err = check_trapped(&entries, &question, &found);
 
     if (err != TALLY_OK) return err;
     if (record != NULL) followed->basis = replay_size(answers->replay);
-    if (found.changes_ms != 0 && found.changes_ms != followed->changes_ms)
-        err = timer_add(answers, (struct timer){found.changes_ms, number});
-    followed->changes_ms = found.changes_ms;
+    err = set_timer(answers, followed, found.changes_ms);
     followed->is_no = found.answer.check.answer != TALLY_OK;
     if (err != TALLY_OK) return err;
     if (was_no == followed->is_no && !options->visits_all) return TALLY_OK;
@@ -267,20 +306,12 @@ enum tally_err answers_advance(struct answers *answers, uint64_t time_ms)
 
 /* ---- what serves ---- */
 
-/* Adds an item, with copies of its texts. */
-static struct followed *add_item(struct answers *answers, const struct place *place,
-                                 const struct tally_hash *root, const char *model,
-                                 struct followed *next)
+/* Adds an item whose texts are in the region. */
+static struct followed *add_followed(struct answers *answers, struct answer_item item,
+                                     struct followed *next)
 {
-    struct region *region = answers->region;
-    struct followed *followed = region_alloc(region, sizeof *followed);
-    struct answer_item item = {"", "", region_strdup(region, place->environment),
-                               region_strdup(region, model), *root};
+    struct followed *followed = region_alloc(answers->region, sizeof *followed);
 
-    if (place->alias == NULL)
-        item.endpoint = region_strdup(region, place->subject);
-    else
-        item.alias = region_printf(region, "%s@%s", place->subject, place->alias);
     *followed = (struct followed){item, (uint32_t)answers->count, .version = "", .next = next,
                                   .serves = true};
     ALLOCATED(ARRAY_RESERVE(answers->items, answers->capacity, answers->count + 1) &&
@@ -288,6 +319,22 @@ static struct followed *add_item(struct answers *answers, const struct place *pl
     answers->items[answers->count++] = followed;
     outdate(answers, followed);
     return followed;
+}
+
+/* Adds an item, with copies of its texts. */
+static struct followed *add_item(struct answers *answers, const struct place *place,
+                                 const struct tally_hash *root, const char *model,
+                                 struct followed *next)
+{
+    struct region *region = answers->region;
+    struct answer_item item = {"", "", region_strdup(region, place->environment),
+                               region_strdup(region, model), *root};
+
+    if (place->alias == NULL)
+        item.endpoint = region_strdup(region, place->subject);
+    else
+        item.alias = region_printf(region, "%s@%s", place->subject, place->alias);
+    return add_followed(answers, item, next);
 }
 
 /* Adds the items that a place has begun to serve, and ends those that it no longer serves. */
@@ -334,6 +381,29 @@ static enum tally_err follow_place(struct answers *answers, const struct entries
     return err;
 }
 
+/* ---- versions ---- */
+
+/* Adds the item of a registration or a stage. `name` is its key without the tag: a subject,
+ * and for a stage also a space and an environment. */
+static void follow_version(struct answers *answers, const char *name)
+{
+    const char *space = strchr(name, ' ');
+    char subject[sizeof(struct entry_key)];
+
+    (void)snprintf(subject, sizeof subject, "%.*s", (int)strcspn(name, " "), name);
+    if (event_subject_kind(subject, NULL) != SUBJECT_VERSION) return;
+    struct answer_item item = {"", "", .environment = STOPPED_ELSEWHERE, .model = subject};
+    const struct answers_options *options = &answers->options;
+
+    if (options->follows != NULL && !options->follows(options->context, &item)) return;
+    struct followed **known = REGION_MAP_PUT(answers->region, &answers->newest, name);
+
+    if (*known != NULL) return;
+    item.model = region_strdup(answers->region, subject);
+    if (space != NULL) item.environment = region_strdup(answers->region, space + 1);
+    *known = add_followed(answers, item, NULL);
+}
+
 /* ---- writes ---- */
 
 /* Many answers read the governance state and the state of their model, and unrelated events
@@ -368,25 +438,58 @@ static enum tally_err follow_summary(struct answers *answers, const struct entri
     return TALLY_OK;
 }
 
-static void on_written(void *context, struct bytes key)
+/* Do the entries with this tag name the items? */
+static bool names_items(const struct answers *answers, char tag)
 {
-    struct answers *answers = context;
+    if (answers->options.visit_stop != NULL) return tag == TAG_REGISTRATION || tag == TAG_STAGE;
+    return tag == TAG_ENDPOINT || tag == TAG_ALIAS;
+}
+
+static void note_written(struct answers *answers, struct bytes key)
+{
     const char tag = (char)key.data[0];
     const bool summarised = tag == TAG_SUBJECT || (tag == TAG_GOVERNANCE && key.size == 1);
     char text[sizeof(struct entry_key)];
 
     if (!summarised) outdate_readers(answers, key);
-    if (summarised ? readers_of(answers, key) == NULL : tag != TAG_ENDPOINT && tag != TAG_ALIAS)
-        return;
+    if (summarised ? readers_of(answers, key) == NULL : !names_items(answers, tag)) return;
     for (size_t i = 0; i < key.size; i++)
         text[i] = (char)(key.data[i] == 0 ? ' ' : key.data[i]);
     text[key.size] = '\0';
     (void)json_object_set_new_nocheck(answers->written, text, json_null());
 }
 
+static void on_written(void *context, struct bytes key)
+{
+    for (struct answers *each = context; each != NULL; each = each->options.beside)
+        note_written(each, key);
+}
+
 void answers_add_place(struct answers *answers, struct bytes key)
 {
-    on_written(answers, key);
+    note_written(answers, key);
+}
+
+enum tally_err answers_add_versions(struct answers *answers)
+{
+    static const char tags[] = {TAG_REGISTRATION, TAG_STAGE};
+    struct region *region = region_open();
+    enum tally_err err = TALLY_OK;
+
+    for (size_t t = 0; t < COUNT(tags) && err == TALLY_OK; t++) {
+        struct state_keys names;
+
+        err = state_keys_read(answers->replay, tags[t], text_bytes("model/"),
+                              region_arena(region), &names, answers->options.diag);
+        for (uint32_t i = 0; i < names.count; i++) {
+            struct entry_key key;
+
+            entry_key_make(tags[t], names.items[i].data, names.items[i].size, &key);
+            note_written(answers, bytes_of(key.data, key.size));
+        }
+    }
+    region_close(region);
+    return err;
 }
 
 void answers_add_endpoint(struct answers *answers, const char *endpoint)
@@ -408,12 +511,17 @@ void answers_add_alias(struct answers *answers, const char *model, const char *e
 
 static enum tally_err on_before(void *context, const struct replay_item *item)
 {
-    struct answers *answers = context;
-    const struct answers_options *options = &answers->options;
-    const enum tally_err err = answers_advance(answers, item->record.time_ms);
+    enum tally_err err = TALLY_OK;
 
-    return err == TALLY_OK && options->before != NULL ? options->before(options->context, item)
-                                                      : err;
+    for (struct answers *each = context; each != NULL && err == TALLY_OK;
+         each = each->options.beside) {
+        const struct answers_options *options = &each->options;
+
+        err = answers_advance(each, item->record.time_ms);
+        if (err == TALLY_OK && options->before != NULL)
+            err = options->before(options->context, item);
+    }
+    return err;
 }
 
 enum tally_err answers_follow(struct answers *answers, const struct replay_item *record)
@@ -436,9 +544,12 @@ enum tally_err answers_follow(struct answers *answers, const struct replay_item 
         if (err != TALLY_OK) break;
         const struct entries *entries = replay_entries(answers->replay, answers->options.diag);
 
-        err = key[0] == TAG_ENDPOINT || key[0] == TAG_ALIAS
-                  ? follow_place(answers, entries, key)
-                  : follow_summary(answers, entries, key);
+        if (!names_items(answers, key[0]))
+            err = follow_summary(answers, entries, key);
+        else if (answers->options.visit_stop != NULL)
+            follow_version(answers, key + 1);
+        else
+            err = follow_place(answers, entries, key);
     }
     /* Clearing takes time in proportion to the largest size that the object has had. */
     if (json_object_size(answers->written) > 0) {

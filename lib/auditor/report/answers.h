@@ -6,12 +6,16 @@
  * is reached. The work for a record therefore depends on the artifacts that it concerns. Only a
  * change of the ledger-wide state, such as a policy or the feature level, concerns them all.
  *
+ * With the option `visit_stop`, it follows the stops of registered versions (stopped.h) in the
+ * same way, instead of the answers of what serves.
+ *
  * It has no clock. Errors: TALLY_E_NO_MEMORY, and those of eligibility_answer() and of the
  * visitor; after one, it can only be closed. The process stops if there is no memory for an
  * item. One thread. */
 #ifndef REPORT_ANSWERS_H
 #define REPORT_ANSWERS_H
 
+#include "auditor/report/stopped.h"
 #include "ledger/replay/replay.h"
 
 /* An artifact at an endpoint or behind an alias, however many replicas serve it. Its question
@@ -36,6 +40,7 @@ struct answer_change {
     uint64_t time_ms; /* of `record`, or at which the answer changed */
 };
 
+struct answers;
 struct answers_options {
     /* The change is valid during the call. The visitor must not read the replay's state. */
     enum tally_err (*visit)(void *context, const struct answer_change *change);
@@ -49,9 +54,15 @@ struct answers_options {
     /* Selects the items that are evaluated. NULL: all are. */
     bool (*follows)(void *context, const struct answer_item *item);
     bool visits_all; /* `visit` gets every evaluation, whether or not the answer has changed */
+    /* Replaces `visit`. It is called when a record stops a version, or changes the cause or the
+     * time of its stop. The item's `model` is the version, and its `environment` can be
+     * STOPPED_ELSEWHERE. */
+    enum tally_err (*visit_stop)(void *context, const struct answer_item *item,
+                                 const struct stopped *stopped);
+    /* Earlier answers of the same replay, which must go on observing it; or NULL. */
+    struct answers *beside;
 };
 
-struct answers;
 /* Becomes the observer of the replay, so that replay_push() visits the changes that time
  * caused before each record. Push no record after answers_close(). */
 struct answers *answers_open(struct ledger_replay *replay,
@@ -60,7 +71,9 @@ void answers_close(struct answers *answers); /* NULL is accepted */
 /* If the replay was not empty, call this first with the key of each of its endpoints and
  * aliases, and then answers_advance() and answers_follow() with its last record. */
 void answers_add_place(struct answers *answers, struct bytes key);
-/* Likewise for an endpoint, given its subject. */
+/* With `visit_stop`, this adds all that the replay has. */
+TALLY_NODISCARD enum tally_err answers_add_versions(struct answers *answers);
+/* Like answers_add_place() for an endpoint, given its subject. */
 void answers_add_endpoint(struct answers *answers, const char *endpoint);
 /* Likewise for an alias, given the subject of its model and the name of its environment. */
 void answers_add_alias(struct answers *answers, const char *model, const char *environment,

@@ -20,6 +20,7 @@
 #include "client/workflow/once.h"
 #include "client/workflow/register/by_root.h"
 #include "client/workflow/register/register.h"
+#include "client/workflow/stopped_list.h"
 #include "client/workflow/warnings.h"
 #include "client/workflow/workflow.h"
 #include "client/workflow/workflow_documents.h"
@@ -401,6 +402,19 @@ enum tally_err tally_document_read(const struct tally_documents *store, const ui
 void tally_document_free(uint8_t *data)
 {
     free(data);
+}
+
+enum tally_err tally_stopped_list(const struct tally_documents *store,
+                                  const struct tally_documents_user *user, const char *model,
+                                  char **ret_json, struct tally_diag *diag)
+{
+    struct store_run own;
+    const struct workflow_run *run = run_for(store, user, diag, &own);
+    const enum tally_err err =
+        stopped_list_read(&own.documents, store->folder, run->ledger_id, model, ret_json, diag);
+
+    documents_client_close(&own.documents);
+    return err;
 }
 
 enum tally_err tally_documents_erase_as(const struct tally_documents *store,

@@ -76,6 +76,24 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_documents_erase_as(
     const struct tally_documents *store, const struct tally_documents_user *user,
     const uint8_t *hashes, size_t count, struct tally_diag *diag);
 
+/* Lists the versions that a stop has reached by any path, such as their base, their data or a
+ * copy of their weights. They need not be approved or deployed. `model` is "model/<name>", or
+ * NULL for all models. The result is a JSON object with the `size` and all `items` of the
+ * route /v1/stops (docs/reference/http-api.md). It is an unverified response. Free it with
+ * tally_event_free().
+ *
+ * The function asks the store's server. If the store is a folder, it asks the server that its
+ * `client` uses, or else the one that the trust file names. It needs full access there. `user`
+ * may be NULL. The errors are these:
+ *   TALLY_E_NOT_FOUND  No server is known.
+ *   TALLY_E_ACCESS     The server refuses the caller.
+ *   TALLY_E_IO         The server gave no complete and current list, or knows no such model.
+ *   TALLY_E_MALFORMED  Its response is no such list.
+ *   TALLY_E_INVALID    A name or the store's URL is not valid. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_stopped_list(const struct tally_documents *store, const struct tally_documents_user *user,
+                   const char *model, char **ret_json, struct tally_diag *diag);
+
 /* The documents of an event, in memory. */
 struct tally_staged;
 

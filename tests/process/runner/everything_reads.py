@@ -132,6 +132,7 @@ ROUTES = [
     Read("/v1/documents/{hash}", "", "note."),
     Read("/v1/signature-requests", "", "version.revoked " + subject("chat")),
     Read("/v1/impact", "?subject=base/mini", ON_MINI),
+    Read("/v1/stops", "?limit=500", subject("revoked")),
     Read("/v1/service-periods", "?model=zoo", CHAT_VERSION),
     Read("/v1/inventory", "", "model/zoo model/closed", answers=30),
     Read("/v1/inventory.csv", "", "model/zoo model/closed"),

@@ -50,6 +50,7 @@ static const struct route *const routes[] = {
     &route_health,
     &route_openapi,
     &route_impact,
+    &route_stops,
     &route_inventory,
     &route_inventory_csv,
     &route_service_periods,

@@ -26,6 +26,7 @@
 #include "server/notify/mismatches.h"
 #include "server/notify/overdue_monitoring.h"
 #include "server/notify/settings.h"
+#include "server/notify/stops.h"
 #include "server/runtime/plain.h"
 #include "server/signatures/signature_requests.h"
 
@@ -130,6 +131,7 @@ struct follow {
     struct deadlines deadlines;
     struct mismatches mismatches;
     struct answers *answers;
+    struct stops stops;
     struct feed_position replayed;
     const struct replay_item *batch[LIMIT_BLOCK_EVENTS]; /* that is not complete */
     uint32_t batch_count;
@@ -210,6 +212,18 @@ static enum tally_err before_record(void *context, const struct replay_item *ite
     return notify_log_prepare(&follow->log, item);
 }
 
+/* Stages the message about a record, with the versions that it has stopped. */
+static enum tally_err stage_record(struct follow *follow, struct feed *feed,
+                                   const struct notify_topic *topic, uint64_t index,
+                                   json_t *message)
+{
+    json_t *own = stops_add_to(&follow->stops, feed->target, topic, index, message);
+    const enum tally_err err = stage_message(follow, feed, own);
+
+    json_decref(own);
+    return err;
+}
+
 static enum tally_err announce_record(struct follow *follow, const struct replay_item *item)
 {
     struct notify_log *log = &follow->log;
@@ -225,13 +239,16 @@ static enum tally_err announce_record(struct follow *follow, const struct replay
         if (!feed_advance(feed, item, log->report.replay) || item->record.kind != RECORD_EVENT)
             continue;
         if (topic.subject == NULL) err = notify_topic_of(log, item, &topic, &how);
-        if (err != TALLY_OK || !notify_wants_any(feed->target, topic, how.also)) continue;
+        if (err != TALLY_OK) break;
+        if (!notify_wants_any(feed->target, topic, how.also) &&
+            !stops_select(&follow->stops, feed->target, topic, how.also, item->record.index))
+            continue;
         if (message == NULL) err = notify_message_of(log, item, &topic, how.words, &message);
         const json_t *waiting =
             json_object_get(json_object_get(message, "data"), "waiting_for");
 
         if (err == TALLY_OK && (waiting == NULL || notify_wants_request(feed->target, waiting)))
-            err = stage_message(follow, feed, message);
+            err = stage_record(follow, feed, &topic, item->record.index, message);
     }
     json_decref(message);
     return err == TALLY_OK
@@ -253,6 +270,7 @@ static enum tally_err on_record(void *context, const struct replay_item *item)
     err = service_replay_after(&follow->log.service, follow->replay, diag_of(follow));
     for (uint32_t i = 0; i < follow->batch_count && err == TALLY_OK; i++)
         err = mismatches_learn(&follow->mismatches, follow->batch[i]);
+    if (err == TALLY_OK) err = stops_follow(&follow->stops, follow->batch, follow->batch_count);
     for (uint32_t i = 0; i < follow->batch_count && err == TALLY_OK; i++)
         err = announce_record(follow, follow->batch[i]);
     follow->batch_count = 0;
@@ -504,6 +522,7 @@ static enum tally_err resume(struct follow *follow)
     err = resume_names(follow);
     if (err == TALLY_OK) err = resume_deadlines(follow);
     if (err == TALLY_OK) err = resume_places(follow);
+    if (err == TALLY_OK) err = stops_resume(&follow->stops, last.record.time_ms);
     if (err == TALLY_OK) err = answers_advance(follow->answers, last.record.time_ms);
     return err == TALLY_OK ? answers_follow(follow->answers, &last) : err;
 }
@@ -533,6 +552,7 @@ static enum tally_err start_replay(struct follow *follow)
     follow->log.report.replay = follow->replay;
     follow->log.reader = follow->reader;
     if (err == TALLY_OK) follow->answers = answers_open(follow->replay, &answers);
+    if (err == TALLY_OK) stops_open(&follow->log, follow->answers, &follow->stops);
     if (err == TALLY_OK) err = resume(follow);
     arena_close(follow->scratch);
     arena_close(follow->keys);
@@ -725,6 +745,7 @@ void notify_follow_close(struct follow *follow)
     mismatches_close(&follow->mismatches);
     notify_log_close(&follow->log); /* its arena holds the mismatches */
     replay_close(follow->replay);
+    stops_close(&follow->stops);
     answers_close(follow->answers);
     mirror_reader_close(follow->reader);
     free(follow);

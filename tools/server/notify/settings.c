@@ -95,6 +95,19 @@ bool notify_wants_any(const struct notify_target *target, struct notify_topic to
     return false;
 }
 
+bool notify_wants_version(const struct notify_target *target, const char *version)
+{
+    bool names_models = false;
+
+    for (uint32_t i = 0; i < target->subjects.count; i++) {
+        const char *scope = target->subjects.items[i].text;
+
+        if (role_covers(text_bytes(scope), version)) return true;
+        names_models |= text_begins(scope, "model/");
+    }
+    return !names_models;
+}
+
 bool notify_wants_request(const struct notify_target *target, const json_t *principals)
 {
     JSON_EACH (principals, item) {

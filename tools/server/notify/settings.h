@@ -85,6 +85,9 @@ bool notify_wants(const struct notify_target *target, const struct notify_topic 
 /* The same for a message that the types in the set `also` select as well as its own. */
 bool notify_wants_any(const struct notify_target *target, struct notify_topic topic,
                       uint32_t also);
+/* Do the target's messages name this version if a record stops it? They do unless `subjects`
+ * names only other models. */
+bool notify_wants_version(const struct notify_target *target, const char *version);
 /* Applies the filter `waiting_for` to the JSON list of principals that a message is for. */
 bool notify_wants_request(const struct notify_target *target, const struct json_t *principals);
 

@@ -1,7 +1,8 @@
 // Registry does the whole job of a model registry: it registers a base, a data set, a model and
-// a version, gets the version approved, watches it, and revokes it.
+// a version, gets the version approved, watches it, and revokes it. It then revokes the base,
+// and learns from the log that this has stopped a version that was never approved.
 //
-//	registry KEY_DIR BASE_DIR DATA_DIR ADAPTER_DIR
+//	registry KEY_DIR BASE_DIR DATA_DIR ADAPTER_DIR CANDIDATE_DIR
 //
 // It reads TALLY_GATEWAY (a URL), TALLY_TOKEN and TALLY_TRUST from the environment. KEY_DIR has
 // the keys alice, bob and carol of "tally sandbox start". In production, each key is held by
@@ -13,6 +14,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"iter"
 	"log"
 	"os"
 	"path/filepath"
@@ -22,21 +24,23 @@ import (
 	"tally.example/tally.git/lib/go/tallypb"
 )
 
-const version, environment = "ranker/1", "production"
+const version, candidate, environment = "ranker/1", "ranker/2", "production"
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) != 5 {
-		log.Fatal("usage: registry KEY_DIR BASE_DIR DATA_DIR ADAPTER_DIR")
+	if len(os.Args) != 6 {
+		log.Fatal("usage: registry KEY_DIR BASE_DIR DATA_DIR ADAPTER_DIR CANDIDATE_DIR")
 	}
-	r := registry{keys: os.Args[1], base: os.Args[2], data: os.Args[3], adapter: os.Args[4]}
+	r := registry{keys: os.Args[1], base: os.Args[2], data: os.Args[3], adapter: os.Args[4], candidate: os.Args[5]}
 	if err := r.run(context.Background()); err != nil {
 		log.Fatal(err)
 	}
 }
 
 type registry struct {
-	keys, base, data, adapter string
+	keys, base, data, adapter, candidate string
+
+	reason string // why the candidate is stopped
 
 	client            *tally.Client
 	alice, bob, carol *tally.Writer
@@ -62,7 +66,53 @@ func (r *registry) run(ctx context.Context) error {
 		return err
 	}
 	fmt.Println(version, "is revoked")
+	return r.loseBase(ctx)
+}
+
+// loseBase revokes the base of a candidate. The event names only the base.
+func (r *registry) loseBase(ctx context.Context) error {
+	adapter := tally.Registration{Version: candidate, Dir: r.candidate, Base: "tiny"}
+	if err := logged(r.alice.Register(ctx, adapter, tally.Once())); err != nil {
+		return err
+	}
+	err := r.signTogether(r.alice, func(writer *tally.Writer, option tally.WriteOption) (tally.Result, error) {
+		return writer.RevokeBase(ctx, tally.BaseRevocation{Base: "tiny"}, option)
+	})
+	if err != nil {
+		return err
+	}
+	for list, err := range r.followStops(ctx) {
+		if err != nil {
+			return err
+		}
+		for _, stopped := range list.Versions {
+			if stopped.Version == "model/ranker/version/2" {
+				r.reason = stopped.Stops[0].Reason
+				fmt.Println(candidate, "is stopped:", r.reason)
+				return nil
+			}
+		}
+	}
 	return nil
+}
+
+// followStops yields the model's stopped versions whenever the log has grown. Any event can
+// stop a version, so it does not select events by their type or subject.
+func (r *registry) followStops(ctx context.Context) iter.Seq2[tally.StoppedList, error] {
+	return func(yield func(tally.StoppedList, error) bool) {
+		var list tally.StoppedList
+		for record, err := range r.client.Follow(ctx, tally.Cursor{}) {
+			if err == nil && (!record.Allowed || record.Index < list.Size) {
+				continue
+			}
+			if err == nil {
+				list, err = r.client.Stopped(ctx, "ranker", record.Cursor)
+			}
+			if !yield(list, err) || err != nil {
+				return
+			}
+		}
+	}
 }
 
 func (r *registry) connect(ctx context.Context) error {
@@ -129,8 +179,15 @@ func (r *registry) approve(ctx context.Context) error {
 	return logged(r.carol.Promote(ctx, tally.Promotion{Version: version, Environment: environment}, tally.Once()))
 }
 
-// revoke needs two people. Bob has only Carol's public key, and would send her the event as JSON.
 func (r *registry) revoke(ctx context.Context) error {
+	return r.signTogether(r.bob, func(writer *tally.Writer, option tally.WriteOption) (tally.Result, error) {
+		return writer.Revoke(ctx, tally.Revocation{Version: version, Cause: tallypb.EndCause_END_CAUSE_SAFETY}, option)
+	})
+}
+
+// signTogether records an event that needs two people. The first has only Carol's public key, and
+// would send her the event as JSON.
+func (r *registry) signTogether(first *tally.Writer, record func(*tally.Writer, tally.WriteOption) (tally.Result, error)) error {
 	text, err := os.ReadFile(filepath.Join(r.keys, "carol.pub"))
 	if err != nil {
 		return err
@@ -139,11 +196,10 @@ func (r *registry) revoke(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	revocation := tally.Revocation{Version: version, Cause: tallypb.EndCause_END_CAUSE_SAFETY}
-	_, err = r.bob.Revoke(ctx, revocation, tally.AwaitCosigner(carolsKey, tallypb.Meaning_MEANING_APPROVE))
+	_, err = record(first, tally.AwaitCosigner(carolsKey, tallypb.Meaning_MEANING_APPROVE))
 	var waiting *tally.CosignError
 	if !errors.As(err, &waiting) {
 		return err
 	}
-	return logged(r.carol.Revoke(ctx, revocation, tally.Cosign(waiting.Event)))
+	return logged(record(r.carol, tally.Cosign(waiting.Event)))
 }

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import json
 import re
 from typing import TYPE_CHECKING, Any
 
-from ._calls import call, chars, setting
+from ._calls import call, chars, setting, text
 from ._receipt import ledger_id
 from ._tally import ffi, lib
 from .errors import AccessError, InvalidError, TallyError
@@ -70,6 +71,14 @@ class Store:
             return bytes(ffi.buffer(data[0], size[0]))
         finally:
             lib.tally_document_free(data[0])
+
+    def stopped(self, model: str | None) -> dict[str, Any]:
+        made = ffi.new("char **")
+        self._call(lib.tally_stopped_list, chars(model, self._keep), made)
+        try:
+            return dict(json.loads(text(made[0])))
+        finally:
+            lib.tally_event_free(made[0])
 
     def put(self, staged: Any) -> None:
         try:

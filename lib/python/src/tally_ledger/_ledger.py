@@ -807,6 +807,30 @@ class Ledger:
         found = self._json(lib.tally_conversions_list, chars(subject_of("version", version), keep))
         return ["/".join(subject.split("/")[1::2]) for subject in found]
 
+    @waits
+    def stopped(self, model: str | None = None) -> dict[str, Any]:
+        """List the versions that a stop has reached, whether or not they are approved or deployed.
+
+        A stop can reach a version through its base, its data or a copy of its weights. The result
+        has all `items` of the server's route /v1/stops, each with a `version` and its `stops`.
+        Its `size` is the number of records that it covers, which include all that were committed
+        before the call. It is an unverified response. Use `check()` to decide whether a version
+        may run.
+
+        The method needs a server, and full access there. That is the first URL among `documents`,
+        `cluster` and the trust file's server. It raises an error if it cannot get the whole list,
+        or if the model is not registered.
+
+        Args:
+            model: The name of a model, or None for all models.
+
+        Raises:
+            NotFoundError: No server is known.
+        """
+        name = None if model is None else "model/" + model.removeprefix("model/")
+        with self._client() as client:
+            return Store(self._documents, self._trust, client, self._signers).stopped(name)
+
     def _catalog(self, model: str | None, environment: str | None) -> Any:
         keep: list[Any] = []
         name = environment and environment.removeprefix("environment/")

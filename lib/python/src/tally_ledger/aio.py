@@ -199,6 +199,7 @@ class Ledger:
     conversions = _awaited(_ledger.Ledger.conversions)
     models = _awaited(_ledger.Ledger.models)
     versions = _awaited(_ledger.Ledger.versions)
+    stopped = _awaited(_ledger.Ledger.stopped)
     metrics = _awaited(_ledger.Ledger.metrics)
     status = _awaited(_ledger.Ledger.status)
     verify = _awaited(_ledger.Ledger.verify)
