@@ -32,6 +32,15 @@
 
 enum { GZIP_WINDOW = MAX_WBITS + 16, CHUNK_SIZE = 16 * 1024 };
 
+enum tally_err http_exchange_fail_at_proxy(struct http_exchange *exchange, long status)
+{
+    exchange->unreachable = status >= 502 && status <= 504;
+    (void)snprintf(exchange->failure, sizeof exchange->failure,
+                   "the proxy answered with status %ld%s", status,
+                   status == 407 ? "; put a valid USER:PASSWORD@ into its URL" : "");
+    return TALLY_E_IO;
+}
+
 enum tally_err http_exchange_fail(struct http_exchange *exchange, const char *failure)
 {
     if (exchange->failure[0] == '\0')
@@ -350,13 +359,16 @@ static enum tally_err prepare_exchange(struct http_exchange *exchange, struct ta
     exchange->encoded_max = exchange->body_max + exchange->body_max / 256 + 1024;
     const enum tally_err err =
         http_proxy_choose(call->proxy, &exchange->url, &exchange->proxy, diag);
-    if (err != TALLY_OK || proxy->url == NULL || http_transport_curl() != NULL) return err;
+    if (err != TALLY_OK || proxy->url == NULL || proxy->is_http ||
+        http_transport_curl() != NULL)
+        return err;
     if (proxy->variable == NULL)
-        tally_diag_set(diag, "a proxy needs libcurl; " HTTP_INSTALL_CURL);
+        tally_diag_set(diag, "an HTTPS or SOCKS proxy needs libcurl; " HTTP_INSTALL_CURL);
     else
-        tally_diag_set(
-            diag, "the proxy in %s needs libcurl; add %.80s to NO_PROXY, or " HTTP_INSTALL_CURL,
-            proxy->variable, exchange->url.host);
+        tally_diag_set(diag,
+                       "the HTTPS or SOCKS proxy in %s needs libcurl; add %.80s to NO_PROXY, "
+                       "or " HTTP_INSTALL_CURL,
+                       proxy->variable, exchange->url.host);
     return TALLY_E_INVALID;
 }
 

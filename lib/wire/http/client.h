@@ -1,6 +1,6 @@
 /* client - A blocking HTTP/1.1 and HTTPS client.
  *
- * It uses the system's libcurl, and a basic transport without proxies if there is none; see
+ * It uses the system's libcurl, and a basic transport if there is none; see
  * docs/internals/decisions/http-client-libcurl.md. The client verifies the server's certificate
  * and name, decodes gzip, and follows no redirects. It raises no SIGPIPE. Thread-safe, but a
  * connection belongs to one thread at a time. */

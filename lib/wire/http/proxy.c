@@ -8,6 +8,7 @@
 
 #include "base/count.h"
 #include "base/fail.h"
+#include "base/text/base64.h"
 #include "base/text/decimal.h"
 
 #define SEPARATORS ", \t"
@@ -90,17 +91,19 @@ static bool is_excluded(const struct http_url *url)
 }
 
 /* Accepts [SCHEME://][USER:PASSWORD@]HOST[:PORT][/]. */
-static bool parse(const char *text, char ret_authority[HTTP_AUTHORITY_SIZE])
+static bool parse(struct http_proxy *proxy)
 {
     static const char *const schemes[] = {"http://",    "https://",  "socks4://",
                                           "socks4a://", "socks5://", "socks5h://"};
     char plain[sizeof "http://" + HTTP_AUTHORITY_SIZE];
+    const char *text = proxy->url;
     struct http_url url;
     size_t skipped = 0;
 
     for (size_t i = 0; i < COUNT(schemes); i++)
         if (strncasecmp(text, schemes[i], strlen(schemes[i])) == 0)
             skipped = strlen(schemes[i]);
+    proxy->is_http = skipped == 0 || skipped == strlen(schemes[0]);
     text += skipped;
     const size_t user = strcspn(text, "@/?# ");
     if (text[user] == '@') text += user + 1;
@@ -108,7 +111,8 @@ static bool parse(const char *text, char ret_authority[HTTP_AUTHORITY_SIZE])
         (size_t)snprintf(plain, sizeof plain, "http://%s", text) >= sizeof plain ||
         !http_url_parse(plain, &url) || strcmp(url.target, "/") != 0)
         return false;
-    (void)snprintf(ret_authority, HTTP_AUTHORITY_SIZE, "%.*s", (int)strcspn(text, "/"), text);
+    (void)snprintf(proxy->authority, HTTP_AUTHORITY_SIZE, "%.*s", (int)strcspn(text, "/"),
+                   text);
     return true;
 }
 
@@ -127,9 +131,50 @@ enum tally_err http_proxy_choose(const char *setting, const struct http_url *url
         proxy->variable = first_set(url->tls ? tls : plain, &proxy->url);
         if (http_host_is_loopback(url->host)) proxy->url = NULL;
     }
-    if (proxy->url == NULL || parse(proxy->url, proxy->authority)) return TALLY_OK;
+    if (proxy->url == NULL || parse(proxy)) return TALLY_OK;
     return fail(diag, TALLY_E_INVALID,
                 "the proxy%s%s is not valid; use the form http://[USER:PASSWORD@]HOST:PORT, "
                 "and percent-encode punctuation in the password",
                 setting == NULL ? " in " : "", setting == NULL ? proxy->variable : "");
+}
+
+void http_proxy_address(const struct http_proxy *proxy, struct http_url *ret_address)
+{
+    enum { DEFAULT_PORT = 1080 }; /* as in curl */
+    char plain[sizeof "http://" + HTTP_AUTHORITY_SIZE];
+    const char *colon = strrchr(proxy->authority, ':');
+
+    (void)snprintf(plain, sizeof plain, "http://%s", proxy->authority);
+    (void)http_url_parse(plain, ret_address); /* parse() has accepted it */
+    if (colon == NULL || strchr(colon, ']') != NULL) ret_address->port = DEFAULT_PORT;
+}
+
+static char *basic_authorization(const char *credentials)
+{
+    static const char scheme[] = "Basic ";
+    const size_t size = strlen(credentials);
+    char *value = calloc(1, sizeof scheme + BASE64_TEXT_SIZE(size));
+
+    if (value != NULL) base64_encode((const uint8_t *)credentials, size, stpcpy(value, scheme));
+    return value;
+}
+
+bool http_proxy_authorization(const struct http_proxy *proxy, char **ret_value)
+{
+    const char *scheme_end = strstr(proxy->url, "://");
+    const size_t size = sizeof "http://" + strlen(proxy->url);
+
+    *ret_value = NULL;
+    if (strchr(proxy->url, '@') == NULL) return true;
+    char *url = malloc(size), *credentials = malloc(size);
+
+    if (url != NULL && credentials != NULL) {
+        (void)snprintf(url, size, "http%s%s", scheme_end == NULL ? "://" : "",
+                       scheme_end == NULL ? proxy->url : scheme_end);
+        if (http_url_cut_credentials(url, credentials))
+            *ret_value = basic_authorization(credentials);
+    }
+    free(url);
+    free(credentials);
+    return *ret_value != NULL;
 }

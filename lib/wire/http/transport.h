@@ -66,6 +66,8 @@ bool http_transport_signs(void);
 
 /* Sets `failure` unless it is set already, and returns TALLY_E_IO. */
 enum tally_err http_exchange_fail(struct http_exchange *exchange, const char *failure);
+/* Sets `failure` and `unreachable` for a proxy's refusal, and returns TALLY_E_IO. */
+enum tally_err http_exchange_fail_at_proxy(struct http_exchange *exchange, long status);
 /* A transport waits for the network for at most this long, and then calls the next function. */
 uint32_t http_exchange_wait_ms(const struct http_exchange *exchange);
 /* Returns false if the transport must give up with TALLY_E_TIMEOUT. `fd` is its socket, or -1

@@ -1,22 +1,28 @@
 /* The transport for a static program or a system without libcurl, on libevent's evhttp. It
- * supports neither proxies nor interim replies.
+ * supports HTTP proxies, but neither HTTPS or SOCKS proxies nor interim replies.
  *
  * evhttp cannot repeat a TLS handshake, so it is never allowed to reconnect: a kept connection
- * is used only while its socket is open and quiet. */
+ * is used only while its socket is open and quiet.
+ *
+ * Nor can evhttp begin TLS on an open connection. So one evhttp connection sends CONNECT to a
+ * proxy, and a second one takes over its socket. */
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
 #include <event2/bufferevent_ssl.h>
 #include <event2/event.h>
 #include <event2/http.h>
 #include <event2/keyvalq_struct.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/count.h"
 #include "base/os/clock.h"
@@ -32,13 +38,16 @@ struct attempt {
     bool in_handshake; /* the server has sent bytes, and the TLS handshake is not done */
     bool alerted;      /* the server has sent a fatal TLS alert */
     bool expired;      /* http_exchange_goes_on() has ended the request */
-    size_t received;   /* in bytes */
+    bool tunnelled;    /* the proxy has accepted CONNECT, and `tunnel` is the socket */
+    int tunnel;
+    size_t received; /* in bytes */
 };
 
 struct state {
     SSL_CTX *tls;           /* or NULL; it is kept because the authorities are slow to load */
     struct attempt attempt; /* zeros without a connection */
     struct http_url url;    /* of that connection */
+    char *proxy;            /* the URL of its proxy, or NULL */
 };
 
 enum { EVHTTP_TIMEOUT_S = 24 * 60 * 60 }; /* run_until() ends a request earlier */
@@ -97,12 +106,13 @@ static enum tally_err open_tls(const char *ca, SSL_CTX **ret_tls)
     return loaded == 1 ? TALLY_OK : TALLY_E_INVALID;
 }
 
+/* `tls` is NULL for a plain connection. */
 static struct bufferevent *open_stream(struct attempt *attempt, SSL_CTX *tls)
 {
     const int flags = BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS;
     char *host = attempt->exchange->url.host;
 
-    if (!attempt->exchange->url.tls) return bufferevent_socket_new(attempt->base, -1, flags);
+    if (tls == NULL) return bufferevent_socket_new(attempt->base, -1, flags);
     SSL *ssl = SSL_new(tls);
     if (ssl == NULL) return NULL;
     SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
@@ -162,6 +172,8 @@ static void on_reply(struct evhttp_request *request, void *argument)
     }
     struct evbuffer *body = evhttp_request_get_input_buffer(request);
     attempt->connected = true;
+    if (status == 407 && exchange->proxy.url != NULL)
+        (void)http_exchange_fail_at_proxy(exchange, status);
     exchange->status = (unsigned)status;
     for (const struct evkeyval *at = evhttp_request_get_input_headers(request)->tqh_first;
          at != NULL; at = at->next.tqe_next)
@@ -197,21 +209,26 @@ static void close_connection(struct attempt *attempt)
         (void)event_base_loop(attempt->base, EVLOOP_NONBLOCK); /* releases the stream */
         event_base_free(attempt->base);
     }
+    if (attempt->tunnelled) (void)close(attempt->tunnel);
     *attempt = (struct attempt){0};
 }
 
-/* These two return false if resources run out. */
-static bool open_connection(struct attempt *attempt, SSL_CTX *tls, const char *address)
+/* These three return false if resources run out. */
+static bool open_connection(struct attempt *attempt, SSL_CTX *tls, const struct sockaddr *peer,
+                            socklen_t peer_size)
 {
-    const struct http_exchange *exchange = attempt->exchange;
+    char address[NI_MAXHOST], port[NI_MAXSERV];
 
+    if (getnameinfo(peer, peer_size, address, sizeof address, port, sizeof port,
+                    NI_NUMERICHOST | NI_NUMERICSERV) != 0)
+        return false;
     attempt->base = event_base_new();
     if (attempt->base != NULL) attempt->timer = evtimer_new(attempt->base, on_timer, NULL);
     struct bufferevent *stream = attempt->timer == NULL ? NULL : open_stream(attempt, tls);
 
     if (stream == NULL) return false;
-    attempt->http = evhttp_connection_base_bufferevent_new(attempt->base, NULL, stream, address,
-                                                           (ev_uint16_t)exchange->url.port);
+    attempt->http = evhttp_connection_base_bufferevent_new(
+        attempt->base, NULL, stream, address, (ev_uint16_t)strtoul(port, NULL, 10));
     if (attempt->http == NULL) {
         bufferevent_free(stream);
         return false;
@@ -219,6 +236,17 @@ static bool open_connection(struct attempt *attempt, SSL_CTX *tls, const char *a
     evhttp_connection_set_max_headers_size(attempt->http, HTTP_HEAD_SIZE);
     evhttp_connection_set_timeout(attempt->http, EVHTTP_TIMEOUT_S);
     return evbuffer_add_cb(bufferevent_get_input(stream), on_input, attempt) != NULL;
+}
+
+static bool add_proxy_credentials(struct evkeyvalq *headers, const struct http_proxy *proxy)
+{
+    char *value = NULL;
+    const bool added =
+        http_proxy_authorization(proxy, &value) &&
+        (value == NULL || evhttp_add_header(headers, "Proxy-Authorization", value) == 0);
+
+    free(value);
+    return added;
 }
 
 static bool start_request(struct attempt *attempt)
@@ -229,12 +257,17 @@ static bool start_request(struct attempt *attempt)
                                         : strcmp(call->method, "HEAD") == 0 ? EVHTTP_REQ_HEAD
                                         : strcmp(call->method, "PUT") == 0  ? EVHTTP_REQ_PUT
                                                                             : EVHTTP_REQ_POST;
+    const bool to_proxy = exchange->proxy.url != NULL && !exchange->url.tls;
     struct evhttp_request *request = evhttp_request_new(on_reply, attempt);
+    char target[sizeof "http://" + HTTP_AUTHORITY_SIZE + HTTP_URL_SIZE];
 
     if (request == NULL) return false;
+    (void)snprintf(target, sizeof target, "%s%s%s", to_proxy ? "http://" : "",
+                   to_proxy ? exchange->url.authority : "", exchange->url.target);
     struct evkeyvalq *headers = evhttp_request_get_output_headers(request);
     int failed = evhttp_add_header(headers, "Host", exchange->url.authority);
     evhttp_connection_set_max_body_size(attempt->http, (ev_ssize_t)exchange->encoded_max);
+    if (to_proxy) failed |= !add_proxy_credentials(headers, &exchange->proxy);
     if (call->kept == NULL) failed |= evhttp_add_header(headers, "Connection", "close");
     for (size_t i = 0; i < exchange->headers_count; i++)
         failed |=
@@ -246,7 +279,7 @@ static bool start_request(struct attempt *attempt)
     evhttp_request_set_error_cb(request, on_error);
     if (failed != 0)
         evhttp_request_free(request);
-    else if (evhttp_make_request(attempt->http, request, method, exchange->url.target) != 0)
+    else if (evhttp_make_request(attempt->http, request, method, target) != 0)
         lose_connection(attempt, HTTP_NO_CONNECTION);
     else /* the body must not wait for the acknowledgement of the head */
         (void)setsockopt(socket_of(attempt), IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
@@ -255,7 +288,7 @@ static bool start_request(struct attempt *attempt)
 
 static bool has_ended(const struct attempt *attempt)
 {
-    return attempt->expired || attempt->exchange->status != 0 ||
+    return attempt->expired || attempt->tunnelled || attempt->exchange->status != 0 ||
            attempt->exchange->failure[0] != '\0';
 }
 
@@ -292,6 +325,98 @@ static bool has_peer(const struct attempt *attempt)
     return getpeername(socket_of(attempt), (struct sockaddr *)&peer, &size) == 0;
 }
 
+/* ---- tunnels ------------------------------------------------------------------------- */
+
+/* evhttp shuts its socket down when it closes a connection, so it gets an unused one instead.
+ * The client speaks first in TLS, so evhttp has read nothing beyond the proxy's head. */
+static void take_tunnel(struct attempt *attempt)
+{
+    const int unused = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    attempt->tunnel = fcntl(socket_of(attempt), F_DUPFD_CLOEXEC, 0);
+    attempt->tunnelled = attempt->tunnel >= 0;
+    if (!attempt->tunnelled || unused < 0 || dup3(unused, socket_of(attempt), O_CLOEXEC) < 0)
+        fail_attempt(attempt, exhausted);
+    if (unused >= 0) (void)close(unused);
+}
+
+static int on_tunnel_head(struct evhttp_request *request, void *argument)
+{
+    struct attempt *attempt = argument;
+    const int status = evhttp_request_get_response_code(request);
+
+    attempt->connected = true; /* another address of the proxy would answer the same */
+    if (status >= 200 && status < 300)
+        take_tunnel(attempt);
+    else
+        (void)http_exchange_fail_at_proxy(attempt->exchange, status);
+    (void)event_base_loopbreak(attempt->base);
+    return -1;
+}
+
+static void on_tunnel_end(struct evhttp_request *request, void *argument)
+{
+    const struct attempt *attempt = argument;
+
+    (void)request;
+    if (!attempt->tunnelled)
+        lose_connection(attempt, attempt->received == 0 ? HTTP_NO_CONNECTION : HTTP_MALFORMED);
+}
+
+/* These two return false if resources run out. */
+static bool start_tunnel(struct attempt *attempt)
+{
+    const struct http_url *url = &attempt->exchange->url;
+    struct evhttp_request *request = evhttp_request_new(on_tunnel_end, attempt);
+    char target[HTTP_AUTHORITY_SIZE];
+
+    if (request == NULL) return false;
+    struct evkeyvalq *headers = evhttp_request_get_output_headers(request);
+    const bool is_ipv6 = strchr(url->host, ':') != NULL;
+
+    (void)snprintf(target, sizeof target, "%s%s%s:%u", is_ipv6 ? "[" : "", url->host,
+                   is_ipv6 ? "]" : "", url->port);
+    evhttp_request_set_header_cb(request, on_tunnel_head);
+    if (evhttp_add_header(headers, "Host", target) != 0 ||
+        evhttp_add_header(headers, "User-Agent", "tally/" TALLY_VERSION) != 0 ||
+        !add_proxy_credentials(headers, &attempt->exchange->proxy)) {
+        evhttp_request_free(request);
+        return false;
+    }
+    if (evhttp_make_request(attempt->http, request, EVHTTP_REQ_CONNECT, target) != 0)
+        lose_connection(attempt, HTTP_NO_CONNECTION);
+    return true;
+}
+
+/* evhttp always begins to connect a socket of its own, which the tunnel replaces before the
+ * event loop runs. Its peer is the tunnel's local end, so nothing leaves the machine. */
+static bool start_in_tunnel(struct attempt *attempt, SSL_CTX *tls)
+{
+    struct http_exchange *exchange = attempt->exchange;
+    const int tunnel = attempt->tunnel;
+    struct sockaddr_storage own;
+    socklen_t size = sizeof own;
+
+    attempt->tunnelled = false;
+    close_connection(attempt);
+    attempt->exchange = exchange;
+    const bool started = getsockname(tunnel, (struct sockaddr *)&own, &size) == 0 &&
+                         open_connection(attempt, tls, (struct sockaddr *)&own, size) &&
+                         start_request(attempt);
+    const int replaced = started ? socket_of(attempt) : -1;
+
+    if (replaced < 0 ||
+        bufferevent_setfd(evhttp_connection_get_bufferevent(attempt->http), tunnel) != 0) {
+        (void)close(tunnel);
+        return false;
+    }
+    (void)close(replaced);
+    (void)setsockopt(tunnel, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    return true;
+}
+
+/* ---- connections --------------------------------------------------------------------- */
+
 /* Unless it is the last one, an address gets half of the remaining time to accept the
  * connection, as in libcurl. Returns whether the next address should be tried. */
 static bool try_address(struct http_exchange *exchange, struct state *state,
@@ -300,18 +425,23 @@ static bool try_address(struct http_exchange *exchange, struct state *state,
     struct attempt *attempt = &state->attempt;
     const uint64_t half_ms =
         (clock_monotonic_ms() + exchange->progress.began_ms + exchange->timeout_ms) / 2;
-    char address[NI_MAXHOST];
+    const bool tunnels = exchange->url.tls && exchange->proxy.url != NULL;
+    SSL_CTX *tls = exchange->url.tls && !tunnels ? state->tls : NULL;
 
     close_connection(attempt);
     attempt->exchange = exchange;
     exchange->failure[0] = '\0';
     exchange->untrusted = exchange->unreachable = false;
-    if (getnameinfo(at->ai_addr, at->ai_addrlen, address, sizeof address, NULL, 0,
-                    NI_NUMERICHOST) != 0 ||
-        !open_connection(attempt, state->tls, address) || !start_request(attempt))
+    if (!open_connection(attempt, tls, at->ai_addr, at->ai_addrlen) ||
+        !(tunnels ? start_tunnel(attempt) : start_request(attempt)))
         fail_attempt(attempt, exhausted);
     else if (!run_until(attempt, half_ms) && (at->ai_next == NULL || has_peer(attempt)))
         (void)run_until(attempt, UINT64_MAX);
+    if (attempt->tunnelled && exchange->failure[0] == '\0') {
+        if (!start_in_tunnel(attempt, state->tls)) fail_attempt(attempt, exhausted);
+        (void)run_until(attempt, UINT64_MAX);
+        return false;
+    }
     return !attempt->connected && !attempt->expired;
 }
 
@@ -336,8 +466,10 @@ static void try_addresses(struct http_exchange *exchange, struct state *state,
 
 static enum tally_err send_on_new(struct http_exchange *exchange, struct state *state)
 {
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
     struct addrinfo *found = NULL;
+    struct http_url peer = exchange->url;
+    char port[NI_MAXSERV];
 
     exchange->progress.reused = false;
     if (exchange->url.tls && state->tls == NULL) {
@@ -345,7 +477,16 @@ static enum tally_err send_on_new(struct http_exchange *exchange, struct state *
 
         if (err != TALLY_OK) return err;
     }
-    const int code = getaddrinfo(exchange->url.host, NULL, &hints, &found);
+    close_connection(&state->attempt);
+    free(state->proxy);
+    state->proxy = NULL;
+    if (exchange->proxy.url != NULL) {
+        state->proxy = strdup(exchange->proxy.url);
+        if (state->proxy == NULL) return TALLY_E_NO_MEMORY;
+        http_proxy_address(&exchange->proxy, &peer);
+    }
+    (void)snprintf(port, sizeof port, "%u", peer.port);
+    const int code = getaddrinfo(peer.host, port, &hints, &found);
 
     exchange->unreachable = code != 0 && code != EAI_MEMORY && code != EAI_SYSTEM;
     if (code != 0) return http_exchange_fail(exchange, gai_strerror(code));
@@ -357,11 +498,13 @@ static enum tally_err send_on_new(struct http_exchange *exchange, struct state *
 }
 
 /* An idle connection is readable only if the server has closed it or has sent too much. */
-static bool is_reusable(const struct state *state, const struct http_url *url)
+static bool is_reusable(const struct state *state, const struct http_exchange *exchange)
 {
     const struct attempt *attempt = &state->attempt;
 
-    if (attempt->http == NULL || !http_url_same_origin(&state->url, url)) return false;
+    if (attempt->http == NULL || !http_url_same_origin(&state->url, &exchange->url) ||
+        !bytes_equal(text_bytes(state->proxy), text_bytes(exchange->proxy.url)))
+        return false;
     struct pollfd idle = {.fd = socket_of(attempt), .events = POLLIN};
     struct bufferevent *stream = evhttp_connection_get_bufferevent(attempt->http);
 
@@ -385,7 +528,7 @@ static enum tally_err send_request(struct http_exchange *exchange, void **kept)
     enum tally_err err = TALLY_OK;
 
     if (state == NULL) return TALLY_E_NO_MEMORY;
-    if (is_reusable(state, &exchange->url))
+    if (is_reusable(state, exchange))
         send_on_kept(exchange, &state->attempt);
     else
         err = send_on_new(exchange, state);
@@ -404,6 +547,7 @@ static void close_state(void *kept)
     if (state == NULL) return;
     close_connection(&state->attempt);
     SSL_CTX_free(state->tls);
+    free(state->proxy);
     free(state);
     ERR_clear_error();
 }

@@ -337,13 +337,7 @@ static enum tally_err perform(struct transfer *transfer)
     (void)curl.easy_getinfo(transfer->handle, CURLINFO_HTTP_CONNECTCODE, &tunnel);
     exchange->status = (unsigned)status;
     if (status == 407 && exchange->proxy.url != NULL) tunnel = status;
-    if (tunnel >= 300) {
-        exchange->unreachable = tunnel >= 502 && tunnel <= 504;
-        (void)snprintf(exchange->failure, sizeof exchange->failure,
-                       "the proxy answered with status %ld%s", tunnel,
-                       tunnel == 407 ? "; put a valid USER:PASSWORD@ into its URL" : "");
-        return TALLY_E_IO;
-    }
+    if (tunnel >= 300) return http_exchange_fail_at_proxy(exchange, tunnel);
     if (code == CURLE_OK)
         return status >= 200 ? TALLY_OK : http_exchange_fail(exchange, HTTP_TRUNCATED);
     if (code == CURLE_OPERATION_TIMEDOUT) return TALLY_E_TIMEOUT;

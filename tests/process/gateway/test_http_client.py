@@ -158,7 +158,7 @@ def authorities() -> None:
 
 def tunnel(connection: socket.socket) -> None:
     """Accept a CONNECT request, and then play the server."""
-    answering(OK + b"X-Note: proxy\r\n\r\n")(connection)
+    answering(b"HTTP/1.0 200 Connection established\r\nX-Note: proxy\r\n\r\n")(connection)
     secured(answering(reply(b"x")))(connection)
 
 
@@ -171,9 +171,8 @@ def proxies(curl: bool) -> None:
     expect("http_proxy is not used for loopback", call(http_proxy=PROXY))
     expect("proxy in HTTPS_PROXY is not valid", call(url, HTTPS_PROXY="http://bot:1/s3cret@proxy"))
     if not curl:
-        expect("proxy in HTTPS_PROXY needs libcurl", call(url, HTTPS_PROXY=PROXY))
-        expect("proxy needs libcurl", call(URL, "", "POST", PROXY))
-        return
+        expect("proxy in HTTPS_PROXY needs libcurl", call(url, HTTPS_PROXY=PROXY.replace("http", "socks5")))
+        expect("proxy needs libcurl", call(URL, "", "POST", PROXY.replace("http", "https")))
     expect(f"through the proxy {HOST}:{PROXY_PORT} (from all_proxy", call(url, all_proxy=PROXY))
     with serving(tunnel, (HOST, PROXY_PORT)):
         expect("200 0 x", call(url, "own.crt", HTTPS_PROXY=PROXY, NO_PROXY="ooks.test,hooks.test:80"))
@@ -181,12 +180,24 @@ def proxies(curl: bool) -> None:
         check(b"Basic Ym90OnMzY3JldA==" in requests[-2], requests[-2])
         check(b"Proxy-Authorization" not in requests[-1], requests[-1])
         expect("is not trusted", call(url, "other.crt", HTTPS_PROXY=PROXY))
+        expect("mismatch", call("https://other.test/s3cret", "own.crt", HTTPS_PROXY=PROXY))
+        expect("200 0 x", call(url, "own.crt", HTTPS_PROXY=f"b%6ft:s3cr%65t@{HOST}:{PROXY_PORT}/"))
+        check(b"Basic Ym90OnMzY3JldA==" in requests[-2], requests[-2])
+        expect("200 0 x", call(url, "own.crt", HTTPS_PROXY=f"{HOST}:{PROXY_PORT}"))
+        check(b"Proxy-Authorization" not in requests[-2], requests[-2])
+    with serving(answering(reply(b"plain")), (HOST, PROXY_PORT)):
+        expect("200 0 plain", call("http://hooks.test:81/s3cret", http_proxy=PROXY))
+        check(requests[-1].startswith(b"POST http://hooks.test:81/s3cret HTTP/1.1\r\n"), requests[-1])
+        check(b"Basic Ym90OnMzY3JldA==" in requests[-1], requests[-1])
+    for handler, result in (answering(b"220 mail\r\n"), "failed"), (answering(OK + b"A: ", b"x"), "in time"):
+        with serving(handler, (HOST, PROXY_PORT)):
+            expect(result, call(url, "own.crt", ms=500, HTTPS_PROXY=PROXY))
     with serving(answering(b"HTTP/1.1 407 No\r\nContent-Length: 0\r\n\r\n"), (HOST, PROXY_PORT)):
         expect("the proxy answered with status 407", call(url, https_proxy=PROXY))
         expect("the proxy answered with status 407", call(URL, "", "POST", PROXY, no_proxy="*"))
 
 
-def outages(curl: bool) -> None:
+def outages() -> None:
     """A server that refuses the client, or sends something unusable, is not unreachable."""
     url = URL.replace("http", "https")
 
@@ -219,7 +230,7 @@ def outages(curl: bool) -> None:
         with serving(handler):
             text = call(target, authority, "GET")
             check(text.startswith("the "), text)
-    for status in (403, 407, 502, 504) if curl else ():
+    for status in (403, 407, 502, 504):
         with serving(answering(b"HTTP/1.1 %d No\r\nContent-Length: 0\r\n\r\n" % status), (HOST, PROXY_PORT)):
             text = call(url, "own.crt", "GET", PROXY)
             check(text.startswith("unreachable: ") == (status > 500), text)
@@ -266,7 +277,7 @@ def main() -> None:
         encodings()
         authorities()
         proxies(curl)
-        outages(curl)
+        outages()
         second_address()
 
 
