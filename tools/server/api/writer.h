@@ -90,7 +90,8 @@ TALLY_NODISCARD enum tally_err writer_check_batch(struct call *call, struct byte
 
 /* Decodes a batch that the caller sends to the nodes itself, and applies the guards of
  * writer_send_batch(). The nodes verify its signatures. Errors: TALLY_E_ACCESS (the caller may
- * only stop), TALLY_E_INVALID (a credential), and those of batch_decode() and writer_admit(). */
+ * only stop), TALLY_E_INVALID (a credential), and those of batch_decode() and
+ * writer_admit(). */
 TALLY_NODISCARD enum tally_err writer_admit_batch(struct call *call, struct bytes batch,
                                                   struct batch *ret_batch);
 

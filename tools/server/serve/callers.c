@@ -154,7 +154,7 @@ static struct caller identify(const struct server *server, const struct http_req
     if (server->settings->console &&
         (!server->settings->gateway || http_header(request, "Origin") != NULL))
         caller.browser = true;
-    if (caller.scope[0] == '\0')
+    if (caller.scope[0] == '\0' && !caller.by_roles)
         memcpy(caller.scope, server->settings->access.default_scope, SCOPE_SIZE);
     if (caller.refusal != NULL || (caller.access > ACCESS_NONE && !caller.anonymous))
         http_note_caller(request, caller.name);

@@ -36,7 +36,7 @@ struct tls_keys {
 };
 struct access_keys {
     struct config_location location;
-    struct config_number log_readers;
+    struct config_number log_readers, document_readers;
     struct config_text tokens, proxy_secret, proxy, anonymous, default_scope;
     struct config_texts links_by, full_clients, gate_clients;
     struct sign_in_settings oidc;
@@ -94,6 +94,7 @@ TABLE(tls_keys);
 static const struct config_field access_keys_fields[] = {
     {TEXT(access_keys, tokens, CONFIG_PATH)},
     {KEY(access_keys, log_readers, CONFIG_BOOL)},
+    {KEY(access_keys, document_readers, CONFIG_BOOL)},
     {KEY(access_keys, links_by, CONFIG_PATHS), .max = READERS_LINKERS_MAX},
     {KEY(access_keys, full_clients, CONFIG_TEXTS), .max = NAMES_MAX},
     {KEY(access_keys, gate_clients, CONFIG_TEXTS), .max = NAMES_MAX},
@@ -263,7 +264,6 @@ static void take_tiles(struct server_config *config)
 
     config->tiles = (struct tiles_settings){
         .is_private = keys->public.value == 0,
-        .admits_readers = config->keys.access.log_readers.value != 0,
         .witness_ca_file = keys->witness_ca.text,
         .witness_timeout_ms = duration_or(config, &keys->witness_timeout, COSIGNING_TIMEOUT_MS),
         .resubmit_ms = duration_or(config, &keys->resubmit, COSIGNING_RESUBMIT_MS)};
@@ -341,6 +341,8 @@ static void take_settings(struct server_config *config)
                    .full_clients = joined(config, &access->full_clients),
                    .gate_clients = joined(config, &access->gate_clients),
                    .proxy_secret_file = access->proxy_secret.text,
+                   .log_readers = access->log_readers.value != 0,
+                   .document_readers = access->document_readers.value != 0,
                    .proxy = access_named(access->proxy.text),
                    .anonymous = access_named(access->anonymous.text)},
         .api.cluster = {.urls = node_urls(config, &keys->cluster),
@@ -450,6 +452,9 @@ static void check_access(struct config *file, const struct keys *keys,
                    "'full_clients' and 'gate_clients' require 'client_ca' in 'tls'");
     config_require(file, keys->tls.client_ca.location, clients,
                    "'client_ca' requires 'full_clients' or 'gate_clients' in 'access'");
+    config_require(file, keys->access.location,
+                   !access->document_readers || access->log_readers,
+                   "'document_readers' requires 'log_readers'");
     config_require(file, keys->access.proxy.location, access->proxy_secret_file != NULL,
                    "'proxy' requires 'proxy_secret'");
     config_require(

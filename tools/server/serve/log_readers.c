@@ -12,6 +12,7 @@
 #include "crypto/x509/reader_credential.h"
 #include "http_server/bearer.h"
 #include "program/allocated.h"
+#include "server/api/routes.h"
 #include "server/runtime/runtime.h"
 #include "server/tiles/tile_server.h"
 #include "wire/http/url.h"
@@ -31,6 +32,7 @@ struct log_readers {
     struct output *output;
     struct cluster_options nodes;
     struct http_url url;
+    bool opens_documents;
 
     pthread_mutex_t lock; /* the thread holds it to change the members below */
     struct arena *arena;  /* owns the events */
@@ -106,12 +108,14 @@ static enum tally_err follow_ledger(void *context)
 }
 
 struct log_readers *log_readers_start(struct output *output,
-                                      const struct cluster_options *nodes, const char *url)
+                                      const struct server_settings *settings, const char *url)
 {
     struct log_readers *readers = alloc_or_stop(sizeof *readers);
 
-    *readers = (struct log_readers){
-        .output = output, .nodes = *nodes, .lock = PTHREAD_MUTEX_INITIALIZER};
+    *readers = (struct log_readers){.output = output,
+                                    .nodes = settings->api.cluster,
+                                    .opens_documents = settings->access.document_readers,
+                                    .lock = PTHREAD_MUTEX_INITIALIZER};
     readers->nodes.timeout_ms = TIMEOUT_MS;
     (void)http_url_parse(url, &readers->url);
     runtime_start(follow_ledger, readers);
@@ -160,6 +164,12 @@ static bool is_own_origin(const struct http_url *own, const char *host, const ch
            (strcmp(named.host, own->host) == 0 || strcmp(named.host, host) == 0);
 }
 
+static bool is_for_documents(const struct http_request *request)
+{
+    return text_begins(request->path, route_upload.path) ||
+           strcmp(request->path, route_upload_dry_run.path) == 0;
+}
+
 /* Returns NULL or the refusal. The lock is held. */
 static const char *admit(const struct log_readers *readers, const struct http_request *request,
                          struct caller *caller)
@@ -171,7 +181,8 @@ static const char *admit(const struct log_readers *readers, const struct http_re
     if (caller->undecided)
         return "the server cannot ask the nodes who may read; try again later";
     if ((readers->flags & TALLY_READING_RECORDED) == 0)
-        return "the ledger records no readers; set TALLY_LOG_TOKEN_FILE";
+        return "the ledger records no readers; set TALLY_TOKEN, or TALLY_LOG_TOKEN_FILE for "
+               "the log";
     const char *refusal =
         reader_credential_verify(http_bearer(request), authorities_of(&readers->events),
                                  clock_wall_ms() / 1000, &credential);
@@ -187,6 +198,10 @@ static const char *admit(const struct log_readers *readers, const struct http_re
     (void)snprintf(caller->person, sizeof caller->person, "%s",
                    reader->person[0] != '\0' ? reader->person : reader->name);
     caller->access = access_named(reader->access);
+    /* A certificate has no scope, so it reads what an enrolled key of its principal would. */
+    caller->by_roles = is_for_documents(request);
+    if (caller->by_roles)
+        (void)snprintf(caller->name, sizeof caller->name, "principal/%.64s", caller->person);
     return NULL;
 }
 
@@ -194,12 +209,18 @@ bool log_readers_identify(struct log_readers *readers, const struct http_request
                           struct caller *caller)
 {
     const char *token = http_bearer(request);
+    const bool is_relayed = strcmp(request->path, route_rpc.path) == 0;
 
     if (token == NULL || !text_begins(token, READER_CREDENTIAL_PREFIX)) return false;
-    if (!tile_server_owns(request->path)) {
-        caller->refusal = "a reader certificate opens only the log; use a token";
+    if (is_for_documents(request) && (readers == NULL || !readers->opens_documents)) {
+        caller->refusal = "use a token or an enrolled key, or set access.document_readers in "
+                          "server.yaml";
+    } else if (!is_for_documents(request) && !is_relayed && !tile_server_owns(request->path)) {
+        caller->refusal = "a reader certificate does not open this path; use a token";
     } else if (readers == NULL) {
-        caller->refusal = "set TALLY_LOG_TOKEN_FILE, or access.log_readers in server.yaml";
+        caller->refusal =
+            is_relayed ? "set TALLY_TOKEN, or access.log_readers in server.yaml"
+                       : "set TALLY_LOG_TOKEN_FILE, or access.log_readers in server.yaml";
     } else {
         (void)pthread_mutex_lock(&readers->lock);
         caller->refusal = admit(readers, request, caller);

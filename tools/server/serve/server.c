@@ -116,6 +116,8 @@ static bool screen_console(const struct server *server, const struct http_reques
 
 /* ---- the API --------------------------------------------------------------------------- */
 
+#define API_IS_OFF "the API of this server is switched off"
+
 /* Without the gateway, the API exists for the console's pages and for documents. */
 static bool screen_api(const struct server *server, const struct http_request *request,
                        struct http_response *ret_response)
@@ -131,12 +133,10 @@ static bool screen_api(const struct server *server, const struct http_request *r
         key_callers_offered(server->api, request))
         return false;
     const struct caller caller = callers_presume(server, request);
-    const bool may_be_stop = caller.may_stop && (strcmp(request->path, route_batch.path) == 0 ||
-                                                 strcmp(request->path, route_rpc.path) == 0);
+    const bool may_be_stop = caller.may_stop && strcmp(request->path, route_batch.path) == 0;
 
     if (!settings->console)
-        *ret_response = problem_response(404, TALLY_E_NOT_FOUND,
-                                         "the API of this server is switched off", NULL);
+        *ret_response = problem_response(404, TALLY_E_NOT_FOUND, API_IS_OFF, NULL);
     else if (caller.access < ACCESS_FULL && !may_be_stop &&
              !(caller.access == ACCESS_NONE && caller.refusal != NULL))
         *ret_response =
@@ -145,6 +145,8 @@ static bool screen_api(const struct server *server, const struct http_request *r
                 : problem_refuse(
                       NULL, 403,
                       "the request has no valid access link; open one in this browser first");
+    else if (caller.access == ACCESS_FULL && strcmp(request->path, route_rpc.path) == 0)
+        *ret_response = problem_response(404, TALLY_E_NOT_FOUND, API_IS_OFF, NULL);
     else
         return false;
     return true;
@@ -247,11 +249,6 @@ static size_t body_max(const struct server_settings *settings)
     return TILES_BODY_MAX;
 }
 
-static bool admits_readers(const struct server_settings *settings)
-{
-    return settings->tiles != NULL && settings->tiles->admits_readers;
-}
-
 /* Returns the options of the main listener. */
 static struct http_server_options dispatch_options(struct server *server)
 {
@@ -266,7 +263,7 @@ static struct http_server_options dispatch_options(struct server *server)
         .client_ca = settings->access.client_ca,
         .public_url = settings->listen.public_url,
         .proxy_secret_file = settings->access.proxy_secret_file,
-        .any_site = tiles_alone && !admits_readers(settings) &&
+        .any_site = tiles_alone && !settings->access.log_readers &&
                     settings->access.client_ca == NULL &&
                     settings->access.proxy_secret_file == NULL,
         .entry_path = sign_in_has_console(server->sign_in) ? SIGN_IN_PATH : NULL,
@@ -508,11 +505,10 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
     }
     if (server.api != NULL) server.api->server = listener;
     if (server.mirror != NULL) follow_nodes(&server);
-    if (admits_readers(settings))
-        server.log_readers =
-            log_readers_start(output, &settings->api.cluster, http_server_url(listener));
+    if (listener != NULL && settings->access.log_readers)
+        server.log_readers = log_readers_start(output, settings, http_server_url(listener));
     if (listener != NULL &&
-        (callers_can_be_people(&settings->access) || admits_readers(settings)))
+        (callers_can_be_people(&settings->access) || settings->access.log_readers))
         server.watch = access_watch_start(&server);
     if (settings->api.documents != NULL) runtime_start(check_store, server.api);
     if (listener != NULL) sign_in_start(server.sign_in, listener);

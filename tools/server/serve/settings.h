@@ -32,6 +32,8 @@ struct access_settings {
     enum access proxy;              /* of a request with only the proxy's secret */
     enum access anonymous;          /* of a request without credentials */
     char default_scope[SCOPE_SIZE]; /* of callers without one, other than keys; or empty */
+    bool log_readers;               /* reader certificates open the log and /v1/rpc, */
+    bool document_readers;          /* and also the documents */
     bool ignores_tokens;            /* a proxy may use the header Authorization as it likes */
 };
 

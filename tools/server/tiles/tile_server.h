@@ -14,7 +14,6 @@ enum { TILES_INTERVAL_MS = 10 * 1000 };
 /* The strings are borrowed, and must stay valid until the process ends. */
 struct tiles_settings {
     bool is_private;             /* readers must authenticate */
-    bool admits_readers;         /* with their reader certificates */
     const char *witness_ca_file; /* for https:// witnesses; NULL: the system's authorities */
     uint64_t witness_timeout_ms; /* for each request to a witness */
     uint64_t resubmit_ms; /* before the witnesses are sent an unchanged checkpoint again */

@@ -177,9 +177,10 @@ static enum tally_err put_access(const struct server_files *files, const struct 
     else if (!url->tls)
         text_put(yaml, "  # Every user of this machine may read.\n  anonymous: full\n");
     if (files->authority != NULL)
-        text_put(yaml,
-                 "  # Reader certificates open the log and its cosignatures, as on the nodes.\n"
-                 "  log_readers: true\n");
+        text_put(
+            yaml,
+            "  # Reader certificates open the ledger, as on the nodes, and the documents.\n"
+            "  log_readers: true\n  document_readers: true\n");
     if (linkers != NULL)
         text_put(yaml, "  # These people open the console to others with `tally console "
                        "link`.\n  links_by:\n");
