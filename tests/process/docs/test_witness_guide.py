@@ -59,7 +59,8 @@ def set_up(system: Installation, samples: Path) -> None:
     files = {"TRUST": "ledger.trust", "CERT": "alice.pem", "LOG_CA": "web-ca.crt", "KEY": "alice"}
     os.environ.update({f"TALLY_{name}": str(Path(file).resolve()) for name, file in files.items()})
     more = f"monitoring: {system.host}:7790\ntiles: {{interval: 100ms}}\nlog_ca: ../web-ca.crt\naccess_log: true\n"
-    install("server/server.yaml", read("server/server.yaml").replace(OPTION, "") + more)
+    settings = read("server/server.yaml").replace(OPTION, "").replace("  document_readers: true\n", "")
+    install("server/server.yaml", settings + more)
     system.start_server()
     tally(f"environment register --environment=production --kind=production {ADMINS}")
     tally("base register --base=tiny-llama --licence=apache-2.0 ./base")

@@ -53,7 +53,8 @@ class Caller:
             if self.certificate:
                 tls.load_cert_chain(f"{self.certificate}.crt", f"{self.certificate}.key")
             connection = http.client.HTTPSConnection(HOST, self.port, timeout=60, context=tls)
-        kind = "octet-stream" if "/documents" in path and "/batch" not in path else "json"
+        is_binary = path == "/v1/rpc" or ("/documents" in path and "/batch" not in path)
+        kind = "octet-stream" if is_binary else "json"
         headers = {"Host": "tally.example", "Content-Type": f"application/{kind}", **self.headers}
         with contextlib.closing(connection):
             data = json.dumps(body) if isinstance(body, dict) else body

@@ -7,8 +7,10 @@ and configuration that would make glibc and OpenSSL load modules. An argument na
 
 import contextlib
 import os
+import select
 import shutil
 import socket
+import socketserver
 import struct
 import subprocess
 import sys
@@ -18,6 +20,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.release import approve, ledger
+from runner.rpc_route import server as tally_server
 from runner.status_world import Cosigner
 from runner.tile_server import free_address, tile_server
 from support import BIN, check, good, run, until
@@ -34,9 +37,9 @@ MODULES = {
 }
 
 
-def inside(url: str, *words: str, trust: str = "ledger.trust") -> list[str]:
+def inside(url: str, *words: str, trust: str = "ledger.trust", proxy: str = "") -> list[str]:
     """Return the command that runs `tally` in the root, with no other environment."""
-    variables = [f"TALLY_CLUSTER={url}", f"TALLY_TRUST=/{trust}", "TALLY_LOG_CA=/log.crt"]
+    variables = [f"TALLY_CLUSTER={url}", f"TALLY_TRUST=/{trust}", "TALLY_LOG_CA=/log.crt", f"HTTPS_PROXY={proxy}"]
     return [*AS_ROOT, "env", "--ignore-environment", *variables, CHROOT, "root", "/tally", *words]
 
 
@@ -87,6 +90,39 @@ def answer_queries(server: socket.socket, addresses: dict[str, str]) -> None:
             server.sendto(query[:2] + struct.pack(">5H", 0x8180, 1, found, 0, 0) + query[12 : end + 5] + record, sender)
 
 
+def through_a_proxy(url: str, log_host: str, trust: str) -> None:
+    """Only the proxy can resolve the log's name. One tunnel serves all requests of a command to a server."""
+    heads: list[bytes] = []
+
+    class Tunnel(socketserver.StreamRequestHandler):
+        def handle(self) -> None:
+            heads.append(b"".join(iter(lambda: self.rfile.readline().rstrip(b"\r\n"), b"")))
+            port = 7700 if b":7700 " in heads[-1] else 7900
+            with contextlib.suppress(OSError), socket.create_connection((log_host, port)) as log:
+                self.wfile.write(b"HTTP/1.1 200 OK\r\n\r\n")
+                peers = {log: self.connection, self.connection: log}
+                while data := (ready := select.select(list(peers), [], [])[0][0]).recv(65536):
+                    peers[ready].sendall(data)
+
+    token = good("tally", "gateway", "token", "--tokens=tokens", "--name=job", "--access=full").out.strip()
+    options = f"--listen={log_host}:7700", "--tls-cert=root/log.crt", "--tls-key=log.key", "--tokens=tokens"
+    with (
+        tally_server("gateway", *options, "--public-url=https://log.test:7700"),
+        socketserver.ThreadingTCPServer(("127.0.0.1", 0), Tunnel) as server,
+    ):
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        proxy = f"http://bot:s3cret@127.0.0.1:{server.server_address[1]}"
+        incident = "incident", "open", "--key=approver", "--incident=one", "--severity=low", "--kind=harm"
+        command = inside("https://log.test:7700", *incident, proxy=proxy)
+        command.insert(command.index(CHROOT), f"TALLY_TOKEN={token}")
+        good(*command)  # it makes a dry run and an append
+        check(len(heads) == 1 and heads[0].startswith(b"CONNECT log.test:7700 "), heads)
+        check(b"Basic Ym90OnMzY3JldA==" in heads[0], heads)
+        answer = good(*inside(url, "check", "--json", *ASK, "kept", trust=trust, proxy=proxy))
+        check(answer.json()["verified"] and len(heads) > 1, "the witnessed yes is not verified")
+        server.shutdown()
+
+
 def with_names(url: str) -> None:
     """A witnessed yes needs the node and the tile server, and both are reached by name."""
     node, address = url.removeprefix("tls+tcp://").split(":")[0], free_address()
@@ -103,6 +139,8 @@ def with_names(url: str) -> None:
     with tile_server("log", f"--trust={trust}", "--tls-cert=root/log.crt", "--tls-key=log.key", address=address):
         put("etc/hosts", "".join(f"{host} {name}.test\n" for name, host in addresses.items()))
         check(good(*command).json()["verified"], "the yes is not verified")
+        put("etc/hosts", "")
+        through_a_proxy(url, addresses["log"], trust.name)
         if AS_ROOT:
             print("skipped: DNS, because only root can listen on port 53")
             return
