@@ -15,9 +15,11 @@
 #include "client/workflow/register/description.h"
 #include "crypto/hash.h"
 #include "formats/event/event_values.h"
+#include "formats/event/job_document.h"
 #include "formats/event/json/event_inspection.h"
 #include "formats/event/json/event_json.h"
 #include "governance/eligibility/input_classes.h"
+#include "governance/rules/subjects.h"
 
 /* ---- copying into the dossier's region --------------------------------------------------- */
 
@@ -50,12 +52,24 @@ const char *dossier_other_name(const struct dossier_work *work, const struct eve
     return region_strdup(work->region, event->subject);
 }
 
+static struct tally_hash job_of(const struct event *event, struct region *region)
+{
+    struct event_documents named = {0};
+
+    if (event->commitments_count > 0)
+        ALLOCATED(event_documents(event, region_arena(region), &named) == TALLY_OK);
+    const struct event_document *job = event_document(&named, JOB_DOCUMENT_KIND);
+
+    return job == NULL ? (struct tally_hash){{0}} : job->id.hash;
+}
+
 struct dossier_act dossier_act_of(const struct history_event *item, struct region *region)
 {
     return (struct dossier_act){
         .by = region_strdup(region, item->event.actor),
         .time_ms = item->time_ms,
         .event = item->event.hash,
+        .job = job_of(&item->event, region),
     };
 }
 
@@ -76,6 +90,7 @@ static enum tally_err add_registration(struct dossier_work *work)
         history_newest(&work->own.history, EVENT_VERSION_REGISTERED);
     struct dossier *dossier = work->dossier;
     struct event_registration details;
+    char run[LIMIT_SUBJECT_SIZE + 1];
 
     if (item == NULL || event_artifact(&item->event, "adapter") == NULL)
         return fail(work->records.diag, TALLY_E_NOT_FOUND,
@@ -88,6 +103,7 @@ static enum tally_err add_registration(struct dossier_work *work)
     dossier->registration = dossier_act_of(item, work->region);
     dossier->manifest_root = event_artifact(event, "adapter")->manifest_root;
     dossier->kind = dossier_word(work, event, "kind");
+    if (subject_run(event, run)) dossier->run = region_strdup(work->region, run);
     dossier->hosted = dossier_text(work, event->hosted);
     dossier->location = text_or_null(details.location);
     dossier->has_pickle = event->version_registered.pickle;

@@ -26,6 +26,7 @@ struct dossier_act {
     const char *by;          /* principal/<id>; "" for the root keys */
     uint64_t time_ms;        /* the time of the record */
     struct tally_hash event; /* the hash of the event */
+    struct tally_hash job;   /* its commitment to a job document, or zeros; see jobs.h */
 };
 
 /* An act whose event states a cause. */
@@ -220,6 +221,7 @@ struct dossier {
 
     struct tally_hash manifest_root;   /* of its artifact */
     const char *kind;                  /* a word, such as "adapter" */
+    const char *run;                   /* the subject of the run that it names, or NULL */
     const char *hosted;                /* its identifier at a provider, or NULL */
     const char *location;              /* from where its author fetched it, or NULL */
     bool has_pickle;                   /* a file can run code when it is loaded */

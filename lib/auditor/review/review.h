@@ -14,6 +14,7 @@
 
 #include "auditor/review/document_view.h"
 #include "auditor/review/dossier.h"
+#include "auditor/review/jobs.h"
 #include "auditor/review/renewal.h"
 
 struct json_t;
@@ -128,6 +129,7 @@ struct review_documents {
     struct review_comment *comments; /* the oldest first */
     size_t comments_count;
     const struct review_change *change; /* or NULL */
+    struct review_jobs jobs;            /* empty with `only_concerns` */
 };
 
 /* ---- the review ---- */

@@ -9,11 +9,13 @@
 #include "auditor/review/dossier_signer.h"
 #include "auditor/review/retractions.h"
 #include "auditor/review/review_work.h"
+#include "base/text/text.h"
 #include "client/workflow/discussion.h"
 #include "client/workflow/notes.h"
 #include "client/workflow/register/contents.h"
 #include "formats/event/erasure_index.h"
 #include "formats/event/event_values.h"
+#include "formats/event/job_document.h"
 
 enum { RESULT_COMMENTS_MAX = 64 };
 
@@ -102,7 +104,8 @@ static const struct document_view *view_of(struct reader *reader,
     return named == NULL ? NULL : read_view(reader, item, named);
 }
 
-/* Returns the event's documents, apart from those with the role `except`, which may be NULL. */
+/* Returns the event's documents, apart from its job's and those with the role `except`, which
+ * may be NULL. */
 static struct document_views views_of(struct reader *reader, const struct history_event *item,
                                       const char *except)
 {
@@ -112,7 +115,8 @@ static struct document_views views_of(struct reader *reader, const struct histor
     for (uint32_t i = 0; i < documents.count; i++) {
         const struct event_document *named = &documents.items[i];
 
-        if (except != NULL && strcmp(named->role, except) == 0) continue;
+        if (text_same(named->role, except) || text_same(named->role, JOB_DOCUMENT_KIND))
+            continue;
         const struct document_view *view = read_view(reader, item, named);
 
         if (view != NULL) REGION_APPEND(reader->work->region, views.items, views.count, *view);
@@ -271,6 +275,18 @@ static enum tally_err add_change(const struct review_work *work, const struct ev
     return reader_close(&reader);
 }
 
+static enum tally_err add_jobs(const struct review_work *work, const struct dossier *facts,
+                               const struct history_event *asked, struct review_jobs *jobs)
+{
+    const struct dossier_act request =
+        asked == NULL ? (struct dossier_act){0} : dossier_act_of(asked, work->region);
+    const enum tally_err err =
+        review_jobs_find(work->records, facts, &request, work->region, jobs);
+
+    return err == TALLY_OK ? review_jobs_read(work->records, work->store, work->region, jobs)
+                           : err;
+}
+
 /* Adds what only the page of a request shows. */
 static void add_page_documents(struct reader *reader, struct review_request *request)
 {
@@ -290,6 +306,8 @@ static void add_page_documents(struct reader *reader, struct review_request *req
                                                   work->region);
     if (reader->err == TALLY_OK && asked != NULL)
         reader->err = add_change(work, &asked->event, documents);
+    if (reader->err == TALLY_OK && !work->query->only_concerns)
+        reader->err = add_jobs(work, request->facts, asked, &documents->jobs);
     request->documents = documents;
 }
 

@@ -288,6 +288,7 @@ static void put_documents(json_t *object, const struct review_documents *documen
     for (size_t i = 0; i < documents->comments_count; i++)
         out_push(comments, comment_json(&documents->comments[i]));
     out_put(object, "comments", comments);
+    review_jobs_put_json(object, &documents->jobs);
     if (documents->change != NULL) out_put(object, "change", change_json(documents->change));
 }
 

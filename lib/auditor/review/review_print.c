@@ -488,6 +488,7 @@ static void print_page(struct output *output, const struct review_request *reque
 
     if (has_documents) print_card(output, request, false);
     dossier_print_origin(output, request->facts);
+    if (has_documents) review_jobs_print(output, &request->documents->jobs);
     print_licences(output, request->facts);
     dossier_print_results(output, request->facts, has_table);
     dossier_print_history(output, request->facts);
@@ -524,6 +525,7 @@ static void print_folded_page(struct output *output, const struct review_request
     if (!review_is_unchanged(request)) print_comparison(output, request, DIFF_FOLDED);
     if (has_documents) print_card(output, request, true);
     dossier_print_folded(output, request->facts, has_table);
+    if (has_documents) review_jobs_print(output, &request->documents->jobs);
     print_decisions(output, request);
     if (has_documents) print_other_comments(output, request);
     print_discussion(output, request);

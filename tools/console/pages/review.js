@@ -7,6 +7,7 @@ import { later } from '../ui/dom.js';
 import { currentAndEarlier, evaluationsOf, isUnmet, resultsOf } from './evaluations.js';
 import { fold, stepwiseList } from '../ui/folds.js';
 import { inert } from '../ui/inert.js';
+import { jobsCard } from './jobs.js';
 import { listedFiles } from '../verify/manifest.js';
 import { evaluationSection, judgement } from './metrics.js';
 import { personLink, subjectAddress, subjectLink } from '../ui/names.js';
@@ -423,6 +424,7 @@ export async function reviewPage(model = '', number = '', environment = '', reco
       modelSection(review),
       !review.unavailable && inputsCard(comparison, review.facts, review.end),
       assessments(review),
+      jobsCard(review.registered, [...evaluations.map(({ row }) => row), review.asked]),
       card({ title: 'Discussion', id: 'discussion' }, timeline(review), discussion(review)),
       cardSection(review, modelCard),
       sinceCard(review),

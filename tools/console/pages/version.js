@@ -10,6 +10,7 @@ import { historyAddress, historyList } from './history.js';
 import { impactCards } from './impact.js';
 import { me } from '../sign/identity.js';
 import { openIncidentButton } from '../sign/incidents.js';
+import { jobsCard } from './jobs.js';
 import { evaluationSection } from './metrics.js';
 import { personLink } from '../ui/names.js';
 import { packButton } from './pack.js';
@@ -208,6 +209,10 @@ export async function versionPage(subject) {
           tests.details,
           setbackCards(setbacks),
           evidenceCard(version),
+          jobsCard(version.registered, [
+            ...evaluationsOf(version.rows).map(({ row }) => row),
+            version.rows.find(({ allowed, type }) => allowed && type === 'approval.requested'),
+          ]),
           modelCard(version),
         ],
         [periodsCard({ version: subject }), impactCards(subject), historyCard(version)],

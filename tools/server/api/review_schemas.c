@@ -265,6 +265,15 @@ SCHEMA(concern, "Concern", "Something that an approver must not overlook.",
 
 SCHEMA(demand_facts, "RequirementFacts", "What a requirement states.", DEMAND_FACT_FIELDS);
 
+SCHEMA(job, "ReviewJob", "The CI job that an event names, as the event's actor states it.",
+       TEXT("step", "This is run, registration, result or request."),
+       TEXT("suite", "The suite of a result, or else its kind.", MAYBE),
+       HASH("event", "The hash of the event."), TEXT("by", "The actor of the event."),
+       HASH("hash", "The commitment to the job document."),
+       TEXT("state", "The state of that document, as in DocumentView."),
+       TEXT("url", "The link to the job, only if it is an https URL.", MAYBE),
+       TEXT("text", "That link, or else what the document says.", MAYBE));
+
 SCHEMA(request, "ApprovalRequest", "A request for approval.",
        HASH("request", "The hash of the request's event."),
        TEXT("version", "The subject of the version."),
@@ -303,6 +312,8 @@ SCHEMA(request, "ApprovalRequest", "A request for approval.",
        LIST("documents", &document_view_schema, "The request's other documents.", MAYBE),
        PART("model_card", &document_view_schema, "The version's model card.", MAYBE),
        LIST("comments", &other_comment, "The other comments on the version.", MAYBE),
+       LIST("jobs", &job, "The jobs of the run, the registration, the results and the request.",
+            MAYBE),
        PART("change", &change, "The change request that caused it.", MAYBE),
        TEXT("why", "Why a stuck request cannot be completed.", MAYBE),
        FLAG("again", "A new request could replace the stuck one.", MAYBE));

@@ -9,6 +9,7 @@
 #include "auditor/review/dossier_json.h"
 #include "auditor/review/dossier_print.h"
 #include "auditor/review/input_evidence.h"
+#include "auditor/review/jobs.h"
 #include "auditor/review/retractions.h"
 #include "auditor/review/subject_state.h"
 #include "auditor/status/answer.h"
@@ -66,6 +67,7 @@ struct show {
 
     const struct catalog_model *model;
     const struct catalog_version *version;
+    struct review_jobs jobs;
     struct dossier *dossier;
     struct show_environment *environments;
     size_t environments_count;
@@ -173,14 +175,21 @@ static enum tally_err add_dossier(struct show *show)
     enum tally_err err =
         dossier_read(records, show->subject, NULL, false, cli->region, &show->dossier);
 
-    if (err != TALLY_OK || show->dossier->retractions_count == 0) return err;
+    if (err == TALLY_OK)
+        err = review_jobs_find(records, show->dossier, NULL, cli->region, &show->jobs);
+    if (err != TALLY_OK || show->dossier->retractions_count + show->jobs.count == 0) return err;
     err = diff_choose_store(cli->cluster.client, cli->context.documents,
                             cli_text(cli, "documents"), &chosen, &store, &diag);
-    if (err == TALLY_OK)
-        return dossier_retractions_explain(records, store, show->dossier, cli->region);
-    /* The command works without the store, and then prints the digest of each reason. */
-    cli_note(cli, "cannot read the reasons for the retractions: %s", diag.text);
-    return TALLY_OK;
+    if (err != TALLY_OK) {
+        /* The command works without the store, and then prints the digest of each reason. */
+        cli_note(cli, "cannot read the %s: %s",
+                 show->dossier->retractions_count > 0 ? "reasons for the retractions"
+                                                      : "job documents",
+                 diag.text);
+        return review_jobs_read(records, NULL, cli->region, &show->jobs);
+    }
+    err = dossier_retractions_explain(records, store, show->dossier, cli->region);
+    return err == TALLY_OK ? review_jobs_read(records, store, cli->region, &show->jobs) : err;
 }
 
 /* Reads the catalog of a subject, which may be NULL, for the command's --environment. */
@@ -383,6 +392,7 @@ static json_t *version_json(const struct show *show)
 
     out_put(object, "model", catalog_model_json(show->model));
     out_put(object, "facts", dossier_json(show->dossier));
+    review_jobs_put_json(object, &show->jobs);
     out_set_text(object, "lineage_warning", show->lineage_warning);
     next_steps_put_json(object, &show->lineage_steps);
     return object;
@@ -511,6 +521,7 @@ static void print_version(struct output *output, const struct show *show)
         out_line(output, "details", "%.*s%s", CATALOG_SHORT(show->subject));
     }
     dossier_print_origin(output, show->dossier);
+    review_jobs_print(output, &show->jobs);
     if (show->lineage_warning != NULL)
         out_line(output, "  warning", "%s", show->lineage_warning);
     next_steps_print(output, &show->lineage_steps);
