@@ -20,6 +20,7 @@ enum {
 /* The arguments of documents_choose(). An empty text stands for NULL. */
 struct destination {
     char location[DISK_PATH_MAX], trust_file[DISK_PATH_MAX], ca_file[DISK_PATH_MAX];
+    char address[DISK_PATH_MAX], cert_file[DISK_PATH_MAX], cert_key_file[DISK_PATH_MAX];
     struct tally_hash ledger_id;
 };
 
@@ -54,6 +55,8 @@ enum tally_err job_upload_open(struct bytes content, struct job_upload **ret_upl
         free(upload);
         return err;
     }
+    if (text_variable("TALLY_CLUSTER", upload->destination.address, DISK_PATH_MAX) == NULL)
+        upload->destination.address[0] = '\0';
     pthread_mutex_init(&upload->lock, NULL);
     clock_condition_init(&upload->changed);
     *ret_upload = upload;
@@ -80,7 +83,8 @@ static void redirect(struct job_upload *upload, char to[DISK_PATH_MAX], const ch
 {
     if (value == NULL || strcmp(to, value) == 0) return;
     (void)snprintf(to, DISK_PATH_MAX, "%s", value);
-    upload->stored = upload->owed = false;
+    upload->owed &= !upload->stored; /* earlier events have their document */
+    upload->stored = false;
 }
 
 void job_upload_direct(struct job_upload *upload, const char *location,
@@ -90,6 +94,9 @@ void job_upload_direct(struct job_upload *upload, const char *location,
     redirect(upload, upload->destination.location, location);
     redirect(upload, upload->destination.trust_file, client->trust_file);
     redirect(upload, upload->destination.ca_file, client->ca_file);
+    redirect(upload, upload->destination.address, client->address);
+    redirect(upload, upload->destination.cert_file, client->certificate.cert_file);
+    redirect(upload, upload->destination.cert_key_file, client->certificate.key_file);
     pthread_mutex_unlock(&upload->lock);
 }
 
@@ -97,10 +104,13 @@ void job_upload_direct(struct job_upload *upload, const char *location,
 static enum tally_err put(const struct document *document, const struct destination *to,
                           uint32_t timeout_ms, struct tally_diag *diag)
 {
-    struct documents_client client = {.trust_file = text_or_null(to->trust_file),
-                                      .ca_file = text_or_null(to->ca_file),
-                                      .key_file = "",
-                                      .timeout_ms = timeout_ms};
+    struct documents_client client = {
+        .trust_file = text_or_null(to->trust_file),
+        .ca_file = text_or_null(to->ca_file),
+        .address = text_or_null(to->address),
+        .certificate = {text_or_null(to->cert_file), text_or_null(to->cert_key_file)},
+        .key_file = "",
+        .timeout_ms = timeout_ms};
     struct documents store;
     enum tally_err err =
         documents_choose(&client, text_or_null(to->location), &to->ledger_id, &store, diag);

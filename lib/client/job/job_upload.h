@@ -17,7 +17,7 @@ void job_upload_close(struct job_upload *upload); /* finishes it first; NULL is 
 
 const struct document *job_upload_document(const struct job_upload *upload);
 
-/* Chooses the store, as documents_choose() would with this location and the files of this
+/* Chooses the store, as documents_choose() would with this location and the settings of this
  * client. What is NULL keeps its earlier value, which at first comes from the environment. */
 void job_upload_direct(struct job_upload *upload, const char *location,
                        const struct documents_client *client);

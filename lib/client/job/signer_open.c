@@ -3,7 +3,7 @@
 #include <tally/event.h>
 
 #include "client/documents/documents_client.h"
-#include "client/job/job_signer.h"
+#include "client/job/signer_client.h"
 #include "crypto/keys/job_key.h"
 #include "crypto/keys/key_source.h"
 
@@ -15,7 +15,7 @@ enum tally_err tally_signer_open_passphrase(const char *key_file, const void *pa
     struct user_key key = {.name = ""};
     enum tally_err err = sign_init();
 
-    if (err == TALLY_OK) err = job_signer_load(key_file, &key, diag);
+    if (err == TALLY_OK) err = signer_client_load(key_file, &key, diag);
     if (err == TALLY_OK && job_key_of(&key.signer) == NULL)
         err = key_source_unlock(&key.signer, bytes_of(passphrase, passphrase_size), diag);
     if (err == TALLY_OK)
@@ -32,10 +32,16 @@ enum tally_err tally_signer_open(const char *key_file, struct tally_signer *ret_
 }
 
 void tally_signer_use_documents(const struct tally_signer *signer, const char *documents,
-                                const char *trust_file)
+                                const char *urls, const char *trust_file)
 {
-    job_signer_use_store(signer, documents,
-                         &(struct documents_client){.trust_file = trust_file});
+    const struct documents_client client = {.address = urls, .trust_file = trust_file};
+
+    signer_client_use_store(signer, documents, &client);
+}
+
+enum tally_err tally_signer_flush(const struct tally_signer *signer, struct tally_diag *diag)
+{
+    return signer_client_finish(signer, diag) ? TALLY_OK : TALLY_E_IO;
 }
 
 void tally_signer_close(struct tally_signer *signer)

@@ -296,6 +296,7 @@ static enum tally_err take_signers(struct tally_service *service,
     struct job_key *job = job_key_of(&service->signers[0]);
 
     if (job != NULL && options->outbox != NULL) job->queues = true;
+    tally_signer_use_documents(&service->signers[0], NULL, options->urls, NULL);
     return TALLY_OK;
 }
 

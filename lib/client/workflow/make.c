@@ -10,7 +10,7 @@
 #include "base/text/decimal.h"
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
-#include "client/job/job_signer.h"
+#include "client/job/signer_client.h"
 #include "client/perform.h"
 #include "client/reach.h"
 #include "client/read/history.h"
@@ -249,7 +249,7 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
         err = by_root_take(&context, run.arena);
     if (err == TALLY_OK) err = workflow_check(&context, run.row);
     documents.trust_file = context_text(&context, "trust");
-    job_signer_use_store(run.signer, context_text(&context, "documents"), &documents);
+    signer_client_use_store(run.signer, context_text(&context, "documents"), &documents);
     if (context_flag(&context, "as-root")) documents.signer = NULL;
     if (err == TALLY_OK) err = sign_init();
     if (err == TALLY_OK) err = workflow_begin(&run);

@@ -1,4 +1,4 @@
-/* job_key - The interface of a key that a signer for jobs holds (client/job/job_signer.h).
+/* job_key - The interface of a key that a signer for jobs holds (client/job/signer_client.h).
  *
  * Such a key signs only whole events that name the job, and never a bare message. It is still
  * a struct tally_signer, so it passes through every function that takes a key. The code that

@@ -1,4 +1,4 @@
-/* A member of the wrong JSON type is left alone, because the event's decoder names that fault. */
+/* A member of the wrong JSON type is left alone, because the event's decoder reports it. */
 #include "formats/event/draft_job.h"
 
 #include <jansson.h>
@@ -62,7 +62,7 @@ static enum tally_err add_authors(json_t *payload, const char *const *authors, s
     return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
-/* The earlier attempt may be that of another job, which has signed it and stored its document. */
+/* The earlier attempt may be that of another job, which has already signed it. */
 static enum tally_err repeat_earlier(json_t *draft, enum event_type type,
                                      const struct event *earlier, struct arena *arena,
                                      struct tally_diag *diag)

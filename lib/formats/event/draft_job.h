@@ -10,9 +10,10 @@
 struct json_t;
 
 /* Adds the commitment to the job document, and to a registration of a version or the start of a
- * run also the job's authors. A second call changes nothing. If `earlier` is not NULL, the draft
- * repeats that signed event, and gets its job and authors instead. Errors: TALLY_E_ACCESS (the
- * starter is no principal), TALLY_E_INVALID (the draft names another job), TALLY_E_NO_MEMORY. */
+ * run also the job's authors. A second call changes nothing. If `earlier` is not NULL, the
+ * draft repeats that signed event, and gets its job and authors instead. Errors: TALLY_E_ACCESS
+ * (the starter is no principal), TALLY_E_INVALID (the draft names another job),
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err draft_job_add(struct json_t *draft, enum event_type type,
                                              const struct job_key *key,
                                              const struct event *earlier, struct arena *arena,

@@ -112,15 +112,28 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_signer_open_passphrase(
     struct tally_signer *ret_signer, struct tally_diag *diag);
 
 /* Names the document store to which a signer for jobs uploads the job document. It does nothing
- * for another signer. `documents` is a folder or a server's URL, and `trust_file` may name the
- * server instead. NULL keeps the earlier value, at first $TALLY_DOCUMENTS and $TALLY_TRUST.
- * tally_workflow_make() passes its options "documents" and "trust" on by itself. */
+ * for another signer. tally_workflow_make() and tally_service_open() pass on what they know by
+ * themselves. The first parameter that names a store counts. NULL keeps the earlier value, at
+ * first $TALLY_DOCUMENTS, $TALLY_CLUSTER and $TALLY_TRUST.
+ *
+ * Parameters:
+ *   documents   A folder, or the URL of a server.
+ *   urls        As in struct tally_client_options. A server's address names that server.
+ *   trust_file  The path of a trust file, which may name a server. */
 TALLY_API void tally_signer_use_documents(const struct tally_signer *signer,
-                                          const char *documents, const char *trust_file);
+                                          const char *documents, const char *urls,
+                                          const char *trust_file);
 
-/* Wipes and frees the key of a signer from tally_signer_open(). A zeroed signer, or one that
- * the caller filled in, is left unchanged. A signer for jobs first completes the upload of a
- * job document that a stop did not wait for, which takes a few seconds at most. */
+/* Completes the upload of a job document, which a stop and a service with an outbox do not wait
+ * for. It takes a few seconds at most, and does nothing for another signer.
+ *
+ * Errors:
+ *   TALLY_E_IO  The store lacks the document. The signed events remain valid. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_signer_flush(const struct tally_signer *signer,
+                                                            struct tally_diag *diag);
+
+/* Wipes and frees the key of a signer from tally_signer_open(), after tally_signer_flush(). A
+ * zeroed signer, or one that the caller filled in, is left unchanged. */
 TALLY_API void tally_signer_close(struct tally_signer *signer);
 
 /* One event of a signed batch. */

@@ -65,7 +65,9 @@ enum tally_err options_load_key(struct cli *cli)
     struct tally_diag diag = {""};
 
     if (path == NULL) return TALLY_OK;
-    return cli_status(cli, signers_load_own(path, &cli->key, &diag), &diag);
+    const enum tally_err err = signers_load_own(path, &cli->key, &diag);
+
+    return err == TALLY_OK ? err : signers_fail(cli->output, err, &diag);
 }
 
 enum tally_err options_use_key(struct cli *cli)

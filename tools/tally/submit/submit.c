@@ -18,12 +18,10 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
-#include "client/job/job_signer.h"
+#include "client/job/signer_client.h"
 #include "client/stops.h"
 #include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
-#include "crypto/keys/job_key.h"
-#include "crypto/keys/public_file.h"
 #include "formats/event/draft.h"
 #include "formats/event/event_leaks.h"
 #include "formats/note/trust.h"
@@ -359,7 +357,7 @@ static void take_actor(struct submit *submit)
     submit->actor = submit->key.signer;
     submit->actor.name = submit->key.name;
     if (context != NULL && context->documents != NULL)
-        job_signer_use_store(&submit->actor, submit->options.documents, context->documents);
+        signer_client_use_store(&submit->actor, submit->options.documents, context->documents);
 }
 
 enum tally_err submit_open(struct output *output, const struct submit_options *options,
@@ -383,7 +381,7 @@ enum tally_err submit_open(struct output *output, const struct submit_options *o
     if (err != TALLY_OK) return output_fail(output, err, NULL);
     if (key != NULL) {
         err = signers_load_own(key, &ret_submit->key, &diag);
-        if (err != TALLY_OK) return output_fail(output, err, &diag);
+        if (err != TALLY_OK) return signers_fail(output, err, &diag);
         take_actor(ret_submit);
         if (!options->as_root) lend_key(ret_submit, &ret_submit->key.signer);
     }
@@ -404,7 +402,7 @@ void submit_close(struct submit *submit)
 {
     struct tally_diag warning = {""};
 
-    if (!job_signer_finish(&submit->key.signer, &warning))
+    if (!signer_client_finish(&submit->key.signer, &warning))
         output_note(submit->output, "warning: %s", warning.text);
     wipe_signers(submit);
     lend_key(submit, NULL);
@@ -512,7 +510,7 @@ static enum tally_err sign_pending(struct submit *submit, const struct tally_sig
     enum tally_err err =
         key == NULL ? TALLY_OK : pending_sign(&submit->pending, key, &added, &diag);
 
-    if (err != TALLY_OK) return output_fail(output, err, &diag);
+    if (err != TALLY_OK) return signers_fail(output, err, &diag);
     if (submit->out == NULL || (!added && !changed)) return TALLY_OK;
     if (!submit->has_pending) return reserve_output(submit);
     err = pending_write(submit->pending_path, &submit->pending, submit->arena, &diag);
@@ -604,7 +602,7 @@ enum tally_err submit_draft(struct submit *submit, struct json_t *draft)
     /* An earlier release may have recorded the pending event with its credential. */
     if (err == TALLY_OK && !bytes_equal(event, submit->pending.event.bytes))
         err = event_screen(&event, submit->arena, &diag);
-    if (err != TALLY_OK) return output_fail(submit->output, err, &diag);
+    if (err != TALLY_OK) return signers_fail(submit->output, err, &diag);
     if (diag.text[0] != '\0') output_note(submit->output, "%s", diag.text);
     if (submit->has_pending) {
         err = require_same_event(submit, event);
@@ -861,49 +859,6 @@ enum tally_err submit_send(struct submit *submit)
 }
 
 /* ---- further signers --------------------------------------------------------------------- */
-
-enum tally_err signers_load_own(const char *path, struct user_key *ret_key,
-                                struct tally_diag *diag)
-{
-    const char *variable = getenv("TALLY_KEY");
-    const enum tally_err err = job_signer_load(path, ret_key, diag);
-
-    if (err != TALLY_E_NOT_FOUND && err != TALLY_E_IO) return err;
-    const struct tally_diag cause = *diag;
-
-    return fail(diag, err, "cannot read the secret key: %s; correct --key%s", cause.text,
-                variable != NULL && strstr(variable, path) != NULL ? " or TALLY_KEY" : "");
-}
-
-enum tally_err signers_load(struct output *output, const char *option, char *text,
-                            struct signer *signer)
-{
-    char *colon = strrchr(text, ':');
-    const uint8_t meaning = colon == NULL ? 0 : event_meaning_named(colon + 1);
-    struct tally_diag diag = {""}, other = {""};
-    struct public_file file;
-
-    if (meaning != 0) {
-        signer->meaning = event_meaning_name(meaning);
-        *colon = '\0';
-    }
-    if (job_key_is_url(text))
-        return output_failf(output, TALLY_E_INVALID,
-                            "--%s: a signer for jobs signs only as the actor; give it as --key",
-                            option);
-    enum tally_err err = public_file_load(text, &file, &diag);
-    if (err == TALLY_OK) {
-        pubkey_wrap(pubkey_bytes(&file.key), &signer->public_key);
-        return TALLY_OK;
-    }
-    if (err == TALLY_E_MALFORMED) err = keyfile_user_load(text, &signer->key, &other);
-    if (err != TALLY_OK)
-        return output_failf(output, err, "--%s: %s", option,
-                            err == TALLY_E_INVALID ? other.text : diag.text);
-    pubkey_wrap(pubkey_unwrap(signer->key.signer.public_key), &signer->public_key);
-    signer->signs_now = true;
-    return TALLY_OK;
-}
 
 static enum tally_err open_all(struct submit *submit)
 {

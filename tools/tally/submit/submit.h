@@ -166,7 +166,11 @@ struct json_t *submit_json_missing(const struct pending *pending);
  * submit_draft() or submit_file(), which sign with the secret keys and then wipe them. After an
  * error, submit_close() wipes those that remain. */
 
-/* Loads the key of --key like job_signer_load(). If the file cannot be read, `diag`, which
+/* Reports the error of a key, and returns it. A refusal by a signer for jobs has the code of
+ * one by a node, whose general text would mislead. */
+enum tally_err signers_fail(struct output *output, enum tally_err err,
+                            const struct tally_diag *diag);
+/* Loads the key of --key like signer_client_load(). If the file cannot be read, `diag`, which
  * must not be NULL, also says where its path came from. */
 TALLY_NODISCARD enum tally_err signers_load_own(const char *path, struct user_key *ret_key,
                                                 struct tally_diag *diag);

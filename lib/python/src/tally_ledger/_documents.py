@@ -61,7 +61,7 @@ class Store:
         except AccessError as refusal:
             remedy = SERVER_REMEDY
             if reads_log or not self._struct.ledger_id:  # a node may have refused instead
-                remedy += f"; for a node, {refusal.remedy}"
+                remedy += f"; {refusal.remedy}"
             raise AccessError(refusal.why, remedy) from None
 
     def read(self, digest: str) -> bytes:

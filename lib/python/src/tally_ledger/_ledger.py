@@ -96,7 +96,7 @@ class Ledger:
         self._outbox, self._left_over = outbox, left_over
         self._witness_wait = witness_wait and max(0, min(witness_wait, timeout_s * 2 / 3))
         self._timeout_s, self._timeout_ms = timeout_s, max(1, round(timeout_s * 1000))
-        self._signers = Signers(keys)
+        self._signers = Signers(keys, documents, cluster, trust)
         self._idle: dict[bool, list[Any]] = {True: [], False: []}  # clients that no thread uses
         self._idle_brief: list[Any] = []  # the same with a short time limit
         self._lock = threading.Lock()
@@ -128,6 +128,7 @@ class Ledger:
         self._closure.close()
         if self._opened:
             self._opened.close()
+        self._signers.flush()
         for clients in (*self._idle.values(), self._idle_brief):
             clients.clear()
 
@@ -1067,10 +1068,11 @@ def connect(
             the trust file lists the nodes' keys.
         trust: The trust file against which receipts are verified. The default is TALLY_TRUST.
         key: The signing key, or a sequence of keys. Each is a file from `tally keygen`, an
-            `EncryptedKey` or a `Signer`. The first key is the actor's; the others sign with the
-            meaning "approve". In a sequence, a pair such as `(key, "responsibility")` selects
-            another meaning. The default is the file in TALLY_KEY, which is opened when a call
-            first needs a signer. With `key=()`, nothing can be signed.
+            `EncryptedKey` or a `Signer`. The first key is the actor's, and in a CI job it can be
+            the https:// URL of a `tally signer`. The others sign with the meaning "approve". In a
+            sequence, a pair such as `(key, "responsibility")` selects another meaning. The
+            default is the key in TALLY_KEY, which is opened when a call first needs a signer.
+            With `key=()`, nothing can be signed.
         outbox: A file that stores events until they are recorded, so that they survive a crash or
             an outage. While it cannot be used, only stops are accepted, with a warning.
         timeout: The time limit of each call, in seconds.

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import atexit
 import contextlib
+import logging
 import os
 import threading
+import weakref
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -53,7 +56,8 @@ class EncryptedKey:
     passphrase: str | bytes = field(repr=False)
 
 
-#: A signing key: the path of a file from `tally keygen`, an `EncryptedKey` or a `Signer`.
+#: A signing key: the path of a file from `tally keygen`, the https:// URL of a signer for jobs
+#: as a string, an `EncryptedKey` or a `Signer`.
 Key = str | os.PathLike[str] | EncryptedKey | Signer
 #: A key and the meaning of its signature, such as "responsibility".
 Meant = tuple[Key, str]
@@ -83,6 +87,11 @@ def _open_shared(path: str) -> Signers:
         return _shared[path][1]
 
 
+def is_job_key(key: object) -> bool:
+    """Tell whether a key is the URL of a signer for jobs."""
+    return isinstance(key, str) and key.startswith(("https://", "http://"))
+
+
 def _open_encrypted(key: EncryptedKey, signer: Any) -> None:
     secret = key.passphrase.encode() if isinstance(key.passphrase, str) else key.passphrase
     call(lib.tally_signer_open_passphrase, chars(key.path, []), secret, len(secret), signer)
@@ -95,7 +104,14 @@ class Signers:
     program that only reads therefore never touches that file.
     """
 
-    def __init__(self, keys: Sequence[Key | Meant] | None) -> None:
+    def __init__(
+        self,
+        keys: Sequence[Key | Meant] | None,
+        documents: str | os.PathLike[str] | None = None,
+        cluster: str | None = None,
+        trust: str | os.PathLike[str] | None = None,
+    ) -> None:
+        self._store = (documents, cluster, trust)
         self._uses_variable, self._lock = keys is None, threading.Lock()
         path = setting("TALLY_KEY") if keys is None else None
         # The program may change its working directory before it signs.
@@ -123,6 +139,23 @@ class Signers:
                 call(lib.tally_signer_open, chars(key, []), ffi.addressof(to))
             to.meaning = chars(meaning, self.keep)
         self.names = tuple(text(signer.name) for signer in self.array[0 : self.count])
+        if keys:
+            self._prepare_job(keys[0][0] if isinstance(keys[0], tuple) else keys[0])
+
+    def _prepare_job(self, actor: Key) -> None:
+        """Tell a signer for jobs where its job document belongs."""
+        if not is_job_key(actor):
+            return
+        _unflushed.add(self)
+        keep: list[Any] = []
+        lib.tally_signer_use_documents(self.array, *(chars(part, keep) for part in self._store))
+
+    def flush(self) -> None:
+        """Complete the upload of a job document that an event did not wait for."""
+        try:
+            call(lib.tally_signer_flush, self.array)
+        except TallyError as problem:
+            logging.getLogger("tally_ledger").warning("%s", problem.why)
 
     def __del__(self) -> None:
         for at, signer in enumerate(self.array):
@@ -143,6 +176,7 @@ class Signers:
                         "correct that, or pass key=FILE to connect()",
                     ) from None
                 self.names, self.count = (text(self.array[0].name),), 1
+                self._prepare_job(path)
         return self
 
     def demand(self) -> None:
@@ -151,6 +185,16 @@ class Signers:
                 "no signing key was given",
                 "pass key=FILE to connect(), or set TALLY_KEY; `tally keygen` creates a key file",
             )
+
+
+_unflushed: weakref.WeakSet[Signers] = weakref.WeakSet()
+
+
+@atexit.register
+def _flush_at_exit() -> None:
+    """Python does not promise to finalise objects at its exit, and a script need not close."""
+    for signers in list(_unflushed):
+        signers.flush()
 
 
 def put_signature(signature: bytes, to: Any) -> None:

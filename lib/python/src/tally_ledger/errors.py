@@ -282,10 +282,13 @@ class LostError(TallyError):
 
 
 class AccessError(TallyError):
-    """A node or the Tally server restricts access, and refuses the client's credentials."""
+    """A node, the Tally server or a signer for jobs refuses the client or its credentials."""
 
     code = 32
-    remedy = "pass connect(cert=FILE) or set TALLY_CERT; the ledger's operator issues certificates"
+    remedy = (
+        "for a node, pass connect(cert=FILE) or set TALLY_CERT; "
+        "the ledger's operator issues certificates"
+    )
 
 
 class FaultError(TallyError):

@@ -35,8 +35,9 @@ from .._effects import refusals
 from .._ledger import connect
 from .._recording import Attempts
 from .._search import registration as creation
-from .._signers import SharedKey
+from .._signers import SharedKey, is_job_key
 from ..errors import (
+    ConflictError,
     DeniedError,
     InvalidError,
     NotFoundError,
@@ -388,6 +389,10 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
                 return None
             try:
                 return _reported(change, ledger.record(event, record_denial=False))
+            except ConflictError:
+                # Another process has sent the saved event, which then named its own job document.
+                if not is_job_key(setting("TALLY_KEY")):
+                    raise
             except DeniedError as denial:
                 ended = {"subject_absent", "subject_ended"}.issuperset(denial.rules)
                 if ended and change.command in ("retire", "model archive"):
@@ -399,10 +404,10 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
                 if not attempts.go_on(denial):
                     why = "other clients kept changing the model concurrently"
                     raise InvalidError(why, "try again") from denial
-                # Another client has changed the model, so the event must be built again.
-                stale = (CHANGES.c.id == change.id, CHANGES.c.event == json.dumps(event))
-                self._write(update(CHANGES).where(*stale).values(event=None))
-                event = None
+            # Another client has changed the model, so the event must be built again.
+            stale = (CHANGES.c.id == change.id, CHANGES.c.event == json.dumps(event))
+            self._write(update(CHANGES).where(*stale).values(event=None))
+            event = None
 
     def _keep(self, change: Row[Any], event: dict[str, Any] | None) -> dict[str, Any] | None:
         """Save the event before it is sent. Return the first one saved, or None without a row."""

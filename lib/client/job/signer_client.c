@@ -1,7 +1,7 @@
 /* docs/reference/signer.md defines the two requests. Both are idempotent, so they are repeated
  * a few times while the signer is unavailable. Whatever the signer says is made inert before it
  * reaches a message. */
-#include "client/job/job_signer.h"
+#include "client/job/signer_client.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -30,7 +30,7 @@
 enum { ATTEMPTS_MAX = 4, FIRST_PAUSE_MS = 200, CALL_MS_MAX = 30 * 1000, WORDS_SIZE = 256 };
 
 /* It is constant once it is open. */
-struct job_signer {
+struct signer_client {
     struct job_key key; /* first, so that a pointer to it is also one to this struct */
     char url[HTTP_URL_SIZE - 16];
     struct http_url parsed;
@@ -53,7 +53,7 @@ static const char *words_in(const json_t *reply, const char *key, char to[WORDS_
     return to;
 }
 
-static enum tally_err explain_status(const struct job_signer *signer, unsigned status,
+static enum tally_err explain_status(const struct signer_client *signer, unsigned status,
                                      const json_t *problem, struct tally_diag *diag)
 {
     const char *host = signer->parsed.authority;
@@ -79,7 +79,7 @@ static enum tally_err explain_status(const struct job_signer *signer, unsigned s
 }
 
 /* Writes the value of the header Authorization. */
-static enum tally_err authorise(const struct job_signer *signer, char *to, size_t size,
+static enum tally_err authorise(const struct signer_client *signer, char *to, size_t size,
                                 struct tally_diag *diag)
 {
     char token[HTTP_TOKEN_MAX + 1];
@@ -102,8 +102,9 @@ struct request {
     uint32_t retry_after_s; /* of the last reply */
 };
 
-static enum tally_err send_once(const struct job_signer *signer, const struct request *request,
-                                struct http_reply *ret_reply, struct tally_diag *diag)
+static enum tally_err send_once(const struct signer_client *signer,
+                                const struct request *request, struct http_reply *ret_reply,
+                                struct tally_diag *diag)
 {
     char url[HTTP_URL_SIZE], authorization[sizeof "Bearer " + HTTP_TOKEN_MAX];
     enum tally_err err = authorise(signer, authorization, sizeof authorization, diag);
@@ -133,7 +134,7 @@ static enum tally_err send_once(const struct job_signer *signer, const struct re
     return fail(diag, TALLY_E_TIMEOUT, "the signer cannot be reached: %s", why.text);
 }
 
-static enum tally_err ask_once(const struct job_signer *signer, struct request *request,
+static enum tally_err ask_once(const struct signer_client *signer, struct request *request,
                                json_t **ret_answer, struct tally_diag *diag)
 {
     struct http_reply reply;
@@ -152,8 +153,8 @@ static enum tally_err ask_once(const struct job_signer *signer, struct request *
     return err;
 }
 
-static enum tally_err ask(const struct job_signer *signer, const char *path, const char *body,
-                          json_t **ret_answer, struct tally_diag *diag)
+static enum tally_err ask(const struct signer_client *signer, const char *path,
+                          const char *body, json_t **ret_answer, struct tally_diag *diag)
 {
     struct request request = {path, body, .deadline_ms = key_source_deadline_ms()};
 
@@ -234,7 +235,7 @@ static char *signing_request(const struct bytes *events, uint32_t count, const u
     return text;
 }
 
-static enum tally_err fetch_signature(const struct job_signer *signer,
+static enum tally_err fetch_signature(const struct signer_client *signer,
                                       const struct bytes *events, uint32_t count,
                                       uint8_t *ret_signature, struct tally_diag *diag)
 {
@@ -257,7 +258,7 @@ static enum tally_err sign_events(struct job_key *key, const struct bytes *event
                                   uint32_t count, uint8_t ret_signature[SIGN_SIGNATURE_BYTES],
                                   struct tally_diag *diag)
 {
-    const struct job_signer *signer = (const struct job_signer *)key;
+    const struct signer_client *signer = (const struct signer_client *)key;
     struct tally_hash ledger_id = {{0}};
     bool stop = false;
     enum tally_err err = inspect(key, events, count, &ledger_id, &stop, diag);
@@ -273,14 +274,14 @@ static enum tally_err sign_events(struct job_key *key, const struct bytes *event
 
 static void close_signer(struct job_key *key)
 {
-    struct job_signer *signer = (struct job_signer *)key;
+    struct signer_client *signer = (struct signer_client *)key;
 
     job_upload_close(signer->upload);
     json_decref(signer->description);
     free(signer);
 }
 
-static enum tally_err take_url(struct job_signer *signer, const char *url,
+static enum tally_err take_url(struct signer_client *signer, const char *url,
                                struct tally_diag *diag)
 {
     size_t size = strlen(url);
@@ -298,7 +299,7 @@ static enum tally_err take_url(struct job_signer *signer, const char *url,
 }
 
 /* The event's decoder checks the form of each author. */
-static bool take_authors(struct job_signer *signer)
+static bool take_authors(struct signer_client *signer)
 {
     const json_t *authors = json_object_get(signer->description, "authors");
 
@@ -313,7 +314,7 @@ static bool take_authors(struct job_signer *signer)
     return true;
 }
 
-static enum tally_err take_description(struct job_signer *signer, struct tally_diag *diag)
+static enum tally_err take_description(struct signer_client *signer, struct tally_diag *diag)
 {
     const char *service = out_text_in(signer->description, "service");
     const struct bytes job = text_bytes(out_text_in(signer->description, "job"));
@@ -332,11 +333,11 @@ static enum tally_err take_description(struct job_signer *signer, struct tally_d
     return err;
 }
 
-enum tally_err job_signer_load(const char *location, struct user_key *ret_key,
-                               struct tally_diag *diag)
+enum tally_err signer_client_load(const char *location, struct user_key *ret_key,
+                                  struct tally_diag *diag)
 {
     if (!job_key_is_url(location)) return keyfile_user_load(location, ret_key, diag);
-    struct job_signer *signer = calloc(1, sizeof *signer);
+    struct signer_client *signer = calloc(1, sizeof *signer);
 
     if (signer == NULL) return TALLY_E_NO_MEMORY;
     signer->key.sign_events = sign_events;
@@ -354,17 +355,17 @@ enum tally_err job_signer_load(const char *location, struct user_key *ret_key,
     return TALLY_OK;
 }
 
-void job_signer_use_store(const struct tally_signer *signer, const char *location,
-                          const struct documents_client *client)
+void signer_client_use_store(const struct tally_signer *signer, const char *location,
+                             const struct documents_client *client)
 {
-    const struct job_signer *own = (const struct job_signer *)job_key_of(signer);
+    const struct signer_client *own = (const struct signer_client *)job_key_of(signer);
 
     if (own != NULL) job_upload_direct(own->upload, location, client);
 }
 
-bool job_signer_finish(const struct tally_signer *signer, struct tally_diag *diag)
+bool signer_client_finish(const struct tally_signer *signer, struct tally_diag *diag)
 {
-    const struct job_signer *own = (const struct job_signer *)job_key_of(signer);
+    const struct signer_client *own = (const struct signer_client *)job_key_of(signer);
 
     return own == NULL || job_upload_finish(own->upload, diag);
 }
