@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -89,6 +90,7 @@ func (w *Writer) Promote(ctx context.Context, p Promotion, opts ...WriteOption) 
 	if !chosen.once {
 		return w.record(ctx, d, opts)
 	}
+	d.byPromote = true
 	payload := d.event.GetStageTransitioned()
 	if found, err := w.findPromotion(ctx, subject, payload); found.Repeated || err != nil {
 		return found, err
@@ -100,16 +102,35 @@ func (w *Writer) Promote(ctx context.Context, p Promotion, opts ...WriteOption) 
 			return Result{}, err
 		}
 	}
-	result, err := w.record(ctx, d, append(slices.Clip(opts), func(d *draft) error {
-		d.once = false
-		return nil
-	}))
+	result, err := w.record(ctx, d, opts)
 	if errors.Is(err, ErrDenied) { // perhaps because a replica was first
 		if found, _ := w.findPromotion(ctx, subject, payload); found.Repeated {
 			return found, nil
 		}
 	}
 	return result, err
+}
+
+// sendPromotionOnce gives the promotion the id that concurrent attempts share, so that those that
+// lose leave no denial in the log.
+func (w *Writer) sendPromotionOnce(ctx context.Context, d *draft) (Result, error) {
+	if len(d.event.EventId) > 0 {
+		return w.send(ctx, d, w.stamp(d.event))
+	}
+	for race := 1; ; race++ {
+		// The id is chosen first, so an attempt that the search misses has taken that id.
+		event, _, err := w.stampShared(ctx, d.event)
+		if err != nil {
+			return Result{}, err
+		}
+		if found, err := w.findPromotion(ctx, event.Subject, event.GetStageTransitioned()); found.Repeated || err != nil {
+			return found, err
+		}
+		result, err := w.send(ctx, d, event)
+		if httpStatus(err) != http.StatusConflict || race == maxRaces {
+			return result, err
+		}
+	}
 }
 
 func (w *Writer) draftPromotion(ctx context.Context, p Promotion) (*draft, error) {

@@ -55,6 +55,8 @@ const (
 // them, and refuses the others without a record. Those then find the recorded event.
 func (w *Writer) sendOnce(ctx context.Context, d *draft) (Result, error) {
 	switch {
+	case d.byPromote:
+		return w.sendPromotionOnce(ctx, d)
 	case onceTypes[payloadName(d.event)] == "":
 		return Result{}, errorf(ErrInvalid, "the option Once does not apply to %s; omit it", payloadName(d.event))
 	case len(d.event.EventId) > 0 || len(d.event.Commitments) > 0 || !d.isReproducible():
@@ -206,6 +208,9 @@ func (w *Writer) stampShared(ctx context.Context, wanted *tallypb.Event) (unused
 // lib/client/workflow/once.c derives.
 func sharedID(event *tallypb.Event, n int) []byte {
 	text := fmt.Appendf(nil, "tally once %d %s %s", n, onceTypes[payloadName(event)], event.Subject)
+	if e := event.GetStageTransitioned(); e != nil {
+		text = fmt.Appendf(nil, "tally once %d stage.transitioned %s %s", n, event.Subject, e.Environment)
+	}
 	if e := event.GetEvaluationRecorded(); e != nil {
 		text = fmt.Appendf(text, " %d %d %d", e.Category, e.Result, evaluationTerm(event.Actor, e))
 	}

@@ -117,11 +117,12 @@ type draft struct {
 	isStop     bool            // a typed call has built a stop
 	incident   string          // the subject that the caller named for a stop, found or not
 
-	once    bool
-	dryRun  bool
-	confirm func(Forecast, []string) error
-	save    func(*SignedEvent) error
-	cosigns *SignedEvent
+	once      bool
+	byPromote bool // Promote has built it, so Once applies
+	dryRun    bool
+	confirm   func(Forecast, []string) error
+	save      func(*SignedEvent) error
+	cosigns   *SignedEvent
 
 	notes    []string
 	forecast Forecast
