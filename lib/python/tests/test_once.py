@@ -117,6 +117,8 @@ def test_a_job_with_a_request_and_a_rollback_can_be_repeated(
     assert (bool(decision), decision.state, decision.index) == (False, "rejected", rejection.index)
     with pytest.raises(NotApprovedError, match="rejected"):
         request("again/3")
-    four(lambda: ledger.command("deploy rollback", endpoint="again", from_="again/2", cause="safety"))
+    four(
+        lambda: ledger.command("deploy rollback", endpoint="again", from_="again/2", cause="safety")
+    )
     log = good("tally", "log", "--fresh", "--json", "--subject=endpoint/again").out
     assert len(log.splitlines()) == 6

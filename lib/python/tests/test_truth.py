@@ -12,12 +12,13 @@ import tally_ledger
 from tally_ledger import aio, errors
 
 pytestmark = pytest.mark.usefixtures("adapter")
+VERDICTS = {"approved", "allowed", "outcome", "state"}
 
 
 def test_every_class_with_a_verdict_defines_its_truth():
     for kind in filter(dataclasses.is_dataclass, vars(tally_ledger).values()):
         fields = {field.name for field in dataclasses.fields(kind)}
-        assert ("__bool__" in vars(kind)) == bool(fields & {"approved", "allowed", "outcome"})
+        assert ("__bool__" in vars(kind)) == bool(fields & VERDICTS)
     blank = dict.fromkeys(field.name for field in dataclasses.fields(tally_ledger.Metric))
     outcomes = ("met", "not_judged", "", "missed", "lacking", "too_few", "no_baseline", "new")
     assert [one for one in outcomes if tally_ledger.Metric(**{**blank, "outcome": one})] == [

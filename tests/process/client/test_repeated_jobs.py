@@ -136,6 +136,12 @@ def a_refusal_stands(sidecar: Sidecar) -> None:
     check(said["decision"]["state"] == "rejected", said)
     check("rejected" in (result := run_c("request", options)).out + result.err, result.out)
     sidecar.ask("/v1/commands/request", {"options": {**options, "once": True}}, 409)
+    register(11)
+    Path("list.csv").write_text("version\nm/4\nm/11\n")
+    before = len(events())
+    run("tally", "request", "--list=list.csv", "--environment=production", "--once", "--key=keys/author")
+    check(len(events()) == before + 1, "a list has reopened the request, or has left out its other row")
+    records_nothing(request(11))
 
     tally("request m/4 --environment=production")  # without the option, it asks again
     tally("approve m/4", "bob")
@@ -143,7 +149,8 @@ def a_refusal_stands(sidecar: Sidecar) -> None:
     records_nothing(request(4))
     tally("withdraw m/4")
     records_nothing(request(4), 17)
-    check("recorded" not in tally("request m/4 --environment=staging --once --json").json(), "the environment is ignored")
+    said = tally("request m/4 --environment=staging --once --json").json()
+    check("recorded" not in said, "the environment is ignored")
 
     tally("request m/4 --environment=production")
     vote(4)
@@ -244,6 +251,11 @@ def concurrent_rollbacks_share_a_record(sidecar: Sidecar) -> None:
         deploy("race", 3)  # an earlier rollback must not pass for the one that is needed now
         race([way], "deploy rollback", {"endpoint": "race", "from": "m/3", "cause": "safety"})
         check_live("race", 2)
+    deploy("race", 3)
+    line = ("tally", "deploy", "rollback", "race", "--cause=safety", "--key=keys/author")
+    with ThreadPoolExecutor(4) as pool:
+        check(0 in set(pool.map(lambda _: run(*line).status, range(4))), "no rollback was recorded")
+    check_live("race", 2)
 
 
 def main(cluster: Cluster) -> None:

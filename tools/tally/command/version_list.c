@@ -527,6 +527,9 @@ static enum tally_err make_event(struct list *list, struct row *row)
     enum tally_err err = workflow_begin(&run);
 
     if (err == TALLY_OK) err = workflow_make(&run);
+    /* A request that --once finds refused concerns only this row. */
+    if (err != TALLY_OK && run.repeated != NULL && run.row->type == EVENT_APPROVAL_REQUESTED)
+        err = TALLY_E_INVALID;
     if (err == TALLY_OK && run.unchanged[0] != '\0') settle(row, UNCHANGED, run.unchanged);
     if (err == TALLY_OK && row->state == READY) err = try_event(list, row, &run);
     workflow_end(&run);
