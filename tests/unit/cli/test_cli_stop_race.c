@@ -256,7 +256,10 @@ START_TEST(a_retry_neither_confirms_a_reversed_rollback_nor_rolls_back_twice)
     }
     ck_assert_ptr_nonnull(strstr(cli_run_err, "nothing was stopped now"));
     ck_assert_int_eq(remove("endpoint-e.deployment.rolled_back.tlog-proof.pending"), 0);
-    must_record_again(line);
+    if (strcmp(retries[_i].later, "32") == 0) /* both other versions were rolled back */
+        ck_assert_int_eq(cli_run("%s", line), TALLY_E_NOT_FOUND);
+    else
+        must_record_again(line);
 }
 END_TEST
 

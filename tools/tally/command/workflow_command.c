@@ -527,18 +527,19 @@ static const struct cli_option common[] = {
     SUBMIT_RECEIPT, CLI_CLUSTER,    CLI_CA,          SUBMIT_TRUST,   SUBMIT_ACK,
     SUBMIT_DENIAL,  SUBMIT_DRY_RUN, CLI_TIMEOUT,     CLI_JSON,
 };
-/* The last REQUEST_EXITS of them apply only to a request. */
-enum { REQUEST_EXITS = 3 };
-static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "a value is invalid, or the options conflict"},
-    {TALLY_E_NOT_FOUND, "a file, or a subject that the event refers to, does not exist"},
-    SUBMIT_TIMED_OUT,
-    {TALLY_E_CONFLICT, "the receipt's .pending file contains a different event, or a rollback "
-                       "that may have been undone"},
-    SUBMIT_NOT_COSIGNED,
-    SUBMIT_DENIED,
-    {TALLY_E_UNKNOWN_KEY, "the event was refused because a key is not enrolled"},
-    {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"},
+#define EVENT_EXITS                                                                            \
+    {TALLY_E_INVALID, "a value is invalid, or the options conflict"},                          \
+        {TALLY_E_NOT_FOUND, "a file, or a subject that the event refers to, does not exist"},  \
+        SUBMIT_TIMED_OUT,                                                                      \
+        {TALLY_E_CONFLICT,                                                                     \
+         "the receipt's .pending file contains a different event, or a rollback "              \
+         "that may have been undone"},                                                         \
+        SUBMIT_NOT_COSIGNED, SUBMIT_DENIED,                                                    \
+        {TALLY_E_UNKNOWN_KEY, "the event was refused because a key is not enrolled"},          \
+        {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"}
+static const struct cli_exit exits[] = {EVENT_EXITS};
+static const struct cli_exit request_exits[] = {
+    EVENT_EXITS,
     {TALLY_E_NOT_APPROVED, "with --once or --wait: the request was rejected"},
     {TALLY_E_STALE, "with --once or --wait: the request or its approval was withdrawn; with "
                     "--wait: it has expired, or must be replaced"},
@@ -620,6 +621,7 @@ static void make_command(const struct workflow *row, struct cli_command *command
 {
     const struct event_type_info *info = event_type_info(row->type);
     const bool may_be_hosted = row->type == EVENT_BASE_MODEL_REGISTERED;
+    const bool requests = row->type == EVENT_APPROVAL_REQUESTED;
 
     *command = (struct cli_command){
         .name = row->name,
@@ -640,9 +642,8 @@ static void make_command(const struct workflow *row, struct cli_command *command
                   "(ROOT), the 64 hexadecimal digits that 'tally adapter root' prints.",
             row->text == NULL ? "" : "\n\n", row->text == NULL ? "" : row->text),
         .examples = keep_help_text("tally %s %s", row->name, row->example),
-        .exits = exits,
-        .exits_count =
-            COUNT(exits) - (row->type == EVENT_APPROVAL_REQUESTED ? 0 : REQUEST_EXITS),
+        .exits = requests ? request_exits : exits,
+        .exits_count = requests ? COUNT(request_exits) : COUNT(exits),
         .run = run_workflow,
     };
 }
