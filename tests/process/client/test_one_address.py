@@ -126,8 +126,10 @@ def a_new_member(ledger: Served) -> None:
     ledger.start("joined", "tallyd run --config=n2.yaml --member=2", {})
     ledger.expect("tally cluster promote n2 --key=alice --with=bob --timeout=60", ledger.direct)
     old = {"TALLY_TRUST": "old.trust"}
-    ledger.expect("tally model create --key=alice --model=later --owner=alice --risk-tier=low", ledger.job | old)
-    ledger.expect(CACHED.replace("1s", "20s"), ledger.gate | old, text="cosigned by 2 members")
+    ledger.expect("tally model create --key=alice --model=later --owner=alice --risk-tier=low --out=later.tlog-proof", ledger.job | old)
+    before, after = ((ledger.folder / f"{name}.tlog-proof").read_text().count("\n— ") for name in ("v1", "later"))
+    check(after > before, "the new voter has not signed the receipt")
+    ledger.expect(CHECK.replace("1s", "20s"), ledger.gate | old, text="verified")
 
 
 def a_watch_polls(ledger: Served, front: Front) -> None:
