@@ -67,7 +67,8 @@ def main():
     isolated = isolation() if part in ("litellm", "locations") else []
     if part == "locations":
         install_servers()
-    requirements = "requirements.txt" if part in ("import", "package", "pipeline", "rest") else "requirements-%s.txt" % part
+    is_plain = part in ("import", "one_address", "package", "pipeline", "rest")
+    requirements = "requirements.txt" if is_plain else "requirements-%s.txt" % part
     if part == "scrambled":
         requirements = "requirements-mlflow.txt"
         os.environ.update(TALLY_BIN_DIR=str(BUILD / "scrambled/bin"), TALLY_ARCHIVE=str(BUILD / "scrambled/lib/libtally.a"))

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import re
+from typing import TYPE_CHECKING
 
 from ._calls import setting
 from ._receipt import last_trusted
 from .errors import TallyError
+
+if TYPE_CHECKING:
+    import os
 
 _FROM_TRUST = "trust+"  # marks an address that gets no TALLY_TOKEN; see tally/client.h
 _SERVER = re.compile(r"(trust\+)?(?i:https?)://")
