@@ -277,7 +277,9 @@ static bool take_server_failure(struct call *call)
     call->leaderless = false;
     call->busy = failure->cause == SERVER_LINK_BUSY;
     call->cause = "the request through the server was not completed before the deadline";
-    (void)snprintf(call->last, sizeof call->last, "%s", failure->why.text);
+    /* The deadline often cuts the last attempt short, which must not hide an earlier reply. */
+    if (failure->cause != SERVER_LINK_OUTAGE || call->refusal == TALLY_OK)
+        (void)snprintf(call->last, sizeof call->last, "%s", failure->why.text);
     switch (failure->cause) {
     case SERVER_LINK_OUTAGE:
         call->unknown = true;

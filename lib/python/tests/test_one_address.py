@@ -36,7 +36,8 @@ def test_a_job_registers_checks_and_stores_documents(server, tmp_path, monkeypat
     digest = hashlib.sha256(note.read_bytes()).hexdigest()
     with tally_ledger.connect(server.url, key="alice", outbox=tmp_path / "outbox") as ledger:
         assert ledger.check("adapter", environment="production").verified
-        assert ledger.register("scorer/2", write_adapter(tmp_path / "next", 2), base="tiny")
+        folder = write_adapter(tmp_path / "next", 2)
+        assert ledger.register(folder, model="scorer", version="2", base="tiny")
         ledger.command("annotate", subject="model/scorer", kind="minutes", file=note)
     with tally_ledger.connect(server.url, key=()) as ledger:
         assert ledger.document(digest) == note.read_bytes()

@@ -17,6 +17,7 @@ from support import check, model, until
 
 INVALID, BUSY, TIMEOUT, IO, REVOKED, ACCESS, USAGE = 1, 9, 10, 11, 21, 32, 64
 CHECK = "tally check --environment=production --timeout=1s adapter"
+PATIENT = CHECK.replace("1s", "20s")
 CACHED = "tally check --environment=production --timeout=1s --cache=cache --max-age=1h adapter"
 NEEDS_NODES = "needs the nodes' own addresses"
 NODE_COMMANDS = {"bench", "console", "gateway", "notify", "serve init", "snapshot save", "tiles"} | {
@@ -31,17 +32,16 @@ def write_event(ledger: Served, name: str) -> None:
 
 def addresses_and_credentials(ledger: Served, front: Front) -> None:
     token, certificate = {"TALLY_TOKEN": ledger.job["TALLY_TOKEN"]}, {"TALLY_CERT": ledger.direct["TALLY_CERT"]}
-    patient = CHECK.replace("1s", "20s")
     for settings in (ledger.gate, token | {"TALLY_GATEWAY": ledger.url + "/"}, certificate, certificate | {"TALLY_CLUSTER": ledger.url},
                      ledger.job | {"TALLY_CA": "no-such-file"}, ledger.direct | {"TALLY_GATEWAY": front.url}):
-        ledger.expect(patient, settings, text="verified")
+        ledger.expect(PATIENT, settings, text="verified")
     check(not front.posts, "TALLY_GATEWAY took precedence over TALLY_CLUSTER")
-    ledger.expect(patient, token, ACCESS, "TALLY_TOKEN is sent only if")
-    ledger.expect(patient, ledger.job | {"TALLY_TOKEN": "wrong"}, ACCESS, "401")
-    ledger.expect(patient, ledger.job | {"TALLY_LOG_CA": ""}, ACCESS, "TALLY_LOG_CA")
-    ledger.expect(patient, ledger.job | {"TALLY_TRUST": ""}, INVALID, "trust file")
-    ledger.expect(patient, token | {"TALLY_CLUSTER": f"http://{NAME}"}, INVALID, "only for a server on this machine")
-    ledger.expect(patient, token | {"TALLY_CLUSTER": f"{ledger.url},{ledger.node}"}, INVALID, "part of a list")
+    ledger.expect(PATIENT, token, ACCESS, "TALLY_TOKEN is sent only if")
+    ledger.expect(PATIENT, ledger.job | {"TALLY_TOKEN": "wrong"}, ACCESS, "401")
+    ledger.expect(PATIENT, ledger.job | {"TALLY_LOG_CA": ""}, ACCESS, "TALLY_LOG_CA")
+    ledger.expect(PATIENT, ledger.job | {"TALLY_TRUST": ""}, INVALID, "trust file")
+    ledger.expect(PATIENT, token | {"TALLY_CLUSTER": f"http://{NAME}"}, INVALID, "only for a server on this machine")
+    ledger.expect(PATIENT, token | {"TALLY_CLUSTER": f"{ledger.url},{ledger.node}"}, INVALID, "part of a list")
     ledger.expect("tally log", ledger.gate, ACCESS, "access level")
 
 
@@ -85,11 +85,11 @@ def alter_signatures(body: bytes) -> bytes:
 def a_lying_server(ledger: Served, front: Front) -> None:
     job = ledger.job | {"TALLY_CLUSTER": front.url}
     front.posts.clear()
-    ledger.expect(CHECK.replace("1s", "20s"), job, text="verified")
+    ledger.expect(PATIENT, job, text="verified")
     check(len(front.posts) == 1, f"a check took {len(front.posts)} round trips")
     front.alter = alter_signatures
     write_adapter(ledger.folder / "next", 1)
-    for line in CHECK, "tally register scorer/2 --key=alice --base=tiny --timeout=2s --out=v2.tlog-proof next":
+    for line in PATIENT, "tally register scorer/2 --key=alice --base=tiny --timeout=5s --out=v2.tlog-proof next":
         result = ledger.run(line, job)
         check(result.status != 0 and "signature" in result.text, f"{line}: exit {result.status}\n{result.text}")
     check(not (ledger.folder / "v2.tlog-proof").exists(), "an altered receipt was saved")
@@ -129,7 +129,7 @@ def a_new_member(ledger: Served) -> None:
     ledger.expect("tally model create --key=alice --model=later --owner=alice --risk-tier=low --out=later.tlog-proof", ledger.job | old)
     before, after = ((ledger.folder / f"{name}.tlog-proof").read_text().count("\n— ") for name in ("v1", "later"))
     check(after > before, "the new voter has not signed the receipt")
-    ledger.expect(CHECK.replace("1s", "20s"), ledger.gate | old, text="verified")
+    ledger.expect(PATIENT, ledger.gate | old, text="verified")
 
 
 def a_watch_polls(ledger: Served, front: Front) -> None:
