@@ -77,7 +77,7 @@ tally_area(chaos
 
 tally_area(client
   TESTS unit/client/ unit/recorder/ unit/wire/ unit/workflow/ fuzz/rpc "conformance/.*"
-  PROGRAMS watchers follow_log gate_loader record_command record_event recorder tally_archive tally_shared tally-signer-pkcs11)
+  PROGRAMS watchers follow_log gate_loader offline_draft record_command record_event recorder tally_archive tally_shared tally-signer-pkcs11)
 tally_area(verification)
 tally_area(everything)
 tally_area(python

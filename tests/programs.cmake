@@ -220,7 +220,7 @@ foreach(user own_names record_event record_command gate_loader follow_log)
 endforeach()
 
 # Programs that scripts start. The opening comment of each source file says what it does.
-foreach(name chain_vectors client_data_forms grow http_peer impostor member parity recorder replica signed_logs steady
+foreach(name chain_vectors client_data_forms grow http_peer impostor member offline_draft parity recorder replica signed_logs steady
     supervise tally_killed watchers)
   tally_program(${name} support/program/${name}.c)
 endforeach()

@@ -51,6 +51,7 @@ struct documents_server {
     uint64_t renew_ms;       /* the clock_boot_ms() at which `authorization` is made again */
     struct http_reply reply; /* to the latest request */
     bool given_up;           /* every further request repeats the client's failure */
+    bool is_down;            /* it was given up because of a temporary failure */
     bool out_of_scope;       /* of the latest download */
     bool admitted;           /* the server has accepted the credential */
     bool unreachable;        /* the latest request failed for that reason */
@@ -248,6 +249,11 @@ bool documents_open_named(struct documents_client *client, const struct document
     return !http_url_parse_base(client->own_url != NULL ? client->own_url : used->path, &own) ||
            own.port != url->port || strcmp(host_of(&own), host_of(url)) != 0 ||
            strcmp(own.target, url->target) != 0;
+}
+
+bool documents_client_is_down(const struct documents_client *client)
+{
+    return client->server != NULL && client->server->is_down;
 }
 
 enum tally_err documents_client_failure(const struct documents_client *client,
@@ -488,6 +494,7 @@ static enum tally_err exchange(struct documents_server *server, const struct req
     tally_diag_set(&why, "cannot reach the document store: %.150s; %s", cause.text,
                    server->untrusted ? "set TALLY_LOG_CA to trust a private authority"
                                      : "check its URL, or try again later");
+    server->is_down = !server->untrusted;
     return fail_request(server, err == TALLY_E_INVALID ? err : TALLY_E_IO, true, &why, diag);
 }
 
@@ -550,6 +557,7 @@ static enum tally_err fail_on_reply(struct documents_server *server, struct tall
               &detail);
     tally_diag_set(&why, "%.80s answered %u: %s", server->base, status,
                    advice != NULL ? advice : detail.text);
+    server->is_down = transient && status != 500;
     return fail_request(server, status == 401 || status == 403 ? TALLY_E_ACCESS : TALLY_E_IO,
                         status == 401 || (transient && status != 500), &why, diag);
 }

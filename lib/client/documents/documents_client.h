@@ -85,6 +85,8 @@ bool documents_open_named(struct documents_client *client, const struct document
  * erased or damaged document is no such error. `client` may be NULL. */
 TALLY_NODISCARD enum tally_err documents_client_failure(const struct documents_client *client,
                                                         struct tally_diag *diag);
+/* Returns whether the client has given up because the server is unreachable or unavailable. */
+bool documents_client_is_down(const struct documents_client *client);
 
 /* ---- rehearsals ------------------------------------------------------------------------ */
 

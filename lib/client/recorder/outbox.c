@@ -36,6 +36,7 @@ enum {
     CHECK_SIZE = 8,   /* of a SHA-256 */
     FRAME_BEGIN = 13, /* size, time, loose */
     FRAME_EXTRA = FRAME_BEGIN + CHECK_SIZE,
+    NOTE_BEGIN = 5,            /* a zero byte and the size */
     PATH_SIZE = PATH_MAX + 16, /* with an ending */
 };
 
@@ -66,6 +67,17 @@ static uint64_t checksum_of(const void *data, size_t size)
 
     hash_sha256(data, size, &hash);
     return bytes_get_u64(&reader);
+}
+
+/* Returns the value of the size field of a batch's frame. */
+static size_t content_size(const struct outbox_batch *batch)
+{
+    return (batch->note.size > 0 ? NOTE_BEGIN + batch->note.size : 0) + batch->bytes.size;
+}
+
+size_t outbox_stem_size(const char *path)
+{
+    return strlen(path) - (text_ends(path, OUTBOX_REFUSED) ? strlen(OUTBOX_REFUSED) : 0);
 }
 
 /* ---- the head -------------------------------------------------------------------------- */
@@ -118,6 +130,20 @@ static bool is_still(int fd, const struct head *head)
            now.first == head->first && now.sure == head->sure;
 }
 
+/* Separates the note from a frame's content, if it has one. */
+static void split_note(struct outbox_batch *batch)
+{
+    struct bytes_reader reader = bytes_reader(batch->bytes.data, batch->bytes.size);
+
+    batch->note = (struct bytes){0};
+    if (batch->bytes.size <= NOTE_BEGIN || bytes_get_u8(&reader) != 0) return;
+    const size_t size = bytes_get_u32(&reader), rest = batch->bytes.size - NOTE_BEGIN;
+
+    if (size == 0 || size >= rest) return;
+    batch->note = bytes_of(batch->bytes.data + NOTE_BEGIN, size);
+    batch->bytes = bytes_of(batch->note.data + size, rest - size);
+}
+
 /* Reads the frame at an offset into `frame`. Returns false unless it is whole and intact. */
 static bool read_frame(int fd, uint64_t at, uint8_t *frame, struct outbox_batch *ret_batch)
 {
@@ -152,8 +178,9 @@ static enum tally_err read_frames(int fd, const char *path, const struct head *h
                        "a new outbox, and keep the damaged one",
                        path, (unsigned long long)at);
         if (!good) break; /* truncated by a crash, and never acknowledged */
-        if (visit != NULL) err = visit(context, &batch);
         at += FRAME_EXTRA + batch.bytes.size;
+        split_note(&batch);
+        if (visit != NULL) err = visit(context, &batch);
     }
     free(frame);
     *ret_end = at;
@@ -350,16 +377,25 @@ static enum tally_err make_space(struct outbox *outbox, uint64_t size, struct ta
 enum tally_err outbox_add(struct outbox *outbox, const struct outbox_batch *batch,
                           struct tally_diag *diag)
 {
-    const size_t size = FRAME_EXTRA + batch->bytes.size;
+    const size_t size = FRAME_EXTRA + content_size(batch);
+
+    if (content_size(batch) > LIMIT_REQUEST_SIZE)
+        return fail(diag, TALLY_E_TOO_LARGE,
+                    "the event and its list of files are too large for an outbox");
     enum tally_err err = make_space(outbox, size, diag);
     uint8_t *frame = err == TALLY_OK ? malloc(size) : NULL;
     struct bytes_writer writer = bytes_writer(frame, size);
 
     if (err != TALLY_OK) return err;
     if (frame == NULL) return TALLY_E_NO_MEMORY;
-    bytes_put_u32(&writer, (uint32_t)batch->bytes.size);
+    bytes_put_u32(&writer, (uint32_t)content_size(batch));
     bytes_put_u64(&writer, batch->time_ms);
     bytes_put_u8(&writer, batch->loose ? 1 : 0);
+    if (batch->note.size > 0) {
+        bytes_put_u8(&writer, 0);
+        bytes_put_u32(&writer, (uint32_t)batch->note.size);
+        bytes_put(&writer, batch->note.data, batch->note.size);
+    }
     bytes_put(&writer, batch->bytes.data, batch->bytes.size);
     bytes_put_u64(&writer, checksum_of(frame, writer.at));
     outbox->head.sure = outbox->end;
@@ -396,12 +432,11 @@ void outbox_done(struct outbox *outbox, uint32_t count, const struct outbox_seen
 enum tally_err outbox_refuse(struct outbox *outbox, const struct outbox_batch *batch,
                              struct tally_diag *diag)
 {
-    static const char ending[] = ".refused";
     struct outbox *refused = NULL;
     char path[PATH_SIZE];
 
-    if (text_ends(outbox->path, ending)) return outbox_add(outbox, batch, diag);
-    (void)snprintf(path, sizeof path, "%s%s", outbox->path, ending);
+    if (text_ends(outbox->path, OUTBOX_REFUSED)) return outbox_add(outbox, batch, diag);
+    (void)snprintf(path, sizeof path, "%s" OUTBOX_REFUSED, outbox->path);
     enum tally_err err = outbox_open(path, &outbox->head.ledger_id, UINT64_MAX, &refused, diag);
     if (err == TALLY_OK) err = outbox_add(refused, batch, diag);
     outbox_close(refused);

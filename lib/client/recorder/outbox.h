@@ -7,7 +7,9 @@
  *
  * The file has a 512-byte header, followed by frames. A frame has the batch's size (u32), a
  * time (u64), the `loose` flag (u8), the batch, and a checksum: the first 8 bytes of the
- * SHA-256 of the preceding fields. Numbers are big-endian.
+ * SHA-256 of the preceding fields. Numbers are big-endian. A batch with a note is preceded by a
+ * zero byte, the note's size (u32) and the note, which the frame's size includes. No batch
+ * begins with a zero byte, so a release that knows no notes refuses to send it.
  *
  * After a crash, a truncated last frame is dropped; its batch had not been accepted. A batch
  * that was already recorded may be sent again, which is harmless because appends are
@@ -25,6 +27,8 @@
 
 #include "base/bytes.h"
 
+#define OUTBOX_REFUSED ".refused"
+
 struct outbox;
 
 /* The size and root of a tree; size 0: none. */
@@ -35,9 +39,13 @@ struct outbox_seen {
 
 struct outbox_batch {
     struct bytes bytes;
-    uint64_t time_ms; /* when the batch was accepted, since 1970 */
-    bool loose;       /* its events may be regrouped into other batches */
+    uint64_t time_ms;  /* when the batch was accepted, since 1970 */
+    bool loose;        /* its events may be regrouped into other batches */
+    struct bytes note; /* of an event that was drafted offline; otherwise empty */
 };
+
+/* Returns the length of `path` without the ending OUTBOX_REFUSED. */
+size_t outbox_stem_size(const char *path);
 
 /* Opens the outbox for a ledger, creating the file if necessary. `size_max` limits the file's
  * growth; an existing file may be larger.
@@ -52,8 +60,8 @@ TALLY_NODISCARD enum tally_err outbox_open(const char *path, const struct tally_
                                            struct tally_diag *diag);
 void outbox_close(struct outbox *outbox); /* keeps pending batches; NULL is accepted */
 
-/* Appends a batch. Errors: TALLY_E_BUSY (the file is full), TALLY_E_IO. After an error, the
- * batch is not in the outbox. */
+/* Appends a batch. Errors: TALLY_E_BUSY (the file is full), TALLY_E_TOO_LARGE (with its note),
+ * TALLY_E_IO. After an error, the batch is not in the outbox. */
 TALLY_NODISCARD enum tally_err outbox_add(struct outbox *outbox,
                                           const struct outbox_batch *batch,
                                           struct tally_diag *diag);

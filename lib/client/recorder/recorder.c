@@ -7,6 +7,7 @@
  * has none of the threads, so it cannot post. */
 #include "client/recorder/recorder.h"
 
+#include <jansson.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,9 +18,11 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/json_tree.h"
 #include "client/recorder/recorder_internal.h"
 #include "client/sign_batch.h"
 #include "client/stops.h"
+#include "client/workflow/offline/offline.h"
 #include "crypto/hash.h"
 #include "crypto/keys/job_key.h"
 #include "formats/event/draft.h"
@@ -119,6 +122,7 @@ void outgoing_free(struct outgoing_batch *outgoing)
         queued_event_free(queued);
     }
     buffer_release(outgoing->batch);
+    buffer_release(outgoing->note);
     free(outgoing);
 }
 
@@ -167,6 +171,7 @@ void queued_event_end(struct tally_service *service, struct queued_event *queued
         recorded.failed_rules_count = receipt->failed_rules_count;
         recorded.receipt = (struct tally_bytes){proof.data, proof.size};
     }
+    recorder_keep_outcome(service, queued, &recorded);
     if (queued->done != NULL) queued->done(queued->context, &recorded);
     pthread_mutex_lock(&service->lock);
     queued_event_unlink(service, queued);
@@ -214,9 +219,11 @@ static struct queued_event *queued_event_new(const struct event *event, bool own
                                              tally_done *done, void *context)
 {
     const size_t size = own ? event->bytes.size : 0;
-    struct queued_event *queued = calloc(1, sizeof *queued + size);
+    const size_t subject_size = strlen(event->subject) + 1;
+    struct queued_event *queued = calloc(1, sizeof *queued + size + subject_size);
 
     if (queued == NULL) return NULL;
+    queued->subject = memcpy(queued->event + size, event->subject, subject_size);
     queued->hash = event->hash;
     queued->done = done;
     queued->context = context;
@@ -261,6 +268,7 @@ static enum tally_err outgoing_from_batch(const struct tally_service *service,
     for (uint32_t i = 0; err == TALLY_OK && i < batch.events_count; i++) {
         struct queued_event *queued = queued_event_new(&batch.events[i], own, done, context);
 
+        recorder_remember_queued(service, &batch.events[i]);
         if (queued == NULL)
             err = TALLY_E_NO_MEMORY;
         else
@@ -340,7 +348,11 @@ static enum tally_err take_left_over(void *context, const struct outbox_batch *b
     outgoing->kept = 1;
     outgoing->stored_ms = batch->time_ms;
     TAILQ_INSERT_TAIL(&left->batches, outgoing, link);
-    return TALLY_OK;
+    for (struct queued_event *queued = outgoing->first; queued != NULL; queued = queued->next)
+        queued->is_taken = true;
+    if (batch->note.size == 0) return TALLY_OK;
+    outgoing->note = buffer_copy(batch->note);
+    return outgoing->note == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 enum tally_err recorder_open_outbox(struct tally_service *service, struct tally_diag *diag)
@@ -404,15 +416,19 @@ static enum tally_err take_outbox(struct tally_service *service,
     if (options->outbox[0] != '/' && getcwd(folder, sizeof folder) == NULL) folder[0] = '\0';
     const size_t size = strlen(folder) + strlen(options->outbox) + sizeof "/";
 
-    service->outbox_path = malloc(size);
+    service->outbox_path = calloc(2, size);
     if (service->outbox_path == NULL) return TALLY_E_NO_MEMORY;
     (void)snprintf(service->outbox_path, size, "%s%s%s", folder, folder[0] == '\0' ? "" : "/",
                    options->outbox);
+    service->home.path = memcpy(service->outbox_path + size, service->outbox_path,
+                                outbox_stem_size(service->outbox_path));
+    service->home.ledger_id = service->ledger_id;
     service->outbox_max = options->outbox_max == 0 ? OUTBOX_MAX_DEFAULT : options->outbox_max;
     service->left_over = options->left_over;
     service->left_over_context = options->left_over_context;
     const enum tally_err err = recorder_open_outbox(service, &why);
 
+    if (err == TALLY_OK) recorder_warn_of_denials(service, diag);
     if (err == TALLY_OK || err == TALLY_E_NO_MEMORY) return err;
     tally_diag_set(diag, RECORDER_ONLY_STOPS "%s", why.text);
     return TALLY_OK;
@@ -422,6 +438,7 @@ static enum tally_err start_threads(struct tally_service *service)
 {
     void *(*const mains[])(void *) = {recorder_send, recorder_prove,
                                       service->outbox_path == NULL ? NULL : recorder_pack,
+                                      service->outbox_path == NULL ? NULL : recorder_upload,
                                       service->renewer == NULL ? NULL : recorder_witness};
 
     for (size_t i = 0; i < COUNT(mains); i++) {
@@ -443,6 +460,7 @@ static void stop_and_free(struct tally_service *service)
 
     pthread_mutex_lock(&service->lock);
     service->stop = true;
+    pthread_cond_signal(&service->stopped);
     pthread_cond_broadcast(&service->changed);
     pthread_mutex_unlock(&service->lock);
     for (uint32_t i = 0; i < service->threads_count; i++)
@@ -458,6 +476,7 @@ static void stop_and_free(struct tally_service *service)
     outbox_close(service->outbox);
     free(service->outbox_path);
     pthread_cond_destroy(&service->changed);
+    pthread_cond_destroy(&service->stopped);
     pthread_cond_destroy(&service->space);
     pthread_mutex_destroy(&service->lock);
     pthread_mutex_destroy(&service->outbox_lock);
@@ -495,6 +514,7 @@ enum tally_err tally_service_open_as(const struct tally_service_options *options
     pthread_mutex_init(&service->lock, NULL);
     pthread_mutex_init(&service->outbox_lock, NULL);
     clock_condition_init(&service->changed);
+    clock_condition_init(&service->stopped);
     clock_condition_init(&service->space);
     enum tally_err err = take_trust(service, options, diag);
     if (err == TALLY_OK) err = take_signers(service, options, diag);
@@ -557,6 +577,9 @@ void tally_service_status(struct tally_service *service,
     if (service->trouble[0] == '\0' && service->outbox_err != TALLY_OK)
         (void)snprintf(ret_status->trouble, sizeof ret_status->trouble,
                        RECORDER_ONLY_STOPS "%.180s", service->outbox_why.text);
+    if (ret_status->trouble[0] == '\0' && service->upload_why.text[0] != '\0')
+        (void)snprintf(ret_status->trouble, sizeof ret_status->trouble,
+                       "documents wait beside the outbox: %.200s", service->upload_why.text);
     pthread_mutex_unlock(&service->lock);
     pthread_mutex_lock(&service->outbox_lock);
     if (service->outbox != NULL) ret_status->outbox_bytes = outbox_waiting(service->outbox);
@@ -712,8 +735,10 @@ void recorder_succeed(struct tally_service *service, struct tally_service *old)
     pthread_mutex_unlock(&service->lock);
 }
 
-enum tally_err recorder_post_event(struct tally_service *service, const struct event *event,
-                                   tally_done *done, void *context, struct tally_diag *diag)
+/* `note` is NULL unless the event was drafted offline. */
+static enum tally_err post_event(struct tally_service *service, const struct event *event,
+                                 const char *note, tally_done *done, void *context,
+                                 struct tally_diag *diag)
 {
     const enum tally_err err =
         sign_batch_fits(event, service->signers, service->signers_count, diag);
@@ -729,17 +754,28 @@ enum tally_err recorder_post_event(struct tally_service *service, const struct e
         if (queued != NULL) queued_event_free(queued);
         return TALLY_E_NO_MEMORY;
     }
-    outgoing->loose = may_sign_again(service);
+    outgoing->loose = note == NULL && may_sign_again(service);
     outgoing_add(outgoing, queued);
+    if (note != NULL && (outgoing->note = buffer_copy(text_bytes(note))) == NULL) {
+        outgoing_free(outgoing);
+        return TALLY_E_NO_MEMORY;
+    }
+    recorder_remember_queued(service, event);
     return post_outgoing(service, outgoing, diag);
+}
+
+enum tally_err recorder_post_event(struct tally_service *service, const struct event *event,
+                                   tally_done *done, void *context, struct tally_diag *diag)
+{
+    return post_event(service, event, NULL, done, context, diag);
 }
 
 enum tally_err recorder_post_found(struct tally_service *service, uint64_t index,
                                    const struct tally_hash *event_hash, tally_done *done,
                                    void *context, struct tally_diag *diag)
 {
-    struct queued_event *queued =
-        queued_event_new(&(struct event){.hash = *event_hash}, false, done, context);
+    struct queued_event *queued = queued_event_new(
+        &(struct event){.hash = *event_hash, .subject = ""}, false, done, context);
     struct outgoing_batch *outgoing = queued == NULL ? NULL : calloc(1, sizeof *outgoing);
 
     if (outgoing == NULL) {
@@ -758,6 +794,30 @@ enum tally_err recorder_post_found(struct tally_service *service, uint64_t index
     return err;
 }
 
+/* Splits an offline draft into its event and its note, which the caller frees. Both stay NULL
+ * for any other text. */
+static enum tally_err split_draft(const struct tally_service *service, const char *text,
+                                  char **ret_event, char **ret_note, struct tally_diag *diag)
+{
+    json_t *draft = NULL;
+
+    if (strstr(text, OFFLINE_MEMBER) == NULL) return TALLY_OK;
+    enum tally_err err = draft_parse(text_bytes(text), &draft, diag);
+    const json_t *note = json_object_get(draft, OFFLINE_MEMBER);
+
+    if (json_is_object(note) && service->outbox_path == NULL) {
+        err = fail(diag, TALLY_E_INVALID,
+                   "the event was drafted offline, so only an outbox can take it");
+    } else if (json_is_object(note)) {
+        *ret_note = json_tree_text(note, JSON_COMPACT);
+        (void)json_object_del(draft, OFFLINE_MEMBER);
+        *ret_event = json_tree_text(draft, JSON_COMPACT);
+        if (*ret_note == NULL || *ret_event == NULL) err = TALLY_E_NO_MEMORY;
+    }
+    json_decref(draft);
+    return err;
+}
+
 enum tally_err tally_service_post(struct tally_service *service, const char *event,
                                   tally_done *done, void *context, uint8_t ret_event_hash[32],
                                   struct tally_diag *diag)
@@ -769,14 +829,19 @@ enum tally_err tally_service_post(struct tally_service *service, const char *eve
     struct arena *arena = NULL;
     struct bytes bytes = {0};
     struct event decoded;
+    char *plain = NULL, *note = NULL;
     enum tally_err err = check_process(service, diag);
 
+    if (err == TALLY_OK) err = split_draft(service, event, &plain, &note, diag);
+    if (plain != NULL) event = plain;
     if (err == TALLY_OK) err = arena_open(0, &arena);
     if (err == TALLY_OK) err = draft_text_encode(text_bytes(event), &fill, arena, &bytes, diag);
     if (err == TALLY_OK) err = event_decode(bytes, arena, &decoded, diag);
     if (err == TALLY_OK && ret_event_hash != NULL)
         memcpy(ret_event_hash, decoded.hash.bytes, TALLY_HASH_BYTES);
-    if (err == TALLY_OK) err = recorder_post_event(service, &decoded, done, context, diag);
+    if (err == TALLY_OK) err = post_event(service, &decoded, note, done, context, diag);
+    free(plain);
+    free(note);
     arena_close(arena);
     return err;
 }
@@ -881,6 +946,8 @@ static enum tally_err post_and_wait(struct tally_service *service, struct postin
     if (left) return TALLY_E_TIMEOUT;
     err = recording->waiter.err;
     if (recording->recorded != NULL) tally_diag_set(diag, "%s", recording->recorded->why);
+    if (recording->recorded != NULL && err != TALLY_OK)
+        (void)tally_service_acknowledge(service, recording->recorded->event_hash);
     *ret_recorded = recording->recorded;
     recording->recorded = NULL;
     recording_free(recording);

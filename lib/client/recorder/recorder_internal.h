@@ -9,6 +9,8 @@
  *   witness  Waits until outside witnesses have cosigned, and reports the outcome instead. This
  *          thread runs only if the trust file has such witnesses.
  *
+ * With an outbox, the thread `upload` moves the documents of offline drafts to their store.
+ *
  * The service's `lock` protects all lists. */
 #ifndef RECORDER_RECORDER_INTERNAL_H
 #define RECORDER_RECORDER_INTERNAL_H
@@ -24,6 +26,7 @@
 #include "base/limits.h"
 #include "client/receipt_renew.h"
 #include "client/recorder/outbox.h"
+#include "client/workflow/offline/facts.h"
 #include "formats/event/event.h"
 #include "formats/receipt/receipt.h"
 
@@ -61,6 +64,8 @@ struct queued_event {
     uint64_t index;     /* of its record, unless err */
     size_t event_size;  /* 0 unless the service has its signers */
     enum event_type type;
+    const char *subject; /* in this allocation */
+    bool is_taken;       /* a service with an outbox has accepted it */
     bool is_stop;
     bool is_stated_stop;                   /* see stop_is_stated() */
     bool unkept;                           /* it was accepted although the outbox failed */
@@ -73,12 +78,14 @@ struct outgoing_batch {
     TAILQ_ENTRY(outgoing_batch) link; /* in a batch_queue */
     struct queued_event *first, *last;
     uint32_t count;
-    size_t size;          /* bytes of its events */
-    struct buffer *batch; /* NULL: to be signed */
-    bool loose;           /* the service may regroup its events and sign them again */
-    uint32_t kept;        /* the number of outbox frames that it contains */
-    uint64_t stored_ms;   /* when an earlier process put it into the outbox, since 1970 */
-    bool awaited;         /* its caller is still blocked, so other batches may overtake it */
+    size_t size;             /* bytes of its events */
+    struct buffer *batch;    /* NULL: to be signed */
+    struct buffer *note;     /* of its only event, if that was drafted offline; or NULL */
+    uint32_t failures_count; /* consecutive, of recorder_check() while the ledger answers */
+    bool loose;              /* the service may regroup its events and sign them again */
+    uint32_t kept;           /* the number of outbox frames that it contains */
+    uint64_t stored_ms;      /* when an earlier process put it into the outbox, since 1970 */
+    bool awaited;            /* its caller is still blocked, so other batches may overtake it */
     /* The node that ordered it. A leader makes a checkpoint at once for a client that waits for
      * a receipt; a follower must wait for the next periodic one. */
     char leader_url[LIMIT_URL_SIZE + 1];
@@ -98,6 +105,7 @@ struct tally_service {
 
     pthread_mutex_t lock;
     pthread_cond_t changed; /* for the threads */
+    pthread_cond_t stopped; /* for the upload thread */
     pthread_cond_t space;   /* wakes callers that wait for space or an empty queue */
     struct batch_queue posted, packed, sent; /* the input queue of each thread */
     bool closing, stop;
@@ -113,17 +121,19 @@ struct tally_service {
     uint32_t witness_wait_ms;
 
     pthread_mutex_t outbox_lock;
-    char *outbox_path;     /* absolute; NULL: the service has no outbox */
-    struct outbox *outbox; /* NULL while the file cannot be opened; guarded by outbox_lock */
+    char *outbox_path;       /* absolute; NULL: the service has no outbox */
+    struct outbox *outbox;   /* NULL while the file cannot be opened; guarded by outbox_lock */
+    struct outbox_home home; /* its path is in the allocation of `outbox_path` */
     uint64_t outbox_max;
     tally_done *left_over;
     void *left_over_context;
     /* `lock` guards these. */
     enum tally_err outbox_err; /* why the file is not open, or TALLY_OK */
     struct tally_diag outbox_why;
+    struct tally_diag upload_why;   /* why documents still wait, or "" */
     struct outbox_seen outbox_seen; /* the file's checkpoint when it was opened */
     uint32_t unkept_count;          /* the accepted events that are `unkept` */
-    bool pinned; /* no frame may leave the outbox, because a refused one could not be saved */
+    bool pinned; /* no frame may leave the outbox, because a refusal could not be saved */
 
     /* Each of these fields is used by only one thread. */
     struct tally_client *sender, *prover;
@@ -137,7 +147,7 @@ struct tally_service {
     bool plain;              /* the leader does not support tally_client_prove_many() */
 
     uint32_t threads_count;
-    pthread_t threads[4];
+    pthread_t threads[5];
 };
 
 /* The threads; `context` is the service. */
@@ -145,6 +155,21 @@ void *recorder_pack(void *context);
 void *recorder_send(void *context);
 void *recorder_prove(void *context);
 void *recorder_witness(void *context);
+void *recorder_upload(void *context);
+
+/* The caller of these four functions holds no lock. */
+
+/* Remembers a registration that is about to be queued, so that drafts can name its subject. */
+void recorder_remember_queued(const struct tally_service *service, const struct event *event);
+/* Makes one attempt to decide whether a batch with a note may be sent. Errors: TALLY_E_INVALID
+ * (it must be held back), TALLY_E_TIMEOUT (try again). Only the send thread may call it. */
+enum tally_err recorder_check(struct tally_service *service, struct outgoing_batch *outgoing,
+                              struct tally_diag *diag);
+/* Updates the facts and the denials beside the outbox, before an outcome is reported. */
+void recorder_keep_outcome(struct tally_service *service, const struct queued_event *queued,
+                           const struct tally_recorded *recorded);
+/* Puts a warning into `diag` if the outbox has denials that nobody has acknowledged. */
+void recorder_warn_of_denials(const struct tally_service *service, struct tally_diag *diag);
 
 /* Opens the outbox unless it is open, and queues the batches in it. Only the pack thread may
  * call it once the threads run. The caller holds no lock. Errors: those of outbox_open(). */

@@ -274,13 +274,23 @@ static enum tally_err sign_events(const struct tally_service *service,
 
 enum { REOPEN_MS = 5000 };
 
+/* Returns the frame for a batch, or for a part of it. */
+static struct outbox_batch frame_of(const struct outgoing_batch *outgoing,
+                                    struct buffer *signed_batch)
+{
+    struct outbox_batch batch = {.bytes = buffer_bytes(signed_batch),
+                                 .time_ms = clock_wall_ms(),
+                                 .loose = outgoing->loose};
+
+    if (outgoing->note != NULL) batch.note = buffer_bytes(outgoing->note);
+    return batch;
+}
+
 /* Writes a signed batch to the outbox. */
 static enum tally_err keep(struct tally_service *service, struct outgoing_batch *outgoing,
                            struct tally_diag *diag)
 {
-    const struct outbox_batch batch = {.bytes = buffer_bytes(outgoing->batch),
-                                       .time_ms = clock_wall_ms(),
-                                       .loose = outgoing->loose};
+    const struct outbox_batch batch = frame_of(outgoing, outgoing->batch);
     enum tally_err err = recorder_open_outbox(service, diag);
 
     pthread_mutex_lock(&service->outbox_lock);
@@ -323,6 +333,7 @@ static struct queued_event *end_taking(struct outgoing_batch *outgoing, enum tal
         if (queued->taking != NULL)
             waiter_end(queued->taking, goes_on ? TALLY_OK : err, err == TALLY_OK ? NULL : diag);
         queued->taking = NULL;
+        queued->is_taken = goes_on;
         next = queued->next;
         queued->next = goes_on ? NULL : failed;
         if (goes_on) {
@@ -484,7 +495,8 @@ static bool pin_for_stop(struct tally_service *service, const struct part *part)
 }
 
 /* Saves a refused part next to the outbox. Returns false if the service stops first. */
-static bool keep_refused(struct tally_service *service, struct part *part, bool loose)
+static bool keep_refused(struct tally_service *service, const struct outgoing_batch *outgoing,
+                         struct part *part)
 {
     struct tally_diag diag = {""};
 
@@ -493,8 +505,7 @@ static bool keep_refused(struct tally_service *service, struct part *part, bool 
             sign_events(service, part->first, part->count, &part->batch, &diag);
 
         if (err == TALLY_OK) {
-            const struct outbox_batch batch = {
-                .bytes = buffer_bytes(part->batch), .time_ms = clock_wall_ms(), .loose = loose};
+            const struct outbox_batch batch = frame_of(outgoing, part->batch);
 
             pthread_mutex_lock(&service->outbox_lock);
             err = outbox_refuse(service->outbox, &batch, &diag);
@@ -524,7 +535,7 @@ static bool refuse_part(struct tally_service *service, const struct outgoing_bat
         }
         queued_event_fail(queued, err, diag);
     }
-    return outgoing->kept == 0 || keep_refused(service, part, outgoing->loose);
+    return outgoing->kept == 0 || keep_refused(service, outgoing, part);
 }
 
 /* Must the stops of a caller's own batch be sent alone after this refusal? If the process ends
@@ -561,6 +572,19 @@ static bool resend_stops(struct tally_service *service, struct outgoing_batch *o
     return over;
 }
 
+/* Waits until a batch with a note may be sent. The errors are as for deliver(). */
+static enum tally_err await_check(struct tally_service *service,
+                                  struct outgoing_batch *outgoing, struct tally_diag *diag)
+{
+    for (;;) {
+        const enum tally_err err = recorder_check(service, outgoing, diag);
+
+        if (err != TALLY_E_TIMEOUT) return err;
+        recorder_trouble(service, diag);
+        if (pause_or_stop(service, PAUSE_MS)) return TALLY_E_TIMEOUT;
+    }
+}
+
 /* Sends a batch. To isolate an event that the ledger refuses, it sends parts, halving their
  * size after each refusal and doubling it after each success. Returns false if it gave up. */
 static bool send_outgoing(struct tally_service *service, struct outgoing_batch *outgoing)
@@ -576,9 +600,13 @@ static bool send_outgoing(struct tally_service *service, struct outgoing_batch *
         outgoing_end(service, outgoing, TALLY_E_TIMEOUT, &diag);
         return false;
     }
+    const enum tally_err checked =
+        outgoing->note == NULL ? TALLY_OK : await_check(service, outgoing, &diag);
+
     outgoing->batch = NULL;
     while (left > 0 && over) {
-        const enum tally_err err = deliver(service, &part, &diag);
+        const enum tally_err err =
+            checked == TALLY_OK ? deliver(service, &part, &diag) : checked;
 
         if (err == TALLY_E_TIMEOUT) {
             over = false;

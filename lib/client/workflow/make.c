@@ -16,6 +16,7 @@
 #include "client/read/history.h"
 #include "client/terms.h"
 #include "client/workflow/erase.h"
+#include "client/workflow/make.h"
 #include "client/workflow/missing.h"
 #include "client/workflow/once.h"
 #include "client/workflow/register/by_root.h"
@@ -206,36 +207,47 @@ struct tally_staged {
     bool stop;                    /* their event is a stop */
 };
 
-/* A client that works through a server stores its documents there. `client` may be NULL. */
-static void follow_server(struct documents_client *documents, const struct tally_client *client)
+void make_follow_server(struct documents_client *documents, const struct tally_client *client)
 {
     documents->address = client_server(client);
     if (documents->address != NULL)
         documents->certificate = reach_certificate(client_reach(client));
 }
 
+/* Closes the client. The commands of `tally` exit with TALLY_E_IO if the store's server is
+ * unreachable, but a program must be able to tell that another attempt may succeed. */
+static enum tally_err close_documents(struct documents_client *client, enum tally_err err)
+{
+    const bool is_temporary = err == TALLY_E_IO && documents_client_is_down(client);
+
+    documents_client_close(client);
+    return is_temporary ? TALLY_E_TIMEOUT : err;
+}
+
 /* Moves the documents and their arena into `staged`, or stores them if it is NULL. */
 static enum tally_err make(struct tally_client *client, const struct tally_workflow *workflow,
-                           tally_note *routine, char **ret_event, struct tally_staged *staged,
-                           struct tally_diag *diag)
+                           const struct make_terms *terms, char **ret_event,
+                           struct tally_staged *staged, struct tally_diag *diag)
 {
-    struct listener listener = {.workflow = workflow, .diag = diag, .routine = routine};
+    struct listener listener = {.workflow = workflow, .diag = diag, .routine = terms->routine};
     struct documents_client documents = {.signer = workflow->signers,
                                          .nodes_ca_file = client_ca_file(client)};
     struct command_context context = {.options = workflow->options,
                                       .options_count = workflow->options_count,
                                       .directory = workflow->directory,
                                       .say = say,
-                                      .say_routine = routine == NULL ? NULL : say_routine,
+                                      .say_routine =
+                                          terms->routine == NULL ? NULL : say_routine,
                                       .progress = workflow->progress == NULL ? NULL : show,
                                       .context = &listener,
                                       .documents = &documents};
     struct workflow_run run = {.context = &context,
                                .row = workflow_named(workflow->command),
-                               .cluster = {&cluster_client_calls, client},
+                               .cluster = {terms->calls, client},
+                               .ledger_id = terms->ledger_id,
                                .signer = workflow->signers};
 
-    follow_server(&documents, client);
+    make_follow_server(&documents, client);
     if (run.row == NULL)
         return context_failf(&context, TALLY_E_INVALID,
                              "'%s' is not a command that records an event", workflow->command);
@@ -256,6 +268,7 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
     if (err == TALLY_OK) err = workflow_make(&run);
     if (err == TALLY_OK && !context_flag(&context, "detect-races")) data_set_accept_races(&run);
     const bool stop = err == TALLY_OK && run.staged != NULL && is_stop(&run, workflow);
+    if (err == TALLY_OK && terms->built != NULL) err = terms->built(&run, stop);
     if (err == TALLY_OK && staged == NULL && run.unchanged[0] == '\0')
         err = workflow_store_staged(&run, stop);
     if (err == TALLY_OK) err = finish(&run, ret_event);
@@ -266,7 +279,7 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
         run.staged = NULL;
     }
     workflow_end(&run);
-    documents_client_close(&documents);
+    err = close_documents(&documents, err);
     arena_close(run.arena);
     return err;
 }
@@ -275,7 +288,8 @@ enum tally_err tally_workflow_make(struct tally_client *client,
                                    const struct tally_workflow *workflow, char **ret_event,
                                    struct tally_diag *diag)
 {
-    return make(client, workflow, NULL, ret_event, NULL, diag);
+    return make(client, workflow, &(struct make_terms){.calls = &cluster_client_calls},
+                ret_event, NULL, diag);
 }
 
 enum tally_err tally_workflow_stage_with(struct tally_client *client,
@@ -284,11 +298,21 @@ enum tally_err tally_workflow_stage_with(struct tally_client *client,
                                          struct tally_staged **ret_staged,
                                          struct tally_diag *diag)
 {
+    const struct make_terms terms = {.calls = &cluster_client_calls, .routine = routine};
+
+    return make_with(client, workflow, &terms, ret_event, ret_staged, diag);
+}
+
+enum tally_err make_with(struct tally_client *client, const struct tally_workflow *workflow,
+                         const struct make_terms *terms, char **ret_event,
+                         struct tally_staged **ret_staged, struct tally_diag *diag)
+{
+    if (ret_staged == NULL) return make(client, workflow, terms, ret_event, NULL, diag);
     struct tally_staged *staged = calloc(1, sizeof *staged);
 
     *ret_staged = NULL;
     if (staged == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = make(client, workflow, routine, ret_event, staged, diag);
+    const enum tally_err err = make(client, workflow, terms, ret_event, staged, diag);
     if (staged->list != NULL)
         *ret_staged = staged;
     else
@@ -347,7 +371,7 @@ static struct workflow_run *run_for(const struct tally_documents *store,
         to->documents =
             (struct documents_client){.trust_file = user->trust_file, .signer = user->signer};
     to->documents.nodes_ca_file = client_ca_file(store->client);
-    follow_server(&to->documents, store->client);
+    make_follow_server(&to->documents, store->client);
     to->run.ledger_id = (const struct tally_hash *)store->ledger_id;
     return &to->run;
 }
@@ -361,8 +385,7 @@ enum tally_err tally_staged_store_as(const struct tally_documents *store,
 
     run->staged = staged == NULL ? NULL : staged->list;
     const enum tally_err err = workflow_store_staged(run, staged != NULL && staged->stop);
-    documents_client_close(&own.documents);
-    return err;
+    return close_documents(&own.documents, err);
 }
 
 enum tally_err tally_staged_store(const struct tally_documents *store,
@@ -383,7 +406,7 @@ enum tally_err tally_document_read_as(const struct tally_documents *store,
 
     if (err == TALLY_OK)
         err = documents_find(&opened, (const struct tally_hash *)hash, &document, diag);
-    documents_client_close(&own.documents);
+    err = close_documents(&own.documents, err);
     if (err != TALLY_OK) return err;
     *ret_data = document.data;
     *ret_size = (size_t)document.size;
@@ -430,8 +453,7 @@ enum tally_err tally_documents_erase_as(const struct tally_documents *store,
         return context_failf(run->context, TALLY_E_INVALID, "erasing documents needs a client");
     const enum tally_err err =
         erase_documents(run, NULL, (const struct tally_hash *)hashes, count, &deleted);
-    documents_client_close(&own.documents);
-    return err;
+    return close_documents(&own.documents, err);
 }
 
 enum tally_err tally_documents_erase(const struct tally_documents *store, const uint8_t *hashes,

@@ -17,6 +17,7 @@
 #include "base/text/text.h"
 #include "client/read/history.h"
 #include "client/workflow/defaults/defaults.h"
+#include "client/workflow/offline/offline.h"
 #include "client/workflow/result_file.h"
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
@@ -284,6 +285,11 @@ enum tally_err take_measured_model(struct workflow_run *run, const struct result
                              file->path);
     enum tally_err err = find_measured_version(&question);
 
+    if ((question.version == NULL || err != TALLY_OK) && offline_lacks(run->subject)) {
+        text_put(&why, "drafted offline, and not compared with this version");
+        question.version = NULL;
+        err = TALLY_OK;
+    }
     if (err != TALLY_OK) return err;
     const bool is_other = question.version != NULL && put_remark(&question, &why);
 
@@ -293,7 +299,7 @@ enum tally_err take_measured_model(struct workflow_run *run, const struct result
     if (remark[0] != '\0') text_put(&text, MEASURED_RUN_WARNING "%s)", remark);
     if (is_other && !file->is_failure) err = refuse_service(run, file->path, measured);
     if (err != TALLY_OK) return err;
-    if (remark[0] != '\0') {
+    if (remark[0] != '\0' && question.version != NULL) {
         context_note(run->context,
                      "%s may be about another model: it names %s; if so, measure the version "
                      "itself, and retract this result",

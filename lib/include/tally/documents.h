@@ -3,8 +3,9 @@
  * A document is a file that stays off the ledger, such as a report. An event names it by its
  * SHA-256 or by a salted commitment, and the document store holds it. The store is a folder or
  * a server. A server is used with the token in $TALLY_TOKEN or $TALLY_TOKEN_FILE, or else with
- * an enrolled key. Each function can then also return TALLY_E_IO (the server is unreachable, or
- * refuses the document), TALLY_E_ACCESS and the errors of the key's signer.
+ * an enrolled key. Each function can then also return TALLY_E_TIMEOUT (the server is
+ * unreachable or unavailable, so try again later), TALLY_E_IO (it refuses the document),
+ * TALLY_E_ACCESS and the errors of the key's signer.
  *
  * The functions are thread-safe, but only one thread may use a client at a time. */
 #ifndef TALLY_DOCUMENTS_H

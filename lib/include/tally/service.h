@@ -16,6 +16,10 @@
  * returns, and events are sent in the order of the file. If the process exits, the next process
  * that opens the outbox sends the rest. `tally outbox FILE` lists the contents.
  *
+ * tally_service_draft() builds a registration, a result or a quarantine for the outbox even
+ * while the ledger is down. If an event in the outbox is denied, refused or held back, the
+ * service keeps a report until it is acknowledged; see tally_service_denials().
+ *
  * An outbox that cannot be opened or written does not block a stop (tally_event_is_stop()). The
  * service sends the stop from memory, after the events that it has accepted before. Repeat such
  * a stop if the process ends without its receipt.
@@ -30,6 +34,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <tally/client.h>
+#include <tally/documents.h>
 #include <tally/err.h>
 #include <tally/event.h>
 #include <tally/workflow.h>
@@ -49,7 +54,7 @@ struct tally_recorded {
      * recorded and allowed, but is `unwitnessed`. TALLY_E_SPLIT_VIEW means that the ledger has
      * presented conflicting histories. TALLY_E_CONFLICT with a receipt means that the event is
      * a stop that was recorded earlier and may have been undone. After any other error, the
-     * event will not be recorded. */
+     * event will not be recorded; TALLY_E_INVALID means that an offline draft was held back. */
     enum tally_err err;
     /* A human-readable description of `err`; "" for TALLY_OK. */
     const char *why;
@@ -73,7 +78,7 @@ struct tally_recorded {
 
 /* A callback that receives the outcome of an event, once for each event. It runs in one of the
  * service's threads and blocks that thread, so it should return quickly. It must not call any
- * function on this service except tally_service_post(). */
+ * function on this service except tally_service_post() and tally_service_acknowledge(). */
 typedef void tally_done(void *context, const struct tally_recorded *recorded);
 
 /* The options of tally_service_open(). */
@@ -119,7 +124,7 @@ struct tally_service_status {
  *
  * If the outbox cannot be opened, the function succeeds with a warning in `diag`, which
  * tally_service_status() repeats. The service accepts only stops until a later attempt opens
- * the file.
+ * the file. `diag` also gets a warning if tally_service_denials() has reports.
  *
  * Errors:
  *   TALLY_E_INVALID    An option is invalid.
@@ -141,6 +146,57 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_service_open_as(
  * With an outbox, they stay in the file, and it waits only for stops that are not in it. NULL
  * is accepted. */
 TALLY_API void tally_service_close(struct tally_service *service);
+
+/* Builds the event of a command for tally_service_post(), as tally_workflow_make() does. With
+ * an outbox, it remembers the ledger's feature level, and the registration hash and manifest
+ * root of each subject that it looks up. The service adds those of queued registrations.
+ *
+ * The commands "register", "evaluate", "quarantine" and "dataset quarantine" use these facts if
+ * the ledger does not answer within the client's timeout, or if they name a subject whose
+ * registration is still queued. Such a draft has the member "drafted_offline", and only a
+ * service with an outbox accepts it. Its documents wait beside the outbox, and the service
+ * uploads them later. Before the service sends such a registration, it searches for inputs that
+ * the version does not name. If it finds one, it holds the registration back.
+ *
+ * The errors are those of tally_workflow_make(). If a fact is missing, tally_err_retry() holds
+ * for the error, and `diag` names the fact. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_service_draft(
+    struct tally_service *service, struct tally_client *client,
+    const struct tally_workflow *workflow, char **ret_event, struct tally_diag *diag);
+
+/* Works like tally_service_draft(), with `routine` and `ret_staged` as in
+ * tally_workflow_stage_with(). *ret_staged is NULL for an offline draft. Unless `for_posting`
+ * is set, the function remembers facts but does not use them. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_service_stage(
+    struct tally_service *service, struct tally_client *client,
+    const struct tally_workflow *workflow, tally_note *routine, bool for_posting,
+    char **ret_event, struct tally_staged **ret_staged, struct tally_diag *diag);
+
+/* Supplies facts for tally_service_draft(). A registration needs the `registration` of each
+ * input, which is the hash of the event that registered it. A result or a quarantine needs the
+ * manifest `root` of its subject. Either may be NULL. `subject` is complete, such as
+ * "base/tiny-llama". The errors are TALLY_E_IO, and TALLY_E_INVALID, also without an outbox. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_service_remember(struct tally_service *service,
+                                                                const char *subject,
+                                                                const uint8_t registration[32],
+                                                                const uint8_t root[32],
+                                                                struct tally_diag *diag);
+
+/* Supplies the ledger's feature level in the same way. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_service_remember_level(
+    struct tally_service *service, uint32_t level, struct tally_diag *diag);
+
+/* Lists the events of the outbox that were denied, refused or held back, in this process or an
+ * earlier one, and that are not acknowledged. The result is a JSON array, whose objects are
+ * those of `denied` in `tally outbox --json`. Free it with tally_event_free(). The only error
+ * is TALLY_E_NO_MEMORY. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_service_denials(struct tally_service *service,
+                                                               char **ret_json);
+
+/* Removes an event from that list, and returns whether it was there. A callback does not
+ * acknowledge its outcome, but tally_service_record() acknowledges one that it returns. */
+TALLY_API bool tally_service_acknowledge(struct tally_service *service,
+                                         const uint8_t event_hash[32]);
 
 /* Queues an event without waiting for the ledger. If the service has an outbox, the event is on
  * disk when the function returns, unless it is a stop and `diag` has a warning that it is not.

@@ -904,6 +904,25 @@ def test_what_a_process_began_another_one_ends(server, source, monkeypatch, what
     assert len(recorded(f"model/{name}")) == 3
 
 
+def test_a_pending_alias_that_is_refused_later_is_shown(server, source, cluster, monkeypatch):
+    def record(_self, _event, **_options):
+        raise Dead
+
+    add_model(server, source, "refused-later")
+    with monkeypatch.context() as patch, pytest.raises(Dead):
+        patch.setattr("tally_ledger.mlflow.caller", lambda: "author")
+        patch.setattr(Ledger, "record", record)
+        server.store.set_registered_model_alias("refused-later", "good", 1)
+    with tally_ledger.connect(key=cluster.key("author")) as author:
+        author.command("retire", version="refused-later/1", cause="age")
+    server.store._write(update(CHANGES).values(due_ms=0))
+
+    def tags():
+        return server.client.get_model_version("refused-later", "1").tags
+
+    until(lambda: "'alias set' was refused" in tags().get("tally.error", ""), "the tag is set")
+
+
 def test_who_is_late_undoes_nothing(server, source, monkeypatch):
     """Two workers end the same change, and one of them so late that there is a newer one."""
     add_model(server, source, "late")

@@ -41,8 +41,8 @@ static struct outbox *opened(uint64_t size_max)
 
 static enum tally_err add(struct outbox *outbox, const char *batch)
 {
-    return outbox_add(outbox, &(struct outbox_batch){bytes_of(batch, strlen(batch)), 7, true},
-                      NULL);
+    return outbox_add(
+        outbox, &(struct outbox_batch){bytes_of(batch, strlen(batch)), 7, true, {0}}, NULL);
 }
 
 static enum tally_err note(void *context, const struct outbox_batch *batch)
@@ -174,8 +174,8 @@ START_TEST(refused)
     char beside[320];
 
     ck_assert_int_eq(outbox_open(path, &ledger, 1, &second, NULL), TALLY_E_BUSY);
-    const struct outbox_batch no = {bytes_of("no", 2), 7, true},
-                              never = {bytes_of("never", 5), 7, true};
+    const struct outbox_batch no = {bytes_of("no", 2), 7, true, {0}},
+                              never = {bytes_of("never", 5), 7, true, {0}};
     ck_assert_int_eq(outbox_refuse(outbox, &no, NULL), TALLY_OK);
     ck_assert_int_eq(outbox_refuse(outbox, &never, NULL), TALLY_OK);
     outbox_close(outbox);
@@ -192,7 +192,7 @@ END_TEST
 /* What was refused again is not carried from file to file. */
 START_TEST(refused_again)
 {
-    const struct outbox_batch no = {bytes_of("no", 2), 7, true};
+    const struct outbox_batch no = {bytes_of("no", 2), 7, true, {0}};
     const struct outbox_seen seen = {0};
     char beside[320];
 

@@ -661,3 +661,24 @@ enum tally_err links_take(struct workflow_run *run)
     run->diag.text[0] = '\0';
     return err;
 }
+
+enum tally_err links_find(struct workflow_run *run, const struct event *version,
+                          const char **ret_origin)
+{
+    struct linker linker = {.run = run,
+                            .version = *version,
+                            .origins = {.cluster = run->cluster,
+                                        .arena = run->arena,
+                                        .diag = &run->diag,
+                                        .version = &linker.version}};
+    struct link named = {.origin = NULL};
+    enum tally_err err = find_prior(&linker);
+
+    *ret_origin = NULL;
+    if (err != TALLY_OK || linker.prior != NULL) return err;
+    err = add_sources(&linker, version, &named);
+    linker.has_source = named.refs_count > 0;
+    if (err == TALLY_OK) err = find_link(&linker);
+    if (err == TALLY_OK) *ret_origin = linker.link.origin;
+    return err;
+}

@@ -12,5 +12,11 @@
 /* Call it when run->event is otherwise complete. A failed search only causes a warning. Errors,
  * reported: TALLY_E_SIGNERS (the person declined to sign), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err links_take(struct workflow_run *run);
+/* Only searches, for a registration that is already signed. It needs the subject, the manifest,
+ * the cluster and the arena of `run`. *ret_origin is the subject of the link's run or version;
+ * it is NULL without a link, and if the version is registered. Errors, in run->diag: those of
+ * the client. */
+TALLY_NODISCARD enum tally_err links_find(struct workflow_run *run, const struct event *version,
+                                          const char **ret_origin);
 
 #endif

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from ._calls import call, chars, setting, text
 from ._receipt import ledger_id
 from ._tally import ffi, lib
-from .errors import AccessError, InvalidError, TallyError
+from .errors import AccessError, DeadlineError, InvalidError, SystemRefusedError, TallyError
 
 if TYPE_CHECKING:
     import os
@@ -20,6 +20,12 @@ if TYPE_CHECKING:
 SERVER_REMEDY = (
     "in Python, the document server gets the first key of connect(key=...), or TALLY_KEY"
 )
+
+
+class UnreachableError(DeadlineError, SystemRefusedError):
+    """A server does not answer. Released programs catch this as `SystemRefusedError`."""
+
+    remedy = ""
 
 
 def _hash(digits: str) -> bytes:
@@ -58,6 +64,8 @@ class Store:
         """The remedy for a server's refusal is a key, and that for a node's is a certificate."""
         try:
             call(function, self._struct, self._user, *arguments)
+        except DeadlineError as outage:
+            raise UnreachableError(outage.why) from None
         except AccessError as refusal:
             remedy = SERVER_REMEDY
             if reads_log or not self._struct.ledger_id:  # a node may have refused instead

@@ -32,7 +32,7 @@ from ._receipt import Receipt, last_trusted, verify
 from ._reports import Report, as_file
 from ._runs import producer
 from ._seeds import hides_seeds
-from ._service import Event, Posted, Service, Waiting
+from ._service import Event, Posted, Service, Waiting, hash_bytes
 from ._settings import settings_file
 from ._signers import EncryptedKey, Key, Meant, Signer, Signers
 from ._status import Status, status_of
@@ -424,6 +424,44 @@ class Ledger:
         """Report how many events are waiting for a receipt, and why the queue is stalled."""
         return self._service().waiting()
 
+    def remember(
+        self,
+        subject: str | None = None,
+        /,
+        *,
+        registration: str | None = None,
+        root: str | None = None,
+        feature_level: int | None = None,
+    ) -> None:
+        """Supply facts that `draft()` needs while the ledger is down, and that the outbox lacks.
+
+        Args:
+            subject: The complete subject, such as "base/tiny-llama" or "model/scorer/version/7".
+            registration: The `event_hash` of its registration, if a new version names it as input.
+            root: Its manifest root, for a result or a quarantine.
+            feature_level: The ledger's feature level, which needs no subject.
+        """
+        if (subject is None) != (registration is None and root is None):
+            raise InvalidError("a subject and its registration or root must be given together")
+        service, keep = self._service().handle(), list[Any]()
+        if subject is not None:
+            hashes = [ffi.NULL if one is None else hash_bytes(one) for one in (registration, root)]
+            call(lib.tally_service_remember, service, chars(subject, keep), *hashes)
+        if feature_level is not None:
+            call(lib.tally_service_remember_level, service, feature_level)
+
+    def denials(self) -> list[dict[str, Any]]:
+        """List the outbox's events that were denied, refused or held back, until acknowledged.
+
+        The list includes those of earlier processes. Each has the keys `event_hash`, `type`,
+        `subject`, `is_stop` and `why`, and `index` if the denial was recorded.
+        """
+        return self._service().denials()
+
+    def acknowledge(self, event_hash: str, /) -> bool:
+        """Remove an event from `denials()`, and return whether it was there."""
+        return self._service().acknowledge(event_hash)
+
     @records
     def register(
         self,
@@ -703,11 +741,18 @@ class Ledger:
         The event includes its id, so recording the same draft again is idempotent. Its documents
         are put into the document store at once; pass `dry_run=True` if it will not be recorded.
         `record()` with `dry_run=True` returns its expected decision and its effects.
+
+        With an outbox, "register", "evaluate", "quarantine" and "dataset quarantine" also work
+        while the ledger is down, from facts that the outbox has remembered. If one is missing, the
+        `DeadlineError` names it; see `remember()`. Such a draft has the key "drafted_offline", and
+        only a ledger with an outbox accepts it. Its documents are uploaded later.
         """
         dry_run, store = options.pop("dry_run", False), self._store_of(options)
         options.pop("skip_effects", None)
         _recording.refuse_once(options, "a draft")
-        event, staged = self._stage(name, folder, {**options, "documents": store})
+        event, staged = self._stage(
+            name, folder, {**options, "documents": store}, posts=not dry_run
+        )
         if not dry_run:
             _recording.store(self, staged, store)
         return event
@@ -717,21 +762,31 @@ class Ledger:
         return option(given) if given else setting("TALLY_DOCUMENTS")
 
     def _stage(
-        self, name: str, folder: str | os.PathLike[str] | None, options: Mapping[str, Option]
+        self,
+        name: str,
+        folder: str | os.PathLike[str] | None,
+        options: Mapping[str, Option],
+        *,
+        posts: bool = False,
     ) -> tuple[dict[str, Any], Any]:
         """Build an event, and return it with its documents, or with None if it has none."""
         with localised(name, folder, options) as (local, given):
             source = given.pop("source", None) if name == "register" else None
             given["base"] = keep_path(given.get("base"))
             with settings_file(given.get("hyper_parameters")) as given["hyper_parameters"]:
-                event, staged = self._build(name, keep_path(local), given)
+                event, staged = self._build(name, keep_path(local), given, posts=posts)
         if source and "recorded" not in event:
             set_source(event, option(source))
         return event, staged
 
     @waits
     def _build(
-        self, name: str, folder: str | os.PathLike[str] | None, options: Mapping[str, Option]
+        self,
+        name: str,
+        folder: str | os.PathLike[str] | None,
+        options: Mapping[str, Option],
+        *,
+        posts: bool,
     ) -> tuple[dict[str, Any], Any]:
         keep: list[Any] = []
         given = [
@@ -751,7 +806,12 @@ class Ledger:
         workflow.note, workflow.progress = lib.on_note, lib.on_progress
         made, staged = ffi.new("char **"), ffi.new("struct tally_staged **")
         with self._client() as client, Progress() as workflow.context:
-            call(lib.tally_workflow_stage_with, client, workflow, lib.on_routine_note, made, staged)
+            common = client, workflow, lib.on_routine_note
+            if self._outbox:
+                service = self._service().handle()
+                call(lib.tally_service_stage, service, *common, posts, made, staged)
+            else:
+                call(lib.tally_workflow_stage_with, *common, made, staged)
         try:
             event: dict[str, Any] = json.loads(text(made[0]))
         finally:
@@ -1077,7 +1137,7 @@ def connect(
             an outage. While it cannot be used, only stops are accepted, with a warning.
         timeout: The time limit of each call, in seconds.
         left_over: A callback that receives a completed future for each event that an earlier
-            process left in the outbox. Without one, a denial as late is logged as a warning.
+            process left in the outbox. Without one, each failure is logged as a warning.
         documents: The document store: a folder, or a server's URL as a string. The default is
             TALLY_DOCUMENTS, then the server of `cluster` or of the trust file, and then the
             ledger's folder below ~/.local/share/tally.

@@ -17,6 +17,7 @@ from ._effects import Effects, refusals
 from ._gate import Gate
 from ._present import Question
 from ._receipt import Receipt, denied, prove, trusted
+from ._service import OFFLINE
 from ._tally import ffi, lib
 from .errors import (
     ConflictError,
@@ -182,7 +183,9 @@ def record(
     Unless a denial is expected, `then` follows in the same batch, and the receipt is its own.
     """
     service, expected = ledger._service(), None
-    if record_denial and not staged and then is None:
+    if OFFLINE in event and then is None:  # only the outbox can run its searches
+        receipt = service.record(event)
+    elif record_denial and not staged and then is None:
         if not skip_effects:
             with contextlib.suppress(TallyError):  # the event must still reach an outbox
                 expected = ledger._dry_run(event, brief=True)
@@ -226,6 +229,7 @@ def _wait(ledger: Ledger, posted: Posted) -> Receipt:
     try:
         return posted.result(ledger._timeout_s)
     except FutureTimeoutError:  # only the wait has ended; the event may still be recorded
+        posted.is_awaited = False
         raise DeadlineError(f"no receipt arrived within {ledger._timeout_s} s") from None
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import json
 import logging
 import weakref
 from collections.abc import Callable, Mapping
@@ -14,7 +16,7 @@ from ._files import rereadable
 from ._numbers import json_bytes
 from ._receipt import Receipt, denied, failed, prove
 from ._tally import ffi, lib
-from .errors import DeadlineError, DeniedError, InvalidError
+from .errors import DeadlineError, DeniedError, InvalidError, TallyError
 
 if TYPE_CHECKING:
     import os
@@ -23,7 +25,9 @@ if TYPE_CHECKING:
 
 #: An event in the JSON form that `tally append` accepts. `tally schema TYPE` prints its fields.
 Event = Mapping[str, Any]
+HASH_BYTES = 32
 LATE = "late_event"
+OFFLINE = "drafted_offline"  # the member that marks an offline draft
 
 
 @dataclass(frozen=True)
@@ -49,7 +53,8 @@ class Posted(Future[Receipt]):
     """A `concurrent.futures.Future` for the outcome of `Ledger.post()`.
 
     Its result is the receipt, or the exception that `Ledger.record()` would raise. Using the future
-    itself in a condition raises `TypeError`.
+    itself in a condition raises `TypeError`. Reading a failure with `result()` or `exception()`
+    acknowledges it; see `Ledger.denials()`.
 
     Attributes:
         event_hash: The hash of the event, in hexadecimal.
@@ -61,6 +66,8 @@ class Posted(Future[Receipt]):
         super().__init__()
         self._events = events  # those that have no outcome yet
         self._failure: BaseException | None = None
+        self._failed: list[str] = []  # the hashes of the events that have failed
+        self.is_awaited = False  # a caller is blocked, and will get the failure
         self.event_hash = ""
         self.service = service
         self.context = ffi.new_handle(self)
@@ -69,6 +76,19 @@ class Posted(Future[Receipt]):
         raise TypeError(
             "a posted event is neither true nor false, because it may be denied: call result()"
         )
+
+    def result(self, timeout: float | None = None) -> Receipt:
+        """Wait for the receipt, and return it or raise the event's error."""
+        self.exception(timeout)
+        return super().result()
+
+    def exception(self, timeout: float | None = None) -> BaseException | None:
+        """Wait for the outcome, and return the event's error or None."""
+        failure = super().exception(timeout)
+        with contextlib.suppress(TallyError):  # the ledger may be closed
+            for event_hash in self._failed:
+                self.service.acknowledge(event_hash)
+        return failure
 
     def cancel(self) -> bool:
         """Cancel the event. Return False if it has already been sent or is in an outbox."""
@@ -80,6 +100,10 @@ class Posted(Future[Receipt]):
     def arrived(self, recorded: Any) -> None:
         one: Future[Receipt] = Future()
         settle(one, recorded, self.service.trust)
+        if one.exception() is not None:
+            self._failed.append(digest(recorded.event_hash))
+        if not self.is_awaited:
+            warn_of_failure(one, recorded)
         self._failure, self._events = self._failure or one.exception(), self._events - 1
         if self._events > 0:
             return
@@ -113,7 +137,7 @@ class Service:
         options.trust, options.trust_size = keep[1], len(trust)
         options.signers, options.signers_count = signers.array, signers.count
         options.outbox, options.timeout_ms = chars(outbox, keep), timeout_ms
-        keep.append(ffi.new_handle((left_over or warn_if_late, trust)))
+        keep.append(ffi.new_handle((left_over, trust)))
         options.left_over, options.left_over_context = lib.on_left_over, keep[-1]
         opened = ffi.new("struct tally_service **")
         call(lib.tally_service_open_as, options, certificate, opened, warns=True)
@@ -141,18 +165,18 @@ class Service:
     def post(self, event: Event) -> Posted:
         event_hash = ffi.new("uint8_t[32]")
         chars = json_bytes(event)
-        posted = self._post(1, event_hash, lib.tally_service_post, chars, event_hash)
-        posted.add_done_callback(warn_if_late)
-        return posted
+        return self._post(Posted(self), event_hash, lib.tally_service_post, chars, event_hash)
 
     def post_batch(self, batch: Any) -> Posted:
         """Queue a signed batch. Its outcome is the first failure, or else the last receipt."""
-        return self._post(
-            batch.events_count, batch.events[0].hash, lib.tally_service_post_batch, batch
-        )
+        posted = Posted(self, batch.events_count)
+        posted.is_awaited = True
+        return self._post(posted, batch.events[0].hash, lib.tally_service_post_batch, batch)
 
-    def _post(self, events: int, event_hash: Any, function: Any, what: Any, *more: Any) -> Posted:
-        handle, posted = self.handle(), Posted(self, events)
+    def _post(
+        self, posted: Posted, event_hash: Any, function: Any, what: Any, *more: Any
+    ) -> Posted:
+        handle = self.handle()
         posted.on_the_way.add(posted)
         try:
             call(function, handle, what, lib.on_done, posted.context, *more, warns=True)
@@ -176,6 +200,19 @@ class Service:
     def take_back(self, event_hash: str) -> bool:
         return bool(lib.tally_service_cancel(self.handle(), bytes.fromhex(event_hash)))
 
+    def denials(self) -> list[dict[str, Any]]:
+        made = ffi.new("char **")
+        code = lib.tally_service_denials(self.handle(), made)
+        if code != lib.TALLY_OK:
+            raise error(code, "cannot list the denials")
+        try:
+            return list(json.loads(text(made[0])))
+        finally:
+            lib.tally_event_free(made[0])
+
+    def acknowledge(self, event_hash: str) -> bool:
+        return bool(lib.tally_service_acknowledge(self.handle(), hash_bytes(event_hash)))
+
     def waiting(self) -> Waiting:
         status = ffi.new("struct tally_service_status *")
         lib.tally_service_status(self.handle(), status)
@@ -186,6 +223,13 @@ class Service:
             recorded=status.recorded,
             trouble=text(status.trouble),
         )
+
+
+def hash_bytes(digits: str) -> bytes:
+    with contextlib.suppress(ValueError):
+        if len(found := bytes.fromhex(digits)) == HASH_BYTES:
+            return found
+    raise InvalidError(f"{digits!r} is not a hash", "pass 64 hex digits")
 
 
 def _close(handle: Any, _keep: list[Any]) -> None:
@@ -212,15 +256,13 @@ def outcome(recorded: Any, trust: bytes) -> Receipt:
     return receipt
 
 
-def warn_if_late(future: Future[Receipt]) -> None:
-    """Log the denial of an event that waited too long, because nobody may read its future."""
-    denial = None if future.cancelled() else future.exception()
-    if not isinstance(denial, DeniedError) or denial.receipt is None:
-        return
-    if LATE in denial.rules:
-        logging.getLogger("tally_ledger").warning(
-            "record %d about %s: %s", denial.receipt.index, denial.receipt.subject, denial
-        )
+def warn_of_failure(future: Future[Receipt], recorded: Any) -> None:
+    """Log why a posted event is not in force, because nobody may read its future."""
+    failure, log = future.exception(), logging.getLogger("tally_ledger")
+    if isinstance(failure, DeniedError) and failure.receipt is not None:
+        log.warning("record %d about %s: %s", recorded.index, failure.receipt.subject, failure)
+    elif failure is not None and not isinstance(failure, DeadlineError):
+        log.warning("event %s: %s", digest(recorded.event_hash), failure)
 
 
 def settle(future: Future[Receipt], recorded: Any, trust: bytes) -> None:
@@ -240,4 +282,7 @@ def on_left_over(context: Any, recorded: Any) -> None:
     left_over, trust = ffi.from_handle(context)
     future: Future[Receipt] = Future()
     settle(future, recorded, trust)
-    left_over(future)
+    if left_over is None:
+        warn_of_failure(future, recorded)
+    else:
+        left_over(future)

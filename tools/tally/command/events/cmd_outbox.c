@@ -6,8 +6,10 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "client/read/late.h"
+#include "client/recorder/denials.h"
 #include "client/recorder/outbox.h"
 #include "client/recorder/recorder.h"
+#include "client/workflow/offline/document_spool.h"
 #include "command/options.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
@@ -55,6 +57,27 @@ static enum tally_err show_batch(void *context, const struct outbox_batch *batch
     return err;
 }
 
+/* Its ledger id is zero, which suffices for counting documents and for the denials. */
+static struct outbox_home home_of(struct cli *cli, const char *path)
+{
+    return (struct outbox_home){
+        .path = arena_printf(cli->arena, "%.*s", (int)outbox_stem_size(path), path)};
+}
+
+static void show_denials(struct cli *cli, const json_t *reports)
+{
+    JSON_EACH (reports, report)
+        cli_note(cli, "warning: %s %s %s%s: %s", out_text_in(report, "event_hash"),
+                 out_text_in(report, "type"), out_text_in(report, "subject"),
+                 out_true_in(report, "is_stop") ? " (a possible stop)" : "",
+                 out_text_in(report, "why"));
+    if (json_array_size(reports) > 0)
+        cli_note(cli,
+                 "%zu events were denied or held back; when you have dealt with one, remove "
+                 "its report with --acknowledge=HASH",
+                 json_array_size(reports));
+}
+
 static enum tally_err show(struct cli *cli, const char *path)
 {
     struct shown shown = {.cli = cli, .events = cli_keep(cli, json_array())};
@@ -66,15 +89,24 @@ static enum tally_err show(struct cli *cli, const char *path)
         shown.count > 0 && now_ms > shown.oldest_ms ? now_ms - shown.oldest_ms : 0;
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    const struct outbox_home home = home_of(cli, path);
+    const uint64_t documents_count = document_spool_count(&home);
+    json_t *denied = cli_keep(cli, denials_list(home.path));
+
     if (cli_flag(cli, "json"))
-        return cli_json(cli, "{s:o, s:o, s:o, s:O}", "events", out_json_number(shown.count),
-                        "oldest_age_ms", out_json_number(age_ms), "records_seen",
-                        out_json_number(seen.size), "waiting", shown.events);
+        return cli_json(cli, "{s:o, s:o, s:o, s:O, s:O, s:o}", "events",
+                        out_json_number(shown.count), "oldest_age_ms", out_json_number(age_ms),
+                        "records_seen", out_json_number(seen.size), "waiting", shown.events,
+                        "denied", denied, "documents", out_json_number(documents_count));
     if (shown.count == 0)
         cli_line(cli, NULL, "no events are queued");
     else
         cli_line(cli, NULL, "%llu events are queued; the oldest was queued %llu s ago",
                  (unsigned long long)shown.count, (unsigned long long)(age_ms / 1000));
+    if (documents_count > 0)
+        cli_line(cli, NULL, "%llu documents wait for their upload",
+                 (unsigned long long)documents_count);
+    show_denials(cli, denied);
     return TALLY_OK;
 }
 
@@ -98,8 +130,8 @@ static void sent(void *context, const struct tally_recorded *recorded)
         shown->queued++;
     } else {
         shown->refused++;
-        cli_note(shown->cli,
-                 "the ledger refused event %s, which is kept in the outbox's .refused file: %s",
+        cli_note(shown->cli, "%s event %s, which is kept in the outbox's .refused file: %s",
+                 err == TALLY_E_INVALID ? "did not send" : "the ledger refused",
                  OUT_HEX(recorded->event_hash), recorded->why);
     }
     /* A missing cosignature hides no other error, and no error hides a split view. */
@@ -156,6 +188,34 @@ static enum tally_err send_all(struct cli *cli, const char *path)
     cli_line(cli, NULL, "%llu events were recorded and %llu were refused; no events are queued",
              (unsigned long long)shown.count, (unsigned long long)shown.refused);
     return shown.err;
+}
+
+/* Also fails if documents are left, and lists the denials of this and of earlier runs. */
+static enum tally_err send_and_tell(struct cli *cli, const char *path)
+{
+    const struct outbox_home home = home_of(cli, path);
+    const enum tally_err err = send_all(cli, path);
+
+    show_denials(cli, cli_keep(cli, denials_list(home.path)));
+    if (err != TALLY_OK || document_spool_count(&home) == 0) return err;
+    return cli_failf(cli, TALLY_E_TIMEOUT,
+                     "documents still wait in %s.documents; check that their store is "
+                     "reachable, and that TALLY_KEY or TALLY_TOKEN gives access to it",
+                     home.path);
+}
+
+static enum tally_err acknowledge(struct cli *cli, const char *path, const char *hex)
+{
+    uint8_t hash[TALLY_HASH_BYTES];
+
+    if (!bytes_unhex(hex, strlen(hex), hash, sizeof hash))
+        return cli_invalid(cli, "--acknowledge: give the 64 hex digits of the event's hash");
+    if (denials_remove(home_of(cli, path).path, hash)) return TALLY_OK;
+    return cli_failf(
+        cli, TALLY_E_NOT_FOUND,
+        "'%s' has no report with this hash that you can remove; run 'tally outbox' "
+        "to list the reports",
+        path);
 }
 
 /* Discards the outbox's last seen checkpoint, so that it accepts a restored ledger. */
@@ -234,9 +294,11 @@ static enum tally_err run(struct cli *cli)
     const char *path = cli->arguments[0], *hash = cli_text(cli, "refuse");
     enum tally_err err = hash == NULL ? TALLY_OK : refuse(cli, path, hash);
 
+    if (err == TALLY_OK && cli_text(cli, "acknowledge") != NULL)
+        err = acknowledge(cli, path, cli_text(cli, "acknowledge"));
     if (err == TALLY_OK && cli_flag(cli, "accept-loss")) err = accept_loss(cli, path);
     if (err != TALLY_OK) return err;
-    return cli_flag(cli, "send") ? send_all(cli, path) : show(cli, path);
+    return cli_flag(cli, "send") ? send_and_tell(cli, path) : show(cli, path);
 }
 
 static const struct cli_option options[] = {
@@ -254,16 +316,18 @@ static const struct cli_option options[] = {
     OPTION_TEXT("refuse", "HASH",
                 "move the event with this hash, and those that were signed with it, to "
                 "FILE.refused, so that the service does not send them"),
+    OPTION_TEXT("acknowledge", "HASH", "remove the report of the denied event with this hash"),
     CLI_TIMEOUT,
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_MALFORMED, "FILE is not an outbox file"},
     {TALLY_E_CORRUPT, "an event in the middle of FILE is damaged"},
-    {TALLY_E_NOT_FOUND, "FILE does not exist, or lacks the event of --refuse"},
+    {TALLY_E_NOT_FOUND, "FILE does not exist, or lacks the event of --refuse or --acknowledge"},
     {TALLY_E_BUSY,
      "with --send, --accept-loss or --refuse: the service that uses FILE is still running"},
-    {TALLY_E_TIMEOUT, "with --send: some events are still queued; run the command again"},
+    {TALLY_E_TIMEOUT,
+     "with --send: some events or documents still wait; run the command again"},
     {TALLY_E_QUORUM, "with --send: the events were recorded, but some are not yet witnessed"},
     {TALLY_E_DENIED, "with --send: the events were recorded, but some were denied"},
 };
@@ -272,13 +336,19 @@ const struct cli_command command_outbox = {
     .arguments = "FILE",
     CLI_OPTIONS(options),
     .summary = "list or send the events that are queued in a service's outbox",
-    .description = "A service that uses tally/service.h or the Python package queues its "
-                   "events in an outbox file while the ledger is unreachable, and sends them "
-                   "when the ledger is reachable again. This command lists the queued events, "
-                   "and can do so while the service is running.\n\n"
-                   "Events that the ledger refuses, for example because a key is not enrolled, "
-                   "are moved to FILE.refused. After you have fixed the cause, send them with "
-                   "'tally outbox --send FILE.refused'.",
+    .description =
+        "A service that uses tally/service.h or the Python package queues its "
+        "events in an outbox file while the ledger is unreachable, and sends them "
+        "when the ledger is reachable again. This command lists the queued events, "
+        "and can do so while the service is running.\n\n"
+        "Events that the ledger refuses, for example because a key is not enrolled, "
+        "are moved to FILE.refused. After you have fixed the cause, send them with "
+        "'tally outbox --send FILE.refused'.\n\n"
+        "A registration that was drafted offline is held back in the same file if it "
+        "lacks a link to a run or a source version, together with its results and "
+        "quarantines. Register the version again, and then send that file.\n\n"
+        "The command also lists each event that was denied, refused or held back, until "
+        "you acknowledge it.",
     .examples = "tally outbox /var/lib/registry/outbox\n"
                 "tally outbox --send outbox",
     CLI_EXITS(exits),

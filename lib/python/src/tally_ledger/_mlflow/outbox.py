@@ -264,8 +264,7 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
             if change.id == last:
                 self._finish(change)
             elif change.command not in REGISTRATIONS or change.version == about["version"]:
-                with contextlib.suppress(Refused):
-                    self._finish(change)
+                self._finish_late(change)
 
     def _finish(self, change: Row[Any]) -> None:
         """Complete a pending change, from whichever step it has reached."""
@@ -345,6 +344,18 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
         else:
             session.merge(SqlModelVersionTag(value=value, **tag))
 
+    def _finish_late(self, change: Row[Any]) -> None:
+        """Finish a change whose request has ended, so that no caller learns of a refusal."""
+        try:
+            self._finish(change)
+        except Refused as refusal:
+            why = f"the pending change '{change.command}' was refused: {refusal}"
+            log.warning("model %s, version %s: %s", change.name, change.version, why)
+            # _tell() has shown the refusal of a registration.
+            if change.version is not None and change.command not in REGISTRATIONS:
+                with self._sessions(read_only=False) as session:
+                    self._tag(session, change.name, change.version, ERROR_TAG, why)
+
     def _finish_all(self) -> None:
         """Keep retrying the changes that a dead process or an unreachable ledger left pending."""
         while True:
@@ -352,7 +363,7 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
                 for change in self._pending(CHANGES.c.due_ms <= now_ms()):
                     mine = (CHANGES.c.id == change.id, CHANGES.c.due_ms == change.due_ms)
                     if self._write(update(CHANGES).where(*mine).values(due_ms=lease())):
-                        self._finish(change)
+                        self._finish_late(change)
             except Exception as problem:
                 log.warning("cannot complete a pending change: %s", problem)
             time.sleep(AGAIN_MS / 1000)

@@ -1,0 +1,352 @@
+/* The workflow reads the ledger through a table of calls, in which this file replaces the
+ * reads. After the first read without an answer, no further one is sent, so a draft waits for
+ * at most one timeout. The calls have no context, so the draft's state is thread-local. */
+#include "client/workflow/offline/offline.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/fail.h"
+#include "base/text/json_tree.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "client/perform.h"
+#include "client/workflow/make.h"
+#include "client/workflow/offline/document_spool.h"
+#include "client/workflow/register/links.h"
+#include "client/workflow/register/prompts.h"
+#include "client/workflow/register/register.h"
+#include "client/workflow/workflow_documents.h"
+#include "crypto/hash.h"
+
+enum { STALLED_TIMEOUT_MS = 1000 };
+
+struct drafting {
+    const struct outbox_home *home;
+    const struct workflow *row;
+    bool may_queue;
+    enum tally_err outage; /* of the read that got no answer, or TALLY_OK */
+    bool uses_queued;      /* it has used the facts of a queued registration */
+};
+
+static _Thread_local struct drafting *drafting;
+
+/* ---- reads ---- */
+
+static enum tally_err watched(enum tally_err err)
+{
+    if (drafting->may_queue && tally_err_retry(err)) drafting->outage = err;
+    return err;
+}
+
+static enum tally_err fail_unanswered(struct tally_diag *diag)
+{
+    return fail(diag, drafting->outage,
+                "the ledger does not answer, and an outbox remembers no earlier records");
+}
+
+/* Performs a read that no fact can answer. */
+#define READ(name, ...)                                                                        \
+    (drafting->outage != TALLY_OK ? fail_unanswered(diag)                                      \
+                                  : watched(cluster_client_calls.name(__VA_ARGS__, diag)))
+
+static enum tally_err read_event(struct tally_client *client, const uint8_t hash[32],
+                                 const struct tally_get_result **ret_result,
+                                 struct tally_diag *diag)
+{
+    return READ(event, client, hash, ret_result);
+}
+
+static enum tally_err read_log(struct tally_client *client, const struct tally_log_query *query,
+                               const struct tally_log_result **ret_result,
+                               struct tally_diag *diag)
+{
+    return READ(log, client, query, ret_result);
+}
+
+static enum tally_err read_search(struct tally_client *client,
+                                  const struct tally_log_query *query,
+                                  const struct log_filter *filter,
+                                  const struct tally_log_result **ret_result,
+                                  struct tally_diag *diag)
+{
+    return READ(search, client, query, filter, ret_result);
+}
+
+static enum tally_err read_approvals(struct tally_client *client,
+                                     const struct tally_approvals_query *query,
+                                     const struct tally_approvals_result **ret_result,
+                                     struct tally_diag *diag)
+{
+    return READ(approvals, client, query, ret_result);
+}
+
+static enum tally_err read_ask(struct tally_client *client, const uint8_t *event, size_t size,
+                               const struct tally_ask_result **ret_result,
+                               struct tally_diag *diag)
+{
+    return READ(ask, client, event, size, ret_result);
+}
+
+/* Returns a zeroed result for tally_client_result_free(), or NULL without memory. */
+static struct result *new_result(void)
+{
+    struct arena *arena = NULL;
+
+    if (arena_open(0, &arena) != TALLY_OK) return NULL;
+    struct result *result = arena_zalloc(arena, 1, sizeof *result);
+
+    if (result == NULL)
+        arena_close(arena);
+    else
+        result->arena = arena;
+    return result;
+}
+
+static enum tally_err read_status(struct tally_client *client,
+                                  const struct tally_status_result **ret_result,
+                                  struct tally_diag *diag)
+{
+    const enum tally_err err = READ(status, client, ret_result);
+    struct fact fact;
+
+    if (drafting->outage == TALLY_OK) return err;
+    if (!facts_get(drafting->home, FACTS_LEVEL, &fact))
+        return fail(diag, err,
+                    "the ledger does not answer, and the outbox does not know its feature "
+                    "level; supply the level, or try again later");
+    struct result *result = new_result();
+
+    if (result == NULL) return TALLY_E_NO_MEMORY;
+    result->response.status.feature_level = fact.level;
+    memcpy(result->response.status.ledger_id, drafting->home->ledger_id.bytes,
+           TALLY_HASH_BYTES);
+    *ret_result = &result->response.status;
+    return TALLY_OK;
+}
+
+static void remember_subject(const char *subject, const struct tally_subject_result *result)
+{
+    struct fact fact = {.queued = false};
+
+    memcpy(fact.registered.bytes, result->registered, TALLY_HASH_BYTES);
+    memcpy(fact.root.bytes, result->manifest_root, TALLY_HASH_BYTES);
+    (void)facts_put(drafting->home, subject, &fact, NULL);
+}
+
+/* A result or a quarantine names the manifest root of its subject. An input is named by the
+ * hash of its registration. */
+static bool needs_root(const char *subject)
+{
+    return drafting->row != &workflow_register &&
+           event_subject_kind(subject, NULL) == event_type_info(drafting->row->type)->subject;
+}
+
+static enum tally_err read_subject(struct tally_client *client, const char *subject,
+                                   const struct tally_subject_result **ret_result,
+                                   struct tally_diag *diag)
+{
+    const enum tally_err err = READ(subject, client, subject, ret_result);
+    struct fact fact;
+
+    if (err == TALLY_OK) remember_subject(subject, *ret_result);
+    if (err != TALLY_E_NOT_FOUND && drafting->outage == TALLY_OK) return err;
+    const bool is_known = facts_get(drafting->home, subject, &fact);
+
+    if (err == TALLY_E_NOT_FOUND) {
+        if (is_known && !fact.queued) facts_forget(drafting->home, subject);
+        if (!fact.queued || !drafting->may_queue) return err;
+        drafting->uses_queued = true;
+    }
+    if (hash_is_zero(needs_root(subject) ? &fact.root : &fact.registered))
+        return fail(diag, err,
+                    "the ledger does not answer, and the outbox does not know the %s of %s; "
+                    "supply it, or try again later",
+                    needs_root(subject) ? "manifest root" : "registration hash", subject);
+    struct result *result = new_result();
+
+    if (result == NULL) return TALLY_E_NO_MEMORY;
+    memcpy(result->response.subject.registered, fact.registered.bytes, TALLY_HASH_BYTES);
+    memcpy(result->response.subject.manifest_root, fact.root.bytes, TALLY_HASH_BYTES);
+    result->response.subject.has_manifest_root = !hash_is_zero(&fact.root);
+    *ret_result = &result->response.subject;
+    return TALLY_OK;
+}
+
+bool offline_lacks(const char *subject)
+{
+    struct fact fact;
+
+    if (drafting == NULL || !drafting->may_queue) return false;
+    return drafting->outage != TALLY_OK ||
+           (facts_get(drafting->home, subject, &fact) && fact.queued);
+}
+
+/* ---- the note ---- */
+
+/* The searches compare the folder's files with the outputs of runs. NULL without memory. */
+static json_t *note_of(const struct workflow_run *run)
+{
+    const struct tally_manifest *manifest = &run->manifest;
+
+    if (run->row != &workflow_register || register_is_hosted(run->context) ||
+        context_text(run->context, PROMPTS_OPTION) != NULL)
+        return json_object();
+    json_t *files = json_array();
+
+    for (size_t i = 0; i < manifest->files_count && files != NULL; i++) {
+        const struct tally_manifest_file *file = &manifest->files[i];
+
+        if (json_array_append_new(files, json_pack("{s:s, s:o, s:s}", "path", file->path,
+                                                   "size", out_json_number(file->size),
+                                                   "sha256", OUT_HEX(file->digest.bytes))) == 0)
+            continue;
+        json_decref(files);
+        files = NULL;
+    }
+    return json_pack("{s:o}", "files", files);
+}
+
+static enum tally_err read_files(const json_t *list, struct arena *arena,
+                                 struct tally_manifest *manifest)
+{
+    struct tally_manifest_file *files =
+        arena_zalloc(arena, json_array_size(list) + 1, sizeof *files);
+
+    if (files == NULL) return TALLY_E_NO_MEMORY;
+    manifest->files = files;
+    JSON_EACH (list, file) {
+        struct tally_manifest_file *to = &files[manifest->files_count++];
+
+        to->path = out_text_in(file, "path");
+        to->size = (uint64_t)out_number_in(file, "size");
+        if (!out_hash_in(file, "sha256", &to->digest)) return TALLY_E_MALFORMED;
+    }
+    return TALLY_OK;
+}
+
+enum tally_err offline_search(struct cluster cluster, const struct event *event,
+                              struct bytes note, struct tally_diag *diag)
+{
+    const struct command_context quiet = {.options_count = 0};
+    struct workflow_run run = {.context = &quiet, .cluster = cluster};
+    const char *origin = NULL;
+    json_t *json = NULL;
+
+    if (event->type != EVENT_VERSION_REGISTERED) return TALLY_OK;
+    enum tally_err err = json_tree_parse(note, &json, &run.diag);
+    const json_t *files = json_object_get(json, "files");
+
+    (void)snprintf(run.subject, sizeof run.subject, "%s", event->subject);
+    run.manifest.root = event_own_artifact(event)->manifest_root;
+    if (err == TALLY_OK) err = arena_open(0, &run.arena);
+    if (err == TALLY_OK) err = read_files(files, run.arena, &run.manifest);
+    if (err == TALLY_OK && files != NULL) err = links_find(&run, event, &origin);
+    if (err != TALLY_OK)
+        err = fail(diag, err == TALLY_E_INVALID ? TALLY_E_MALFORMED : err,
+                   "cannot search for inputs that %s does not name: %s", event->subject,
+                   run.diag.text[0] != '\0' ? run.diag.text : tally_err_text(err));
+    else if (origin != NULL)
+        err = fail(diag, TALLY_E_INVALID,
+                   "%s was held back, because it does not declare its link to %s; register it "
+                   "again",
+                   event->subject, origin);
+    arena_close(run.arena);
+    json_decref(json);
+    return err;
+}
+
+/* ---- drafting ---- */
+
+static enum tally_err mark_if_offline(struct workflow_run *run, bool stop)
+{
+    if (drafting->outage == TALLY_OK && !drafting->uses_queued) return TALLY_OK;
+    const enum tally_err err = document_spool_add(drafting->home, run, &run->diag);
+
+    if (err != TALLY_OK && !stop)
+        return context_failf(run->context, err, "cannot keep the event's documents: %s",
+                             run->diag.text);
+    if (err != TALLY_OK)
+        context_note(run->context,
+                     "warning: cannot keep the stop's documents (%s); supply them later with "
+                     "'tally documents add' or 'tally annotate'",
+                     run->diag.text);
+    if (run->row == &workflow_register)
+        context_note(
+            run->context,
+            "%s is drafted offline, so the outbox searches for its links before it sends it",
+            run->subject);
+    workflow_drop_staged(run);
+    return workflow_put(run, run->event, OFFLINE_MEMBER, note_of(run));
+}
+
+/* Other events name a head or a policy, which would be out of date. */
+static bool can_queue(const struct tally_workflow *workflow, const struct workflow *row)
+{
+    const struct command_context context = {.options = workflow->options,
+                                            .options_count = workflow->options_count};
+
+    return row != NULL && !context_flag(&context, "once") &&
+           (row->type == EVENT_VERSION_REGISTERED || row->type == EVENT_EVALUATION_RECORDED ||
+            row->type == EVENT_VERSION_QUARANTINED || row->type == EVENT_DATASET_QUARANTINED);
+}
+
+/* Asks for the feature level, and remembers it. Errors: TALLY_E_WRONG_LEDGER, and those of
+ * tally_client_status(). */
+static enum tally_err probe(struct tally_client *client, const struct offline_terms *terms,
+                            struct tally_diag *diag)
+{
+    const struct client_terms usual = client_terms(client);
+    const struct tally_status_result *status = NULL;
+
+    if (terms->is_stalled && usual.timeout_ms > STALLED_TIMEOUT_MS)
+        client_set_terms(client, (struct client_terms){STALLED_TIMEOUT_MS, usual.fresh});
+    enum tally_err err = tally_client_status(client, &status, diag);
+
+    client_set_terms(client, usual);
+    if (err != TALLY_OK) return err;
+    if (memcmp(status->ledger_id, terms->home->ledger_id.bytes, TALLY_HASH_BYTES) == 0)
+        (void)facts_put(terms->home, FACTS_LEVEL,
+                        &(struct fact){.level = status->feature_level}, NULL);
+    else
+        err = TALLY_E_WRONG_LEDGER;
+    tally_client_result_free(status);
+    return err;
+}
+
+enum tally_err offline_draft(struct tally_client *client, const struct tally_workflow *workflow,
+                             const struct offline_terms *terms, char **ret_event,
+                             struct tally_staged **ret_staged, struct tally_diag *diag)
+{
+    const struct workflow *row = workflow_named(workflow->command);
+    struct drafting own = {terms->home, row, terms->may_queue && can_queue(workflow, row),
+                           TALLY_OK, false};
+    struct drafting *const outer = drafting; /* a callback may draft too */
+    struct cluster_calls calls = cluster_client_calls;
+    struct make_terms make = {&calls, &terms->home->ledger_id, terms->routine, NULL};
+    /* A command that needs no read must not wait for the ledger. */
+    const enum tally_err probed =
+        can_queue(workflow, row) && (own.may_queue || !terms->is_stalled)
+            ? probe(client, terms, diag)
+            : TALLY_OK;
+
+    if (tally_err_retry(probed) && !own.may_queue) return probed;
+    tally_diag_set(diag, "%s", "");
+    if (probed != TALLY_E_WRONG_LEDGER) {
+        calls.status = read_status;
+        calls.subject = read_subject;
+        calls.event = read_event;
+        calls.log = read_log;
+        calls.search = read_search;
+        calls.approvals = read_approvals;
+        calls.ask = read_ask;
+        make.built = mark_if_offline;
+    }
+    drafting = &own;
+    (void)watched(probed);
+    const enum tally_err err = make_with(client, workflow, &make, ret_event, ret_staged, diag);
+
+    drafting = outer;
+    return err;
+}
