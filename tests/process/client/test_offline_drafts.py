@@ -9,12 +9,19 @@ import os
 import socket
 import subprocess
 import sys
+import tempfile
 import urllib.parse
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from support import SOURCE, Cluster, Result, check, digest, good, run
 
+POLICY = """
+name: open
+roles: [admin, approver, auditor, author, deployer, evaluator]
+rules:
+  - {id: 1100, permit: anybody}
+"""
 INVALID, TIMEOUT, DENIED = 1, 10, 16
 
 
@@ -131,5 +138,8 @@ def main(cluster: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    with Cluster(nodes=1) as running:
-        main(running)
+    with tempfile.NamedTemporaryFile("w", suffix=".yaml") as policy:
+        policy.write(POLICY)
+        policy.flush()
+        with Cluster(nodes=1, options=["--policy=" + policy.name]) as running:
+            main(running)
