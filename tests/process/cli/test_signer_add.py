@@ -9,10 +9,11 @@ import shlex
 import sys
 import textwrap
 from pathlib import Path
+from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from oidc_issuer import AUDIENCE, Issuer
+from oidc_issuer import AUDIENCE, Fields, Issuer
 from runner.http_api import sandbox
 from runner.sign_in import OK, UNAUTHORIZED, Server
 from support import Result, check, good, run, until
@@ -23,7 +24,7 @@ CLAIMS = f"repository_id=74,repository_owner_id=65,workflow_ref={WORKFLOW}"
 EVENTS = ["principal.registered", "key.enrolled", *["role.granted"] * 2, "principal.updated", "delegation.granted"]
 
 
-def add(service: str, *flags: str, status: int = 0, **changes: str | None) -> Result:
+def add(service: str, *flags: str, status: int = 0, **changes: Any) -> Result:
     """Run the command. An option whose value is None is left out."""
     options = {
         "key": "alice",
@@ -132,7 +133,11 @@ def refusals() -> None:
         ("new", {"with_": None}, DENIED, "two_admins"),
         ("new", {"roles": "author,wizard"}, DENIED, "role_unknown"),
         ("new", {"responsible": "nobody"}, DENIED, "responsible_absent"),
-        ("new", {"service_key": "carol.pub"}, DENIED, "key_exists"),
+        ("new", {"service_key": "carol.pub"}, INVALID, "is named 'carol'"),
+        ("new", {"platform": "jenkins"}, INVALID, "--platform"),
+        ("new", {"claims": "repository=acme/scorer"}, INVALID, "repository_id"),
+        ("new", {"authors": "alice"}, INVALID, "remove 'authors'"),
+        ("new", {"platform": "kubernetes", "claims": "namespace=a,service_account=b"}, INVALID, "requires 'authors'"),
         ("new", {"service_key": "absent/new"}, IO, "--service-key"),
         ("new", {"expires": "400d"}, INVALID, "366 days"),
         ("new", {"events": "approval.granted"}, INVALID, "approval.granted"),
@@ -150,20 +155,23 @@ def refusals() -> None:
     check(state() == before, "a refused command has changed something")
 
 
-def printed_rules() -> None:
-    odd = {"environment": 'null: "a" #b \\n\n- \u0085 é \U0001f600', "yes": "0x10"}
-    claims = dict(pair.split("=") for pair in CLAIMS.split(",")) | odd
-    printed = add("trainer", claims=",".join(map("=".join, claims.items()))).out
-    _, signer_rule, access_rule = printed.split("---\n")
-    with Issuer() as issuer:
-        server = Server(access=None)
-        server.yaml = f"access:\n oidc:\n  issuers:\n  - issuer: {issuer.url}\n    audience: {AUDIENCE}\n    rules:\n"
-        server.yaml += textwrap.indent(access_rule, "    ")
-        with server.running():
-            until(lambda: server.status(issuer.bearer(**claims)) == OK, "the rule admits the job")
-            check(server.status(issuer.bearer(**claims | {"yes": "16"})) != OK, "the rule admits another job")
-            good("tally", "principal", "suspend", "--key=alice", "--principal=trainer", "--cause=investigation")
-            until(lambda: server.status(issuer.bearer(**claims)) == UNAUTHORIZED, "the suspension ends the access")
+def printed_rules(issuer: Issuer, platform: str, claims: Fields, token: Fields, **options: str) -> None:
+    """The rule binds `claims`, which a token has if it has the claims `token`."""
+    service = "on-" + platform
+    printed = add(service, platform=platform, claims=",".join(map("=".join, claims.items())), **options).out
+    _, signer_rule, access_rule = (textwrap.indent(part, "    ") for part in printed.split("---\n"))
+    head = "listen: 127.0.0.1:7710\naudience: https://signer.test\ntrust: ledger.trust\n"
+    entry = f"  issuers:\n  - issuer: {issuer.url}\n    %s\n    rules:\n"
+    Path("signer.yaml").write_text(head + textwrap.dedent(entry % f"platform: {platform}" + signer_rule))
+    good("tally", "signer", "--config=signer.yaml", "--check")
+
+    server = Server(access=None)
+    server.yaml = "access:\n oidc:\n" + entry % f"audience: {AUDIENCE}" + access_rule
+    with server.running():
+        until(lambda: server.status(issuer.bearer(**token)) == OK, "the rule admits the job")
+        check(server.status(issuer.bearer()) != OK, "the rule admits another job")
+        good("tally", "principal", "suspend", "--key=alice", f"--principal={service}", "--cause=investigation")
+        until(lambda: server.status(issuer.bearer(**token)) == UNAUTHORIZED, "the suspension ends the access")
 
 
 def main() -> None:
@@ -173,7 +181,13 @@ def main() -> None:
         with_an_absent_signer()
         with_another_responsible_person()
         refusals()
-        printed_rules()
+        with Issuer() as issuer:
+            claims = dict(pair.split("=") for pair in CLAIMS.split(","))
+            claims |= {"environment": 'null: "a" #b \\n\n- \u0085 \u00e9 \U0001f600', "yes": "0x10"}
+            printed_rules(issuer, "github", claims, claims)
+            pod = {"kubernetes.io": {"namespace": "ml", "serviceaccount": {"name": "train", "uid": "7"}}}
+            claims = {"namespace": "ml", "service_account": "train", "service_account_uid": "7"}
+            printed_rules(issuer, "kubernetes", claims, pod, authors="alice,bob")
 
 
 main()

@@ -194,10 +194,26 @@ static struct job_rule take_rule(struct signer_config *config, const struct plat
 
     if (fault != NULL) config_fault(config->file, keys->claims.location, "%s", fault);
     check_name(config->file, "service", &keys->service);
-    config_check_path(config->file, &keys->key);
     take_subjects(config, &keys->subjects, &rule.allowed);
     take_events(config, &keys->events, &rule.allowed);
     return rule;
+}
+
+const char *signer_config_rule_faults(struct region *region, const struct platform *platform,
+                                      const char *text)
+{
+    struct signer_config config = {.region = region};
+    struct rule_keys keys;
+
+    if (config_open_text("rule", text_bytes(text), &config.file, NULL) != TALLY_OK)
+        return "rule:1:1: it is too long\n";
+    if (config_read(config.file, &rule_table, &keys) == TALLY_OK)
+        (void)take_rule(&config, platform, &keys);
+    ALLOCATED(config_result(config.file) != TALLY_E_NO_MEMORY);
+    const char *faults = region_strdup(region, config_faults(config.file));
+
+    config_close(config.file);
+    return faults;
 }
 
 /* Does `later` have every claim of `earlier`, with the same value? */
@@ -276,6 +292,7 @@ static struct job_issuer take_issuer(struct signer_config *config,
     check_people(config->file, platform, &keys->people);
     for (uint32_t i = 0; i < issuer.rules_count; i++) {
         issuer.rules[i] = take_rule(config, platform, &rules[i]);
+        config_check_path(config->file, &rules[i].key);
         for (uint32_t k = 0; k < i; k++)
             if (is_hidden_by(&issuer.rules[i], &issuer.rules[k]))
                 config_fault(config->file, rules[i].location,

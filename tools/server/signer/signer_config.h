@@ -55,6 +55,10 @@ struct signer_config {
  * config_open(), trust_parse() and keyfile_user_load(). */
 TALLY_NODISCARD enum tally_err signer_config_load(struct output *output, const char *path,
                                                   struct signer_config *ret_config);
+/* Checks the YAML mapping of one rule, but not its key file. Returns the lines of
+ * config_faults(). */
+const char *signer_config_rule_faults(struct region *region, const struct platform *platform,
+                                      const char *text);
 /* Wipes the keys, and frees everything. */
 void signer_config_close(struct signer_config *config);
 

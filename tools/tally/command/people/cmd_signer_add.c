@@ -76,6 +76,7 @@ static enum tally_err read_key(struct setup *setup)
     struct cli *cli = setup->cli;
     const char *path = cli_text(cli, "service-key");
     struct tally_diag diag = {""};
+    const char *owner = setup->key.name;
     struct public_file file;
     enum tally_err err;
 
@@ -84,6 +85,7 @@ static enum tally_err read_key(struct setup *setup)
         setup->key_file = TEXT(setup, "%.*s", (int)(strlen(path) - strlen(".pub")), path);
         err = public_file_load(path, &file, &diag);
         if (err == TALLY_OK) setup->key.key = file.key;
+        owner = file.name;
         if (err == TALLY_OK && pubkey_is_passkey(pubkey_bytes(&file.key)))
             return cli_invalid(cli, "--service-key: a signer cannot use a passkey");
     } else if (disk_exists(path)) {
@@ -94,7 +96,12 @@ static enum tally_err read_key(struct setup *setup)
         err = keyfile_name_check(setup->name, &diag);
         if (err == TALLY_OK) err = key_spec_generate(&setup->key, PUBKEY_ED25519);
     }
-    return err == TALLY_OK ? err : cli_failf(cli, err, "--service-key: %s", diag.text);
+    if (err != TALLY_OK) return cli_failf(cli, err, "--service-key: %s", diag.text);
+    if (text_same(owner, setup->name)) return TALLY_OK;
+    return cli_invalid(cli,
+                       "--service-key: the key is named '%s', but the signer requires the "
+                       "service's name; create one with 'tally keygen --name=%s'",
+                       owner, setup->name);
 }
 
 static enum tally_err read_principal(struct cli *cli, const char *option,
@@ -465,6 +472,9 @@ const struct cli_command command_signer_add = {
         "a "
         "rule for 'access.oidc' in the server's file. The signer looks for a relative key path "
         "beside its file.\n\n"
+        "The signer refuses the jobs of pull requests, but the server compares only the "
+        "claims. If the workflow can run for a pull request, add a claim such as "
+        "event_name.\n\n"
         "The administrative events form one batch, so the second administrator signs once. "
         "With "
         "--with=FILE.pub, the command leaves SERVICE.signer-add.pending for 'tally sign', and "

@@ -5,6 +5,7 @@
 
 #include "base/text/text.h"
 #include "server/api/scope.h"
+#include "server/signer/signer_config.h"
 
 /* ---- YAML ---- */
 
@@ -51,15 +52,16 @@ static const char *value_text(struct region *region, json_t *value)
     return region_printf(region, " [%s]", text);
 }
 
-/* Formats a rule as the only item of a list. */
-static const char *rule_text(struct region *region, json_t *rule)
+/* Formats a rule as a mapping if `mark` is a space, or as the only item of a list if it is
+ * "-". */
+static const char *rule_text(struct region *region, const char *mark, json_t *rule)
 {
     const char *text = "", *key = NULL;
     json_t *value = NULL;
 
     json_object_foreach(rule, key, value)
     {
-        text = region_printf(region, "%s%s %s:%s\n", text, text[0] == '\0' ? "-" : " ", key,
+        text = region_printf(region, "%s%s %s:%s\n", text, text[0] == '\0' ? mark : " ", key,
                              value_text(region, value));
     }
     return text;
@@ -68,14 +70,14 @@ static const char *rule_text(struct region *region, json_t *rule)
 void signer_rules_print(struct cli *cli, const struct signer_rules *rules)
 {
     cli_printf(cli, "---\n# In the signer's file, add this to the issuer's 'rules'.\n%s",
-               rule_text(cli->region, rules->signer));
+               rule_text(cli->region, "-", rules->signer));
     cli_printf(
         cli,
         "---\n# In the server's file, add this to the issuer's 'rules' in access.oidc.\n%s%s",
         rules->is_wider ? "# A document scope has no '*', so this one covers more subjects "
                           "than the delegation.\n"
                         : "",
-        rule_text(cli->region, rules->access));
+        rule_text(cli->region, "-", rules->access));
 }
 
 /* ---- the options ---- */
@@ -136,6 +138,50 @@ static enum tally_err put_document_scope(struct cli *cli, struct signer_rules *r
     return TALLY_OK;
 }
 
+/* The signer has short names for the nested claims of Kubernetes, and the server has none. */
+static json_t *claims_for_server(const struct platform *platform, json_t *claims)
+{
+    static const char *const pointers[][2] = {
+        {"namespace", "/kubernetes.io/namespace"},
+        {"service_account", "/kubernetes.io/serviceaccount/name"},
+        {"service_account_uid", "/kubernetes.io/serviceaccount/uid"},
+        {"pod", "/kubernetes.io/pod/name"},
+        {"pod_uid", "/kubernetes.io/pod/uid"}};
+    json_t *renamed = allocated(json_copy(claims));
+
+    for (size_t i = 0; i < COUNT(pointers) && text_same(platform->name, "kubernetes"); i++) {
+        json_t *value = json_object_get(claims, pointers[i][0]);
+
+        if (value == NULL) continue;
+        out_put(renamed, pointers[i][1], json_incref(value));
+        (void)json_object_del(renamed, pointers[i][0]);
+    }
+    return renamed;
+}
+
+static enum tally_err check_as_signer(struct cli *cli, const struct platform *platform,
+                                      json_t *rule)
+{
+    const char *text = rule_text(cli->region, " ", rule);
+    char *faults =
+        region_strdup(cli->region, signer_config_rule_faults(cli->region, platform, text));
+    enum tally_err err = TALLY_OK;
+
+    /* The user has no file yet, so the position that begins each line is left out. */
+    for (const char *line; (line = text_or_null(strsep(&faults, "\n"))) != NULL;)
+        err =
+            cli_invalid(cli, "the signer would refuse the rule:%s", line + strcspn(line, " "));
+    return err;
+}
+
+/* Returns NULL if the signer knows no such platform. */
+static const struct platform *find_platform(const char *name)
+{
+    for (const char *const *known = platform_names; *known != NULL; known++)
+        if (text_same(*known, name)) return platform_named(name);
+    return NULL;
+}
+
 enum tally_err signer_rules_make(struct cli *cli, const char *service, const char *key_file,
                                  struct signer_rules *ret_rules)
 {
@@ -149,6 +195,12 @@ enum tally_err signer_rules_make(struct cli *cli, const char *service, const cha
         if (!bytes_utf8(text, strlen(text)))
             return cli_invalid(cli, "--%s is not valid UTF-8", printed[i]);
     }
+    const struct platform *platform = find_platform(cli_text(cli, "platform"));
+
+    if (platform == NULL)
+        return cli_invalid(cli,
+                           "--platform=%.100s is invalid; use github, gitlab or kubernetes",
+                           cli_text(cli, "platform"));
     enum tally_err err = read_claims(cli, claims);
 
     if (err != TALLY_OK) return err;
@@ -156,10 +208,11 @@ enum tally_err signer_rules_make(struct cli *cli, const char *service, const cha
                                service, "key", key_file, "subjects", list_of(cli, "scope"),
                                "events", list_of(cli, "events"), "authors",
                                cli_flag(cli, "authors") ? list_of(cli, "authors") : NULL);
-    json_t *access =
-        json_pack("{s:O, s:s, s:s}", "claims", claims, "access", "full", "person", service);
+    json_t *access = json_pack("{s:o, s:s, s:s}", "claims", claims_for_server(platform, claims),
+                               "access", "full", "person", service);
 
     *ret_rules = (struct signer_rules){.signer = cli_keep(cli, allocated(signer)),
                                        .access = cli_keep(cli, allocated(access))};
-    return put_document_scope(cli, ret_rules);
+    err = check_as_signer(cli, platform, signer);
+    return err == TALLY_OK ? put_document_scope(cli, ret_rules) : err;
 }
