@@ -17,6 +17,7 @@
 #include "base/text/text.h"
 #include "crypto/secret.h"
 #include "wire/http/client.h"
+#include "wire/http/saved_login.h"
 
 #define GITHUB_URL   "ACTIONS_ID_TOKEN_REQUEST_URL"
 #define GITHUB_TOKEN "ACTIONS_ID_TOKEN_REQUEST_TOKEN"
@@ -328,8 +329,9 @@ enum tally_err job_token_get(enum job_token_use use, const char *url,
     if (strlen(url) >= HTTP_URL_SIZE || !http_url_parse(url, &parsed))
         return fail(diag, TALLY_E_INVALID,
                     "the URL is not valid; use the form https://HOST[:PORT]/PATH");
-    enum tally_err err =
-        from_settings(use, &parsed, sources != JOB_TOKEN_BOUND, ret_token, diag);
+    const bool unbound = sources == JOB_TOKEN_ANY || sources == JOB_TOKEN_CONFIGURED;
+    const bool discovers = sources == JOB_TOKEN_ANY || sources == JOB_TOKEN_BOUND;
+    enum tally_err err = from_settings(use, &parsed, unbound, ret_token, diag);
 
     if (err == TALLY_OK && ret_token[0] != '\0' && !is_protected(&parsed))
         err = fail(diag, TALLY_E_INVALID,
@@ -338,6 +340,8 @@ enum tally_err job_token_get(enum job_token_use use, const char *url,
     if (err == TALLY_OK && ret_token[0] == '\0' && sources == JOB_TOKEN_ANY &&
         is_protected(&parsed))
         err = from_platform(use, url, ret_token, diag);
+    if (err == TALLY_OK && ret_token[0] == '\0' && use == JOB_TOKEN_SERVER && discovers)
+        err = saved_login_read(&parsed, ret_token, diag);
     if (err != TALLY_OK) secret_wipe(ret_token, HTTP_TOKEN_MAX + 1);
     return err;
 }

@@ -7,6 +7,7 @@
  *   a file           TALLY_TOKEN_FILE (see token_file.h)    TALLY_SIGNER_TOKEN_FILE
  *   GitHub Actions   ACTIONS_ID_TOKEN_REQUEST_URL           the same
  *   Kubernetes       /var/run/secrets/tally/server-token    .../signer-token
+ *   `tally login`    its token for this origin              none
  *
  * GitLab CI sets the variables, and cannot renew them. Files are read at every call. A token
  * from GitHub is cached for half of its lifetime, so callers ask before every request and keep
@@ -24,7 +25,9 @@ enum job_token_use { JOB_TOKEN_SERVER, JOB_TOKEN_SIGNER };
 enum job_token_sources {
     JOB_TOKEN_ANY,
     JOB_TOKEN_CONFIGURED, /* the variable and the file, for a caller with another credential */
-    JOB_TOKEN_BOUND,      /* only a line "URL TOKEN", for a URL that the user did not give */
+    /* For a URL that the user did not give, only tokens for its origin apply: */
+    JOB_TOKEN_BOUND,            /* a line "URL TOKEN", or the token of `tally login` */
+    JOB_TOKEN_BOUND_CONFIGURED, /* only that line, for a caller with another credential */
 };
 
 /* Writes a current token for `url`, or "" if no source has one. `url` is the address as the

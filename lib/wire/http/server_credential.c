@@ -11,10 +11,10 @@ _Static_assert((int)READER_CREDENTIAL_SIZE <= (int)HTTP_TOKEN_MAX, "a credential
 enum tally_err server_token(const struct server_address *address, bool has_certificate,
                             char ret_token[HTTP_TOKEN_MAX + 1], struct tally_diag *diag)
 {
-    const enum job_token_sources sources = address->from_trust ? JOB_TOKEN_BOUND
-                                           : has_certificate   ? JOB_TOKEN_CONFIGURED
-                                                               : JOB_TOKEN_ANY;
+    enum job_token_sources sources = has_certificate ? JOB_TOKEN_CONFIGURED : JOB_TOKEN_ANY;
 
+    if (address->from_trust)
+        sources = has_certificate ? JOB_TOKEN_BOUND_CONFIGURED : JOB_TOKEN_BOUND;
     return job_token_get(JOB_TOKEN_SERVER, address->text, sources, ret_token, diag);
 }
 

@@ -7,6 +7,7 @@
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
 #include "server/sign_in/claim_rules.h"
+#include "wire/http/saved_login.h"
 
 /* The cookie outlives its session, because it can still submit a stop while the provider is
  * down. */
@@ -14,16 +15,28 @@ enum { KEPT_S = 24 * 60 * 60 };
 
 static const struct cookie_name session_cookie = {"session", ""};
 
+static json_t *new_session(const struct relying_party *party, const struct claim_rule *rule,
+                           const char *person)
+{
+    const struct tally_hash hash = claim_rule_hash(rule);
+
+    return json_pack("{ss ss sI sI}", "person", person, "rule", OUT_HEX(hash.bytes), "began_ms",
+                     (json_int_t)clock_wall_ms(), "lifetime_ms",
+                     (json_int_t)party->lifetime_ms);
+}
+
 void browser_session_begin(const struct relying_party *party, const struct claim_rule *rule,
                            const char *person, struct http_response *response)
 {
-    const struct tally_hash hash = claim_rule_hash(rule);
-    json_t *content =
-        json_pack("{ss ss sI sI}", "person", person, "rule", OUT_HEX(hash.bytes), "began_ms",
-                  (json_int_t)clock_wall_ms(), "lifetime_ms", (json_int_t)party->lifetime_ms);
+    cookies_set(party->cookies, session_cookie, new_session(party, rule, person),
+                party->lifetime_ms / 1000 + KEPT_S, response);
+}
 
-    cookies_set(party->cookies, session_cookie, content, party->lifetime_ms / 1000 + KEPT_S,
-                response);
+const char *browser_session_token(struct region *region, const struct relying_party *party,
+                                  const struct claim_rule *rule, const char *person)
+{
+    return cookies_make_token(region, party->cookies, LOGIN_TOKEN_PREFIX,
+                              new_session(party, rule, person));
 }
 
 void browser_session_end(const struct relying_party *party, struct http_response *response)
@@ -44,13 +57,12 @@ static const struct claim_rule *rule_with_hash(const struct issuer_settings *iss
     return NULL;
 }
 
-/* A shorter lifetime in the configuration applies to open sessions, and a longer one does
- * not. */
-enum browser_session browser_session_read(const struct relying_party *party,
-                                          const struct http_request *request,
-                                          struct caller *ret_caller)
+/* A shorter lifetime in the configuration applies to open sessions, and a longer one does not.
+ * Takes ownership of `content`, which may be NULL. `kind` begins the caller's name. */
+static enum browser_session judge(const struct relying_party *party, json_t *content,
+                                  const char *kind, struct caller *ret_caller,
+                                  uint64_t *ret_end_ms)
 {
-    json_t *content = cookies_get(party->cookies, session_cookie, request);
     const struct claim_rule *rule = NULL;
     const char *person = "", *hash = "";
     json_int_t began_ms = 0, lifetime_ms = 0;
@@ -59,15 +71,34 @@ enum browser_session browser_session_read(const struct relying_party *party,
                     &began_ms, "lifetime_ms", &lifetime_ms) == 0)
         rule = rule_with_hash(party->settings, hash);
     if (rule != NULL) {
-        *ret_caller = (struct caller){.browser = true};
-        (void)snprintf(ret_caller->name, sizeof ret_caller->name, "sign-in %s", person);
+        *ret_caller = (struct caller){.access = ACCESS_NONE};
+        (void)snprintf(ret_caller->name, sizeof ret_caller->name, "%s %s", kind, person);
         (void)snprintf(ret_caller->person, sizeof ret_caller->person, "%s", person);
         claim_rule_grant(rule, ret_caller);
     }
     json_decref(content);
     if (rule == NULL) return BROWSER_SESSION_NONE;
-    return clock_wall_ms() <
-                   (uint64_t)began_ms + min_u64((uint64_t)lifetime_ms, party->lifetime_ms)
-               ? BROWSER_SESSION_VALID
-               : BROWSER_SESSION_EXPIRED;
+    *ret_end_ms = (uint64_t)began_ms + min_u64((uint64_t)lifetime_ms, party->lifetime_ms);
+    return clock_wall_ms() < *ret_end_ms ? BROWSER_SESSION_VALID : BROWSER_SESSION_EXPIRED;
+}
+
+enum browser_session browser_session_read(const struct relying_party *party,
+                                          const struct http_request *request,
+                                          struct caller *ret_caller)
+{
+    uint64_t end_ms = 0;
+    const enum browser_session session =
+        judge(party, cookies_get(party->cookies, session_cookie, request), "sign-in",
+              ret_caller, &end_ms);
+
+    if (session != BROWSER_SESSION_NONE) ret_caller->browser = true;
+    return session;
+}
+
+enum browser_session browser_session_read_token(const struct relying_party *party,
+                                                const char *token, struct caller *ret_caller,
+                                                uint64_t *ret_end_ms)
+{
+    return judge(party, cookies_read_token(party->cookies, LOGIN_TOKEN_PREFIX, token), "login",
+                 ret_caller, ret_end_ms);
 }

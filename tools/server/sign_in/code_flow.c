@@ -33,6 +33,7 @@ struct attempt {
     json_t *discovery, *cookie;
     struct code_request code;
     const char *page; /* the text after # */
+    int for_token;    /* a Boolean, as json_unpack() writes it */
     json_int_t began_ms;
 };
 
@@ -80,8 +81,8 @@ static struct http_response notice(const struct attempt *attempt, unsigned statu
         "<meta name=\"viewport\" content=\"width=device-width\"><title>Tally</title>"
         "<link rel=\"icon\" href=\"%sicon.svg\">"
         "<link rel=\"stylesheet\" href=\"%sstyle/style.css\"><main><h1>%s</h1><p>%s</p>"
-        "<p><a href=\"%ssign-in?page=%s\">Sign in again</a></p></main>\n",
-        base, base, title, text, base, buffer);
+        "<p><a href=\"%ssign-in%s%s\">Sign in again</a></p></main>\n",
+        base, base, title, text, base, attempt->for_token ? "/token" : "?page=", buffer);
 
     return http_response_copy(status, "text/html; charset=utf-8", text_bytes(html));
 }
@@ -140,7 +141,7 @@ static struct http_response send_to_provider(struct attempt *attempt)
     struct code_request *code = &attempt->code;
     struct tally_diag diag = {""};
 
-    attempt->page = wanted_page(attempt);
+    if (!attempt->for_token) attempt->page = wanted_page(attempt);
     if (attempt->discovery == NULL || !key_cache_health(party->cache).up)
         return !attempt->request->expired &&
                        key_cache_recheck(party->cache, KEY_CACHE_FOR_STATE, 0) != KEY_CACHE_DOWN
@@ -152,9 +153,10 @@ static struct http_response send_to_provider(struct attempt *attempt)
     code->nonce = random_text(attempt->region);
     code->verifier = random_text(attempt->region);
     struct http_response response = redirect(provider_sign_in_url(attempt->region, code));
-    json_t *content = json_pack("{ss ss ss ss sI}", "state", code->state, "nonce", code->nonce,
-                                "verifier", code->verifier, "page", attempt->page, "began_ms",
-                                (json_int_t)clock_wall_ms());
+    json_t *content =
+        json_pack("{ss ss ss ss sI sb}", "state", code->state, "nonce", code->nonce, "verifier",
+                  code->verifier, "page", attempt->page, "began_ms",
+                  (json_int_t)clock_wall_ms(), "token", attempt->for_token);
 
     cookies_prune(party->cookies, FLOW_COOKIE, attempt->request, &response);
     cookies_set(party->cookies, (struct cookie_name){FLOW_COOKIE, code->state}, content,
@@ -163,10 +165,11 @@ static struct http_response send_to_provider(struct attempt *attempt)
 }
 
 struct http_response code_flow_begin(const struct relying_party *party,
-                                     const struct http_request *request)
+                                     const struct http_request *request, bool for_token)
 {
     struct attempt *attempt = attempt_open(party, request);
 
+    attempt->for_token = for_token;
     return attempt_end(attempt, send_to_provider(attempt));
 }
 
@@ -181,9 +184,9 @@ static bool resume(struct attempt *attempt)
     if (state == NULL) return false;
     attempt->cookie = cookies_get(attempt->party->cookies,
                                   (struct cookie_name){FLOW_COOKIE, state}, attempt->request);
-    return json_unpack(attempt->cookie, "{ss ss ss ss sI}", "state", &code->state, "nonce",
+    return json_unpack(attempt->cookie, "{ss ss ss ss sI s?b}", "state", &code->state, "nonce",
                        &code->nonce, "verifier", &code->verifier, "page", &attempt->page,
-                       "began_ms", &attempt->began_ms) == 0 &&
+                       "began_ms", &attempt->began_ms, "token", &attempt->for_token) == 0 &&
            strlen(state) == strlen(code->state) &&
            secret_equal(state, code->state, strlen(state)) &&
            clock_wall_ms() < (uint64_t)attempt->began_ms + UINT64_C(1000) * ATTEMPT_S;
@@ -229,6 +232,27 @@ static const char *account_of(struct region *region, const json_t *claims)
                          name == NULL ? "" : quotable(region, name));
 }
 
+/* A person's name and a token have no characters that HTML would need to escape. The server's
+ * headers keep other sites from reading or embedding the page, and browsers from storing it. */
+static struct http_response show_token(const struct attempt *attempt,
+                                       const struct claim_rule *rule, const char *person,
+                                       const char *account)
+{
+    struct region *region = attempt->region;
+    const char *token = browser_session_token(region, attempt->party, rule, person);
+
+    if (token == NULL) return failure(attempt, 503, unavailable, "no usable session secret");
+    runtime_log(
+        NULL, region_printf(region, "%s got a token for 'tally login' (%s)", person, account));
+    return notice(
+        attempt, 200, "Your token for tally login",
+        region_printf(region,
+                      "Paste this token into the <code>tally login</code> that you "
+                      "started yourself. Give it to nobody, because whoever has it can "
+                      "read the ledger as %s.</p><p><code class=\"login-token\">%s</code>",
+                      person, token));
+}
+
 static struct http_response admit(const struct attempt *attempt, const json_t *claims)
 {
     struct caller caller;
@@ -247,6 +271,7 @@ static struct http_response admit(const struct attempt *attempt, const json_t *c
                        "the rule for this account names no person; ask the server's operator "
                        "to add 'person_claim' to it",
                        account);
+    if (attempt->for_token) return show_token(attempt, rule, caller.person, account);
     struct http_response response =
         redirect(region_printf(attempt->region, "%s%s%s", attempt->request->base,
                                attempt->page[0] == '\0' ? "" : "#", attempt->page));

@@ -7,9 +7,11 @@
 
 #include "server/sign_in/browser_session.h"
 
-/* Sends the browser to the provider, or returns http_park() until discovery has ended. */
+/* Sends the browser to the provider, or returns http_park() until discovery has ended. With
+ * `for_token`, the callback shows a token for `tally login` and begins no session. Only the
+ * provider's answer yields a token, so no credential can be exchanged for a later one. */
 struct http_response code_flow_begin(const struct relying_party *party,
-                                     const struct http_request *request);
+                                     const struct http_request *request, bool for_token);
 /* Handles the callback. Call it from the server's `handle`, because it uses http_defer(). */
 struct http_response code_flow_finish(const struct relying_party *party,
                                       const struct http_request *request);

@@ -112,21 +112,50 @@ static const char *find_pair(struct region *region, const struct http_request *r
     return first;
 }
 
+const char *cookies_make_token(struct region *region, const struct cookies *cookies,
+                               const char *prefix, json_t *content)
+{
+    char *json = allocated(json_dumps(content, JSON_COMPACT));
+    const char *token =
+        with_hmac(region, cookies, 0,
+                  region_printf(region, "%s%s", prefix, jose_encode(region, text_bytes(json))));
+
+    free(json);
+    json_decref(content);
+    return token;
+}
+
+json_t *cookies_read_token(const struct cookies *cookies, const char *prefix, const char *token)
+{
+    if (!text_begins(token, prefix)) return NULL;
+    struct region *region = region_open();
+    const char *encoded = token + strlen(prefix);
+    const size_t size = strcspn(encoded, ".");
+    const char *pair = region_printf(region, "%s%.*s", prefix, (int)size, encoded);
+    json_t *content = NULL;
+
+    for (size_t i = 0; content == NULL; i++) {
+        const char *expected = with_hmac(region, cookies, i, pair);
+
+        if (expected == NULL) break;
+        if (strlen(expected) == strlen(token) && secret_equal(expected, token, strlen(token)))
+            content = jose_decode_object(encoded, size);
+    }
+    region_close(region);
+    return content;
+}
+
 void cookies_set(const struct cookies *cookies, struct cookie_name name, json_t *content,
                  uint64_t max_age_s, struct http_response *response)
 {
     struct region *region = region_open();
-    char *json = allocated(json_dumps(content, JSON_COMPACT));
-    const char *pair = with_hmac(region, cookies, 0,
-                                 region_printf(region, "%s%s", start_of(region, cookies, name),
-                                               jose_encode(region, text_bytes(json))));
+    const char *pair =
+        cookies_make_token(region, cookies, start_of(region, cookies, name), content);
 
     if (pair == NULL)
         http_response_free(response);
     else
         put_cookie(region, cookies, pair, max_age_s, response);
-    free(json);
-    json_decref(content);
     region_close(region);
 }
 
@@ -138,16 +167,8 @@ json_t *cookies_get(const struct cookies *cookies, struct cookie_name name,
     size_t total = 0;
     const char *start = start_of(region, cookies, name);
     const char *given = find_pair(region, request, start, 0, &total);
-    json_t *content = NULL;
+    json_t *content = given == NULL ? NULL : cookies_read_token(cookies, start, given);
 
-    for (size_t i = 0; given != NULL && content == NULL; i++) {
-        const char *pair = region_printf(region, "%.*s", (int)strcspn(given, "."), given);
-        const char *expected = with_hmac(region, cookies, i, pair);
-
-        if (expected == NULL) break;
-        if (strlen(expected) == strlen(given) && secret_equal(expected, given, strlen(given)))
-            content = jose_decode_object(pair + strlen(start), strlen(pair) - strlen(start));
-    }
     region_close(region);
     return content;
 }

@@ -11,6 +11,7 @@
 
 struct cookies;
 struct json_t;
+struct region;
 
 /* `url` is the public URL. The arguments must stay valid. Close the result even after an error.
  * Errors: those of http_secrets_open(). */
@@ -33,6 +34,14 @@ void cookies_set(const struct cookies *cookies, struct cookie_name name, struct 
 /* Returns a new object, or NULL unless the request has the cookie and it is authentic. */
 struct json_t *cookies_get(const struct cookies *cookies, struct cookie_name name,
                            const struct http_request *request);
+/* Returns a bearer token of the same form, which begins with `prefix` in place of a name and is
+ * therefore never valid as a cookie. Takes ownership of `content`. Returns NULL while the file
+ * has no usable secret. */
+const char *cookies_make_token(struct region *region, const struct cookies *cookies,
+                               const char *prefix, struct json_t *content);
+/* Returns a new object, or NULL unless the token has the prefix and is authentic. */
+struct json_t *cookies_read_token(const struct cookies *cookies, const char *prefix,
+                                  const char *token);
 void cookies_remove(const struct cookies *cookies, struct cookie_name name,
                     struct http_response *response);
 /* Removes the oldest cookies of a kind if the request has several kilobytes of them. */

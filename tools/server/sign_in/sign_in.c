@@ -7,11 +7,13 @@
 #include "base/count.h"
 #include "base/text/text.h"
 #include "http_server/bearer.h"
+#include "output/out.h"
 #include "server/sign_in/claim_rules.h"
 #include "server/sign_in/code_flow.h"
 #include "server/sign_in/key_cache.h"
 #include "server/sign_in/provider.h"
 #include "server/sign_in/token_checks.h"
+#include "wire/http/saved_login.h"
 #include "wire/http/url.h"
 
 #define CALLBACK_PATH SIGN_IN_PATH "/callback"
@@ -113,6 +115,8 @@ struct identified {
     const struct http_request *request;
     bool found; /* the request has the credential */
     bool early; /* a fetch that is running may change the caller */
+    uint64_t
+        login_end_ms; /* when the token of `tally login` expires; 0 for other credentials */
     struct caller caller;
 };
 
@@ -178,8 +182,27 @@ static void judge_token(const struct issuer_settings *settings, struct key_cache
     if (expired != NULL) expire(cache, expired, result);
 }
 
-/* Tally's own tokens have at most one dot. A proxy may pass on a JWT of its own, so behind one
- * only a token for this server's audience counts. */
+static struct identified identify_login(const struct sign_in *sign_in,
+                                        const struct http_request *request, const char *token)
+{
+    struct identified result = {
+        .request = request,
+        .found = true,
+        .caller = {.name = "an unverified login",
+                   .refusal =
+                       "the token of 'tally login' is incomplete or for another server, or "
+                       "this server's settings have changed; run 'tally login' again"}};
+
+    if (sign_in_has_console(sign_in) &&
+        browser_session_read_token(&sign_in->console, token, &result.caller,
+                                   &result.login_end_ms) == BROWSER_SESSION_EXPIRED)
+        expire(sign_in->console.cache, "the sign-in has expired; run 'tally login' again",
+               &result);
+    return result;
+}
+
+/* Tally's other tokens have at most one dot. A proxy may pass on a JWT of its own, so behind
+ * one only a token for this server's audience counts. */
 static struct identified identify_token(const struct sign_in *sign_in,
                                         const struct http_request *request)
 {
@@ -187,6 +210,8 @@ static struct identified identify_token(const struct sign_in *sign_in,
     struct identified result = {.request = request, .caller.name = "an unverified JWT"};
     struct jwt jwt;
 
+    if (token != NULL && text_begins(token, LOGIN_TOKEN_PREFIX))
+        return identify_login(sign_in, request, token);
     if (token == NULL || strchr(token, '.') == strrchr(token, '.')) return result;
     const bool parsed = jwt_parse(token, &jwt);
 
@@ -258,7 +283,8 @@ bool sign_in_hold(const struct sign_in *sign_in, const struct http_request *requ
 
 bool sign_in_owns(const struct sign_in *sign_in, const char *path)
 {
-    static const char *const paths[] = {SIGN_IN_PATH, CALLBACK_PATH, SIGN_OUT_PATH};
+    static const char *const paths[] = {SIGN_IN_PATH, SIGN_IN_TOKEN_PATH, CALLBACK_PATH,
+                                        SIGN_OUT_PATH};
 
     return sign_in_has_console(sign_in) && text_among(path, paths, COUNT(paths));
 }
@@ -276,9 +302,10 @@ struct http_response sign_in_handle(const struct sign_in *sign_in,
         return response;
     }
     if (out) return code_flow_sign_out(&sign_in->console, request);
-    return strcmp(request->path, SIGN_IN_PATH) == 0
-               ? code_flow_begin(&sign_in->console, request)
-               : code_flow_finish(&sign_in->console, request);
+    if (strcmp(request->path, CALLBACK_PATH) == 0)
+        return code_flow_finish(&sign_in->console, request);
+    return code_flow_begin(&sign_in->console, request,
+                           strcmp(request->path, SIGN_IN_TOKEN_PATH) == 0);
 }
 
 /* A browser goes to the provider by itself unless it must first read why it was refused. A
@@ -292,9 +319,16 @@ struct http_response sign_in_status(const struct sign_in *sign_in,
     const bool valid = session.caller.access == ACCESS_FULL;
     const bool automatic =
         offered && !admitted && !valid && (session.found || caller->refusal == NULL);
-    json_t *status = json_pack(
-        "{sb sb sb ss* ss*}", "sign_in", offered, "admitted", admitted, "automatic", automatic,
-        "name", valid ? session.caller.person : NULL, "refusal", caller->refusal);
+    json_t *status =
+        json_pack("{sb sb sb sb ss* ss*}", "sign_in", offered, "login", offered, "admitted",
+                  admitted, "automatic", automatic, "name",
+                  valid ? session.caller.person : NULL, "refusal", caller->refusal);
+    const struct identified bearer = identify_token(sign_in, request);
+
+    if (admitted && bearer.login_end_ms != 0 && bearer.caller.access == ACCESS_FULL) {
+        out_put(status, "name", json_string(bearer.caller.person));
+        out_put(status, "expires_ms", out_json_number(bearer.login_end_ms));
+    }
     char *text = allocated(json_dumps(status, JSON_COMPACT));
 
     json_decref(status);

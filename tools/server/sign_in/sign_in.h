@@ -10,7 +10,8 @@
 #include "http_server/server.h"
 #include "server/api/caller.h"
 
-#define SIGN_IN_PATH        "/sign-in" /* other sites may lead to it and below it */
+#define SIGN_IN_PATH        "/sign-in"            /* other sites may lead to it and below it */
+#define SIGN_IN_TOKEN_PATH  SIGN_IN_PATH "/token" /* begins a sign-in for `tally login` */
 #define SIGN_IN_STATUS_PATH "/session"
 
 struct sign_in;
@@ -46,7 +47,8 @@ bool sign_in_owns(const struct sign_in *sign_in, const char *path);
 /* Answers such a route, from the server's `handle`. */
 struct http_response sign_in_handle(const struct sign_in *sign_in,
                                     const struct http_request *request);
-/* Answers SIGN_IN_STATUS_PATH, which tells the console's script about its caller. */
+/* Answers SIGN_IN_STATUS_PATH, which tells the console's script and `tally login` about the
+ * caller. */
 struct http_response sign_in_status(const struct sign_in *sign_in,
                                     const struct http_request *request,
                                     const struct caller *caller);
