@@ -245,8 +245,8 @@ set(main
   disk_fault five_voters follower halt health kill9 links local_cluster log_key_change readers recover setup single snapshot
   trust unit watch
   # approvals, stops, documents and keys
-  behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted mistakes
-  policy_report prompts repeated_jobs root signer_add signers silent_server stops workflow
+  behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted job_keys
+  mistakes policy_report prompts repeated_jobs root signer_add signers silent_server stops workflow
   # gates and libraries
   enforcement exec known_links library observer python refused_stops round_trips static store store_distance
   # the server, the console and the notifier

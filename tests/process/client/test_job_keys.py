@@ -30,7 +30,7 @@ def says(result: Result, *parts: str) -> None:
 
 
 def last_event(jobs: JobLedger) -> dict[str, Any]:
-    return next(found for record in reversed(jobs.records()) if (found := record.get("event")))["event"]
+    return jobs.records()[-1]["event"]["event"]
 
 
 def job_hash(event: dict[str, Any]) -> str:
@@ -50,7 +50,7 @@ def review_jobs(number: int, *options: str) -> list[dict[str, str]]:
 def names_job_and_starter(jobs: JobLedger) -> None:
     before = len(jobs.records())
     jobs.release(1)
-    events = [record["event"]["event"] for record in jobs.records()[before:] if "event" in record]
+    events = [record["event"]["event"] for record in jobs.records()[before:]]
     check([job_of(event)["url"] for event in events] == [JOB_URL.format(9001)] * 5, events)
     check(
         events[0]["run_started"]["authors"] == events[2]["version_registered"]["authors"] == ["principal/alice"], events
@@ -121,7 +121,7 @@ def stop_without_store(jobs: JobLedger) -> None:
         url = f"--documents=http://127.0.0.1:{silent.getsockname()[1]}"
         says(jobs.tally(f"quarantine scorer/3 --cause=safety {url}"), "warning: the job document is missing")
         ended_ms = time.time() * 1000
-    recorded_ms = int(next(record for record in reversed(jobs.records()) if "event" in record)["time_ms"])
+    recorded_ms = int(jobs.records()[-1]["time_ms"])
     check(ended_ms - recorded_ms > 2000, f"the stop waited: {began_ms} {recorded_ms} {ended_ms}")
 
 
@@ -132,7 +132,7 @@ def one_address(jobs: JobLedger) -> None:
         with mock.patch.dict(jobs.github.claims, run_id="9004"):
             jobs.tally("register scorer/7 --base=tiny", jobs.adapter())
             jobs.tally("quarantine scorer/7 --cause=safety")
-    events = [record["event"]["event"] for record in jobs.records() if "event" in record]
+    events = [record["event"]["event"] for record in jobs.records()]
     check([job_of(event)["run"] for event in events[-2:]] == ["9004"] * 2, events[-2:])
 
 
@@ -182,7 +182,7 @@ def on_kubernetes(jobs: JobLedger) -> None:
 
 
 def refusals(jobs: JobLedger) -> None:
-    before, stored = jobs.records(), sorted(jobs.documents.rglob("*"))
+    before, stored = jobs.records(), set(jobs.documents.rglob("*"))
     with mock.patch.dict(jobs.github.claims, event_name="pull_request"):
         says(jobs.tally(NOTE, status=ACCESS), "tally annotate: the signer refused (check 'trigger')")
     revoke = "revoke scorer/4 --cause=safety --record-denial --out=refused"
@@ -195,7 +195,8 @@ def refusals(jobs: JobLedger) -> None:
     jobs.stop_signer()
     says(jobs.tally(NOTE, status=TIMEOUT), "the signer cannot be reached")
     jobs.start_signer()
-    check((jobs.records(), sorted(jobs.documents.rglob("*"))) == (before, stored), "a refusal left something behind")
+    check(jobs.records() == before, f"a refusal left a record: {jobs.records()[len(before) :]}")
+    check(set(jobs.documents.rglob("*")) == stored, f"left: {set(jobs.documents.rglob('*')) ^ stored}")
 
 
 def review(jobs: JobLedger) -> None:

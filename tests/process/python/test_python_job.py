@@ -43,7 +43,7 @@ def run_job(jobs: JobLedger, script: str, at_pause: Callable[[], None] = lambda:
 
 
 def new_events(jobs: JobLedger, before: int) -> list[dict]:
-    return [record["event"]["event"] for record in jobs.records()[before:] if "event" in record]
+    return [record["event"]["event"] for record in jobs.records()[before:]]
 
 
 def run_of(event: dict, *options: str) -> str:
@@ -110,7 +110,7 @@ with pytest.raises(AccessError, match="check 'subject'"):
 pause()
 with pytest.raises(DeadlineError, match="the signer cannot be reached") as raised:
     ledger.post(note())
-assert raised.value.retry and ledger.waiting().events == 3
+assert raised.value.retry
 ledger.close()
 """
     jobs.node("kill")

@@ -119,7 +119,7 @@ class JobLedger:
 
     def draft(self, number: int) -> dict[str, Any]:
         """Return a registration as JSON, with the base of an earlier one."""
-        events = (record.get("event", {}).get("event", {}) for record in self.records())
+        events = (record["event"]["event"] for record in self.records())
         earlier = next(event for event in events if "version_registered" in event)
         return {
             "subject": f"model/scorer/version/{number}",
@@ -150,7 +150,9 @@ class JobLedger:
         good(Path(SOURCE, "cluster/local"), command, f"--dir={self.ledger.cluster}", "--node=n1")
 
     def records(self) -> list[dict[str, Any]]:
-        return [json.loads(line) for line in good("tally", "log", "--json").out.splitlines()]
+        """Return the records of events. A node adds the others at any time."""
+        records = map(json.loads, good("tally", "log", "--json").out.splitlines())
+        return [record for record in records if "event" in record]
 
 
 def set_up(ledger: Ledger) -> None:
