@@ -130,11 +130,37 @@ with tally_ledger.connect(outbox="outbox", left_over=done.put) as ledger:
     check([run_of(event) for event in new_events(jobs, before)] == ["9001"] * 3 + ["3"], new_events(jobs, before))
 
 
+def offline(jobs: JobLedger) -> None:
+    """A registration that was drafted during an outage keeps its starter when another person's job sends it."""
+    before, folder = len(jobs.records()), jobs.adapter()
+    first = f"""
+with tally_ledger.connect(outbox="offline", timeout=1) as ledger:
+    options = dict(model="scorer", version="3", base="base/tiny")
+    ledger.draft("register", "{folder}", **options)
+    pause()
+    draft = ledger.draft("register", "{folder}", **options)
+    assert draft["drafted_offline"]
+    ledger.post(draft)
+"""
+    run_job(jobs, first, lambda: jobs.node("kill"))
+    jobs.node("restart")
+    second = """
+import queue
+done = queue.Queue()
+with tally_ledger.connect(outbox="offline", left_over=done.put):
+    assert done.get(timeout=60).result()
+"""
+    with mock.patch.dict(jobs.github.claims, actor_id=BOB_ID, run_id="4"):
+        run_job(jobs, second)
+    [event] = new_events(jobs, before)
+    check(run_of(event) == "9001" and event["version_registered"]["authors"] == ["principal/alice"], event)
+
+
 def main() -> None:
     archive = "cmake.define.TALLY_ARCHIVE=" + os.environ.get("TALLY_ARCHIVE", "")
     install(PYTHON.parent, PACKAGE, BUILD / "python/job", archive)
     with job_ledger() as jobs:
-        for part in records, refusal_is_alone, renews, outbox:
+        for part in records, refusal_is_alone, renews, outbox, offline:
             part(jobs)
 
 
