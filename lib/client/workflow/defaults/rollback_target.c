@@ -1,0 +1,230 @@
+/* Finds the default target of a rollback.
+ *
+ * The target is the artifact that became live at the endpoint before the one that is rolled
+ * back. Artifacts whose last deployment there ended in a rollback are skipped, and so are other
+ * models if the endpoint has ever served several versions at once. If the target may not run,
+ * the newest such artifact before it that may run is preferred. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/count.h"
+#include "base/map.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "client/command_context.h"
+#include "client/read/history.h"
+#include "client/workflow/defaults/defaults.h"
+#include "crypto/hash.h"
+
+enum { TRIES_MAX = 32 }; /* targets that are checked */
+
+/* What the newest event about an artifact at the endpoint did with it. */
+enum last_change { NOT_SEEN, MADE_LIVE, ROLLED_BACK };
+
+struct rollback {
+    struct workflow_run *run;
+    const struct tally_serving *from;
+    MAP_OF(enum last_change) changes; /* by manifest root */
+    bool earlier;    /* the search has passed the last event that made `from` live */
+    bool same_model; /* the endpoint is known to have served several versions at once */
+    /* The roots that were deployed here as a version of the same model. They are read once
+     * another model is met, so that a shared endpoint does not take a search for each event. */
+    MAP_OF(bool) own_roots;
+    bool has_own_roots;
+    uint32_t tries;
+    struct tally_hash target; /* set by the first try */
+    bool skipped;             /* a newer target may not run */
+    bool met_rolled_back;     /* an artifact was skipped because it was rolled back */
+};
+
+struct deployed {
+    const struct tally_hash *root;
+    const char *like; /* unless it is "", only versions of the same model as this one count */
+    char version[LIMIT_SUBJECT_SIZE + 1];
+};
+
+static bool is_like(const char *version, const char *like)
+{
+    return strncmp(version, like, (size_t)(text_last_segment(like) - like)) == 0;
+}
+
+static enum tally_err take_deployed(void *context, const struct history_event *item,
+                                    bool *ret_stop)
+{
+    struct deployed *deployed = context;
+    const struct event_deployment *started = &item->event.deployment;
+
+    *ret_stop = hash_equal(&started->manifest_root, deployed->root) &&
+                is_like(started->version, deployed->like);
+    if (*ret_stop)
+        (void)snprintf(deployed->version, sizeof deployed->version, "%s", started->version);
+    return TALLY_OK;
+}
+
+/* Sets the version as which the artifact was last deployed here, if there is one. */
+static enum tally_err read_deployed(const struct rollback *rollback, struct deployed *deployed)
+{
+    const struct history_search starts = {.subject = rollback->from->subject,
+                                          .types = SEARCH_TYPES(EVENT_DEPLOYMENT_STARTED),
+                                          .terms = SEARCH_TERM(term_of_digest(deployed->root)),
+                                          .context = deployed};
+
+    return search_each(rollback->run->cluster, &starts, take_deployed, &rollback->run->diag);
+}
+
+static enum tally_err take_mode(void *context, const struct history_event *item, bool *ret_stop)
+{
+    struct rollback *rollback = context;
+
+    *ret_stop = rollback->same_model = item->event.deployment.mode != 0;
+    return TALLY_OK;
+}
+
+/* Sets `same_model`. This search can cover all deployments, so it runs only if needed. */
+static enum tally_err read_mode(struct rollback *rollback)
+{
+    const struct history_search beside = {.subject = rollback->from->subject,
+                                          .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ACTIVATED),
+                                          .terms = SEARCH_TERM(term_of_text(TERM_BESIDE)),
+                                          .context = rollback};
+
+    if (rollback->same_model) return TALLY_OK;
+    return search_each(rollback->run->cluster, &beside, take_mode, &rollback->run->diag);
+}
+
+static enum tally_err take_own_root(void *context, const struct history_event *item,
+                                    bool *ret_stop)
+{
+    struct rollback *rollback = context;
+    const struct event_deployment *started = &item->event.deployment;
+
+    *ret_stop = false;
+    if (is_like(started->version, rollback->from->version) &&
+        MAP_PUT(rollback->run->arena, &rollback->own_roots,
+                OUT_HEX(started->manifest_root.bytes)) == NULL)
+        return TALLY_E_NO_MEMORY;
+    return TALLY_OK;
+}
+
+/* Was the artifact deployed here as a version of the model that is rolled back? */
+static enum tally_err is_own(struct rollback *rollback, const struct tally_hash *root,
+                             bool *ret_own)
+{
+    const char *version = rollback->from->version;
+    const struct history_search starts = {
+        .subject = rollback->from->subject,
+        .types = SEARCH_TYPES(EVENT_DEPLOYMENT_STARTED),
+        .terms = version[0] == '\0' ? NULL : SEARCH_TERM(term_of_model(version)),
+        .context = rollback};
+    struct deployed deployed = {.root = root, .like = version};
+
+    if (rollback->has_own_roots) {
+        *ret_own = MAP_GET(&rollback->own_roots, OUT_HEX(root->bytes)) != NULL;
+        return TALLY_OK;
+    }
+    const enum tally_err err = read_deployed(rollback, &deployed);
+
+    *ret_own = deployed.version[0] != '\0';
+    if (err != TALLY_OK || *ret_own) return err;
+    rollback->has_own_roots = true;
+    return search_each(rollback->run->cluster, &starts, take_own_root, &rollback->run->diag);
+}
+
+static enum tally_err is_candidate(struct rollback *rollback, const struct tally_hash *root,
+                                   enum last_change change, bool *ret_candidate)
+{
+    *ret_candidate = false;
+    rollback->met_rolled_back |= change == ROLLED_BACK;
+    if (change == ROLLED_BACK) return TALLY_OK;
+    enum tally_err err = is_own(rollback, root, ret_candidate);
+
+    if (err != TALLY_OK || *ret_candidate || rollback->tries > 0) return err;
+    err = read_mode(rollback);
+    *ret_candidate = !rollback->same_model;
+    return err;
+}
+
+static enum tally_err try_target(struct rollback *rollback, const struct tally_hash *root,
+                                 bool *ret_stop)
+{
+    struct workflow_run *run = rollback->run;
+    const struct tally_check_query query = {.manifest_root = root->bytes,
+                                            .endpoint = rollback->from->subject};
+    const struct tally_check_result *result = NULL;
+    const enum tally_err err =
+        run->cluster.calls->check(run->cluster.client, &query, &result, &run->diag);
+
+    if (err != TALLY_OK) return err;
+    const bool runs = result->answer == TALLY_OK;
+
+    run->cluster.calls->free_result(result);
+    if (runs || rollback->tries == 0) rollback->target = *root;
+    rollback->skipped = runs && rollback->tries > 0;
+    *ret_stop = ++rollback->tries == TRIES_MAX || runs;
+    return TALLY_OK;
+}
+
+/* Returns the artifact's last change, which is this one if it is the first that is noted.
+ * NOT_SEEN: out of memory. */
+static enum last_change note_change(struct rollback *rollback, const struct tally_hash *root,
+                                    enum last_change change)
+{
+    enum last_change *last =
+        MAP_PUT(rollback->run->arena, &rollback->changes, OUT_HEX(root->bytes));
+
+    if (last == NULL) return NOT_SEEN;
+    if (*last == NOT_SEEN) *last = change;
+    return *last;
+}
+
+/* Receives the events that made an artifact live, newest first. */
+static enum tally_err take_live(void *context, const struct history_event *item, bool *ret_stop)
+{
+    struct rollback *rollback = context;
+    const struct event_deployment *deployment = &item->event.deployment;
+    const bool rolls_back = item->event.type == EVENT_DEPLOYMENT_ROLLED_BACK;
+    const struct tally_hash *root =
+        rolls_back ? &deployment->to_root : &deployment->manifest_root;
+    const enum last_change change = note_change(rollback, root, MADE_LIVE);
+    const bool is_from =
+        memcmp(root->bytes, rollback->from->manifest_root, sizeof root->bytes) == 0;
+    bool candidate = false;
+
+    if (change == NOT_SEEN || (rolls_back && note_change(rollback, &deployment->manifest_root,
+                                                         ROLLED_BACK) == NOT_SEEN))
+        return TALLY_E_NO_MEMORY;
+    rollback->same_model |= deployment->mode != 0;
+    rollback->earlier |= is_from;
+    if (is_from || !rollback->earlier) return TALLY_OK;
+    const enum tally_err err = is_candidate(rollback, root, change, &candidate);
+
+    return err == TALLY_OK && candidate ? try_target(rollback, root, ret_stop) : err;
+}
+
+enum tally_err find_rollback_target(struct workflow_run *run, const struct tally_serving *from)
+{
+    struct rollback rollback = {.run = run, .from = from};
+    const struct history_search changes = {
+        .subject = from->subject,
+        .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK),
+        .context = &rollback};
+    struct deployed target = {.root = &rollback.target, .like = ""};
+    enum tally_err err = search_each(run->cluster, &changes, take_live, &run->diag);
+
+    if (err == TALLY_OK && rollback.skipped) err = read_deployed(&rollback, &target);
+    if (err != TALLY_OK) return find_checked(run, err);
+    if (rollback.tries == 0)
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
+            "cannot find a rollback target: %s was live at %s before%s; name the "
+            "target with --to=MODEL/VERSION, or end the live version with 'tally deploy "
+            "retire'",
+            rollback.same_model ? "no suitable version of this model" : "nothing", run->subject,
+            rollback.met_rolled_back ? ", except for what was rolled back there" : "");
+    if (rollback.skipped)
+        context_note(run->context,
+                     "the version that was live before may not run, so the target is an "
+                     "earlier one%s%s; --to names another",
+                     target.version[0] == '\0' ? "" : ", ", target.version);
+    return workflow_set_hash(run, "to_root", rollback.target.bytes);
+}
