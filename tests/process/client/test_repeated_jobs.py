@@ -244,6 +244,10 @@ def a_rollback_is_not_undone() -> None:
     records_nothing("deploy rollback three --cause=safety --from=m/3")
     check_live("three", 1)
 
+    deploy("three", 3, 2)  # a repeated job has deployed the unsafe version again
+    tally("deploy rollback three --cause=quality")
+    check_live("three", 1)
+
 
 def concurrent_rollbacks_share_a_record(sidecar: Sidecar) -> None:
     deploy("race", 1, 2)

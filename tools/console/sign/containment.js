@@ -72,17 +72,14 @@ export async function rollbackNote(endpoint, payload) {
  * @param {string} endpoint @param {string} from
  */
 async function earlierVersions(endpoint, from) {
-  /** @type {Map<string, boolean>} */
-  const roots = new Map();
-  for await (const { allowed, payload } of newestFirst({ subject: endpoint, type: 'deployment.activated,deployment.rolled_back' })) {
-    if (!allowed) continue;
-    const live = payload.to_root ?? payload.manifest_root;
-    if (!roots.has(live)) roots.set(live, false);
-    if (payload.from_root && !roots.has(payload.from_root)) roots.set(payload.from_root, true);
-    if (roots.size > TARGETS_MAX) break;
-  }
+  const ended = new Set();
+  for await (const { allowed, payload } of newestFirst({ subject: endpoint, type: 'deployment.rolled_back' }))
+    if (allowed) ended.add(payload.from_root);
+  const roots = new Set();
+  for await (const { allowed, payload } of newestFirst({ subject: endpoint, type: 'deployment.activated,deployment.rolled_back' }))
+    if (allowed && roots.add(payload.to_root ?? payload.manifest_root).size > TARGETS_MAX) break;
   const named = await Promise.all(
-    [...roots].map(async ([root, rolledBack]) => ({ version: await deployedAs(endpoint, root), rolledBack })),
+    [...roots].map(async (root) => ({ version: await deployedAs(endpoint, root), rolledBack: ended.has(root) })),
   );
   return named.flatMap(({ version, rolledBack }) => (version && version !== from ? { version, rolledBack } : []));
 }

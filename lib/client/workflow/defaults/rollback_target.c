@@ -1,7 +1,7 @@
 /* Finds the default target of a rollback.
  *
  * The target is the artifact that became live at the endpoint before the one that is rolled
- * back. Artifacts whose last deployment there ended in a rollback are skipped, and so are other
+ * back. Artifacts that were ever rolled back there are skipped, and so are other
  * models if the endpoint has ever served several versions at once. If the target may not run,
  * the newest such artifact before it that may run is preferred. */
 #include <stdio.h>
@@ -18,14 +18,11 @@
 
 enum { TRIES_MAX = 32 }; /* targets that are checked */
 
-/* What the newest event about an artifact at the endpoint did with it. */
-enum last_change { NOT_SEEN, MADE_LIVE, ROLLED_BACK };
-
 struct rollback {
     struct workflow_run *run;
     const struct tally_serving *from;
-    MAP_OF(enum last_change) changes; /* by manifest root */
-    bool earlier;    /* the search has passed the last event that made `from` live */
+    MAP_OF(bool) rolled_back; /* the manifest roots that a rollback has ended here */
+    bool earlier;             /* the search has passed the last event that made `from` live */
     bool same_model; /* the endpoint is known to have served several versions at once */
     /* The roots that were deployed here as a version of the same model. They are read once
      * another model is met, so that a shared endpoint does not take a search for each event. */
@@ -131,11 +128,13 @@ static enum tally_err is_own(struct rollback *rollback, const struct tally_hash 
 }
 
 static enum tally_err is_candidate(struct rollback *rollback, const struct tally_hash *root,
-                                   enum last_change change, bool *ret_candidate)
+                                   bool *ret_candidate)
 {
     *ret_candidate = false;
-    rollback->met_rolled_back |= change == ROLLED_BACK;
-    if (change == ROLLED_BACK) return TALLY_OK;
+    if (MAP_GET(&rollback->rolled_back, OUT_HEX(root->bytes)) != NULL) {
+        rollback->met_rolled_back = true;
+        return TALLY_OK;
+    }
     enum tally_err err = is_own(rollback, root, ret_candidate);
 
     if (err != TALLY_OK || *ret_candidate || rollback->tries > 0) return err;
@@ -164,17 +163,16 @@ static enum tally_err try_target(struct rollback *rollback, const struct tally_h
     return TALLY_OK;
 }
 
-/* Returns the artifact's last change, which is this one if it is the first that is noted.
- * NOT_SEEN: out of memory. */
-static enum last_change note_change(struct rollback *rollback, const struct tally_hash *root,
-                                    enum last_change change)
+static enum tally_err take_rolled_back(void *context, const struct history_event *item,
+                                       bool *ret_stop)
 {
-    enum last_change *last =
-        MAP_PUT(rollback->run->arena, &rollback->changes, OUT_HEX(root->bytes));
+    struct rollback *rollback = context;
+    const char *root = OUT_HEX(item->event.deployment.manifest_root.bytes);
 
-    if (last == NULL) return NOT_SEEN;
-    if (*last == NOT_SEEN) *last = change;
-    return *last;
+    *ret_stop = false;
+    return MAP_PUT(rollback->run->arena, &rollback->rolled_back, root) == NULL
+               ? TALLY_E_NO_MEMORY
+               : TALLY_OK;
 }
 
 /* Receives the events that made an artifact live, newest first. */
@@ -185,18 +183,14 @@ static enum tally_err take_live(void *context, const struct history_event *item,
     const bool rolls_back = item->event.type == EVENT_DEPLOYMENT_ROLLED_BACK;
     const struct tally_hash *root =
         rolls_back ? &deployment->to_root : &deployment->manifest_root;
-    const enum last_change change = note_change(rollback, root, MADE_LIVE);
     const bool is_from =
         memcmp(root->bytes, rollback->from->manifest_root, sizeof root->bytes) == 0;
     bool candidate = false;
 
-    if (change == NOT_SEEN || (rolls_back && note_change(rollback, &deployment->manifest_root,
-                                                         ROLLED_BACK) == NOT_SEEN))
-        return TALLY_E_NO_MEMORY;
     rollback->same_model |= deployment->mode != 0;
     rollback->earlier |= is_from;
     if (is_from || !rollback->earlier) return TALLY_OK;
-    const enum tally_err err = is_candidate(rollback, root, change, &candidate);
+    const enum tally_err err = is_candidate(rollback, root, &candidate);
 
     return err == TALLY_OK && candidate ? try_target(rollback, root, ret_stop) : err;
 }
@@ -208,9 +202,14 @@ enum tally_err find_rollback_target(struct workflow_run *run, const struct tally
         .subject = from->subject,
         .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK),
         .context = &rollback};
+    const struct history_search rollbacks = {.subject = from->subject,
+                                             .types =
+                                                 SEARCH_TYPES(EVENT_DEPLOYMENT_ROLLED_BACK),
+                                             .context = &rollback};
     struct deployed target = {.root = &rollback.target, .like = ""};
-    enum tally_err err = search_each(run->cluster, &changes, take_live, &run->diag);
+    enum tally_err err = search_each(run->cluster, &rollbacks, take_rolled_back, &run->diag);
 
+    if (err == TALLY_OK) err = search_each(run->cluster, &changes, take_live, &run->diag);
     if (err == TALLY_OK && rollback.skipped) err = read_deployed(&rollback, &target);
     if (err != TALLY_OK) return find_checked(run, err);
     if (rollback.tries == 0)
