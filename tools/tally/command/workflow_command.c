@@ -527,24 +527,30 @@ static const struct cli_option common[] = {
     SUBMIT_RECEIPT, CLI_CLUSTER,    CLI_CA,          SUBMIT_TRUST,   SUBMIT_ACK,
     SUBMIT_DENIAL,  SUBMIT_DRY_RUN, CLI_TIMEOUT,     CLI_JSON,
 };
-#define EVENT_EXITS                                                                            \
+/* clang-format off */
+#define EXITS_UP_TO_DENIED                                                                     \
     {TALLY_E_INVALID, "a value is invalid, or the options conflict"},                          \
-        {TALLY_E_NOT_FOUND, "a file, or a subject that the event refers to, does not exist"},  \
-        SUBMIT_TIMED_OUT,                                                                      \
-        {TALLY_E_CONFLICT,                                                                     \
-         "the receipt's .pending file contains a different event, or a rollback "              \
-         "that may have been undone"},                                                         \
-        SUBMIT_NOT_COSIGNED, SUBMIT_DENIED,                                                    \
-        {TALLY_E_UNKNOWN_KEY, "the event was refused because a key is not enrolled"},          \
-        {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"}
-static const struct cli_exit exits[] = {EVENT_EXITS};
+    {TALLY_E_NOT_FOUND, "a file, or a subject that the event refers to, does not exist"},      \
+    SUBMIT_TIMED_OUT,                                                                          \
+    {TALLY_E_CONFLICT, "the receipt's .pending file contains a different event, or a "         \
+                       "rollback that may have been undone"},                                  \
+    SUBMIT_NOT_COSIGNED,                                                                       \
+    SUBMIT_DENIED
+#define EXIT_UNKNOWN_KEY                                                                       \
+    {TALLY_E_UNKNOWN_KEY, "the event was refused because a key is not enrolled"}
+#define EXIT_UNSIGNED                                                                          \
+    {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"}
+/* clang-format on */
+static const struct cli_exit exits[] = {EXITS_UP_TO_DENIED, EXIT_UNKNOWN_KEY, EXIT_UNSIGNED};
 static const struct cli_exit request_exits[] = {
-    EVENT_EXITS,
-    {TALLY_E_NOT_APPROVED, "with --once or --wait: the request was rejected"},
+    EXITS_UP_TO_DENIED,
     {TALLY_E_STALE, "with --once or --wait: the request or its approval was withdrawn; with "
                     "--wait: it has expired, or must be replaced"},
+    EXIT_UNKNOWN_KEY,
+    {TALLY_E_NOT_APPROVED, "with --once or --wait: the request was rejected"},
     {TALLY_E_BLOCKED, "with --once or --wait: the version is stopped; as in 'tally check', the "
                       "status can also be 21, 23, 27, 28 or 29"},
+    EXIT_UNSIGNED,
 };
 
 /* Returns the options that can replace an option of `evaluate` or `observe`, or NULL. */

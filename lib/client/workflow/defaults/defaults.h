@@ -130,7 +130,7 @@ enum tally_err find_retired(struct workflow_run *run);
 /* The live deployment that the options name, or the only one; and what was live before it.
  * With --once, sets run->repeated if the rollback that the options name is recorded. */
 enum tally_err find_rolled_back(struct workflow_run *run);
-/* Sets `to_root` to the default target, from the events of the endpoint at which `from` is live. */
+/* Sets `to_root` to the default target, from the events at the endpoint of `from`. */
 enum tally_err find_rollback_target(struct workflow_run *run, const struct tally_serving *from);
 /* Sets run->repeated if the rollback in run->event has been recorded meanwhile. A failed search
  * changes nothing, because a stop must go on. */
