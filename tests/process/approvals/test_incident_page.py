@@ -233,6 +233,7 @@ def states_and_effects(person):
     target = person.browser.ask("[document.getElementById('target')].map((one) => [one.value, one.textContent])[0]")
     check(not target[0] and "scorer 2 (was rolled back here)" in target[1], f"the unsafe version is proposed: {target}")
     person.browser.ask("document.querySelector('dialog').close()")
+    person.browser.wait("!document.querySelector('dialog')")  # the page removes it in a later task
     person.click(approved + " [data-action=quarantine]")
     person.step("form")
     person.select("#cause", "safety")
