@@ -108,6 +108,29 @@ static enum tally_err check_withdrawn(struct workflow_run *run)
                          (unsigned long long)run->repeated->index);
 }
 
+/* Sets run->stop if the version is stopped, and the ledger would deny its promotion. A dry run
+ * lacks the signatures of --with, so it tells nothing about such a promotion. */
+static enum tally_err check_stopped(struct workflow_run *run,
+                                    const struct tally_check_query *query)
+{
+    const struct tally_check_result *check = NULL;
+    const struct tally_ask_result *result = NULL;
+
+    if (context_text(run->context, "with") != NULL) return TALLY_OK;
+    enum tally_err err =
+        run->cluster.calls->check(run->cluster.client, query, &check, &run->diag);
+
+    if (err != TALLY_OK) return find_checked(run, err);
+    if (check->answer == TALLY_E_REVOKED || check->answer == TALLY_E_BLOCKED ||
+        check->answer == TALLY_E_WITHDRAWN || check->answer == TALLY_E_FAILED)
+        err = try_repeated(run, &result);
+    if (result != NULL && !result->outcome.allowed)
+        run->stop = arena_strdup(run->arena, check->why);
+    run->cluster.calls->free_result(result);
+    run->cluster.calls->free_result(check);
+    return find_checked(run, err);
+}
+
 /* A promotion must not appear to succeed if its approval no longer lets the version run. */
 static enum tally_err check_approval(struct workflow_run *run)
 {
@@ -117,7 +140,10 @@ static enum tally_err check_approval(struct workflow_run *run)
     enum tally_err err = find_may_run(run, &query, &may_run);
 
     if (err != TALLY_OK || may_run) return err;
-    if (!workflow_has(run, "request")) err = check_withdrawn(run);
+    if (!workflow_has(run, "request")) {
+        err = check_withdrawn(run);
+        if (err == TALLY_OK) err = check_stopped(run, &query);
+    }
     run->repeated = NULL;
     return err;
 }

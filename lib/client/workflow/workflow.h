@@ -100,8 +100,9 @@ struct workflow_run {
     char next[1024];                      /* the suggested next step; "": use the row's */
     char unchanged[128];                  /* why nothing needs recording, or "" */
     const struct history_event *repeated; /* the same event that --once found, or NULL */
-    struct json_t *sources;               /* that a local command would declare; or NULL */
-    bool outdated;                        /* see workflow_make() */
+    const char *stop;       /* why the ledger would deny a repeated promotion, or NULL */
+    struct json_t *sources; /* that a local command would declare; or NULL */
+    bool outdated;          /* see workflow_make() */
 
     struct tally_diag diag;             /* of a failed call, until it is reported */
     const char *report;                 /* --report, after report_path_take(); or NULL */

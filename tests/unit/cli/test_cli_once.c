@@ -62,6 +62,22 @@ START_TEST(the_promotion_of_a_failed_version_is_denied)
 }
 END_TEST
 
+START_TEST(a_repeated_promotion_of_a_stopped_version_records_nothing)
+{
+    approve_at(LEVEL_NEWEST, AUC);
+    team_do("ria+rob", "base status --base=b --status=revoked");
+    const uint64_t size = ledger_size(ledger_cluster.run.ledger);
+
+    cli_as("ops", TALLY_E_DENIED, PROMOTE_ONCE);
+    ck_assert_uint_eq(ledger_size(ledger_cluster.run.ledger), size);
+    cli_must_say("the version is stopped");
+    cli_must_say("base/b");
+    cli_as("ops", TALLY_E_DENIED, PROMOTE_ONCE " --record-denial");
+    ck_assert_uint_eq(ledger_size(ledger_cluster.run.ledger), size + 1);
+    team_close();
+}
+END_TEST
+
 START_TEST(the_ledger_decides_after_an_approval_has_expired)
 {
     approve_at(LEVEL_NEWEST, AUC ", {valid_for: 10d}");
@@ -157,6 +173,7 @@ int main(void)
     tcase_add_test(all, a_retracted_pass_with_a_reused_report_is_not_restored);
     tcase_add_test(all, level_4_refuses_a_result_that_another_has_followed);
     tcase_add_loop_test(all, the_promotion_of_a_failed_version_is_denied, 0, 2);
+    tcase_add_test(all, a_repeated_promotion_of_a_stopped_version_records_nothing);
     tcase_add_test(all, the_ledger_decides_after_an_approval_has_expired);
     suite_add_tcase(suite, all);
     return check_main(suite);

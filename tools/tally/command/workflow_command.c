@@ -474,6 +474,11 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, uint32_t yields,
                       "its files with 'tally documents add'");
     if (err == TALLY_OK && cli_flag(cli, "draft"))
         err = out_json(cli->output, json_incref(made->run.event));
+    else if (err == TALLY_OK && made->run.stop != NULL &&
+             !cli_any(cli, "record-denial", "dry-run") && !cli->output->json)
+        err = cli_failf(cli, TALLY_E_DENIED,
+                        "the version is stopped: %s; the repeated promotion was not recorded",
+                        made->run.stop);
     else if (err == TALLY_OK)
         err = made->run.unchanged[0] != '\0' ? submit_workflow_unchanged(cli, made)
                                              : send_event(cli, made);
