@@ -374,7 +374,9 @@ static enum tally_err send_file(struct admin_batch *batch)
     if (admin_batch_waits(batch)) {
         cli_note(cli,
                  "the events were not sent because signatures are missing; give the file to "
-                 "each missing signer, and then run this command again");
+                 "each missing signer, put the signed file back at %s, and then run this "
+                 "command again",
+                 shell_word(cli->region, batch->path));
         cli_note(cli, "next: tally sign --key=FILE %s", shell_word(cli->region, batch->path));
         return TALLY_E_SIGNERS;
     }
