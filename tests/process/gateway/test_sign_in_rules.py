@@ -33,6 +33,7 @@ from support import check, good, run, until
 DOCUMENTS = {model: "v1/documents/" + hashlib.sha256(model.encode()).hexdigest() for model in ("scorer", "assistant")}
 ROUTES = {"gate": GATE_ROUTE, "full": FULL_ROUTE, "console": CONSOLE_ROUTE} | DOCUMENTS
 NOTHING, GATE, RECORDS, SCORER, ALL = (list(ROUTES)[:count] for count in (0, 1, 3, 4, 5))
+GUIDE_AUDIENCE = "https://tally.acme.example"
 
 
 def rule(claims: Fields, **more: str | None) -> Fields:
@@ -140,7 +141,7 @@ def rules(table: Table, issuer: Issuer, other: Issuer) -> None:
 
 
 def ci_job(table: Table, server: Server, github: Issuer, script: str) -> None:
-    job = github.claims(aud="tally.acme.example", sub="repo:acme/models:ref:refs/heads/main", ref="refs/heads/main")
+    job = github.claims(aud=GUIDE_AUDIENCE, sub="repo:acme/models:ref:refs/heads/main", ref="refs/heads/main")
     job |= {"repository": "acme/models", "repository_id": "123456789", "head_ref": "", "nbf": job["iat"] - 300}
     token = github.keys[0].sign(job, x5t="AAAA")
     until(lambda: server.status(bearer(token), GATE_ROUTE) == OK, "the job's token")
@@ -149,10 +150,11 @@ def ci_job(table: Table, server: Server, github: Issuer, script: str) -> None:
     check(good("env", "no_proxy=*", "sh", "-ec", script).json()["allowed"], "the job's check")
     for change in {}, {"repository_id": "1234567890"}, {"ref": "refs/pull/7/merge"}, {"aud": "acme"}:
         table.expect(f"a job with {change}", reach(server, github.bearer(**job | change)), NOTHING if change else GATE)
+    until(lambda: f"request one for {GUIDE_AUDIENCE}" in server.log.read_text(), "the log names the expected audience")
 
 
 def service_account(table: Table, server: Server, cluster: Issuer) -> None:
-    def pod(namespace: str = "serving", audience: str = "tally.acme.example") -> dict[str, str]:
+    def pod(namespace: str = "serving", audience: str = GUIDE_AUDIENCE) -> dict[str, str]:
         claims = cluster.claims(aud=[audience], sub=f"system:serviceaccount:{namespace}:router")
         claims["kubernetes.io"] = {"namespace": namespace, "serviceaccount": {"name": "router", "uid": "1"}}
         return bearer(cluster.keys[0].sign(claims | {"nbf": claims["iat"]}, typ=None))
@@ -174,6 +176,7 @@ def follow_the_guide(table: Table, company: Issuer, github: Issuer, cluster: Iss
     server = Server(access=None, public_url=None)
     urls = {
         "https://tally.acme.example/": server.url,
+        GUIDE_AUDIENCE: GUIDE_AUDIENCE,
         "https://login.acme.example/realms/acme": company.url,
         "https://token.actions.githubusercontent.com": github.url,
         "https://kubernetes.default.svc.cluster.local": cluster.url,
@@ -236,6 +239,8 @@ def mistakes(table: Table, issuer: Issuer, other: Issuer) -> None:
     ]
     server = Server(valid)
     good(*server.command(), "--check")
+    server.config["access"] = {"oidc": server.oidc | {"issuers": [valid | {"audience": GUIDE_AUDIENCE + "/"}]}}
+    table.expect("a warning about a final slash", "ends with a slash" in good(*server.command(), "--check").err, True)
     for change, text in rows:
         server.config["access"] = {"oidc": present(server.oidc | change)}
         result = run(*server.command(), "--check")

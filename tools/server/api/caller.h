@@ -27,7 +27,7 @@ struct caller {
     char person[CALLER_NAME_SIZE];
     struct tally_hash signer; /* the id of the key that signed an access link; or zero */
     /* These describe a credential that gives no access now. */
-    const char *refusal; /* a static sentence with the cause and the remedy; or NULL */
+    const char *refusal; /* the cause and the remedy, which outlive the request; or NULL */
     bool undecided;      /* it may be valid, but the server cannot tell: status 503 */
     bool may_stop;       /* the caller may still submit a signed stop */
 };

@@ -24,7 +24,8 @@ struct sign_in {
     size_t count;
     const struct issuer_settings *settings; /* of each issuer */
     struct key_cache *caches[SIGN_IN_ISSUERS_MAX];
-    struct relying_party console; /* zero if no issuer has a client id */
+    const char *other_audience[SIGN_IN_ISSUERS_MAX]; /* refusals that name the audience */
+    struct relying_party console;                    /* zero if no issuer has a client id */
 };
 
 /* ---- opening --------------------------------------------------------------------------- */
@@ -65,6 +66,11 @@ enum tally_err sign_in_open(const struct sign_in_settings *settings,
                                 .count = settings->issuers.count,
                                 .settings = settings->issuers.items};
     for (size_t i = 0; i < sign_in->count && err == TALLY_OK; i++) {
+        const char *audience = sign_in->settings[i].audience.text;
+
+        if (audience != NULL)
+            sign_in->other_audience[i] =
+                region_printf(sign_in->region, TOKEN_OTHER_AUDIENCE "%s", audience);
         err =
             key_cache_open(&sign_in->settings[i], settings->folder, &sign_in->caches[i], diag);
         if (err == TALLY_OK && sign_in->settings[i].client_id.text != NULL)
@@ -228,6 +234,8 @@ static struct identified identify_token(const struct sign_in *sign_in,
             continue;
         result.found |= jose_lists(jwt.claims, "aud", settings->audience.text);
         if (parsed) judge_token(settings, sign_in->caches[i], &jwt, &result);
+        if (result.caller.refusal == token_other_audience)
+            result.caller.refusal = sign_in->other_audience[i];
     }
     jwt_close(&jwt);
     return result;

@@ -75,6 +75,8 @@ static const char *check_times(const json_t *claims)
     return NULL;
 }
 
+const char token_other_audience[] = TOKEN_OTHER_AUDIENCE "this server";
+
 static const char *check_common(const struct issuer_settings *issuer, const struct jwt *jwt,
                                 const char *audience)
 {
@@ -87,8 +89,7 @@ static const char *check_common(const struct issuer_settings *issuer, const stru
     for (size_t i = 0; i < json_array_size(audiences); i++)
         if (!json_is_string(json_array_get(audiences, i)))
             return "one of the token's audiences ('aud') is not a string";
-    if (!jose_lists(claims, "aud", audience))
-        return "the token is for another audience ('aud'); request one for this server";
+    if (!jose_lists(claims, "aud", audience)) return token_other_audience;
     if (text_or_null(jose_text(claims, "sub")) == NULL)
         return "the token has no subject ('sub')";
     if (has(claims, "events"))

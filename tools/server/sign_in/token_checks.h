@@ -9,6 +9,10 @@
 #include "server/sign_in/jose.h"
 #include "server/sign_in/settings.h"
 
+#define TOKEN_OTHER_AUDIENCE "the token is for another audience ('aud'); request one for "
+/* The refusal of a token that lacks the audience. A caller can compare its address. */
+extern const char token_other_audience[];
+
 /* Checks everything about a bearer token except whether it has expired. */
 const char *token_check_bearer(const struct issuer_settings *issuer, const struct jwt *jwt);
 const char *token_check_expiry(const struct jwt *jwt);
