@@ -152,8 +152,10 @@ static enum tally_err add_url(struct reach *reach, const char *url, size_t size,
                     REACH_NODES_MAX, LIMIT_URL_SIZE);
     memcpy(node->url, url, size);
     node->url[size] = '\0';
-    const enum tally_err err = wire_url_check(node->url, diag);
-    if (err != TALLY_OK) return err;
+    struct tally_diag why = {""};
+    const enum tally_err err = wire_url_check(node->url, &why);
+    if (err != TALLY_OK)
+        return fail(diag, err, "%s; a server's address begins with https://", why.text);
     if (wire_url_tls(node->url) != wire_url_tls(reach->nodes[0].url))
         return fail(diag, TALLY_E_INVALID,
                     "cannot use URL '%.80s': all node URLs must have the same scheme, "

@@ -19,6 +19,7 @@
 #include "client/rpc/rpc.h"
 #include "crypto/secret.h"
 #include "wire/http/client.h"
+#include "wire/http/job_token.h"
 #include "wire/http/server_credential.h"
 
 #define RPC_PATH    "/v1/rpc"
@@ -126,15 +127,21 @@ static void copy_detail(const struct http_reply *reply, const char *absent,
     json_decref(problem);
 }
 
-/* Returns what the client knows better than the server about a refusal, or NULL. */
-static const char *own_advice(const struct server_link *link, unsigned status)
+/* Returns what the client knows better than the server about a refusal, or NULL. The text may
+ * be in `scratch`. */
+static const char *own_advice(const struct server_link *link, unsigned status,
+                              struct tally_diag *scratch)
 {
-    if (status == 401 && link->authorization[0] == '\0')
-        return link->address.from_trust ? "run 'tally login' or set TALLY_CERT; TALLY_TOKEN "
-                                          "is sent only if you also "
-                                          "set TALLY_CLUSTER to this address"
-                                        : "it needs a credential; set TALLY_TOKEN or "
-                                          "TALLY_CERT, or run 'tally login'";
+    if (status == 401 && link->authorization[0] == '\0') {
+        if (link->address.from_trust)
+            return "run 'tally login' or set TALLY_CERT; TALLY_TOKEN is sent only if you also "
+                   "set TALLY_CLUSTER to this address";
+        tally_diag_set(scratch, "it needs a credential; %s",
+                       job_token_has_platform()
+                           ? job_token_remedy(JOB_TOKEN_SERVER)
+                           : "set TALLY_TOKEN or TALLY_CERT, or run 'tally login'");
+        return scratch->text;
+    }
     if (status == 404 || status == 405 || status == 501)
         return "it does not pass requests on to the nodes; check the address, have the server "
                "upgraded, or set TALLY_CLUSTER to the nodes' URLs";
@@ -162,8 +169,8 @@ static void describe_reply(const struct server_link *link, const struct http_rep
         [SERVER_LINK_FAULT] = "the reply is not usable; check that this is a Tally server",
         [SERVER_LINK_REFUSED] = "it refuses the request; check the address and your credential",
     };
-    const char *advice = own_advice(link, reply->status);
-    struct tally_diag detail = {""};
+    struct tally_diag detail = {""}, scratch = {""};
+    const char *advice = own_advice(link, reply->status, &scratch);
 
     failure->cause = cause_of(reply->status);
     failure->err = reply->status == 413 ? TALLY_E_TOO_LARGE : TALLY_E_ACCESS;
@@ -200,7 +207,7 @@ static bool post(struct server_link *link, struct bytes body, uint64_t until_ms,
     const struct http_field headers[] = {{"Content-Type", FRAMES_TYPE},
                                          {"Authorization", link->authorization}};
     const uint64_t now_ms = clock_monotonic_ms();
-    bool unreachable = false, untrusted = false;
+    bool unreachable = false, untrusted = false, proxy_refused = false;
     const struct http_call call = {
         .method = "POST",
         .url = link->url,
@@ -213,14 +220,16 @@ static bool post(struct server_link *link, struct bytes body, uint64_t until_ms,
         .cancelled = link->cancelled,
         .ret_unreachable = &unreachable,
         .ret_untrusted = &untrusted,
+        .ret_proxy_refused = &proxy_refused,
     };
     struct tally_diag why = {"the process is out of memory"};
     const enum tally_err err = http_call(&call, ret_reply, &why);
 
     if (err == TALLY_OK) return true;
-    failure->cause = unreachable                           ? SERVER_LINK_OUTAGE
-                     : untrusted || err == TALLY_E_INVALID ? SERVER_LINK_REFUSED
-                                                           : SERVER_LINK_FAULT;
+    failure->cause = unreachable ? SERVER_LINK_OUTAGE
+                     : untrusted || proxy_refused || err == TALLY_E_INVALID
+                         ? SERVER_LINK_REFUSED
+                         : SERVER_LINK_FAULT;
     failure->why = why;
     if (failure->cause == SERVER_LINK_REFUSED)
         tally_diag_set(&failure->why, UNUSABLE "%.160s%s", why.text,

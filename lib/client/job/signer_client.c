@@ -113,7 +113,7 @@ static enum tally_err send_once(const struct signer_client *signer,
     const struct http_field headers[] = {{"Authorization", authorization},
                                          {"Content-Type", "application/json"}};
     const uint64_t now_ms = min_u64(clock_monotonic_ms(), request->deadline_ms - 1);
-    bool untrusted = false;
+    bool untrusted = false, proxy_refused = false;
     const struct http_call call = {
         .method = request->body == NULL ? "GET" : "POST",
         .url = url,
@@ -121,14 +121,15 @@ static enum tally_err send_once(const struct signer_client *signer,
         .body = text_bytes(request->body == NULL ? "" : request->body),
         .ca_file = text_or_null(getenv("TALLY_LOG_CA")),
         .timeout_ms = (uint32_t)min_u64(request->deadline_ms - now_ms, CALL_MS_MAX),
-        .ret_untrusted = &untrusted};
+        .ret_untrusted = &untrusted,
+        .ret_proxy_refused = &proxy_refused};
     struct tally_diag why = {""};
 
     (void)snprintf(url, sizeof url, "%s%s", signer->url, request->path);
     err = http_call(&call, ret_reply, &why);
     secret_wipe(authorization, sizeof authorization);
     if (err == TALLY_OK || err == TALLY_E_NO_MEMORY) return err;
-    if (untrusted || err == TALLY_E_INVALID)
+    if (untrusted || proxy_refused || err == TALLY_E_INVALID)
         return fail(diag, TALLY_E_INVALID, "cannot use the signer: %s%s", why.text,
                     untrusted ? "; set TALLY_LOG_CA to trust a private authority" : "");
     return fail(diag, TALLY_E_TIMEOUT, "the signer cannot be reached: %s", why.text);

@@ -35,9 +35,9 @@ enum { GZIP_WINDOW = MAX_WBITS + 16, CHUNK_SIZE = 16 * 1024 };
 enum tally_err http_exchange_fail_at_proxy(struct http_exchange *exchange, long status)
 {
     exchange->unreachable = status >= 502 && status <= 504;
+    exchange->proxy_refused = status == 407;
     (void)snprintf(exchange->failure, sizeof exchange->failure,
-                   "the proxy answered with status %ld%s", status,
-                   status == 407 ? "; put a valid USER:PASSWORD@ into its URL" : "");
+                   "the proxy answered with status %ld", status);
     return TALLY_E_IO;
 }
 
@@ -403,6 +403,12 @@ static void explain_failure(const struct http_exchange *exchange, enum tally_err
                        ca == NULL ? "the system's store" : ca);
         return;
     }
+    if (exchange->proxy_refused) { /* short, so that no caller cuts off the remedy */
+        tally_diag_set(diag, "%s; put a valid USER:PASSWORD@ into its URL%s%s",
+                       exchange->failure, proxy->variable == NULL ? "" : " in ",
+                       proxy->variable == NULL ? "" : proxy->variable);
+        return;
+    }
     if (err != TALLY_E_TIMEOUT)
         text_put(&text, exchange->untrusted ? "the certificate of " : "the request to ");
     text_put(&text, "%.120s", exchange->url.authority);
@@ -483,6 +489,7 @@ enum tally_err http_call(const struct http_call *call, struct http_reply *ret_re
 
     if (call->ret_unreachable != NULL) *call->ret_unreachable = false;
     if (call->ret_untrusted != NULL) *call->ret_untrusted = false;
+    if (call->ret_proxy_refused != NULL) *call->ret_proxy_refused = false;
     if (err != TALLY_OK) return err;
     err = send_request(&exchange);
     if (exchange.silent && call->liveness.ret_silent != NULL) *call->liveness.ret_silent = true;
@@ -491,6 +498,8 @@ enum tally_err http_call(const struct http_call *call, struct http_reply *ret_re
             err == TALLY_E_TIMEOUT || (err == TALLY_E_IO && exchange.unreachable);
     if (call->ret_untrusted != NULL)
         *call->ret_untrusted = err == TALLY_E_IO && exchange.untrusted;
+    if (call->ret_proxy_refused != NULL)
+        *call->ret_proxy_refused = err == TALLY_E_IO && exchange.proxy_refused;
     if (err == TALLY_OK) err = finish_reply(&exchange, ret_reply);
     if (err != TALLY_OK) explain_failure(&exchange, err, diag);
     free(exchange.body);

@@ -72,6 +72,8 @@ struct http_call {
     bool *ret_unreachable;
     /* If not NULL, it tells whether the call failed because of the server's certificate. */
     bool *ret_untrusted;
+    /* If not NULL, it tells whether the call failed because the proxy wants a credential. */
+    bool *ret_proxy_refused;
 };
 struct http_reply {
     unsigned status;

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/fail.h"
@@ -46,6 +47,11 @@ static const struct {
 static bool is_set(const char *variable)
 {
     return text_or_null(getenv(variable)) != NULL;
+}
+
+bool job_token_has_platform(void)
+{
+    return is_set("GITHUB_ACTIONS") || is_set("GITLAB_CI") || is_set("KUBERNETES_SERVICE_HOST");
 }
 
 const char *job_token_remedy(enum job_token_use use)
@@ -184,9 +190,12 @@ static enum tally_err github_call(const char *url, const char *authorization, ch
 {
     const struct http_field header = {"Authorization", authorization};
     const char *private_ca = text_or_null(getenv("TALLY_LOG_CA"));
-    bool untrusted = false;
-    struct http_call call = {
-        .method = "GET", .url = url, .headers = {&header, 1}, .ret_untrusted = &untrusted};
+    bool untrusted = false, proxy_refused = false;
+    struct http_call call = {.method = "GET",
+                             .url = url,
+                             .headers = {&header, 1},
+                             .ret_untrusted = &untrusted,
+                             .ret_proxy_refused = &proxy_refused};
     struct tally_diag why = {""};
     struct http_reply reply;
     enum tally_err err = http_call(&call, &reply, &why);
@@ -199,7 +208,9 @@ static enum tally_err github_call(const char *url, const char *authorization, ch
     }
     if (err == TALLY_E_NO_MEMORY) return err;
     if (err != TALLY_OK)
-        return fail(diag, untrusted || err == TALLY_E_INVALID ? TALLY_E_INVALID : TALLY_E_BUSY,
+        return fail(diag,
+                    untrusted || proxy_refused || err == TALLY_E_INVALID ? TALLY_E_INVALID
+                                                                         : TALLY_E_BUSY,
                     "cannot get the job's token from GitHub: %s", why.text);
     err = github_read(&reply, ret_token, diag);
     secret_wipe(reply.body, reply.size);
@@ -297,6 +308,24 @@ static enum tally_err from_file(const char *path, const char *name, char *ret_to
     return fail(diag, TALLY_E_INVALID, "cannot use %s: the file must hold one token", name);
 }
 
+/* Nobody can run chmod on a projected volume, so a pod gets another remedy. */
+static enum tally_err from_private_file(const struct http_url *url, bool unbound,
+                                        char *ret_token, struct tally_diag *diag)
+{
+    const char *variable = uses[JOB_TOKEN_SERVER].file_variable, *path = getenv(variable);
+    const enum tally_err err = http_token_read(variable, url, unbound, ret_token, diag);
+    struct stat status;
+
+    if (err == TALLY_OK || path == NULL || !is_set("KUBERNETES_SERVICE_HOST") ||
+        stat(path, &status) != 0 || !S_ISREG(status.st_mode) || (status.st_mode & 077) == 0)
+        return err;
+    return fail(diag, err,
+                "%s must name a private file with a token (mode %03o); for a projected token, "
+                "unset it and mount the token at %s, where any mode is accepted",
+                variable, (unsigned)status.st_mode & 0777,
+                uses[JOB_TOKEN_SERVER].projected_path);
+}
+
 static enum tally_err from_settings(enum job_token_use use, const struct http_url *url,
                                     bool unbound, char *ret_token, struct tally_diag *diag)
 {
@@ -304,8 +333,7 @@ static enum tally_err from_settings(enum job_token_use use, const struct http_ur
     const enum tally_err err = unbound ? from_variable(use, ret_token, diag) : TALLY_OK;
 
     if (err != TALLY_OK || ret_token[0] != '\0') return err;
-    if (use == JOB_TOKEN_SERVER)
-        return http_token_read(file_variable, url, unbound, ret_token, diag);
+    if (use == JOB_TOKEN_SERVER) return from_private_file(url, unbound, ret_token, diag);
     if (!unbound || !is_set(file_variable)) return TALLY_OK;
     return from_file(getenv(file_variable), file_variable, ret_token, diag);
 }

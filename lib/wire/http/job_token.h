@@ -42,6 +42,8 @@ TALLY_NODISCARD enum tally_err job_token_get(enum job_token_use use, const char 
                                              char ret_token[HTTP_TOKEN_MAX + 1],
                                              struct tally_diag *diag);
 
+/* Returns whether the process runs on GitHub Actions, GitLab CI or Kubernetes. */
+bool job_token_has_platform(void);
 /* Returns how a job without a token gets one on the platform that it runs on, as a clause that
  * can follow a semicolon. */
 const char *job_token_remedy(enum job_token_use use);

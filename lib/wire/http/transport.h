@@ -42,11 +42,12 @@ struct http_exchange {
     char *body; /* allocated, or NULL */
     size_t size, capacity;
 
-    char failure[160]; /* the cause of TALLY_E_IO */
-    bool untrusted;    /* the cause is a certificate */
-    bool unreachable;  /* the cause is one of those that struct http_call lists */
-    bool silent;       /* the cause of TALLY_E_TIMEOUT is that of struct http_liveness */
-    bool stale;        /* the kept connection is dead, and a new one may work */
+    char failure[160];  /* the cause of TALLY_E_IO */
+    bool untrusted;     /* the cause is a certificate */
+    bool unreachable;   /* the cause is one of those that struct http_call lists */
+    bool silent;        /* the cause of TALLY_E_TIMEOUT is that of struct http_liveness */
+    bool stale;         /* the kept connection is dead, and a new one may work */
+    bool proxy_refused; /* the cause is the proxy's status 407 */
     struct http_progress progress;
 };
 

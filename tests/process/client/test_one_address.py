@@ -54,6 +54,41 @@ def through_a_proxy(ledger: Served, front: Front) -> None:
     ledger.expect(f"tally documents get {hashlib.sha256(b'the minutes').hexdigest()}", ledger.job, text="the minutes")
 
 
+def a_proxy_wants_a_password(ledger: Served, front: Front) -> None:
+    job = ledger.job | {"TALLY_CLUSTER": f"https://{NAME}:7700", "HTTPS_PROXY": front.url}
+    remedy = "put a valid USER:PASSWORD@ into its URL in HTTPS_PROXY"
+    signed = "tally model create --model=signed --owner=alice --risk-tier=low"
+    github = {"TALLY_TOKEN": "", "ACTIONS_ID_TOKEN_REQUEST_URL": f"https://{NAME}:7700/?v=2", "ACTIONS_ID_TOKEN_REQUEST_TOKEN": "t"}
+    front.wants_password = True
+    ledger.expect("tally status --timeout=5s", job, ACCESS, remedy)
+    ledger.expect("tally status --timeout=5s", job | github, ACCESS, remedy)
+    ledger.expect(signed, job | {"TALLY_KEY": f"https://{NAME}:7700", "TALLY_SIGNER_TOKEN": "t"}, INVALID, remedy)
+    front.wants_password = False
+
+
+def advice_for_jobs(ledger: Served) -> None:
+    job = {"TALLY_CLUSTER": ledger.url, "GITHUB_ACTIONS": "", "GITLAB_CI": "", "KUBERNETES_SERVICE_HOST": ""}
+    pod = job | {"KUBERNETES_SERVICE_HOST": "cluster"}
+    signed = f"tally model create --model=signed --owner=alice --risk-tier=low --key={ledger.url}"
+    (ledger.folder / "projected").write_text(ledger.job["TALLY_TOKEN"])
+    (ledger.folder / "projected").chmod(0o644)
+    for line, settings, status, text in (
+        (PATIENT, job, ACCESS, "tally login"),
+        (PATIENT, job | {"GITHUB_ACTIONS": "true"}, ACCESS, "id-token: write"),
+        (PATIENT, job | {"GITLAB_CI": "true"}, ACCESS, "id_tokens"),
+        (PATIENT, pod, ACCESS, "/var/run/secrets/tally/server-token"),
+        (PATIENT, pod | {"TALLY_TOKEN_FILE": "projected"}, ACCESS, "/var/run/secrets/tally/server-token"),
+        (PATIENT, job | {"TALLY_TOKEN_FILE": "projected"}, ACCESS, "chmod 600"),
+        (PATIENT, job | {"TALLY_CLUSTER": f"{ledger.host}:7700"}, INVALID, "https://"),
+        ("tally status", job, ACCESS, "401"),
+        (signed, ledger.job, ACCESS, "no token for the signer"),
+        (signed.replace(ledger.url, "alice"), job, ACCESS, "401"),
+        ("tally register scorer/9 --key=alice --base=tiny adapter", job, ACCESS, "401"),
+    ):
+        result = ledger.expect(line, settings, status, text)
+        check("the node refused" not in result.text, f"{line} blames a node: {result.text}")
+
+
 def every_command(ledger: Served) -> None:
     for line in ("status --environment=production", "show scorer/1", "log", "get --index=1", "list", "pending --key=bob", "delegation list",
                  "recipe list", "key show --key=alice", "reader list", "documents check", "prove --out=one.tlog-proof --index=1",
@@ -159,6 +194,8 @@ def main() -> None:
     with served() as ledger, Front(ledger) as front:
         addresses_and_credentials(ledger, front)
         through_a_proxy(ledger, front)
+        a_proxy_wants_a_password(ledger, front)
+        advice_for_jobs(ledger)
         every_command(ledger)
         from_c(ledger)
         a_lying_server(ledger, front)

@@ -125,6 +125,7 @@ class Front(http.server.ThreadingHTTPServer):
         self.posts: list[bytes] = []
         self.credentials: list[str] = []
         self.tunnels = 0
+        self.wants_password = False  # as a proxy
         self.refuses_appends = False
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -140,8 +141,8 @@ class FrontHandler(http.server.BaseHTTPRequestHandler):
         """The tests look at the server's members instead."""
 
     def do_CONNECT(self) -> None:
-        if self.path != f"{NAME}:7700":
-            self.send_error(403)
+        if self.path != f"{NAME}:7700" or self.server.wants_password:
+            self.send_error(407 if self.server.wants_password else 403)
             return
         self.server.tunnels += 1
         self.close_connection = True
