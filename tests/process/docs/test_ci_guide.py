@@ -3,8 +3,8 @@
 
 Method: the ledger, which restricts reading, the server and the signer are set up as docs/operations/signer.md says.
 The page's own steps run in a namespace that reaches only an HTTP proxy, with tokens of a small issuer. The GitHub job
-installs the static `tally`, and the GitLab job the one that uses libcurl. test_job_signer.py tries each check of the
-signer.
+installs the static `tally`, and the GitLab job the one that uses libcurl. The Kubernetes job finds its tokens on a
+mount of its own. test_job_signer.py tries each check of the signer.
 """
 
 import contextlib
@@ -14,6 +14,7 @@ import http.server
 import json
 import os
 import re
+import shlex
 import shutil
 import socket
 import ssl
@@ -36,7 +37,7 @@ from support import BIN, SOURCE, check, good, until
 GUIDE = Path(SOURCE, "docs/guides/ci.md").read_text()
 SET_UP = Path(SOURCE, "docs/operations/signer.md").read_text()
 SERVER, SIGNER, FILES, TOKENS = (f"{name}.acme.example" for name in ("tally", "signer", "files", "tokens"))
-PROGRAMS = {"github": Path(BIN, "tally-static"), "gitlab": Path(BIN, "tally")}
+PROGRAMS = {"github": Path(BIN, "tally-static"), "gitlab": Path(BIN, "tally"), "kubernetes": Path(BIN, "tally")}
 OK, REJECTED, NO_ACCESS = 0, 20, 32
 SECRET = re.compile(rb"eyJ[\w-]+\.eyJ|PRIVATE KEY|tally-key v|tally_[0-9a-f]{64}")
 
@@ -85,17 +86,19 @@ class Site(Served):
         return [record["event"] for record in records if "event" in record]
 
     def add_service(self, issuers: dict[str, Issuer]) -> None:
-        """Run the page's command for both platforms. It must print the rules that the page shows for GitHub."""
+        """Run the page's command for each platform. It must print the rules that the page shows for GitHub."""
         command = blocks(SET_UP, "sh")[0].replace("\\\n", "").removeprefix("tally ")
-        for_gitlab = command.partition("--platform")[0] + re.findall(r"For GitLab, give `(.*?)`", SET_UP)[0]
         access, signer = map(yaml.safe_load, blocks(SET_UP, "yaml"))
         readers, signers = access["access"]["oidc"]["issuers"], signer["issuers"]
         printed = json.loads(self.do(command + " --json"))
         check([printed["signer_rule"]] == signers[0]["rules"], f"the signer's rule: {printed}")
         check([printed["access_rule"]] == readers[0]["rules"], f"the server's rule: {printed}")
-        printed = json.loads(self.do(for_gitlab + " --json"))
-        readers.append(readers[0] | {"issuer": issuers["gitlab"].url, "rules": [printed["access_rule"]]})
-        signers.append(signers[0] | {"issuer": issuers["gitlab"].url, "platform": "gitlab", "rules": [printed["signer_rule"]]})
+        for name, page in ("gitlab", SET_UP), ("kubernetes", GUIDE):
+            options = re.findall(rf"`(--platform={name} .*?)`", page)[0]
+            printed = json.loads(self.do(f"{command.partition('--platform')[0]} {options} --json"))
+            people = {"people": signers[0]["people"]} if name == "gitlab" else {}
+            readers.append(readers[0] | {"issuer": issuers[name].url, "rules": [printed["access_rule"]]})
+            signers.append({"issuer": issuers[name].url, "platform": name, "rules": [printed["signer_rule"]]} | people)
         readers[0]["issuer"] = signers[0]["issuer"] = issuers["github"].url
         self.serve(access["access"], signer)
 
@@ -124,7 +127,7 @@ class Platform:
         self.site, self.name, self.issuer, self.github = site, name, issuer, github
         self.jobs: list[Job] = []
         text = blocks(GUIDE, "yaml")[list(PROGRAMS).index(name)]
-        check("secret" not in text, f"the job for {name} uses a secret")
+        check("secret" not in text.replace("/var/run/secrets/", ""), f"the job for {name} uses a secret")
         self.text = text.replace("THE-CHECKSUM-OF-YOUR-COPY", hashlib.sha256(PROGRAMS[name].read_bytes()).hexdigest())
         Path("files/tally").unlink(missing_ok=True)
         Path("files/tally").symlink_to(PROGRAMS[name].resolve())
@@ -142,6 +145,19 @@ class Platform:
         tokens = {name: job_token(self.issuer, "gitlab", token["aud"], **claims) for name, token in job["id_tokens"].items()}
         return job["script"], job["variables"] | tokens
 
+    def for_kubernetes(self, number: int, claims: Fields) -> tuple[list[str], Fields]:
+        """The tokens have Kubernetes' default mode, in a mount namespace that ends with the job."""
+        pod = yaml.safe_load(self.text.replace("scorer/7", f"scorer/{number}"))["spec"]["template"]["spec"]
+        container = pod["containers"][0]
+        folder = container["volumeMounts"][1]["mountPath"]
+        steps = ["mount -t tmpfs none /var/run/", f"mkdir -p {folder}", "umask 022"]
+        for source in pod["volumes"][1]["projected"]["sources"]:
+            token = source["serviceAccountToken"]
+            steps.append(f"echo {job_token(self.issuer, 'kubernetes', token['audience'], **claims)} >{folder}/{token['path']}")
+        steps += [f"PATH={shlex.quote(str(Path(BIN).resolve()))}:$PATH", shlex.join(container["command"] + container["args"])]
+        script = shlex.join(["unshare", "--map-root-user", "--mount", "sh", "-ec", "\n".join(steps)])
+        return [script], {variable["name"]: variable["value"] for variable in container["env"]}
+
     def start(self, number: int, **claims: str) -> Job:
         """The new folder has what the checkout and the training job provide."""
         folder = Path(tempfile.mkdtemp(dir=self.site.folder, prefix="job-"))
@@ -150,7 +166,7 @@ class Platform:
         (folder / "out/results.json").write_text(json.dumps({"metrics": {"accuracy": 0.9 + number / 1000}}))
         (folder / "holdout.jsonl").write_text("questions\n")
         shutil.copy("ledger.trust", folder)
-        steps, variables = (self.for_github if self.name == "github" else self.for_gitlab)(number, claims)
+        steps, variables = getattr(self, f"for_{self.name}")(number, claims)
         authority = str(Path("https.crt").resolve())
         variables |= {"PATH": os.defpath + ":/usr/sbin", "HOME": str(folder), "CURL_CA_BUNDLE": authority, "TALLY_LOG_CA": authority}
         self.jobs.append(Job("\n".join(steps), folder, variables, self.site.hosts))
@@ -174,7 +190,8 @@ def test_release(platform: Platform, number: int) -> None:
     for job in jobs:
         await_request(job)
     review = site.do(f"pending {version}")
-    check(re.search(r"https?://\S+/acme/scorer/(actions/runs/9001|-/jobs/302)", review), f"no link to the job: {review}")
+    link = re.search(r"https?://\S+/acme/scorer/(actions/runs/9001|-/jobs/302)", review)
+    check(link or platform.name == "kubernetes", f"no link to the job: {review}")
     site.run(f"tally approve {version} --key=carol", site.direct)
     site.do(f"promote {version} --key=bob --environment=production --dry-run", 16, "approved_by_another")
     check(all(job.process.poll() is None for job in jobs), "the starter's vote ended the wait")
@@ -242,13 +259,14 @@ def test_platforms(site: Site, stack: contextlib.ExitStack) -> None:
     stack.enter_context(file_server(site))
     github = stack.enter_context(GitHubTokens(issuers["github"], site.tls, f"{site.net}.13"))
     site.hosts[f"{TOKENS}:443"] = f"{site.net}.13", urllib.parse.urlsplit(github.url).port
-    for number, name in zip((10, 20), PROGRAMS, strict=True):
+    for number, name in zip((10, 20, 30), PROGRAMS, strict=True):
         platform = Platform(site, name, issuers[name], github)
         stack.callback(lambda jobs=platform.jobs: [job.kill() for job in jobs])
         test_release(platform, number)
         test_repeat(platform, number)
         test_rejection(platform, number + 1)
-        test_refusals(platform, number + 2)
+        if name != "kubernetes":  # its tokens have none of these claims
+            test_refusals(platform, number + 2)
         test_nothing_is_kept(platform)
     check(set(github.audiences) == {f"https://{SERVER}", f"https://{SIGNER}"}, github.audiences)
 
