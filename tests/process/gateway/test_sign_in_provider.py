@@ -14,13 +14,16 @@ import shutil
 import ssl
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 sys.path[:0] = [str(Path(__file__).resolve().parents[2] / name) for name in ("process", "support")]
 from oidc_issuer import DISCOVERY, Fields, Issuer, Key
+from runner import rpc_route as rpc
 from runner.http_api import sandbox, token
+from runner.mock_node import encode
 from runner.process_tree import unshare
 from runner.sign_in import OK, STAFF, STAFF_RULE, UNAUTHORIZED, UNAVAILABLE, Server, Table, bearer, certificate
 from support import check, good, run, until
@@ -165,18 +168,25 @@ class Outages:
         until(lambda: self.server.status(bearer(Key().sign(self.issuer.claims()))) == UNAVAILABLE, "an undecided key")
         self.expect(when + ", an expired JWT", self.expired, UNAUTHORIZED if has_keys else UNAVAILABLE)
 
-    def stop_just_after_a_fetch(self) -> None:
+    def post_stop(self, headers: dict[str, str]) -> int:
+        return self.server.post(headers, "v1/batches", self.stop).status
+
+    def relay_stop(self, headers: dict[str, str]) -> int:
+        signed = self.stop["signatures"][0]
+        signer = encode({1: bytes.fromhex(signed["public_key"]), 2: 1, 3: bytes.fromhex(signed["signature"])})
+        encoded = encode({1: base64.b64decode(self.stop["events"][0]), 2: signer})
+        body = rpc.frames({rpc.APPEND: encode({1: encoded, 2: 2, 3: 30000})})
+        headers = headers | {"Content-Type": "application/octet-stream"}
+        return self.server.visitor().ask("v1/rpc", "POST", body, **headers).status
+
+    def stop_just_after_a_fetch(self, stop: Callable[[dict[str, str]], int]) -> None:
         """The first request starts the pause between two fetches, and each further one starts it again."""
         stranger = bearer(Key().sign(self.issuer.claims(**STAFF)))
-
-        def stop(headers: dict[str, str]) -> int:
-            return self.server.post(headers, "v1/batches", self.stop).status
-
-        self.table.expect("a stop with a stranger's key", stop(stranger), UNAUTHORIZED)
+        self.table.expect(f"{stop.__name__} with a stranger's key", stop(stranger), UNAUTHORIZED)
         self.issuer.keys = [Key(), *self.issuer.keys]
-        self.table.expect("a stop with a new key", stop(self.issuer.bearer(**STAFF)), OK)
+        self.table.expect(f"{stop.__name__} with a new key", stop(self.issuer.bearer(**STAFF)), OK)
         with self.issuer.down():
-            self.table.expect("a stop with an expired JWT as an outage begins", stop(self.expired), OK)
+            self.table.expect(f"{stop.__name__} with an expired JWT as an outage begins", stop(self.expired), OK)
         until(lambda: metric(self.server, self.issuer, "issuer_up"), "the provider's return")
 
     def hang_during_sign_ins(self) -> None:
@@ -203,7 +213,8 @@ def lifetime(table: Table, issuer: Issuer) -> None:
         until(lambda: server.status(withdrawn) == OK, "the first key")
         rotation(table, server, issuer)
         outages = Outages(table, server, issuer, own)
-        outages.stop_just_after_a_fetch()
+        outages.stop_just_after_a_fetch(outages.post_stop)
+        outages.stop_just_after_a_fetch(outages.relay_stop)
         outages.hang_during_sign_ins()
         with issuer.down():
             outages.try_all("down")

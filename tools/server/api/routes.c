@@ -245,6 +245,13 @@ static bool admit(struct call *call, size_t *ret_body_max)
     return err == TALLY_OK;
 }
 
+bool routes_take_stops(const char *path)
+{
+    for (size_t i = 0; i < COUNT(routes); i++)
+        if (routes[i]->takes_stops && strcmp(routes[i]->path, path) == 0) return true;
+    return false;
+}
+
 bool routes_screen(struct api *api, const struct caller *caller,
                    const struct http_request *head, struct http_response *ret_response)
 {

@@ -74,6 +74,9 @@ extern const struct route route_impact, route_stops, route_inventory, route_inve
 extern const struct route route_service_periods, route_document_batch, route_rpc;
 extern const struct route route_decision;
 
+/* Returns true if the route with exactly this path has `takes_stops`. */
+bool routes_take_stops(const char *path);
+
 /* Deletes the signature requests that no longer wait, and with them their comments. Errors:
  * TALLY_E_IO, and those of the client. */
 TALLY_NODISCARD enum tally_err routes_drop_settled(struct call *call);

@@ -8,6 +8,7 @@
 #include "base/text/text.h"
 #include "http_server/bearer.h"
 #include "output/out.h"
+#include "server/api/routes.h"
 #include "server/sign_in/claim_rules.h"
 #include "server/sign_in/code_flow.h"
 #include "server/sign_in/key_cache.h"
@@ -128,7 +129,7 @@ struct identified {
 
 static bool may_have_stop(const struct http_request *request)
 {
-    return !http_is_read(request) && strcmp(request->path, "/v1/batches") == 0;
+    return !http_is_read(request) && routes_take_stops(request->path);
 }
 
 /* A stop is never refused because of a fetch that preceded it: the provider may since have
