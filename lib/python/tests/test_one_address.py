@@ -51,6 +51,20 @@ def test_the_address_of_a_trust_file_gets_no_token(monkeypatch):
         assert ledger.check("adapter", environment="production").verified
 
 
+def test_a_refusal_that_no_certificate_overcomes_does_not_suggest_one(server, monkeypatch):
+    def refusal(url):
+        with tally_ledger.connect(url) as ledger, pytest.raises(errors.AccessError) as raised:
+            ledger.check("adapter", environment="production")
+        return str(raised.value)
+
+    with Front(server) as front:
+        front.statuses = [404]
+        assert "TALLY_CERT" not in refusal(front.url)
+    assert "connect(cert=FILE)" in refusal(server.node)
+    monkeypatch.delenv("TALLY_LOG_CA")
+    assert "TALLY_CERT" not in refusal(server.url)
+
+
 def test_a_refused_token_is_read_again(server, tmp_path, monkeypatch):
     file = tmp_path / "token"
     file.touch(0o600)

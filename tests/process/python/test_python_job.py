@@ -76,8 +76,9 @@ def refusal_is_alone(jobs: JobLedger) -> None:
     script = """
 with tally_ledger.connect() as ledger, ThreadPoolExecutor(4) as pool:
     posted = list(pool.map(ledger.post, [note(), note(), note("model/other"), note(), note()]))
-    with pytest.raises(AccessError, match="check 'subject'"):
+    with pytest.raises(AccessError, match="check 'subject'") as raised:
         posted.pop(2).result()
+    assert "TALLY_CERT" not in str(raised.value)
     assert all(future.result() for future in posted)
 """
     run_job(jobs, script)

@@ -68,7 +68,8 @@ class Store:
             raise UnreachableError(outage.why) from None
         except AccessError as refusal:
             remedy = SERVER_REMEDY
-            if reads_log or not self._struct.ledger_id:  # a node may have refused instead
+            asks_nodes = reads_log or not self._struct.ledger_id
+            if asks_nodes and refusal.remedy:  # a node may have refused instead
                 remedy += f"; {refusal.remedy}"
             raise AccessError(refusal.why, remedy) from None
 

@@ -22,6 +22,12 @@ _SECRET = re.compile(
     re.DOTALL | re.MULTILINE,
 )
 
+# The refusals of a server's address, a signer and a job's platform state their own remedy.
+_NOT_ABOUT_CERTIFICATES = re.compile(
+    r"the server (\S+ answered|cannot be used)|the server's own certificate|has the access level"
+    r" '\w+', .* use a credential|this server is read-only|the signer|GitHub refused|GitLab cannot"
+)
+
 
 def _redacted(message: str) -> str:
     found = _SECRET.search(message)
@@ -285,10 +291,12 @@ class AccessError(TallyError):
     """A node, the Tally server or a signer for jobs refuses the client or its credentials."""
 
     code = 32
-    remedy = (
-        "for a node, pass connect(cert=FILE) or set TALLY_CERT; "
-        "the ledger's operator issues certificates"
-    )
+    remedy = "pass connect(cert=FILE) or set TALLY_CERT; the ledger's operator issues certificates"
+
+    def __init__(self, why: str, remedy: str = "") -> None:
+        if _NOT_ABOUT_CERTIFICATES.search(why):
+            self.remedy = ""
+        super().__init__(why, remedy)
 
 
 class FaultError(TallyError):
