@@ -266,6 +266,36 @@ static const char *trust_path(const struct cli *cli, char to[PATH_MAX])
                                  : text_variable("TALLY_TRUST", to, PATH_MAX);
 }
 
+/* Returns true if `address` has the origin of `other`. */
+static bool is_same_server(const char *address, const char *other)
+{
+    struct server_address one, two;
+
+    return server_address_parse(address, &one, NULL) == TALLY_OK &&
+           server_address_parse(other, &two, NULL) == TALLY_OK &&
+           http_url_same_origin(&one.url, &two.url);
+}
+
+/* The server that --cluster names also gets the user's token for its log. The option of
+ * `export` may name any copy of any log, so it counts only as the trust file's server, and only
+ * if the token does not belong to a variable's address. */
+static void choose_server(const struct cli *cli)
+{
+    static const char *const owners[] = {"TALLY_CLUSTER", "TALLY_GATEWAY", "TALLY_DOCUMENTS"};
+    const char *address = cli_text_if_any(cli, "cluster");
+    char path[PATH_MAX], named[LIMIT_URL_SIZE + 1];
+
+    if (!server_is_address(address)) return;
+    if (text_same(cli->command->name, "export")) {
+        for (size_t i = 0; i < COUNT(owners); i++)
+            if (getenv(owners[i]) != NULL && strstr(getenv(owners[i]), "://") != NULL) return;
+        if (!server_address_of_trust(trust_path(cli, path), named) ||
+            !is_same_server(address, named))
+            return;
+    }
+    server_address_choose(address);
+}
+
 /* If nothing else gives a required address, it is that of the server in the trust file.
  * Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err take_address_of_trust(struct cli *cli, struct texts *texts)
@@ -279,7 +309,7 @@ static enum tally_err take_address_of_trust(struct cli *cli, struct texts *texts
         if (!text_same(option->variable, "TALLY_CLUSTER") || !option->required ||
             cli->options[i].value != NULL || !server_address_of_trust(trust, address))
             continue;
-        /* A log's URL needs no mark, because only the variables give it the server's token. */
+        /* A log's URL needs no mark, because it gets a token only if the user names it. */
         char *copy =
             strdup(text_same(option->name, "cluster") ? address : server_address_url(address));
 
@@ -536,7 +566,9 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
         return usage(cli, "no command was given; end the line with -- COMMAND...");
     if (status == 0) status = take_arguments(cli, context, texts);
     if (status != 0) return status;
-    if (take_variables(cli, texts) != TALLY_OK || take_address_of_trust(cli, texts) != TALLY_OK)
+    if (take_variables(cli, texts) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    choose_server(cli);
+    if (take_address_of_trust(cli, texts) != TALLY_OK)
         return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     if (cli->command->needs_nodes && server_is_address(cli_text_if_any(cli, "cluster")))
         return usage(cli, "this command " SERVER_NEEDS_NODES);
@@ -582,7 +614,7 @@ static const char *documents_address(const struct cli *cli)
 {
     const char *urls = cli_text_if_any(cli, "cluster");
     char path[PATH_MAX], named[LIMIT_URL_SIZE + 1];
-    struct server_address given, own;
+    struct server_address given;
 
     if (urls != NULL && !text_same(cli->command->name, "export")) return urls;
     if (urls == NULL) urls = text_or_null(getenv("TALLY_CLUSTER"));
@@ -590,10 +622,7 @@ static const char *documents_address(const struct cli *cli)
     if (!server_is_address(urls) || server_address_parse(urls, &given, NULL) != TALLY_OK)
         return NULL;
     if (!server_address_of_trust(trust_path(cli, path), named)) return urls;
-    const bool same = server_address_parse(named, &own, NULL) == TALLY_OK &&
-                      http_url_same_origin(&own.url, &given.url);
-
-    return same ? urls : NULL;
+    return is_same_server(urls, named) ? urls : NULL;
 }
 
 /* Runs the command with its arena, and with cli->context.documents set from its options. If the

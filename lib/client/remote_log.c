@@ -167,7 +167,7 @@ static bool sign_credential(struct remote_log *log, struct tally_diag *diag)
 }
 
 /* Takes the token with which the user reaches the ledger, and returns whether it is new. Unless
- * the variables name the log's server, only a token that is bound to its origin applies. */
+ * the user has named the log's server, only a token that is bound to its origin applies. */
 static bool take_server_token(struct remote_log *log)
 {
     struct server_address server;
@@ -178,7 +178,7 @@ static bool take_server_token(struct remote_log *log)
     struct server_address configured;
 
     server.from_trust = true;
-    if (server_address_of_variables(&url, &configured)) server = configured;
+    if (server_address_of_user(&url, &configured)) server = configured;
     const bool is_new = server_token(&server, false, token, NULL) == TALLY_OK &&
                         token[0] != '\0' &&
                         strcmp(log->authorization + strlen(BEARER), token) != 0;

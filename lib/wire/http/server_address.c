@@ -69,18 +69,30 @@ bool server_address_of_trust(const char *trust_file, char ret_address[LIMIT_URL_
                         LIMIT_URL_SIZE;
 }
 
-bool server_address_of_variables(const struct http_url *url, struct server_address *ret_address)
+static char chosen[LIMIT_URL_SIZE + 1];
+
+void server_address_choose(const char *address)
+{
+    if (strlen(address) < sizeof chosen) (void)snprintf(chosen, sizeof chosen, "%s", address);
+}
+
+static bool has_origin(const char *address, const struct http_url *url,
+                       struct server_address *ret_address)
+{
+    return server_is_address(address) &&
+           server_address_parse(address, ret_address, NULL) == TALLY_OK &&
+           http_url_same_origin(&ret_address->url, url);
+}
+
+bool server_address_of_user(const struct http_url *url, struct server_address *ret_address)
 {
     static const char *const variables[] = {"TALLY_CLUSTER", "TALLY_GATEWAY"};
 
     for (size_t i = 0; i < COUNT(variables); i++) {
         char value[2 * LIMIT_URL_SIZE];
-        const char *address = text_variable(variables[i], value, sizeof value);
 
-        if (server_is_address(address) &&
-            server_address_parse(address, ret_address, NULL) == TALLY_OK &&
-            http_url_same_origin(&ret_address->url, url))
+        if (has_origin(text_variable(variables[i], value, sizeof value), url, ret_address))
             return true;
     }
-    return false;
+    return has_origin(chosen, url, ret_address);
 }

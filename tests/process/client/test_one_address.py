@@ -5,6 +5,7 @@ Method: a real node and server, with a stand-in in front of them that is a proxy
 """
 
 import hashlib
+import itertools
 import json
 import re
 import shutil
@@ -15,7 +16,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.one_address import NAME, Front, Served, served, write_adapter
 from support import check, model, until
 
-INVALID, BUSY, TIMEOUT, IO, REVOKED, ACCESS, USAGE = 1, 9, 10, 11, 21, 32, 64
+INVALID, BUSY, TIMEOUT, IO, REVOKED, BLOCKED, ACCESS, USAGE = 1, 9, 10, 11, 21, 22, 32, 64
 CHECK = "tally check --environment=production --timeout=1s adapter"
 PATIENT = CHECK.replace("1s", "20s")
 CACHED = "tally check --environment=production --timeout=1s --cache=cache --max-age=1h adapter"
@@ -145,6 +146,32 @@ def only_an_outage_opens_the_cache(ledger: Served, front: Front) -> None:
     front.statuses = []
 
 
+def a_stop_outlasts_a_limit(ledger: Served, front: Front) -> None:
+    """Each request of the command in turn gets the status with which the server refuses a crowd."""
+    job = ledger.job | {"TALLY_CLUSTER": front.url}
+    front.refusal_headers = [("Retry-After", "1")]
+    for position in itertools.count():
+        write_adapter(ledger.folder / f"unsafe-{position}", 100 + position)
+        ledger.expect(f"tally register scorer/{100 + position} --key=alice --base=tiny unsafe-{position}", ledger.job)
+        front.statuses = [200] * position + [429, 200]
+        ledger.expect(f"tally quarantine scorer/{100 + position} --key=alice --cause=safety", job)
+        ledger.expect(PATIENT.replace("adapter", f"unsafe-{position}"), ledger.job, BLOCKED)
+        if 429 in front.statuses:
+            break
+    check(position > 1, "the command has read nothing")
+    front.statuses, front.refusal_headers = [], []
+
+
+def the_log_gets_the_token(ledger: Served, front: Front) -> None:
+    """`export` also reads the logs of others, so its option counts only for the server of the trust file."""
+    token = {"TALLY_TOKEN": ledger.job["TALLY_TOKEN"]}
+    ledger.expect(f"tally export --cluster={ledger.url} by-option", token)
+    ledger.expect(f"tally prove --cluster={ledger.url} --refresh=v1.tlog-proof --from-log={ledger.url}", token)
+    ledger.expect(f"tally export --cluster={ledger.url} refused", token | {"TALLY_CLUSTER": front.url}, ACCESS)
+    for line in "export refused", "audit", f"audit --from-log={ledger.url}", f"export --cluster={front.url} refused":
+        ledger.expect("tally " + line, token, ACCESS)
+
+
 def a_failed_append_is_unknown(ledger: Served, front: Front) -> None:
     write_event(ledger, "unknown")
     front.refuses_appends = True
@@ -200,6 +227,8 @@ def main() -> None:
         from_c(ledger)
         a_lying_server(ledger, front)
         only_an_outage_opens_the_cache(ledger, front)
+        a_stop_outlasts_a_limit(ledger, front)
+        the_log_gets_the_token(ledger, front)
         a_failed_append_is_unknown(ledger, front)
         a_new_member(ledger)
         a_watch_polls(ledger, front)

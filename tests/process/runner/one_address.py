@@ -121,6 +121,7 @@ class Front(http.server.ThreadingHTTPServer):
         self.ledger = ledger
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.statuses: list[int] = []  # replace the next replies; the last one stays unless it is 200
+        self.refusal_headers: list[tuple[str, str]] = []  # of those replies
         self.alter: Callable[[bytes], bytes] = lambda body: body
         self.posts: list[bytes] = []
         self.credentials: list[str] = []
@@ -172,7 +173,7 @@ class FrontHandler(http.server.BaseHTTPRequestHandler):
             if front.refuses_appends and body[4:5] == APPEND_TAG:
                 status = 503
             if status != 200:
-                self.reply(status, [], b"")
+                self.reply(status, self.server.refusal_headers, b"")
                 return
         headers = {name: value for name, value in self.headers.items() if name.lower() not in ("host", "accept-encoding")}
         context = ssl.create_default_context(cafile=front.ledger.folder / "https.crt")
