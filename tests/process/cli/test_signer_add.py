@@ -156,8 +156,8 @@ def refusals() -> None:
     check(state() == before, "a refused command has changed something")
 
 
-def printed_rules(issuer: Issuer, platform: str, claims: Fields, token: Fields, **options: str) -> None:
-    """The rule binds `claims`, which a token has if it has the claims `token`."""
+def printed_rules(issuer: Issuer, platform: str, claims: Fields, token: Fields, *refused: Fields, **options: str) -> None:
+    """The rule binds `claims`, which a token has if it has the claims `token`. Each of `refused` changes those."""
     service = "on-" + platform
     printed = add(service, platform=platform, claims=",".join(map("=".join, claims.items())), **options).out
     _, signer_rule, access_rule = (textwrap.indent(part, "    ") for part in printed.split("---\n"))
@@ -171,6 +171,8 @@ def printed_rules(issuer: Issuer, platform: str, claims: Fields, token: Fields, 
     with server.running():
         until(lambda: server.status(issuer.bearer(**token)) == OK, "the rule admits the job")
         check(server.status(issuer.bearer()) != OK, "the rule admits another job")
+        for changes in refused:
+            check(server.status(issuer.bearer(**token | changes)) == UNAUTHORIZED, f"the rule admits {changes}")
         good("tally", "principal", "suspend", "--key=alice", f"--principal={service}", "--cause=investigation")
         until(lambda: server.status(issuer.bearer(**token)) == UNAUTHORIZED, "the suspension ends the access")
 
@@ -185,7 +187,13 @@ def main() -> None:
         with Issuer() as issuer:
             claims = dict(pair.split("=") for pair in CLAIMS.split(","))
             claims |= {"environment": 'null: "a" #b \\n\n- \u0085 \u00e9 \U0001f600', "yes": "0x10"}
-            printed_rules(issuer, "github", claims, claims)
+            push = claims | {"event_name": "push", "ref": "refs/heads/main"}
+            others = [{"event_name": name} for name in ("pull_request_target", "workflow_run", None)]
+            printed_rules(issuer, "github", claims, push, *others, {"ref": "refs/pull/1/merge"})
+            claims = {"project_id": "20", "namespace_id": "72", "ref_protected": "true"}
+            manual = claims | {"pipeline_source": "web", "ref_path": "refs/heads/main"}
+            others = [{"pipeline_source": "merge_request_event"}, {"job_project_id": "21"}]
+            printed_rules(issuer, "gitlab", claims, manual, *others)
             pod = {"kubernetes.io": {"namespace": "ml", "serviceaccount": {"name": "train", "uid": "7"}}}
             claims = {"namespace": "ml", "service_account": "train", "service_account_uid": "7"}
             printed_rules(issuer, "kubernetes", claims, pod, authors="alice,bob")

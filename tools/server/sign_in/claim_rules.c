@@ -8,6 +8,7 @@
 #include "base/text/decimal.h"
 #include "base/text/text.h"
 #include "crypto/keys/keyfile.h"
+#include "server/sign_in/job_triggers.h"
 
 enum { NAME_SIZE = 1024 + 1 }; /* holds any text of the configuration */
 
@@ -74,6 +75,17 @@ bool claims_match(const struct config_texts *wanted, const json_t *claims)
     return true;
 }
 
+static bool rule_matches(const struct claim_rule *rule, const json_t *claims)
+{
+    if (!claims_match(&rule->claims, claims)) return false;
+    if (rule->platform.text == NULL) return true;
+    const enum job_trigger trigger = text_same(rule->platform.text, "github")
+                                         ? job_trigger_on_github(claims)
+                                         : job_trigger_on_gitlab(claims);
+
+    return trigger == JOB_TRIGGER_ACCEPTED;
+}
+
 static bool copy_lower_case(const char *text, char to[CALLER_NAME_SIZE])
 {
     if (text == NULL || strlen(text) >= CALLER_NAME_SIZE) return false;
@@ -109,7 +121,7 @@ const struct claim_rule *claim_rules_apply(const struct issuer_settings *issuer,
     uint32_t first = 0;
 
     *ret_caller = caller;
-    while (first < issuer->rules.count && !claims_match(&rules[first].claims, claims)) first++;
+    while (first < issuer->rules.count && !rule_matches(&rules[first], claims)) first++;
     if (first == issuer->rules.count) {
         ret_caller->refusal =
             "no rule of this server gives access to this account; ask the server's operator";
@@ -147,6 +159,9 @@ struct tally_hash claim_rule_hash(const struct claim_rule *rule)
         if (text == NULL) text = "";
         hash_update(&state, text, strlen(text) + 1);
     }
+    /* A rule without a platform keeps the hash that the sessions of older releases have. */
+    if (rule->platform.text != NULL)
+        hash_update(&state, rule->platform.text, strlen(rule->platform.text));
     hash_finish(&state, &hash);
     return hash;
 }

@@ -15,9 +15,11 @@ enum { TEXT_MAX = 1024, LIST_MAX = 16, RULES_MAX = 256, HOUR_MS = 60 * 60 * 1000
     CONFIG_KEY(#member, struct owner, member, kind, .min = 1, __VA_ARGS__)
 
 static const char *const levels[] = {"gate", "full", NULL};
+static const char *const platforms[] = {"github", "gitlab", NULL};
 
 static const struct config_field rule_fields[] = {
     KEY(claim_rule, claims, PAIRS, .max = LIST_MAX, .required = true),
+    KEY(claim_rule, platform, CHOICE, .max = TEXT_MAX, .choices = platforms),
     KEY(claim_rule, access, CHOICE, .max = TEXT_MAX, .choices = levels, .required = true),
     KEY(claim_rule, scope, TEXT, .max = TEXT_MAX),
     KEY(claim_rule, person, TEXT, .max = TEXT_MAX),

@@ -10,7 +10,8 @@ enum { SIGN_IN_ISSUERS_MAX = 16 };
 
 struct claim_rule {
     struct config_location location;
-    struct config_texts claims; /* names and values in turn */
+    struct config_texts claims;  /* names and values in turn */
+    struct config_text platform; /* whose triggers are checked: github, gitlab or none */
     struct config_text access, scope, person, person_claim, person_suffix;
 };
 

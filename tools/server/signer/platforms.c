@@ -1,6 +1,4 @@
-/* Triggers are checked against lists of what is allowed, because the platforms add new ones.
- *
- * A job document has only facts that all tokens of one attempt share, so that a job can renew
+/* A job document has only facts that all tokens of one attempt share, so that a job can renew
  * its token between drafting an event and having it signed. It never has the starter. */
 #include "server/signer/platforms.h"
 
@@ -13,6 +11,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "formats/event/job_document.h"
+#include "server/sign_in/job_triggers.h"
 #include "wire/http/url.h"
 
 const char *platform_pair_value(const struct config_texts *pairs, const char *name)
@@ -42,11 +41,6 @@ static bool binds_exactly(const struct config_texts *claims, const char *name)
 static bool binds_true(const struct config_texts *claims, const char *name)
 {
     return text_same(platform_pair_value(claims, name), "true");
-}
-
-static bool is_branch_or_tag(const char *ref)
-{
-    return text_begins(ref, "refs/heads/") || text_begins(ref, "refs/tags/");
 }
 
 static bool refuse_request_ref(struct refusal *ret_refusal)
@@ -98,23 +92,17 @@ static const char *github_rule_fault(const struct config_texts *claims)
     return NULL;
 }
 
-/* pull_request_target, workflow_run and issue_comment run on the default branch, so their
- * tokens match its rule, but a stranger starts them and they often fetch that person's code. */
 static bool github_check_trigger(const json_t *claims, struct refusal *ret_refusal)
 {
-    static const char *const allowed[] = {"push", "release", "schedule", "workflow_dispatch",
-                                          "repository_dispatch"};
-    const char *trigger = out_text_in(claims, "event_name");
+    const enum job_trigger trigger = job_trigger_on_github(claims);
 
-    if (!text_among(trigger, allowed, COUNT(allowed)))
+    if (trigger == JOB_TRIGGER_UNLISTED)
         return refusal_set(ret_refusal, 403, "trigger",
                            "the signer refuses jobs with the trigger '%.60s'; use push, "
                            "release, schedule, workflow_dispatch or repository_dispatch, which "
                            "a pull request cannot cause",
-                           trigger);
-    if (!is_branch_or_tag(out_text_in(claims, "ref")) || !out_is(claims, "head_ref", ""))
-        return refuse_request_ref(ret_refusal);
-    return true;
+                           out_text_in(claims, "event_name"));
+    return trigger == JOB_TRIGGER_ACCEPTED || refuse_request_ref(ret_refusal);
 }
 
 /* GitHub Enterprise Server and ghe.com have issuers of their own. */
@@ -164,31 +152,16 @@ static const char *gitlab_rule_fault(const struct config_texts *claims)
     return NULL;
 }
 
-/* Older releases of GitLab have no claims about the project in which the job runs. */
-static bool gitlab_agrees(const json_t *claims, const char *of_job, const char *of_source)
-{
-    const json_t *value = json_object_get(claims, of_job);
-
-    return value == NULL || json_equal(value, json_object_get(claims, of_source)) != 0;
-}
-
-/* The token of a downstream pipeline does not say whether a merge request started its
- * parent. */
 static bool gitlab_check_trigger(const json_t *claims, struct refusal *ret_refusal)
 {
-    static const char *const allowed[] = {"push", "web", "schedule", "api", "trigger"};
-    const char *trigger = out_text_in(claims, "pipeline_source");
+    const enum job_trigger trigger = job_trigger_on_gitlab(claims);
 
-    if (!text_among(trigger, allowed, COUNT(allowed)))
+    if (trigger == JOB_TRIGGER_UNLISTED)
         return refusal_set(ret_refusal, 403, "trigger",
                            "the signer refuses pipelines with the source '%.60s'; use push, "
                            "web, schedule, api or trigger, which a merge request cannot cause",
-                           trigger);
-    if (!is_branch_or_tag(out_text_in(claims, "ref_path")) ||
-        !gitlab_agrees(claims, "job_project_id", "project_id") ||
-        !gitlab_agrees(claims, "job_namespace_id", "namespace_id"))
-        return refuse_request_ref(ret_refusal);
-    return true;
+                           out_text_in(claims, "pipeline_source"));
+    return trigger == JOB_TRIGGER_ACCEPTED || refuse_request_ref(ret_refusal);
 }
 
 static const char *gitlab_web_url(struct region *region, const char *issuer)

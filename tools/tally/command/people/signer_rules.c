@@ -208,8 +208,10 @@ enum tally_err signer_rules_make(struct cli *cli, const char *service, const cha
                                service, "key", key_file, "subjects", list_of(cli, "scope"),
                                "events", list_of(cli, "events"), "authors",
                                cli_flag(cli, "authors") ? list_of(cli, "authors") : NULL);
-    json_t *access = json_pack("{s:o, s:s, s:s}", "claims", claims_for_server(platform, claims),
-                               "access", "full", "person", service);
+    json_t *access =
+        json_pack("{s:o, s:s*, s:s, s:s}", "claims", claims_for_server(platform, claims),
+                  "platform", platform->check_trigger != NULL ? platform->name : NULL, "access",
+                  "full", "person", service);
 
     *ret_rules = (struct signer_rules){.signer = cli_keep(cli, allocated(signer)),
                                        .access = cli_keep(cli, allocated(access))};
