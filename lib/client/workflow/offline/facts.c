@@ -38,7 +38,7 @@ static struct tally_hash key_of(const struct outbox_home *home, const char *subj
 
 static struct slot read_slot(int fd, uint64_t at)
 {
-    uint8_t bytes[SLOT_SIZE];
+    uint8_t bytes[SLOT_SIZE] = {0};
     struct bytes_reader reader = bytes_reader(bytes, sizeof bytes);
     struct slot slot = {.time_ms = 0};
     struct tally_hash checksum;
