@@ -156,7 +156,9 @@ def refusals() -> None:
     check(state() == before, "a refused command has changed something")
 
 
-def printed_rules(issuer: Issuer, platform: str, claims: Fields, token: Fields, *refused: Fields, **options: str) -> None:
+def printed_rules(
+    issuer: Issuer, platform: str, claims: Fields, token: Fields, *refused: Fields, **options: str
+) -> None:
     """The rule binds `claims`, which a token has if it has the claims `token`. Each of `refused` changes those."""
     service = "on-" + platform
     printed = add(service, platform=platform, claims=",".join(map("=".join, claims.items())), **options).out
