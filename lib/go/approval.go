@@ -25,11 +25,72 @@ type Vote struct {
 
 // Approve records a vote, as "tally approve" does. It does not let the version run;
 // [Writer.Promote] does. The error matches [ErrNotFound] if no request is open.
+//
+// With [Once], which needs the vote's Request, Approve returns the writer's earlier vote for that
+// request, even if the request has ended. If the vote was withdrawn, the error matches [ErrConflict].
 func (w *Writer) Approve(ctx context.Context, v Vote, opts ...WriteOption) (Result, error) {
 	subject, environment, err := versionAndEnvironment(v.Version, v.Environment)
 	if err != nil {
 		return Result{}, err
 	}
+	var chosen draft
+	for _, opt := range opts {
+		if err := opt(&chosen); err != nil {
+			return Result{}, err
+		}
+	}
+	if !chosen.once {
+		return w.vote(ctx, subject, environment, v, opts)
+	}
+	if v.Request == (Hash{}) {
+		return Result{}, errorf(ErrInvalid, "the option Once needs the Request of the vote")
+	}
+	if found, err := w.findVote(ctx, subject, environment, v.Request); found.Repeated || err != nil {
+		return found, err
+	}
+	result, err := w.vote(ctx, subject, environment, v, append(slices.Clip(opts), func(d *draft) error {
+		d.once = false
+		return nil
+	}))
+	if err != nil { // perhaps because a replica was first
+		if found, _ := w.findVote(ctx, subject, environment, v.Request); found.Repeated {
+			return found, nil
+		}
+	}
+	return result, err
+}
+
+// findVote returns the writer's newest vote for the request, or the zero value.
+func (w *Writer) findVote(ctx context.Context, subject, environment string, request Hash) (Result, error) {
+	var newest *proven
+	for p, err := range w.client.search(ctx, subject, "approval.granted", func(r Record) bool {
+		vote := r.Event.GetApprovalGranted()
+		return r.Event.Actor == w.actor && vote.GetEnvironment() == environment && bytes.Equal(vote.GetRequest(), request[:])
+	}) {
+		if err != nil {
+			return Result{}, err
+		}
+		newest = &p
+	}
+	if newest == nil {
+		return Result{}, nil
+	}
+	for p, err := range w.client.search(ctx, subject, "approval.withdrawn", func(r Record) bool {
+		return bytes.Equal(r.Event.GetApprovalWithdrawn().GetWithdrawn(), newest.EventHash[:])
+	}) {
+		if err == nil {
+			err = errorf(ErrConflict, "record %d withdrew the vote of record %d; to vote again, omit Once", p.Index, newest.Index)
+		}
+		return Result{}, err
+	}
+	p, err := w.client.awaitWitnesses(ctx, *newest)
+	if err != nil {
+		return Result{}, err
+	}
+	return Result{Record: p.Record, Proof: p.proof, Repeated: true}, nil
+}
+
+func (w *Writer) vote(ctx context.Context, subject, environment string, v Vote, opts []WriteOption) (Result, error) {
 	suggested, err := w.suggest(ctx, "approve", stepOptions(subject, environment, v.Request), nil)
 	if err != nil {
 		return Result{}, err

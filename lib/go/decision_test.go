@@ -75,3 +75,23 @@ func TestRepeatedJob(t *testing.T) {
 	wantState(ctx, asked, "withdrawn", nil)
 	f.wantRecords(t, "model/scorer/version/1", 6)
 }
+
+func TestRepeatedVote(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	need(f.alice.Register(ctx, f.adapter("scorer/1")))
+	need(f.alice.Evaluate(ctx, newEvaluation("scorer/1")))
+	request := need(f.alice.RequestApproval(ctx, ApprovalRequest{Version: "scorer/1", Environment: "production"}))
+	bob, vote := f.writer("bob"), Vote{Version: "scorer/1", Environment: "production"}
+	_, err := bob.Approve(ctx, vote, Once())
+	wantError(t, err, ErrInvalid)
+
+	vote.Request = request.EventHash
+	first, again := need(bob.Approve(ctx, vote, Once())), need(bob.Approve(ctx, vote, Once()))
+	if first.Repeated || !again.Repeated || again.Index != first.Index {
+		t.Errorf("got the records %d and %d", first.Index, again.Index)
+	}
+	f.Run(t, "withdraw", "scorer/1", "--environment=production", "--key=bob")
+	_, err = bob.Approve(ctx, vote, Once())
+	wantError(t, err, ErrConflict)
+	f.wantRecords(t, "model/scorer/version/1", 5)
+}

@@ -19,9 +19,9 @@ import (
 // call at the same time, and need no state to repeat it after a restart.
 //
 // Once applies to evaluations, to the start and completion of a run, and to the registration of a
-// version, base, data set, code or model. [Writer.RequestApproval] and [Writer.Promote] also take
-// it. If the subject was recorded with other files, inputs or values, or by another principal, or
-// was retracted, the error matches [ErrConflict].
+// version, base, data set, code or model. [Writer.RequestApproval], [Writer.Approve] and
+// [Writer.Promote] also take it. If the subject was recorded with other files, inputs or values, or
+// by another principal, or was retracted, the error matches [ErrConflict].
 //
 // An evaluation that counts as a failure is recorded again, because the earlier failure may have
 // been cleared. If other metrics of the suite that are no failure have followed the same metrics,

@@ -173,7 +173,7 @@ func (r *registry) approve(ctx context.Context) error {
 	if err := logged(request, err); err != nil {
 		return err
 	}
-	if err := logged(r.bob.Approve(ctx, tally.Vote{Version: version, Environment: environment, Request: request.EventHash})); err != nil {
+	if err := logged(r.bob.Approve(ctx, tally.Vote{Version: version, Environment: environment, Request: request.EventHash}, tally.Once())); err != nil {
 		return err
 	}
 	return logged(r.carol.Promote(ctx, tally.Promotion{Version: version, Environment: environment}, tally.Once()))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"testing"
@@ -30,6 +31,12 @@ func TestWholeJob(t *testing.T) {
 	weights[len(weights)-2] ^= 1 // or the revocation of the first version would reach it
 	if err := os.WriteFile(path, weights, 0o644); err != nil {
 		t.Fatal(err)
+	}
+	// The job is repeated after its promotion.
+	for _, step := range []func(context.Context) error{r.connect, r.register, r.approve} {
+		if err := step(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if err := r.run(t.Context()); err != nil {
 		t.Fatal(err)
