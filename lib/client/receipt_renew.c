@@ -313,8 +313,10 @@ bool receipt_renew_retries(enum tally_err err)
            err == TALLY_E_TIMEOUT || err == TALLY_E_IO;
 }
 
-enum tally_err receipt_renew_wait(struct bytes trust, const char *url,
-                                  const struct tally_certificate *certificate,
+/* The commands of `tally` exit with TALLY_E_IO for an unreachable server, but a program must be
+ * able to tell that another attempt may succeed. `unreachable` is the error for that case. */
+static enum tally_err renew_until(enum tally_err unreachable, struct bytes trust,
+                                  const char *url, const struct tally_certificate *certificate,
                                   struct http_session *session, struct bytes receipt,
                                   uint64_t wait_ms, struct arena *arena,
                                   struct bytes *ret_receipt, struct tally_diag *diag)
@@ -344,12 +346,25 @@ enum tally_err receipt_renew_wait(struct bytes trust, const char *url,
         wait_ms = deadline_ms - now_ms;
         (void)poll(NULL, 0, (int)min_u64(pause_ms, wait_ms));
     }
+    if (err == TALLY_E_IO && renewer != NULL && renewer->remote != NULL &&
+        remote_log_was_unreachable(renewer->remote))
+        err = unreachable;
     if (err == TALLY_OK && (file = arena_copy(arena, file)).data == NULL)
         err = TALLY_E_NO_MEMORY;
     if (err == TALLY_OK) *ret_receipt = file;
     arena_close(scratch);
     receipt_renewer_close(renewer);
     return err;
+}
+
+enum tally_err receipt_renew_wait(struct bytes trust, const char *url,
+                                  const struct tally_certificate *certificate,
+                                  struct http_session *session, struct bytes receipt,
+                                  uint64_t wait_ms, struct arena *arena,
+                                  struct bytes *ret_receipt, struct tally_diag *diag)
+{
+    return renew_until(TALLY_E_IO, trust, url, certificate, session, receipt, wait_ms, arena,
+                       ret_receipt, diag);
 }
 
 enum tally_err tally_receipt_refresh(const void *trust, size_t trust_size, const void *receipt,
@@ -372,8 +387,8 @@ enum tally_err tally_receipt_refresh_as(const void *trust, size_t trust_size,
     enum tally_err err = arena_open(0, &arena);
 
     if (err == TALLY_OK)
-        err = receipt_renew_wait(bytes_of(trust, trust_size), log_url, certificate, NULL,
-                                 bytes_of(receipt, receipt_size), wait_ms, arena, &file, diag);
+        err = renew_until(TALLY_E_TIMEOUT, bytes_of(trust, trust_size), log_url, certificate,
+                          NULL, bytes_of(receipt, receipt_size), wait_ms, arena, &file, diag);
     if (err == TALLY_OK) {
         *ret_receipt = strndup((const char *)file.data, file.size);
         if (*ret_receipt == NULL) err = TALLY_E_NO_MEMORY;

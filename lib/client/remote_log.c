@@ -224,6 +224,11 @@ bool remote_log_gave_up(const struct remote_log *log)
     return log->session != NULL && http_session_gave_up(log->session, log->base);
 }
 
+bool remote_log_was_unreachable(const struct remote_log *log)
+{
+    return log->unreachable;
+}
+
 struct remote_log *remote_log_copy(const struct remote_log *log)
 {
     struct remote_log *copy = malloc(sizeof *copy);

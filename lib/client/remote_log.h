@@ -71,6 +71,8 @@ TALLY_NODISCARD enum tally_err remote_log_open(const char *url,
 void remote_log_watch(struct remote_log *log, struct http_session *session);
 /* Returns whether that session has given up on the server. */
 bool remote_log_gave_up(const struct remote_log *log);
+/* Returns whether the latest request failed because the server is unreachable. */
+bool remote_log_was_unreachable(const struct remote_log *log);
 /* Creates a second client of the same log, for another thread. Returns NULL without memory. */
 struct remote_log *remote_log_copy(const struct remote_log *log);
 /* NULL is accepted. */

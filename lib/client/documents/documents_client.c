@@ -921,10 +921,10 @@ static enum tally_err exchange_json(struct documents_server *server, const char 
     return *ret_reply != NULL ? TALLY_OK : fail_on_reply(server, diag);
 }
 
-enum tally_err documents_ask_server(struct documents_client *client, const char *location,
-                                    const struct tally_hash *ledger_id, const char *route,
-                                    const json_t *body, json_t **ret_reply,
-                                    struct tally_diag *diag)
+enum tally_err documents_ask_server_noting(
+    struct documents_client *client, const char *location, const struct tally_hash *ledger_id,
+    const char *route, const json_t *body, json_t **ret_reply,
+    struct documents_outcome *ret_outcome, struct tally_diag *diag)
 {
     struct documents_client own = {.trust_file = client->trust_file,
                                    .ca_file = client->ca_file,
@@ -946,6 +946,19 @@ enum tally_err documents_ask_server(struct documents_client *client, const char 
                    "neither the trust file nor --documents names a server");
     else if (err == TALLY_OK)
         err = exchange_json(store.server, route, body, ret_reply, diag);
+    *ret_outcome = (struct documents_outcome){own.server == NULL ? 0 : own.server->reply.status,
+                                              documents_client_is_down(&own)};
     documents_client_close(&own);
     return err;
+}
+
+enum tally_err documents_ask_server(struct documents_client *client, const char *location,
+                                    const struct tally_hash *ledger_id, const char *route,
+                                    const json_t *body, json_t **ret_reply,
+                                    struct tally_diag *diag)
+{
+    struct documents_outcome outcome;
+
+    return documents_ask_server_noting(client, location, ledger_id, route, body, ret_reply,
+                                       &outcome, diag);
 }

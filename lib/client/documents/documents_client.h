@@ -120,6 +120,17 @@ TALLY_NODISCARD enum tally_err documents_ask_server(
     const char *route, const struct json_t *body, struct json_t **ret_reply,
     struct tally_diag *diag);
 
+struct documents_outcome {
+    unsigned status; /* of the last reply, or 0 */
+    bool is_down;    /* the failure is temporary */
+};
+/* Works like documents_ask_server(), and always sets `ret_outcome`, which explains
+ * TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err documents_ask_server_noting(
+    struct documents_client *client, const char *location, const struct tally_hash *ledger_id,
+    const char *route, const struct json_t *body, struct json_t **ret_reply,
+    struct documents_outcome *ret_outcome, struct tally_diag *diag);
+
 /* Call it after documents_remove(). If the store is a server that has warned that its bucket
  * keeps deleted documents, it returns a new array of the unverified texts, and otherwise NULL.
  */

@@ -37,6 +37,18 @@ static void put_parameter(struct text *route, const char *name, const char *valu
     text_put_percent(route, value, strlen(value), "-._");
 }
 
+/* An older server answers 404 too, and must not seem to say that the model has no versions. */
+static bool has_route(struct documents_client *client, const char *location,
+                      const struct tally_hash *ledger_id)
+{
+    json_t *page = NULL;
+    const enum tally_err err =
+        documents_ask_server(client, location, ledger_id, "stops?limit=1", NULL, &page, NULL);
+
+    json_decref(page);
+    return err == TALLY_OK;
+}
+
 enum tally_err stopped_list_read(struct documents_client *client, const char *location,
                                  const struct tally_hash *ledger_id, const char *model,
                                  char **ret_json, struct tally_diag *diag)
@@ -51,12 +63,19 @@ enum tally_err stopped_list_read(struct documents_client *client, const char *lo
     client->timeout_ms = PAGE_TIMEOUT_MS;
     while (err == TALLY_OK) {
         struct text text = text_begin(route, sizeof route);
+        struct documents_outcome outcome;
         json_t *page = NULL;
 
         text_put(&text, "stops?limit=500");
         put_parameter(&text, "model", model);
         put_parameter(&text, "cursor", text_or_null(cursor));
-        err = documents_ask_server(client, location, ledger_id, route, NULL, &page, diag);
+        err = documents_ask_server_noting(client, location, ledger_id, route, NULL, &page,
+                                          &outcome, diag);
+        if (err == TALLY_E_IO && outcome.is_down)
+            err = TALLY_E_TIMEOUT;
+        else if (err == TALLY_E_IO && outcome.status == 404 && model != NULL &&
+                 has_route(client, location, ledger_id))
+            err = fail(diag, TALLY_E_NOT_FOUND, "%s is not registered", model);
         if (err == TALLY_OK) err = take_page(page, list, cursor, diag);
         json_decref(page);
         if (cursor[0] == '\0') break;

@@ -86,9 +86,10 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_documents_erase_as(
  * The function asks the store's server. If the store is a folder, it asks the server that its
  * `client` uses, or else the one that the trust file names. It needs full access there. `user`
  * may be NULL. The errors are these:
- *   TALLY_E_NOT_FOUND  No server is known.
+ *   TALLY_E_NOT_FOUND  The model is not registered, or no server is known.
+ *   TALLY_E_TIMEOUT    The server is unreachable, or is not ready.
  *   TALLY_E_ACCESS     The server refuses the caller.
- *   TALLY_E_IO         The server gave no complete and current list, or knows no such model.
+ *   TALLY_E_IO         The server gave no complete and current list.
  *   TALLY_E_MALFORMED  Its response is no such list.
  *   TALLY_E_INVALID    A name or the store's URL is not valid. */
 TALLY_API TALLY_NODISCARD enum tally_err

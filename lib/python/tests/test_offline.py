@@ -82,6 +82,16 @@ def test_a_denial_is_kept_until_it_is_seen(
         assert ledger.denials() == []
 
 
+def test_an_unreachable_log_is_temporary(cluster: Cluster) -> None:
+    with tally_ledger.connect(key=cluster.key("author")) as ledger:
+        receipt = ledger.command("model create", model="renewed", owner="author", risk_tier="low")
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        with pytest.raises(SystemRefusedError) as raised:
+            tally_ledger.refresh(receipt, log=f"http://127.0.0.1:{closed.getsockname()[1]}")
+    assert raised.value.retry
+
+
 def test_an_unreachable_document_server_is_temporary(cluster: Cluster) -> None:
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))

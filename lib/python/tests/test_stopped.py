@@ -8,7 +8,7 @@ from support import BIN
 from test_eligibility import approved_version, people  # noqa: F401
 
 import tally_ledger
-from tally_ledger.errors import NotFoundError, TallyError
+from tally_ledger.errors import NotFoundError, SystemRefusedError, TallyError
 
 pytestmark = pytest.mark.usefixtures("adapter")
 
@@ -43,11 +43,17 @@ def test_a_stop_is_listed_and_a_failure_is_no_empty_list(people, server, tmp_pat
         assert item in ledger.stopped()["items"]
         with tally_ledger.connect(url) as relayed:
             assert relayed.stopped("reached")["items"] == [item]
-        with pytest.raises(TallyError, match="model/reachde is not registered"):
+        with pytest.raises(NotFoundError, match="model/reachde is not registered"):
             ledger.stopped("reachde")
+        with (
+            tally_ledger.connect(documents=f"{url}/no/such/route") as older,
+            pytest.raises(SystemRefusedError),
+        ):
+            older.stopped("reached")
         process.terminate()
         process.wait()
-        with pytest.raises(TallyError):
+        with pytest.raises(TallyError) as raised:
             ledger.stopped("reached")
+        assert raised.value.retry
     with pytest.raises(NotFoundError):
         people.author.stopped()

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 from ._files import without_secret
 from ._seeds import hides_seeds
 from ._tally import ffi, lib
-from .errors import BY_CODE, ForkedError, TallyError
+from .errors import BY_CODE, DeadlineError, ForkedError, SystemRefusedError, TallyError
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -23,6 +23,12 @@ T = TypeVar("T")
 
 def error(code: int, why: str = "") -> TallyError:
     return BY_CODE.get(code, TallyError)(why or text(lib.tally_err_text(code)))
+
+
+class UnreachableError(DeadlineError, SystemRefusedError):
+    """A server does not answer. Released programs catch this as `SystemRefusedError`."""
+
+    remedy = ""
 
 
 def call(function: Any, *arguments: Any, warns: bool = False) -> None:

@@ -6,10 +6,10 @@ import json
 import re
 from typing import TYPE_CHECKING, Any
 
-from ._calls import call, chars, setting, text
+from ._calls import UnreachableError, call, chars, setting, text
 from ._receipt import ledger_id
 from ._tally import ffi, lib
-from .errors import AccessError, DeadlineError, InvalidError, SystemRefusedError, TallyError
+from .errors import AccessError, DeadlineError, InvalidError, TallyError
 
 if TYPE_CHECKING:
     import os
@@ -20,12 +20,6 @@ if TYPE_CHECKING:
 SERVER_REMEDY = (
     "in Python, the document server gets the first key of connect(key=...), or TALLY_KEY"
 )
-
-
-class UnreachableError(DeadlineError, SystemRefusedError):
-    """A server does not answer. Released programs catch this as `SystemRefusedError`."""
-
-    remedy = ""
 
 
 def _hash(digits: str) -> bytes:

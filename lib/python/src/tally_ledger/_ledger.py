@@ -879,14 +879,14 @@ class Ledger:
         may run.
 
         The method needs a server, and full access there. That is the first URL among `documents`,
-        `cluster` and the trust file's server. It raises an error if it cannot get the whole list,
-        or if the model is not registered.
+        `cluster` and the trust file's server. It raises an error if it cannot get the whole list.
 
         Args:
             model: The name of a model, or None for all models.
 
         Raises:
-            NotFoundError: No server is known.
+            NotFoundError: The model is not registered, or no server is known.
+            DeadlineError: The server is unreachable, or is not ready.
         """
         name = None if model is None else "model/" + model.removeprefix("model/")
         with self._client() as client:

@@ -10,13 +10,13 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
-from ._calls import call, chars, digest, setting, text, waits
+from ._calls import UnreachableError, call, chars, digest, setting, text, waits
 from ._effects import Effects
 from ._files import read, replace_file, rereadable, save_receipt
 from ._folder import data_manifests
 from ._numbers import seconds
 from ._tally import ffi, lib
-from .errors import DeniedError, InvalidError, MismatchError, StaleError, TallyError
+from .errors import DeadlineError, DeniedError, InvalidError, MismatchError, StaleError, TallyError
 
 
 @dataclass(frozen=True)
@@ -217,6 +217,7 @@ def refresh(
         cert_key: The key of that certificate, as for `connect()`.
 
     Raises:
+        DeadlineError: The server is unreachable.
         QuorumError: No witnessed checkpoint covers the record yet.
         SplitViewError: The log contradicts the receipt; keep the receipt as evidence.
     """
@@ -230,7 +231,11 @@ def refresh(
     reader.cert_file = chars(rereadable(cert), keep)
     reader.key_file = chars(rereadable(cert_key), keep)
     wait_ms = round(seconds(wait) * 1000)
-    call(lib.tally_receipt_refresh_as, *files, url, reader if cert else ffi.NULL, wait_ms, found)
+    certificate = reader if cert else ffi.NULL
+    try:
+        call(lib.tally_receipt_refresh_as, *files, url, certificate, wait_ms, found)
+    except DeadlineError as outage:
+        raise UnreachableError(outage.why) from None
     new = bytes(ffi.string(ffi.gc(found[0], lib.tally_receipt_refresh_free)))
     if new != old and not isinstance(given, bytes):
         replace_file(given, new)
