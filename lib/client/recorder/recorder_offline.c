@@ -2,8 +2,9 @@
  * whether they can still be sent, uploads their documents, and keeps their denials.
  *
  * An event with a note (client/workflow/offline/offline.h) is alone in its batch. A
- * registration with a note is sent only after its searches have run and have found no link. An
- * event that is not sent moves to the .refused file with its note, and ends with an error. */
+ * registration with a note is sent only after its searches have run and have found no link, and
+ * a pass only after its checks. A result that may be a failure is sent without them. An event
+ * that is not sent moves to the .refused file with its note, and ends with an error. */
 #include <jansson.h>
 #include <string.h>
 #include <unistd.h>
@@ -34,7 +35,8 @@ enum tally_err tally_service_stage(struct tally_service *service, struct tally_c
                                    bool for_posting, char **ret_event,
                                    struct tally_staged **ret_staged, struct tally_diag *diag)
 {
-    struct offline_terms terms = {&service->home, routine, for_posting, false};
+    struct offline_terms terms = {&service->home, routine, for_posting, false,
+                                  service->outbox_max};
 
     if (service->outbox_path == NULL || service->pid != getpid())
         return make_with(client, workflow,
@@ -212,7 +214,7 @@ static enum tally_err check_subject(const struct tally_service *service, struct 
 }
 
 static enum tally_err check_event(const struct tally_service *service,
-                                  const struct outgoing_batch *outgoing,
+                                  const struct outgoing_batch *outgoing, bool *ret_is_pass,
                                   struct tally_diag *diag)
 {
     const struct cluster cluster = {&cluster_client_calls, service->sender};
@@ -230,6 +232,9 @@ static enum tally_err check_event(const struct tally_service *service,
         err = event.type == EVENT_VERSION_REGISTERED
                   ? offline_search(cluster, &event, buffer_bytes(outgoing->note), diag)
                   : check_subject(service, &event, diag);
+        if (err == TALLY_OK && event.type == EVENT_EVALUATION_RECORDED)
+            err = offline_check_result(cluster, &event, buffer_bytes(outgoing->note),
+                                       ret_is_pass, diag);
         cluster_scope_end(cluster);
     }
     arena_close(arena);
@@ -257,6 +262,7 @@ enum tally_err recorder_check(struct tally_service *service, struct outgoing_bat
     const struct cluster cluster = {&cluster_client_calls, service->sender};
     const struct queued_event *queued = outgoing->first;
     struct tally_hash ledger_id;
+    bool is_pass = false;
     /* This read is linearizable, so it tells an outage from a check that fails. */
     enum tally_err err = cluster_ledger_id(cluster, &ledger_id, diag);
 
@@ -266,14 +272,15 @@ enum tally_err recorder_check(struct tally_service *service, struct outgoing_bat
         outgoing->failures_count = 0;
         return TALLY_E_TIMEOUT;
     }
-    err = check_event(service, outgoing, diag);
+    err = check_event(service, outgoing, &is_pass, diag);
     if (err == TALLY_OK || err == TALLY_E_INVALID) return err;
     if (outgoing->failures_count < FAILURES_MAX) outgoing->failures_count++;
     if (outgoing->failures_count < FAILURES_MAX) return TALLY_E_TIMEOUT;
-    if (queued->type != EVENT_VERSION_REGISTERED) return TALLY_OK; /* the ledger decides */
-    if (!blocks_stop(service, queued)) return TALLY_E_TIMEOUT;
     const struct tally_diag cause = *diag;
 
+    if (is_pass) return fail(diag, TALLY_E_INVALID, "the pass was held back: %s", cause.text);
+    if (queued->type != EVENT_VERSION_REGISTERED) return TALLY_OK; /* the ledger decides */
+    if (!blocks_stop(service, queued)) return TALLY_E_TIMEOUT;
     return fail(diag, TALLY_E_INVALID,
                 "the registration was held back, because a stop waited behind it: %s",
                 cause.text);

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 
 #include "artifact/weights.h"
+#include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/read/history.h"
@@ -30,6 +31,7 @@ enum {
     NAME_SIZE = 64,   /* of each recorded name, so that a remark always fits after two */
     REMARK_SIZE = LIMIT_MEASURED_MODEL_SIZE - 2 * NAME_SIZE - 16,
     FOLDER_MIB_MAX = 2048,
+    DEFERRED_NAME_SIZE = 1024,
 };
 
 struct question {
@@ -37,6 +39,7 @@ struct question {
     const struct results *results;
     const char *name;            /* the adapter, or else the model */
     const struct event *version; /* the registration of the evaluated version */
+    bool is_deferred;            /* `weights` are from a note, so no folder is read */
     bool hashed;                 /* the name is a folder, which has `weights` */
     struct weight_digests weights;
     const struct history_event *measured; /* the version of this model that it names, or NULL */
@@ -172,7 +175,8 @@ static enum tally_err find_measured_version(struct question *question)
     if (err != TALLY_OK || question->measured == NULL) return err;
     question->version = &question->measured->event;
     question->hashed = event_own_artifact(question->version)->primary_count > 0 &&
-                       read_weights(question, &question->weights);
+                       (question->is_deferred ? question->weights.primary_count > 0
+                                              : read_weights(question, &question->weights));
     if (is_measured(question, question->measured)) return TALLY_OK;
     question->measured = NULL;
     versions.subject = find_model(run->subject, model);
@@ -263,6 +267,78 @@ static enum tally_err refuse_service(struct workflow_run *run, const char *path,
                          path, measured);
 }
 
+/* ---- a comparison that waits for the ledger ---- */
+
+static json_t *digests_json(const struct tally_hash *digests, uint32_t count)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (json_array_append_new(list, json_string(OUT_HEX(digests[i].bytes))) == 0) continue;
+        json_decref(list);
+        return NULL;
+    }
+    return list;
+}
+
+static bool read_digests(const json_t *list, size_t most, struct tally_hash *ret_digests,
+                         uint32_t *ret_count)
+{
+    if (!json_is_array(list) || json_array_size(list) > most) return false;
+    *ret_count = 0;
+    JSON_EACH (list, item)
+        if (!json_is_string(item) ||
+            !bytes_unhex(json_string_value(item), json_string_length(item),
+                         ret_digests[(*ret_count)++].bytes, TALLY_HASH_BYTES))
+            return false;
+    return true;
+}
+
+/* Returns what result_model_compare() needs, or NULL without memory. The folder is hashed now,
+ * because it may be gone by then. Only the end of a name is compared, and subjects are
+ * ASCII. */
+static json_t *deferred_json(const struct question *question)
+{
+    const size_t size = strlen(question->name);
+    char name[DEFERRED_NAME_SIZE + 1];
+    struct weight_digests weights;
+
+    (void)snprintf(name, sizeof name, "%s",
+                   question->name + size - min_u64(size, DEFERRED_NAME_SIZE));
+    for (char *at = name; *at != '\0'; at++)
+        if (!isascii((unsigned char)*at)) *at = '?';
+    if (!read_weights(question, &weights)) weights.primary_count = weights.followed_count = 0;
+    return json_pack("{s:s, s:b, s:o, s:o}", "name", name, "is_adapter",
+                     question->results->adapter[0] != '\0', "weights",
+                     digests_json(weights.digests, weights.primary_count), "followed",
+                     digests_json(weights.followed, weights.followed_count));
+}
+
+enum tally_err result_model_compare(struct workflow_run *run, const json_t *deferred,
+                                    struct text *remark, bool *ret_is_other)
+{
+    const char *name = out_text_in(deferred, "name");
+    const struct results results = {
+        .adapter = json_is_true(json_object_get(deferred, "is_adapter")) ? name : ""};
+    struct question question = {
+        .run = run, .results = &results, .name = name, .is_deferred = true};
+    struct weight_digests *weights = &question.weights;
+
+    if (!read_digests(json_object_get(deferred, "weights"), COUNT(weights->digests),
+                      weights->digests, &weights->primary_count) ||
+        !read_digests(json_object_get(deferred, "followed"), COUNT(weights->followed),
+                      weights->followed, &weights->followed_count))
+        return TALLY_E_MALFORMED;
+    weights->count = weights->primary_count;
+    const enum tally_err err = find_measured_version(&question);
+
+    if (err == TALLY_OK)
+        *ret_is_other = question.version != NULL && put_remark(&question, remark);
+    return err;
+}
+
+/* ---- the event ---- */
+
 /* Signed records contain this phrase, and released clients search for it, so never reword it.
  * client/older/wording.c and tools/console/wording.js read it. */
 #define MEASURED_RUN_WARNING " (warning: "
@@ -288,7 +364,7 @@ enum tally_err take_measured_model(struct workflow_run *run, const struct result
     if ((question.version == NULL || err != TALLY_OK) && offline_lacks(run->subject)) {
         text_put(&why, "drafted offline, and not compared with this version");
         question.version = NULL;
-        err = TALLY_OK;
+        err = file->is_failure ? TALLY_OK : offline_defer_model(run, deferred_json(&question));
     }
     if (err != TALLY_OK) return err;
     const bool is_other = question.version != NULL && put_remark(&question, &why);

@@ -12,4 +12,11 @@
  * the caller is remote, this hashes the model folder that the file names, if it exists here. */
 enum tally_err take_measured_model(struct workflow_run *run, const struct result_values *file);
 
+struct text;
+/* Makes the comparison that take_measured_model() passed to offline_defer_model(). If the file
+ * is about the base or another version, `remark` says why. Any error means that it could not be
+ * made, and is TALLY_E_MALFORMED if `deferred` is damaged. */
+enum tally_err result_model_compare(struct workflow_run *run, const struct json_t *deferred,
+                                    struct text *remark, bool *ret_is_other);
+
 #endif

@@ -96,7 +96,8 @@ struct tally_service_options {
     size_t signers_count;
     /* The path of the outbox file, which is created if necessary; or NULL for no outbox. */
     const char *outbox;
-    /* The maximum size of the outbox in bytes. 0 selects the default, 64 MiB. */
+    /* The maximum size of the outbox in bytes. 0 selects the default, 64 MiB. The
+     * documents of offline drafts may take as much again, and those of stops twice as much. */
     uint64_t outbox_max;
     /* The maximum number of queued events without an outbox. As many stops again are accepted
      * if the queue is full or the outbox fails. 0 selects the default, 16384. */
@@ -286,6 +287,7 @@ TALLY_API void tally_service_set_witness_wait(struct tally_service *service, uin
  *   ret_receipt  Receives the receipt as a string; free it with tally_receipt_refresh_free().
  *
  * The function returns the errors of tally_receipt_verify(), those of the network, and these:
+ *   TALLY_E_TIMEOUT     The server is unreachable, or did not answer in time.
  *   TALLY_E_QUORUM      No witnessed checkpoint covers the record yet.
  *   TALLY_E_SPLIT_VIEW  The log contradicts the receipt; keep the receipt as evidence.
  *   TALLY_E_INVALID     There is no valid URL, or the file is a status proof. */

@@ -5,6 +5,7 @@ import os
 
 import pytest
 from runner.one_address import Front, served, write_adapter
+from support import until
 
 import tally_ledger
 from tally_ledger import errors
@@ -87,3 +88,32 @@ def test_a_gate_refuses_fail_open(tmp_path, monkeypatch):
     monkeypatch.setenv("TALLY_ENFORCEMENT", "fail-open")
     with pytest.raises(errors.InvalidError, match="fail-open needs the nodes"):
         Enforcement(str(tmp_path), 60)
+
+
+@pytest.mark.parametrize(("down", "number"), [("server", 11), ("node", 12)])
+def test_an_outbox_outlasts_an_outage(server, tmp_path, down, number):
+    own = {"key": "alice", "outbox": tmp_path / "outbox"}
+    model, version = {"model": "scorer", "base": "tiny"}, f"scorer/{number}"
+    report = tmp_path / "report"
+    report.write_text(f"written while the {down} was down")
+    with tally_ledger.connect(**own) as ledger:
+        ledger.register(write_adapter(tmp_path / "a", number + 10), version=f"{number}a", **model)
+    command = " ".join(server.processes[down].args)
+    server.stop(down)
+    try:
+        with tally_ledger.connect(**own, timeout=1) as ledger:
+            folder = write_adapter(tmp_path / "b", number)
+            ledger.post(ledger.draft("register", folder, version=str(number), **model))
+            test = {"category": "quality", "suite": "s", "tests": report, "report": report}
+            ledger.post(ledger.draft("evaluate", version=version, result="passed", **test))
+            ledger.post(ledger.draft("quarantine", version=version, cause="safety"))
+    finally:
+        server.start(down, command, {})
+    until(lambda: server.run("tally log --fresh --timeout=3", server.job).status == 0, "it is up")
+    outcomes = []
+    with tally_ledger.connect(**own, left_over=outcomes.append) as ledger:
+        until(lambda: not ledger.waiting().events, "the outbox is sent")
+    assert [one.result().subject for one in outcomes] == [f"model/scorer/version/{number}"] * 3
+    with tally_ledger.connect(key="alice") as ledger:
+        content = report.read_bytes()
+        assert ledger.document(hashlib.sha256(content).hexdigest()) == content

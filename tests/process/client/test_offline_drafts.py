@@ -6,6 +6,7 @@ Method: one process for each draft posts it without callbacks while the node is 
 
 import json
 import os
+import shutil
 import socket
 import subprocess
 import sys
@@ -21,6 +22,11 @@ name: open
 roles: [admin, approver, auditor, author, deployer, evaluator]
 rules:
   - {id: 1100, permit: anybody}
+  - id: 1101
+    require: accuracy
+    events: [stage.transitioned]
+    clauses:
+      - evidence: {kind: quality, suite: limited, metrics: [{name: acc, at_least: 0.8}]}
 """
 INVALID, TIMEOUT, DENIED = 1, 10, 16
 
@@ -48,6 +54,12 @@ def queue(outbox: str, command: str, folder: str, options: str, *, down: bool = 
     posted = post(outbox, command, folder, options, down=down)
     check(posted.status == 0, posted.text)
     return posted.json()
+
+
+def post_drafts(outbox: str, *drafts: dict) -> str:
+    words = ["recorder", os.environ["TALLY_CLUSTER"], os.environ["TALLY_CA"], "keys/author", os.environ["TALLY_TRUST"], outbox, "1", "-", "e", "post"]
+    lines = "".join(f"{json.dumps(draft)}\n" for draft in drafts)
+    return subprocess.run(words, input=lines, capture_output=True, text=True, timeout=60, check=True).stdout
 
 
 def send(outbox: str) -> Result:
@@ -112,9 +124,77 @@ def a_stop_does_not_wait_for_a_search_that_fails(base: str) -> None:
     draft = queue("c", "register", adapter("v6"), f"model=m version=6 base=b base/b={base}")
     draft["drafted_offline"]["files"][0]["sha256"] = "damaged"
     stop = tally("quarantine m/5 --cause=safety --draft").json()
-    words = ["recorder", os.environ["TALLY_CLUSTER"], os.environ["TALLY_CA"], "keys/author", os.environ["TALLY_TRUST"], "d", "1", "-", "e", "post"]
-    told = subprocess.run(words, input=f"{json.dumps(draft)}\n{json.dumps(stop)}\n", capture_output=True, text=True, timeout=60, check=True).stdout
+    told = post_drafts("d", draft, stop)
     check("a stop waited behind it" in told and is_quarantined("5") and listed("d.refused")["events"] == 1, told)
+
+
+def harness_report(name: str, model: str, score: float) -> str:
+    Path(name).write_text(json.dumps({
+        "results": {"qa": {"acc,none": score}}, "configs": {"qa": {"task": "qa"}}, "versions": {"qa": 1},
+        "model_name": "a/b", "config": {"model": "hf", "model_args": f"pretrained=a/b,peft={model}"}}))
+    return name
+
+
+def a_pass_is_checked_before_it_is_sent() -> None:
+    """The folder `moved` has the weights of m/1, and is gone when the outbox is sent."""
+    Path("holdout").mkdir()
+    Path("holdout/questions").write_text("questions")
+    tally("dataset register --dataset=holdout --licence=mit --data-class=internal holdout")
+    tally(f"register m/7 --base=b {adapter('v7')}")
+    shutil.copytree("v1", "moved")
+    own = "version=m/7 category=quality"
+    held_tests = f"tests={digest('questions')}"
+    queue("f", "evaluate", "", f"{own} suite=online tests={digest('t')} result=passed", down=False)
+    for options in (f"suite=held-data {held_tests} result=passed",
+                    f"suite=held-name report={harness_report('name.json', 'runs/m-v1', 0.9)}",
+                    f"suite=held-weights report={harness_report('weights.json', 'moved', 0.9)}",
+                    f"suite=own report={harness_report('own.json', 'v7', 0.9)}",
+                    f"suite=failed {held_tests} report=name.json result=failed",
+                    f"suite=limited {held_tests} report={harness_report('low.json', 'runs/m-v1', 0.1)}"):
+        queue("f", "evaluate", "", f"{own} {options}")
+    shutil.rmtree("moved")
+    for outbox in ("f", "f.refused"):
+        sent = send(outbox)
+        log = good("tally", "log", "--fresh", "--json", "--subject=model/m/version/7").out
+        check(sent.status == INVALID and "held-" not in log, sent.text + log)
+        check(all(f'"{suite}"' in log for suite in ("own", "failed", "limited")), sent.text + log)
+        reasons = [report["why"] for report in listed("f")["denied"]]
+        check(len(reasons) == 3 and all(any(text in why for why in reasons) for text in (
+            "dataset/holdout", "the name of version 1", "the weights of version 1")), str(reasons))
+
+
+def a_pass_that_was_sent_is_not_held_back() -> None:
+    """The copy is the outbox of a process that ended before it had the receipt."""
+    queue("f", "evaluate", "", f"version=m/7 category=quality suite=early tests={digest('later')} result=passed")
+    shutil.copy("f", "copy")
+    check(send("f").status == 0, "the pass was not sent")
+    Path("holdout/questions").write_text("later")
+    tally("dataset register --dataset=later --licence=mit holdout")
+    sent = send("copy")
+    check(sent.status == 0 and not listed("copy")["denied"], sent.text)
+
+
+def a_pass_that_cannot_be_checked_is_held_back() -> None:
+    draft = queue("f", "evaluate", "", "version=m/7 category=quality suite=unchecked report=own.json")
+    draft["drafted_offline"]["model"]["weights"] = ["damaged"]
+    told = post_drafts("h", draft)
+    check("the pass was held back" in told and listed("h.refused")["events"] == 1, told)
+
+
+def waiting_documents_have_a_limit() -> None:
+    queue("g", "evaluate", "", f"version=m/1 category=quality suite=s tests={digest('t')} result=passed", down=False)
+    Path("file").write_text("")
+
+    def result(number: int, verdict: str) -> Result:
+        Path("large.txt").write_text(str(number) * 60_000)
+        return post("g", "evaluate", "", f"version=m/1 category=quality suite=large{number} tests={digest('t')} result={verdict} "
+                                         "report=large.txt documents=file/store outbox_max=100000")
+
+    check(result(1, "passed").status == 0 and result(1, "passed").status == 0, "the first document is refused")
+    refused = result(2, "passed")
+    check(refused.out.startswith("temporary") and "documents" in refused.out, refused.text)
+    check(all(result(number, "failed").status == 0 for number in (3, 4, 5)), "a stop is refused")
+    check(listed("g")["documents"] == 3, "stops do not get exactly as much space again")
 
 
 def an_unreachable_document_server_is_temporary() -> None:
@@ -134,6 +214,10 @@ def main(cluster: Cluster) -> None:
     events_wait_for_the_ledger()
     a_link_holds_a_registration_back_with_its_stop(base)
     a_stop_does_not_wait_for_a_search_that_fails(base)
+    a_pass_is_checked_before_it_is_sent()
+    a_pass_that_was_sent_is_not_held_back()
+    a_pass_that_cannot_be_checked_is_held_back()
+    waiting_documents_have_a_limit()
     an_unreachable_document_server_is_temporary()
 
 

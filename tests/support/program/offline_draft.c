@@ -4,6 +4,7 @@
  *   The nodes and the trust file are those of the environment. With OUTAGE set there,
  *   the client waits only briefly. DIR may be "".
  *   SUBJECT=HASH, where SUBJECT has a slash, supplies a registration hash instead of an option.
+ *   outbox_max=BYTES, as the last word, sets that option of the service.
  * It prints the draft, gives no callbacks, and does not wait. After an error it prints
  * "temporary" or "permanent", and the message. */
 #include <stdio.h>
@@ -13,6 +14,8 @@
 
 #include "base/bytes.h"
 #include "base/os/file.h"
+
+#define LIMIT_WORD "outbox_max="
 
 enum { OPTIONS_MAX = 24, TRUST_SIZE_MAX = 256 * 1024, TIMEOUT_MS = 5000, BRIEF_MS = 200 };
 
@@ -60,8 +63,13 @@ int main(int argc, char **argv)
     struct tally_diag diag = {""};
     uint8_t *trust = NULL;
     size_t size = 0;
+    uint64_t outbox_max = 0;
 
     if (argc < 5) return 64;
+    if (strncmp(argv[argc - 1], LIMIT_WORD, strlen(LIMIT_WORD)) == 0) {
+        outbox_max = strtoull(argv[argc - 1] + strlen(LIMIT_WORD), NULL, 10);
+        argv[argc - 1] = NULL;
+    }
     enum tally_err err = file_read(getenv("TALLY_TRUST"), TRUST_SIZE_MAX, &trust, &size, &diag);
     const struct tally_service_options options = {.urls = nodes.urls,
                                                   .ca_file = nodes.ca_file,
@@ -69,7 +77,8 @@ int main(int argc, char **argv)
                                                   .trust_size = size,
                                                   .signers = &key,
                                                   .signers_count = 1,
-                                                  .outbox = argv[2]};
+                                                  .outbox = argv[2],
+                                                  .outbox_max = outbox_max};
 
     if (err == TALLY_OK) err = tally_signer_open(argv[1], &key, &diag);
     if (err == TALLY_OK) err = tally_service_open(&options, &service, &diag);

@@ -46,6 +46,10 @@ enum tally_err find_tested_on(struct workflow_run *run);
  * them. A failed look-up is only noted. */
 enum tally_err find_test_data(struct workflow_run *run);
 void find_warn_of_test_data(struct workflow_run *run);
+/* Returns a data set that find_test_data() would add to this finished result, or NULL. The
+ * cause of an error is in run->diag. */
+enum tally_err find_unnamed_test_data(struct workflow_run *run, const struct event *result,
+                                      const char **ret_data_set);
 /* Warns if the tests of the evaluation in run->event overlap its version's training data. */
 void find_warn_of_training_data(struct workflow_run *run);
 /* The evaluation that --suite or --event selects. */

@@ -119,8 +119,7 @@ static enum tally_err drop_connected(struct holders *holders)
     return TALLY_OK;
 }
 
-/* Leaves holders->found empty after an error, which is noted. */
-static void find_holders(struct holders *holders)
+static enum tally_err search_holders(struct holders *holders)
 {
     struct workflow_run *run = holders->run;
     const struct history_search search = {.types = SEARCH_TYPES(EVENT_DATASET_REGISTERED),
@@ -140,10 +139,17 @@ static void find_holders(struct holders *holders)
     }
     if (err == TALLY_OK && holders->found.count > 0)
         err = mistakes_remove(run->cluster, run->arena, &holders->found, &holders->diag);
-    if (err == TALLY_OK) err = drop_connected(holders);
+    return err == TALLY_OK ? drop_connected(holders) : err;
+}
+
+/* Leaves holders->found empty after an error, which is noted. */
+static void find_holders(struct holders *holders)
+{
+    const enum tally_err err = search_holders(holders);
+
     if (err == TALLY_OK) return;
     holders->found.count = 0;
-    context_note(run->context,
+    context_note(holders->run->context,
                  "warning: cannot look up the data sets that hold the tests (%s), so the "
                  "evaluation names none",
                  holders->diag.text[0] == '\0' ? tally_err_text(err) : holders->diag.text);
@@ -171,6 +177,19 @@ void find_warn_of_test_data(struct workflow_run *run)
                      "warning: %s holds the tests, but the evaluation does not name it as test "
                      "data, so its sources and findings can be missed",
                      holders.found.events[i].event.subject);
+}
+
+enum tally_err find_unnamed_test_data(struct workflow_run *run, const struct event *result,
+                                      const char **ret_data_set)
+{
+    struct holders holders = {.run = run, .tests = result->judged.suite_digest};
+    const enum tally_err err =
+        event_ref(result, REL_TESTED_ON) == NULL ? search_holders(&holders) : TALLY_OK;
+
+    if (holders.diag.text[0] != '\0') run->diag = holders.diag;
+    if (err == TALLY_OK)
+        *ret_data_set = holders.found.count > 0 ? holders.found.events[0].event.subject : NULL;
+    return err;
 }
 
 /* A retry must be identical, whatever has been registered since. */

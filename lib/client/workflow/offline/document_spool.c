@@ -6,7 +6,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
+#include "base/count.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
@@ -16,6 +19,7 @@
 
 enum { PATH_SIZE = PATH_MAX + 512, DESTINATION_SIZE_MAX = 64 * 1024 };
 enum { UPLOAD_TIMEOUT_MS = 5000 }; /* of one request, plus time for its bytes */
+enum { COUNTED_SIZE_MIN = 4096 };  /* of a document, which takes a block and an inode */
 
 #define DESTINATION_FORMAT "%s/destination.json"
 
@@ -43,8 +47,28 @@ static char *destination_of(const struct command_context *context)
     return text;
 }
 
+static uint64_t spooled_size(const struct outbox_home *home);
+
+/* Threads that add at the same time can exceed the limit by one draft each. */
+static enum tally_err check_space(const struct outbox_home *home, const struct documents *spool,
+                                  const struct workflow_run *run, uint64_t size_max,
+                                  struct tally_diag *diag)
+{
+    uint64_t added = 0;
+
+    for (const struct workflow_staged *at = run->staged; at != NULL; at = at->next)
+        if (at->document.data != NULL && !documents_has(spool, &at->document.id))
+            added += max_u64(at->document.size, COUNTED_SIZE_MIN);
+    if (added == 0 || spooled_size(home) + added <= size_max) return TALLY_OK;
+    return fail(diag, TALLY_E_BUSY,
+                "the documents that wait beside the outbox would exceed %llu bytes; try again "
+                "when the ledger and the document store answer",
+                (unsigned long long)size_max);
+}
+
 enum tally_err document_spool_add(const struct outbox_home *home,
-                                  const struct workflow_run *run, struct tally_diag *diag)
+                                  const struct workflow_run *run, uint64_t size_max,
+                                  struct tally_diag *diag)
 {
     char folder[PATH_SIZE], path[2 * PATH_SIZE], *destination = destination_of(run->context);
     struct documents spool;
@@ -58,6 +82,7 @@ enum tally_err document_spool_add(const struct outbox_home *home,
     (void)snprintf(path, sizeof path, DESTINATION_FORMAT, folder);
     enum tally_err err = documents_open(folder, NULL, &spool, diag);
 
+    if (err == TALLY_OK) err = check_space(home, &spool, run, size_max, diag);
     for (const struct workflow_staged *at = run->staged; at != NULL && err == TALLY_OK;
          at = at->next) {
         if (at->document.data == NULL) {
@@ -83,7 +108,7 @@ struct walk {
     struct tally_client *ledger;
     const struct tally_signer *signer;
     struct documents spool, store;
-    uint64_t count;
+    uint64_t count, size;
     enum tally_err err; /* the last failure */
     struct tally_diag *diag;
 };
@@ -161,15 +186,26 @@ enum tally_err document_spool_upload(const struct outbox_home *home,
 static enum tally_err count_document(void *context, const struct document_id *id)
 {
     struct walk *walk = context;
+    char path[DISK_PATH_MAX];
+    struct stat info;
 
-    (void)id;
     walk->count++;
+    if (stat(documents_path(&walk->spool, id, path), &info) == 0)
+        walk->size += max_u64((uint64_t)info.st_size, COUNTED_SIZE_MIN);
     return TALLY_OK;
 }
 
 static void count_spool(struct walk *walk)
 {
     walk->err = documents_list(&walk->spool, count_document, walk, NULL);
+}
+
+static uint64_t spooled_size(const struct outbox_home *home)
+{
+    struct walk walk = {.home = home};
+
+    each_spool(&walk, count_spool);
+    return walk.size;
 }
 
 uint64_t document_spool_count(const struct outbox_home *home)

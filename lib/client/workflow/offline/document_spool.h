@@ -9,10 +9,11 @@
 #include "client/workflow/workflow.h"
 
 /* Writes the run's staged documents to disk, for the store that its options select. Errors, not
- * reported: TALLY_E_IO, TALLY_E_INVALID (the path is too long), TALLY_E_NO_MEMORY. */
+ * reported: TALLY_E_BUSY (the spool would exceed `size_max` bytes), TALLY_E_IO, TALLY_E_INVALID
+ * (the path is too long), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err document_spool_add(const struct outbox_home *home,
                                                   const struct workflow_run *run,
-                                                  struct tally_diag *diag);
+                                                  uint64_t size_max, struct tally_diag *diag);
 /* Moves the documents to their stores. Only the address and the credentials of `ledger` are
  * read, so another thread may use it. `signer` authenticates to a server, and may be NULL. A
  * document that fails stays in the spool. Errors: the last of documents_put(). */

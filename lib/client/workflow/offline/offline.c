@@ -7,18 +7,24 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/perform.h"
+#include "client/read/history.h"
+#include "client/workflow/defaults/defaults.h"
 #include "client/workflow/make.h"
 #include "client/workflow/offline/document_spool.h"
 #include "client/workflow/register/links.h"
 #include "client/workflow/register/prompts.h"
 #include "client/workflow/register/register.h"
+#include "client/workflow/result_model.h"
 #include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
+#include "formats/event/fact_kinds.h"
+#include "formats/event/outcome.h"
 
 enum { STALLED_TIMEOUT_MS = 1000 };
 
@@ -28,6 +34,8 @@ struct drafting {
     bool may_queue;
     enum tally_err outage; /* of the read that got no answer, or TALLY_OK */
     bool uses_queued;      /* it has used the facts of a queued registration */
+    json_t *model;         /* of offline_defer_model(), or NULL */
+    uint64_t documents_max;
 };
 
 static _Thread_local struct drafting *drafting;
@@ -185,13 +193,20 @@ bool offline_lacks(const char *subject)
 
 /* ---- the note ---- */
 
+enum tally_err offline_defer_model(struct workflow_run *run, json_t *model)
+{
+    json_decref(drafting->model);
+    drafting->model = model;
+    return model == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
+}
+
 /* The searches compare the folder's files with the outputs of runs. NULL without memory. */
 static json_t *note_of(const struct workflow_run *run)
 {
     const struct tally_manifest *manifest = &run->manifest;
 
-    if (run->row != &workflow_register || register_is_hosted(run->context) ||
-        context_text(run->context, PROMPTS_OPTION) != NULL)
+    if (run->row != &workflow_register) return json_pack("{s:O*}", "model", drafting->model);
+    if (register_is_hosted(run->context) || context_text(run->context, PROMPTS_OPTION) != NULL)
         return json_object();
     json_t *files = json_array();
 
@@ -257,12 +272,91 @@ enum tally_err offline_search(struct cluster cluster, const struct event *event,
     return err;
 }
 
+/* Only the ledger knows whether metrics miss a threshold. An event that it already has was sent
+ * by a process that then ended, so it cannot be held back. */
+static enum tally_err find_new_pass(struct workflow_run *run, const struct event *result,
+                                    bool *ret_is_pass)
+{
+    const struct tally_ask_result *forecast = NULL;
+    struct history_event recorded;
+
+    *ret_is_pass = result->judged.verdict == RESULT_PASSED && !event_is_stop(result);
+    if (result->judged.verdict == RESULT_FAILED ||
+        result->judged.verdict == RESULT_INCONCLUSIVE)
+        return TALLY_OK;
+    enum tally_err err =
+        history_event(run->cluster, &result->hash, run->arena, &recorded, &run->diag);
+
+    if (err == TALLY_OK) *ret_is_pass = false;
+    if (err != TALLY_E_NOT_FOUND) return err;
+    run->diag.text[0] = '\0';
+    if (*ret_is_pass) return TALLY_OK;
+    err = cluster_foresee(run->cluster, result->bytes, false, &forecast, &run->diag);
+    if (err != TALLY_OK) return err;
+    *ret_is_pass = !text_same(forecast->miss, MISS_KIND_FAILURE);
+    run->cluster.calls->free_result(forecast);
+    return TALLY_OK;
+}
+
+/* Says why the pass must not be sent. The text stays empty if it may be. */
+static enum tally_err object_to_pass(struct workflow_run *run, const struct event *pass,
+                                     const json_t *note, struct text *objection)
+{
+    const json_t *model = json_object_get(note, "model");
+    const char *data_set = NULL;
+    char remark[LIMIT_MEASURED_MODEL_SIZE + 1] = "";
+    struct text text = text_begin(remark, sizeof remark);
+    bool is_other = false;
+    enum tally_err err =
+        model == NULL ? TALLY_OK : result_model_compare(run, model, &text, &is_other);
+
+    if (err == TALLY_OK && !is_other) err = find_unnamed_test_data(run, pass, &data_set);
+    if (is_other)
+        text_put(objection, "its report has %s; measure the version itself", remark);
+    else if (data_set != NULL)
+        text_put(objection, "it does not name its test data, %s; record it again", data_set);
+    return err;
+}
+
+enum tally_err offline_check_result(struct cluster cluster, const struct event *result,
+                                    struct bytes note, bool *ret_is_pass,
+                                    struct tally_diag *diag)
+{
+    const struct command_context quiet = {.options_count = 0};
+    struct workflow_run run = {.context = &quiet, .cluster = cluster};
+    struct tally_diag why = {""};
+    struct text objection = text_begin(why.text, sizeof why.text);
+    json_t *json = NULL;
+    enum tally_err err = arena_open(0, &run.arena);
+
+    *ret_is_pass = false;
+    (void)snprintf(run.subject, sizeof run.subject, "%s", result->subject);
+    if (err == TALLY_OK) err = find_new_pass(&run, result, ret_is_pass);
+    if (err == TALLY_OK && *ret_is_pass) err = json_tree_parse(note, &json, &run.diag);
+    if (err == TALLY_OK && *ret_is_pass) err = object_to_pass(&run, result, json, &objection);
+    if (err != TALLY_OK)
+        err = fail(diag, err == TALLY_E_INVALID ? TALLY_E_MALFORMED : err,
+                   "cannot check the result of %s: %s", result->subject,
+                   run.diag.text[0] != '\0' ? run.diag.text : tally_err_text(err));
+    else if (why.text[0] != '\0')
+        err = fail(diag, TALLY_E_INVALID, "the result of %s was held back, because %s",
+                   result->subject, why.text);
+    arena_close(run.arena);
+    json_decref(json);
+    return err;
+}
+
 /* ---- drafting ---- */
 
 static enum tally_err mark_if_offline(struct workflow_run *run, bool stop)
 {
-    if (drafting->outage == TALLY_OK && !drafting->uses_queued) return TALLY_OK;
-    const enum tally_err err = document_spool_add(drafting->home, run, &run->diag);
+    if (drafting->outage == TALLY_OK && !drafting->uses_queued && drafting->model == NULL)
+        return TALLY_OK;
+    /* Other events must not take all the space from the documents of stops. */
+    const uint64_t reserve =
+        stop ? min_u64(drafting->documents_max, UINT64_MAX - drafting->documents_max) : 0;
+    const enum tally_err err =
+        document_spool_add(drafting->home, run, drafting->documents_max + reserve, &run->diag);
 
     if (err != TALLY_OK && !stop)
         return context_failf(run->context, err, "cannot keep the event's documents: %s",
@@ -320,8 +414,13 @@ enum tally_err offline_draft(struct tally_client *client, const struct tally_wor
                              struct tally_staged **ret_staged, struct tally_diag *diag)
 {
     const struct workflow *row = workflow_named(workflow->command);
-    struct drafting own = {terms->home, row, terms->may_queue && can_queue(workflow, row),
-                           TALLY_OK, false};
+    struct drafting own = {terms->home,
+                           row,
+                           terms->may_queue && can_queue(workflow, row),
+                           TALLY_OK,
+                           false,
+                           NULL,
+                           terms->documents_max};
     struct drafting *const outer = drafting; /* a callback may draft too */
     struct cluster_calls calls = cluster_client_calls;
     struct make_terms make = {&calls, &terms->home->ledger_id, terms->routine, NULL};
@@ -347,6 +446,7 @@ enum tally_err offline_draft(struct tally_client *client, const struct tally_wor
     (void)watched(probed);
     const enum tally_err err = make_with(client, workflow, &make, ret_event, ret_staged, diag);
 
+    json_decref(own.model);
     drafting = outer;
     return err;
 }

@@ -346,7 +346,9 @@ const struct cli_command command_outbox = {
         "'tally outbox --send FILE.refused'.\n\n"
         "A registration that was drafted offline is held back in the same file if it "
         "lacks a link to a run or a source version, together with its results and "
-        "quarantines. Register the version again, and then send that file.\n\n"
+        "quarantines. Register the version again, and then send that file. An offline pass "
+        "is held back if it does not name its test data, or is about another model. Record it "
+        "again.\n\n"
         "The command also lists each event that was denied, refused or held back, until "
         "you acknowledge it.",
     .examples = "tally outbox /var/lib/registry/outbox\n"
