@@ -801,7 +801,7 @@ static enum tally_err split_draft(const struct tally_service *service, const cha
 {
     json_t *draft = NULL;
 
-    if (strstr(text, OFFLINE_MEMBER) == NULL) return TALLY_OK;
+    if (text == NULL || strstr(text, OFFLINE_MEMBER) == NULL) return TALLY_OK;
     enum tally_err err = draft_parse(text_bytes(text), &draft, diag);
     const json_t *note = json_object_get(draft, OFFLINE_MEMBER);
 

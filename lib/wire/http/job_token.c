@@ -225,6 +225,7 @@ static enum tally_err github_ask(const char *audience, char *ret_token, struct t
     struct text text = text_begin(url, sizeof url);
     struct http_url parsed;
 
+    if (service == NULL) return fail(diag, TALLY_E_INVALID, GITHUB_URL " is not set");
     text_put(&text, "%s%saudience=", service, strchr(service, '?') != NULL ? "&" : "?");
     text_put_percent(&text, audience, strlen(audience), "-._~");
     if (!http_url_parse(url, &parsed) || !is_protected(&parsed))
