@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
-"""Goal: the C library queues a registration, a result and a quarantine during an outage, and loses none of them silently.
+"""Goal: the C library queues a registration, a result and a quarantine during an outage, and loses none of them
+silently.
 
-Method: one process for each draft posts it without callbacks while the node is unreachable. `tally outbox` sends them later.
+Method: one process for each draft posts it without callbacks while the node is unreachable. `tally outbox` sends them
+later.
 """
 
 import json
@@ -46,7 +48,9 @@ def post(outbox: str, command: str, folder: str, options: str, *, down: bool = T
     node = urllib.parse.urlsplit(os.environ["TALLY_CLUSTER"])
     with socket.socket() as closed:
         closed.bind((node.hostname, 0))
-        outage = ["OUTAGE=1", f"TALLY_CLUSTER={node.scheme}://{node.hostname}:{closed.getsockname()[1]}"] if down else []
+        outage = (
+            ["OUTAGE=1", f"TALLY_CLUSTER={node.scheme}://{node.hostname}:{closed.getsockname()[1]}"] if down else []
+        )
         return run("env", *outage, "offline_draft", "keys/author", outbox, command, folder, *options.split())
 
 
@@ -57,7 +61,18 @@ def queue(outbox: str, command: str, folder: str, options: str, *, down: bool = 
 
 
 def post_drafts(outbox: str, *drafts: dict) -> str:
-    words = ["recorder", os.environ["TALLY_CLUSTER"], os.environ["TALLY_CA"], "keys/author", os.environ["TALLY_TRUST"], outbox, "1", "-", "e", "post"]
+    words = [
+        "recorder",
+        os.environ["TALLY_CLUSTER"],
+        os.environ["TALLY_CA"],
+        "keys/author",
+        os.environ["TALLY_TRUST"],
+        outbox,
+        "1",
+        "-",
+        "e",
+        "post",
+    ]
     lines = "".join(f"{json.dumps(draft)}\n" for draft in drafts)
     return subprocess.run(words, input=lines, capture_output=True, text=True, timeout=60, check=True).stdout
 
@@ -81,8 +96,13 @@ def events_wait_for_the_ledger() -> None:
     Path("report.txt").write_text("the result")
     Path("blocked").write_text("")
     queue("a", "register", adapter("v2"), "model=m version=2 base=b")
-    result = queue("a", "evaluate", "", f"version=m/2 category=quality suite=s tests={digest('t')} result=failed "
-                                        "report=report.txt documents=blocked/store")
+    result = queue(
+        "a",
+        "evaluate",
+        "",
+        f"version=m/2 category=quality suite=s tests={digest('t')} result=failed "
+        "report=report.txt documents=blocked/store",
+    )
     queue("a", "quarantine", "", "version=m/2 cause=safety")
     Path("result.json").write_text(json.dumps(result))
     appended = run("tally", "append", "result.json", "--ack=committed", "--key=keys/author")
@@ -90,11 +110,17 @@ def events_wait_for_the_ledger() -> None:
 
     sent = send("a")
     check(sent.status == TIMEOUT and "documents still wait" in sent.err and is_quarantined("2"), sent.text)
-    check(str(result["claimed_time_ms"]) in good("tally", "log", "--json", "--subject=model/m/version/2").out, "the result has a new time")
+    check(
+        str(result["claimed_time_ms"]) in good("tally", "log", "--json", "--subject=model/m/version/2").out,
+        "the result has a new time",
+    )
     Path("blocked").unlink()
     sent = send("a")
     check(sent.status == 0 and listed("a")["documents"] == 0 and not listed("a")["denied"], sent.text)
-    check([path.read_text() for path in Path("blocked").rglob(digest("the result"))] == ["the result"], "the report was not uploaded")
+    check(
+        [path.read_text() for path in Path("blocked").rglob(digest("the result"))] == ["the result"],
+        "the report was not uploaded",
+    )
 
 
 def a_link_holds_a_registration_back_with_its_stop(base: str) -> None:
@@ -105,17 +131,26 @@ def a_link_holds_a_registration_back_with_its_stop(base: str) -> None:
     queue("b", "quarantine", "", "version=m/4 cause=safety")
     queue("b", "register", adapter("v5"), "model=m version=5 base=b")
     sent = send("b")
-    check(sent.status == INVALID and "link to model/m/version/3" in sent.err and "nothing was stopped" in sent.err, sent.text)
+    check(
+        sent.status == INVALID and "link to model/m/version/3" in sent.err and "nothing was stopped" in sent.err,
+        sent.text,
+    )
     versions = good("tally", "list", "m").out
     check("m/5 " in versions and "m/4 " not in versions, versions)
     check(sorted(report["is_stop"] for report in listed("b")["denied"]) == [False, True], "the reports are not kept")
-    check(send("b.refused").status == INVALID and listed("b.refused")["events"] == 2, "a second attempt skipped the search")
+    check(
+        send("b.refused").status == INVALID and listed("b.refused")["events"] == 2,
+        "a second attempt skipped the search",
+    )
 
     tally("register m/4 --base=b v4")
     check(send("b.refused").status == DENIED and is_quarantined("4"), "the stop was lost")
     [report] = listed("b")["denied"]
     check(report["type"] == "version.registered" and "subject_exists" in report["why"], str(report))
-    check("not acknowledged" in post("b", "quarantine", "", "version=m/4 cause=safety", down=False).err, "a new process is not warned")
+    check(
+        "not acknowledged" in post("b", "quarantine", "", "version=m/4 cause=safety", down=False).err,
+        "a new process is not warned",
+    )
     good("tally", "outbox", "b", f"--acknowledge={report['event_hash']}")
     check(report not in listed("b")["denied"], "the report stays")
 
@@ -129,9 +164,17 @@ def a_stop_does_not_wait_for_a_search_that_fails(base: str) -> None:
 
 
 def harness_report(name: str, model: str, score: float) -> str:
-    Path(name).write_text(json.dumps({
-        "results": {"qa": {"acc,none": score}}, "configs": {"qa": {"task": "qa"}}, "versions": {"qa": 1},
-        "model_name": "a/b", "config": {"model": "hf", "model_args": f"pretrained=a/b,peft={model}"}}))
+    Path(name).write_text(
+        json.dumps(
+            {
+                "results": {"qa": {"acc,none": score}},
+                "configs": {"qa": {"task": "qa"}},
+                "versions": {"qa": 1},
+                "model_name": "a/b",
+                "config": {"model": "hf", "model_args": f"pretrained=a/b,peft={model}"},
+            }
+        )
+    )
     return name
 
 
@@ -145,12 +188,14 @@ def a_pass_is_checked_before_it_is_sent() -> None:
     own = "version=m/7 category=quality"
     held_tests = f"tests={digest('questions')}"
     queue("f", "evaluate", "", f"{own} suite=online tests={digest('t')} result=passed", down=False)
-    for options in (f"suite=held-data {held_tests} result=passed",
-                    f"suite=held-name report={harness_report('name.json', 'runs/m-v1', 0.9)}",
-                    f"suite=held-weights report={harness_report('weights.json', 'moved', 0.9)}",
-                    f"suite=own report={harness_report('own.json', 'v7', 0.9)}",
-                    f"suite=failed {held_tests} report=name.json result=failed",
-                    f"suite=limited {held_tests} report={harness_report('low.json', 'runs/m-v1', 0.1)}"):
+    for options in (
+        f"suite=held-data {held_tests} result=passed",
+        f"suite=held-name report={harness_report('name.json', 'runs/m-v1', 0.9)}",
+        f"suite=held-weights report={harness_report('weights.json', 'moved', 0.9)}",
+        f"suite=own report={harness_report('own.json', 'v7', 0.9)}",
+        f"suite=failed {held_tests} report=name.json result=failed",
+        f"suite=limited {held_tests} report={harness_report('low.json', 'runs/m-v1', 0.1)}",
+    ):
         queue("f", "evaluate", "", f"{own} {options}")
     shutil.rmtree("moved")
     for outbox in ("f", "f.refused"):
@@ -159,8 +204,14 @@ def a_pass_is_checked_before_it_is_sent() -> None:
         check(sent.status == INVALID and "held-" not in log, sent.text + log)
         check(all(f'"{suite}"' in log for suite in ("own", "failed", "limited")), sent.text + log)
         reasons = [report["why"] for report in listed("f")["denied"]]
-        check(len(reasons) == 3 and all(any(text in why for why in reasons) for text in (
-            "dataset/holdout", "the name of version 1", "the weights of version 1")), str(reasons))
+        check(
+            len(reasons) == 3
+            and all(
+                any(text in why for why in reasons)
+                for text in ("dataset/holdout", "the name of version 1", "the weights of version 1")
+            ),
+            str(reasons),
+        )
 
 
 def a_pass_that_was_sent_is_not_held_back() -> None:
@@ -187,8 +238,13 @@ def waiting_documents_have_a_limit() -> None:
 
     def result(number: int, verdict: str) -> Result:
         Path("large.txt").write_text(str(number) * 60_000)
-        return post("g", "evaluate", "", f"version=m/1 category=quality suite=large{number} tests={digest('t')} result={verdict} "
-                                         "report=large.txt documents=file/store outbox_max=100000")
+        return post(
+            "g",
+            "evaluate",
+            "",
+            f"version=m/1 category=quality suite=large{number} tests={digest('t')} result={verdict} "
+            "report=large.txt documents=file/store outbox_max=100000",
+        )
 
     check(result(1, "passed").status == 0 and result(1, "passed").status == 0, "the first document is refused")
     refused = result(2, "passed")
@@ -200,8 +256,14 @@ def waiting_documents_have_a_limit() -> None:
 def an_unreachable_document_server_is_temporary() -> None:
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
-        failed = post("e", "evaluate", "", f"version=m/1 category=quality suite=s tests={digest('t')} result=passed report=report.txt "
-                                           f"documents=http://127.0.0.1:{closed.getsockname()[1]}", down=False)
+        failed = post(
+            "e",
+            "evaluate",
+            "",
+            f"version=m/1 category=quality suite=s tests={digest('t')} result=passed report=report.txt "
+            f"documents=http://127.0.0.1:{closed.getsockname()[1]}",
+            down=False,
+        )
     check(failed.out.startswith("temporary") and "cannot reach" in failed.out, failed.text)
 
 

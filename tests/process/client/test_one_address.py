@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
-"""Goal: the command and C work with only the server's address and the trust file, and trust that server no more than a node.
+"""Goal: the command and C work with only the server's address and the trust file, and trust that server no more than a
+node.
 
-Method: a real node and server, with a stand-in in front of them that is a proxy, alters replies, or answers with a status.
+Method: a real node and server, with a stand-in in front of them that is a proxy, alters replies, or answers with a
+status.
 """
 
 import hashlib
@@ -22,7 +24,8 @@ PATIENT = CHECK.replace("1s", "20s")
 CACHED = "tally check --environment=production --timeout=1s --cache=cache --max-age=1h adapter"
 NEEDS_NODES = "needs the nodes' own addresses"
 NODE_COMMANDS = {"bench", "console", "gateway", "notify", "serve init", "snapshot save", "tiles"} | {
-    f"cluster {name}" for name in ("status", "watch", "add", "promote", "remove", "move", "transfer", "upgrade")}
+    f"cluster {name}" for name in ("status", "watch", "add", "promote", "remove", "move", "transfer", "upgrade")
+}
 
 
 def write_event(ledger: Served, name: str) -> None:
@@ -33,8 +36,14 @@ def write_event(ledger: Served, name: str) -> None:
 
 def addresses_and_credentials(ledger: Served, front: Front) -> None:
     token, certificate = {"TALLY_TOKEN": ledger.job["TALLY_TOKEN"]}, {"TALLY_CERT": ledger.direct["TALLY_CERT"]}
-    for settings in (ledger.gate, token | {"TALLY_GATEWAY": ledger.url + "/"}, certificate, certificate | {"TALLY_CLUSTER": ledger.url},
-                     ledger.job | {"TALLY_CA": "no-such-file"}, ledger.direct | {"TALLY_GATEWAY": front.url}):
+    for settings in (
+        ledger.gate,
+        token | {"TALLY_GATEWAY": ledger.url + "/"},
+        certificate,
+        certificate | {"TALLY_CLUSTER": ledger.url},
+        ledger.job | {"TALLY_CA": "no-such-file"},
+        ledger.direct | {"TALLY_GATEWAY": front.url},
+    ):
         ledger.expect(PATIENT, settings, text="verified")
     check(not front.posts, "TALLY_GATEWAY took precedence over TALLY_CLUSTER")
     ledger.expect(PATIENT, token, ACCESS, "TALLY_TOKEN is sent only if")
@@ -59,7 +68,11 @@ def a_proxy_wants_a_password(ledger: Served, front: Front) -> None:
     job = ledger.job | {"TALLY_CLUSTER": f"https://{NAME}:7700", "HTTPS_PROXY": front.url}
     remedy = "put a valid USER:PASSWORD@ into its URL in HTTPS_PROXY"
     signed = "tally model create --model=signed --owner=alice --risk-tier=low"
-    github = {"TALLY_TOKEN": "", "ACTIONS_ID_TOKEN_REQUEST_URL": f"https://{NAME}:7700/?v=2", "ACTIONS_ID_TOKEN_REQUEST_TOKEN": "t"}
+    github = {
+        "TALLY_TOKEN": "",
+        "ACTIONS_ID_TOKEN_REQUEST_URL": f"https://{NAME}:7700/?v=2",
+        "ACTIONS_ID_TOKEN_REQUEST_TOKEN": "t",
+    }
     front.wants_password = True
     ledger.expect("tally status --timeout=5s", job, ACCESS, remedy)
     ledger.expect("tally status --timeout=5s", job | github, ACCESS, remedy)
@@ -91,14 +104,37 @@ def advice_for_jobs(ledger: Served) -> None:
 
 
 def every_command(ledger: Served) -> None:
-    for line in ("status --environment=production", "show scorer/1", "log", "get --index=1", "list", "pending --key=bob", "delegation list",
-                 "recipe list", "key show --key=alice", "reader list", "documents check", "prove --out=one.tlog-proof --index=1",
-                 "diff scorer/1 scorer/1", "export copy", "audit", "trust update", "exec --environment=production adapter -- true"):
+    for line in (
+        "status --environment=production",
+        "show scorer/1",
+        "log",
+        "get --index=1",
+        "list",
+        "pending --key=bob",
+        "delegation list",
+        "recipe list",
+        "key show --key=alice",
+        "reader list",
+        "documents check",
+        "prove --out=one.tlog-proof --index=1",
+        "diff scorer/1 scorer/1",
+        "export copy",
+        "audit",
+        "trust update",
+        "exec --environment=production adapter -- true",
+    ):
         ledger.expect("tally " + line, ledger.job)
     names = re.findall(r"^  ([a-z][a-z-]*(?: [a-z-]+)?) +\S", ledger.expect("tally help --all", {}).out, re.MULTILINE)
     connecting = {name for name in names if "--cluster" in ledger.run(f"tally help {name}", {}).out}
-    refused = {name for name in connecting if NEEDS_NODES in ledger.run(f"tally {name} --cluster={ledger.url}", ledger.job).text}
-    check(refused == NODE_COMMANDS and len(connecting) > 60, f"of {len(connecting)} commands, these differ: {refused ^ NODE_COMMANDS}")
+    refused = {
+        name
+        for name in connecting
+        if NEEDS_NODES in ledger.run(f"tally {name} --cluster={ledger.url}", ledger.job).text
+    }
+    check(
+        refused == NODE_COMMANDS and len(connecting) > 60,
+        f"of {len(connecting)} commands, these differ: {refused ^ NODE_COMMANDS}",
+    )
     ledger.expect("tally exec --environment=production --store=store adapter -- true", ledger.job, USAGE, NEEDS_NODES)
     config = (ledger.folder / "server/server.yaml").read_text()
     (ledger.folder / "server/looped.yaml").write_text(config.replace(ledger.node, ledger.url))
@@ -109,13 +145,20 @@ def every_command(ledger: Served) -> None:
 def from_c(ledger: Served) -> None:
     """The programs pass the trust file as `ca_file`, which must not apply to the server."""
     write_event(ledger, "from-c")
-    ledger.expect(f"record_event {ledger.url} ledger.trust alice ledger.trust outbox from-c.json", ledger.job, text="from-c.json: OK")
-    ledger.expect(f"gate_loader {ledger.url} ledger.trust ledger.trust production adapter", ledger.gate, text="loading adapter")
+    ledger.expect(
+        f"record_event {ledger.url} ledger.trust alice ledger.trust outbox from-c.json",
+        ledger.job,
+        text="from-c.json: OK",
+    )
+    ledger.expect(
+        f"gate_loader {ledger.url} ledger.trust ledger.trust production adapter", ledger.gate, text="loading adapter"
+    )
 
 
 def alter_signatures(body: bytes) -> bytes:
     """Change one character of each signature of a checkpoint, after the key's id."""
-    return re.sub("(— \\S+ \\S{40})(\\S)".encode(), lambda found: found[1] + (b"B" if found[2] == b"A" else b"A"), body)
+    signature = "(— \\S+ \\S{40})(\\S)".encode()
+    return re.sub(signature, lambda found: found[1] + (b"B" if found[2] == b"A" else b"A"), body)
 
 
 def a_lying_server(ledger: Served, front: Front) -> None:
@@ -138,9 +181,17 @@ def only_an_outage_opens_the_cache(ledger: Served, front: Front) -> None:
     gate = ledger.gate | {"TALLY_CLUSTER": front.url}
     front.statuses = [503, 429, 502, 200]
     ledger.expect(CACHED.replace("1s", "20s"), gate, text="verified")
-    for status, code, text in ((401, ACCESS, "401"), (403, ACCESS, "403"), (404, ACCESS, "have the server upgraded"),
-                               (302, ACCESS, "redirects"), (429, BUSY, "429"), (503, BUSY, "503"), (500, IO, "500"),
-                               (502, 0, "cache"), (504, 0, "cache")):
+    for status, code, text in (
+        (401, ACCESS, "401"),
+        (403, ACCESS, "403"),
+        (404, ACCESS, "have the server upgraded"),
+        (302, ACCESS, "redirects"),
+        (429, BUSY, "429"),
+        (503, BUSY, "503"),
+        (500, IO, "500"),
+        (502, 0, "cache"),
+        (504, 0, "cache"),
+    ):
         front.statuses = [status]
         ledger.expect(CACHED, gate, code, text)
     front.statuses = []
@@ -175,8 +226,12 @@ def the_log_gets_the_token(ledger: Served, front: Front) -> None:
 def a_failed_append_is_unknown(ledger: Served, front: Front) -> None:
     write_event(ledger, "unknown")
     front.refuses_appends = True
-    ledger.expect("tally append --key=alice --ack=committed --timeout=1s unknown.json", ledger.job | {"TALLY_CLUSTER": front.url},
-                  TIMEOUT, "the outcome is unknown")
+    ledger.expect(
+        "tally append --key=alice --ack=committed --timeout=1s unknown.json",
+        ledger.job | {"TALLY_CLUSTER": front.url},
+        TIMEOUT,
+        "the outcome is unknown",
+    )
     front.refuses_appends = False
 
 
@@ -188,7 +243,10 @@ def a_new_member(ledger: Served) -> None:
     ledger.start("joined", "tallyd run --config=n2.yaml --member=2", {})
     ledger.expect("tally cluster promote n2 --key=alice --with=bob --timeout=60", ledger.direct)
     old = {"TALLY_TRUST": "old.trust"}
-    ledger.expect("tally model create --key=alice --model=later --owner=alice --risk-tier=low --out=later.tlog-proof", ledger.job | old)
+    ledger.expect(
+        "tally model create --key=alice --model=later --owner=alice --risk-tier=low --out=later.tlog-proof",
+        ledger.job | old,
+    )
     before, after = ((ledger.folder / f"{name}.tlog-proof").read_text().count("\n— ") for name in ("v1", "later"))
     check(after > before, "the new voter has not signed the receipt")
     ledger.expect(PATIENT, ledger.gate | old, text="verified")
@@ -197,7 +255,9 @@ def a_new_member(ledger: Served) -> None:
 def a_watch_polls(ledger: Served, front: Front) -> None:
     """The watch sees the revocation after four of its requests, which must not all come at once."""
     front.posts.clear()
-    ledger.start("watch", "tally check --environment=production --watch adapter", ledger.gate | {"TALLY_CLUSTER": front.url})
+    ledger.start(
+        "watch", "tally check --environment=production --watch adapter", ledger.gate | {"TALLY_CLUSTER": front.url}
+    )
     until(lambda: len(front.posts) >= 4, "the watch polls")
     ledger.expect("tally revoke scorer/1 --key=alice --with=bob --cause=safety", ledger.job)
     check(ledger.processes["watch"].wait(30) == REVOKED, (ledger.folder / "watch.log").read_text())

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Goal: the jobs of docs/guides/ci.md release a version without a stored secret, and their starter's vote does not count.
+"""Goal: the jobs of docs/guides/ci.md release a version without a stored secret, and their starter's vote does not
+count.
 
 Method: the ledger, which restricts reading, the server and the signer are set up as docs/operations/signer.md says.
 The page's own steps run in a namespace that reaches only an HTTP proxy, with tokens of a small issuer. The GitHub job
@@ -62,7 +63,18 @@ class Site(Served):
     def found(self) -> None:
         names = ",".join([f"IP:{self.host}", *(f"DNS:{name}" for name in (SERVER, SIGNER, FILES, TOKENS))])
         key = "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "https.key"
-        good("openssl", "req", "-x509", *key, "-subj", "/CN=acme", "-addext", f"subjectAltName={names}", "-out", "https.crt")
+        good(
+            "openssl",
+            "req",
+            "-x509",
+            *key,
+            "-subj",
+            "/CN=acme",
+            "-addext",
+            f"subjectAltName={names}",
+            "-out",
+            "https.crt",
+        )
         self.tls.load_cert_chain("https.crt", "https.key")
         line = good("tallyd", "setup", "--name=n1", "--site=s1", f"--address={self.net}.1").out.strip()
         people = "--people=" + ",".join(f"{name}:{ROLES}" for name in ("alice", "bob", "carol"))
@@ -104,7 +116,11 @@ class Site(Served):
 
     def serve(self, access: Fields, signer: Fields) -> None:
         server = yaml.safe_load(Path("server/server.yaml").read_text())
-        server |= {"listen": f"{self.host}:7700", "monitoring": f"{self.host}:7701", "access": server["access"] | access}
+        server |= {
+            "listen": f"{self.host}:7700",
+            "monitoring": f"{self.host}:7701",
+            "access": server["access"] | access,
+        }
         server |= {"state": "state", "documents": {"folder": "../documents"}}
         Path("server/server.yaml").write_text(json.dumps(server))
         signer |= {"listen": f"{self.net}.11:7710", "monitoring": f"{self.net}.11:7711"}
@@ -142,7 +158,9 @@ class Platform:
 
     def for_gitlab(self, number: int, claims: Fields) -> tuple[list[str], Fields]:
         job = yaml.safe_load(self.text.replace("$CI_PIPELINE_IID", str(number)))["release"]
-        tokens = {name: job_token(self.issuer, "gitlab", token["aud"], **claims) for name, token in job["id_tokens"].items()}
+        tokens = {
+            name: job_token(self.issuer, "gitlab", token["aud"], **claims) for name, token in job["id_tokens"].items()
+        }
         return job["script"], job["variables"] | tokens
 
     def for_kubernetes(self, number: int, claims: Fields) -> tuple[list[str], Fields]:
@@ -153,8 +171,13 @@ class Platform:
         steps = ["mount -t tmpfs none /var/run/", f"mkdir -p {folder}", "umask 022"]
         for source in pod["volumes"][1]["projected"]["sources"]:
             token = source["serviceAccountToken"]
-            steps.append(f"echo {job_token(self.issuer, 'kubernetes', token['audience'], **claims)} >{folder}/{token['path']}")
-        steps += [f"PATH={shlex.quote(str(Path(BIN).resolve()))}:$PATH", shlex.join(container["command"] + container["args"])]
+            steps.append(
+                f"echo {job_token(self.issuer, 'kubernetes', token['audience'], **claims)} >{folder}/{token['path']}"
+            )
+        steps += [
+            f"PATH={shlex.quote(str(Path(BIN).resolve()))}:$PATH",
+            shlex.join(container["command"] + container["args"]),
+        ]
         script = shlex.join(["unshare", "--map-root-user", "--mount", "sh", "-ec", "\n".join(steps)])
         return [script], {variable["name"]: variable["value"] for variable in container["env"]}
 
@@ -168,7 +191,12 @@ class Platform:
         shutil.copy("ledger.trust", folder)
         steps, variables = getattr(self, f"for_{self.name}")(number, claims)
         authority = str(Path("https.crt").resolve())
-        variables |= {"PATH": os.defpath + ":/usr/sbin", "HOME": str(folder), "CURL_CA_BUNDLE": authority, "TALLY_LOG_CA": authority}
+        variables |= {
+            "PATH": os.defpath + ":/usr/sbin",
+            "HOME": str(folder),
+            "CURL_CA_BUNDLE": authority,
+            "TALLY_LOG_CA": authority,
+        }
         self.jobs.append(Job("\n".join(steps), folder, variables, self.site.hosts))
         return self.jobs[-1]
 

@@ -24,10 +24,18 @@ ROLES = "admin+author+approver+deployer+evaluator"
 
 
 def write_adapter(folder: Path, fill: int) -> Path:
-    tensors = {"q.lora_A.weight": {"dtype": "F32", "shape": [8, 16], "data_offsets": [0, 512]},
-               "q.lora_B.weight": {"dtype": "F32", "shape": [16, 8], "data_offsets": [512, 1024]}}
-    config = {"peft_type": "LORA", "task_type": "CAUSAL_LM", "r": 8, "lora_alpha": 16, "target_modules": ["q_proj"],
-              "base_model_name_or_path": "tiny"}
+    tensors = {
+        "q.lora_A.weight": {"dtype": "F32", "shape": [8, 16], "data_offsets": [0, 512]},
+        "q.lora_B.weight": {"dtype": "F32", "shape": [16, 8], "data_offsets": [512, 1024]},
+    }
+    config = {
+        "peft_type": "LORA",
+        "task_type": "CAUSAL_LM",
+        "r": 8,
+        "lora_alpha": 16,
+        "target_modules": ["q_proj"],
+        "base_model_name_or_path": "tiny",
+    }
     header = json.dumps(tensors).encode().ljust(256)
     folder.mkdir()
     (folder / "adapter_config.json").write_text(json.dumps(config))
@@ -45,15 +53,26 @@ class Served:
         self.url = f"https://{self.host}:7700"
         self.node = f"tls+tcp://{self.net}.1:7500"
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
-        self.plain = {name: value for name, value in os.environ.items()
-                      if not name.upper().endswith("_PROXY") and not name.startswith(("TALLY_", "ACTIONS_"))}
+        self.plain = {
+            name: value
+            for name, value in os.environ.items()
+            if not name.upper().endswith("_PROXY") and not name.startswith(("TALLY_", "ACTIONS_"))
+        }
         self.client = {"TALLY_TRUST": str(folder / "ledger.trust"), "TALLY_LOG_CA": str(folder / "https.crt")}
         self.direct = {"TALLY_CLUSTER": self.node, "TALLY_CERT": str(folder / "alice.pem")}
 
     def run(self, line: str, settings: Mapping[str, str]) -> Result:
         """Run a command that has the trust file, the server's authority and these variables."""
-        done = subprocess.run(line.split(), env={**self.plain, **self.client, **settings}, cwd=self.folder, text=True,
-                              stdin=subprocess.DEVNULL, capture_output=True, timeout=120, check=False)
+        done = subprocess.run(
+            line.split(),
+            env={**self.plain, **self.client, **settings},
+            cwd=self.folder,
+            text=True,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            timeout=120,
+            check=False,
+        )
         return Result(done.returncode, done.stdout, done.stderr)
 
     def expect(self, line: str, settings: Mapping[str, str], status: int = 0, text: str = "") -> Result:
@@ -63,8 +82,14 @@ class Served:
 
     def start(self, name: str, line: str, settings: Mapping[str, str]) -> None:
         with (self.folder / f"{name}.log").open("ab") as log:
-            self.processes[name] = subprocess.Popen(line.split(), env={**self.plain, **self.client, **settings}, cwd=self.folder,
-                                                    stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.processes[name] = subprocess.Popen(
+                line.split(),
+                env={**self.plain, **self.client, **settings},
+                cwd=self.folder,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+            )
 
     def stop(self, name: str) -> None:
         process = self.processes.pop(name)
@@ -73,15 +98,46 @@ class Served:
 
     def token(self, access: str) -> str:
         scope = " --scope=all" if access == "full" else ""
-        return self.expect(f"tally gateway token --tokens=server/tokens --name={access} --access={access}{scope}", {}).out.strip()
+        return self.expect(
+            f"tally gateway token --tokens=server/tokens --name={access} --access={access}{scope}", {}
+        ).out.strip()
 
     def set_up(self) -> None:
-        good("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "90", "-subj",
-             "/CN=tally", "-addext", f"subjectAltName=IP:{self.host},DNS:{NAME}", "-keyout", "https.key", "-out", "https.crt",
-             cwd=self.folder)
+        good(
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-nodes",
+            "-days",
+            "90",
+            "-subj",
+            "/CN=tally",
+            "-addext",
+            f"subjectAltName=IP:{self.host},DNS:{NAME}",
+            "-keyout",
+            "https.key",
+            "-out",
+            "https.crt",
+            cwd=self.folder,
+        )
         line = good("tallyd", "setup", "--name=n1", "--site=s1", f"--address={self.net}.1", cwd=self.folder).out.strip()
-        good("tally", "setup", "--name=acme", "--policy=small", "--restrict-reading", f"--server={self.url}/", "--tls-cert=https.crt",
-             "--tls-key=https.key", f"--people=alice:{ROLES},bob:{ROLES}", line, cwd=self.folder)
+        good(
+            "tally",
+            "setup",
+            "--name=acme",
+            "--policy=small",
+            "--restrict-reading",
+            f"--server={self.url}/",
+            "--tls-cert=https.crt",
+            "--tls-key=https.key",
+            f"--people=alice:{ROLES},bob:{ROLES}",
+            line,
+            cwd=self.folder,
+        )
         self.start("node", "tallyd run --config=n1.yaml", {})
         until(lambda: self.run("tally cluster status --timeout=3", self.direct).status == 0, "the node is ready")
         self.job = {"TALLY_CLUSTER": self.url, "TALLY_TOKEN": self.token("full")}
@@ -91,13 +147,15 @@ class Served:
         (self.folder / "base").mkdir()
         (self.folder / "base/weights").write_text("weights")
         write_adapter(self.folder / "adapter", 0)
-        for line in ("environment register --key=alice --with=bob --environment=production --kind=production",
-                     "base register --key=alice --base=tiny base",
-                     "model create --key=alice --model=scorer --owner=alice --risk-tier=low",
-                     "register scorer/1 --key=alice --base=tiny --out=v1.tlog-proof adapter",
-                     "request scorer/1 --key=alice --environment=production",
-                     "approve scorer/1 --key=bob",
-                     "promote scorer/1 --key=alice --environment=production"):
+        for line in (
+            "environment register --key=alice --with=bob --environment=production --kind=production",
+            "base register --key=alice --base=tiny base",
+            "model create --key=alice --model=scorer --owner=alice --risk-tier=low",
+            "register scorer/1 --key=alice --base=tiny --out=v1.tlog-proof adapter",
+            "request scorer/1 --key=alice --environment=production",
+            "approve scorer/1 --key=bob",
+            "promote scorer/1 --key=alice --environment=production",
+        ):
             self.expect("tally " + line, self.job)
 
 
@@ -114,7 +172,7 @@ def served() -> Iterator[Served]:
 
 
 class Front(http.server.ThreadingHTTPServer):
-    """Passes plain HTTP on to the server, and may change the replies to /v1/rpc. It is also a proxy for the host NAME."""
+    """Passes plain HTTP on to the server, and may change the replies to /v1/rpc. It is also a proxy for NAME."""
 
     def __init__(self, ledger: Served) -> None:
         super().__init__(("127.0.0.1", 0), FrontHandler)
@@ -175,7 +233,9 @@ class FrontHandler(http.server.BaseHTTPRequestHandler):
             if status != 200:
                 self.reply(status, self.server.refusal_headers, b"")
                 return
-        headers = {name: value for name, value in self.headers.items() if name.lower() not in ("host", "accept-encoding")}
+        headers = {
+            name: value for name, value in self.headers.items() if name.lower() not in ("host", "accept-encoding")
+        }
         context = ssl.create_default_context(cafile=front.ledger.folder / "https.crt")
         with contextlib.closing(http.client.HTTPSConnection(front.ledger.host, 7700, context=context)) as upstream:
             upstream.request(self.command, self.path, body or None, headers)
