@@ -46,7 +46,8 @@ static const struct cli_section sections[] = {
      "report inventory, report pack, report bundle, report mlbom, report live, "
      "report changes, "
      "report denied, report derived, report overdue, report access, report breakglass, "
-     "report compromised, report compute, report exports, report times"},
+     "report compromised, report compute, report exports, report times, "
+     "report statement"},
     {"people", "Manage people, keys and roles",
      "keygen, key passphrase, principal register, principal update, principal name, "
      "principal suspend, principal reinstate, principal offboard, "

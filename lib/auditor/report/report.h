@@ -178,6 +178,8 @@ struct report_kind {
     /* Of a kind that prints one document and no rows: returns it as a new object. `unproven`
      * says why the report may be incomplete, or is NULL. */
     struct json_t *(*document)(struct report *report, const char *unproven);
+    /* Of a kind whose output has a form of its own: replaces all of report_print(). */
+    enum tally_err (*print)(struct report *report);
     void (*print_csv_header)(struct csv *csv); /* of a kind without a layout */
     void (*close)(struct report *report);      /* NULL: nothing is left to free */
 };
@@ -187,6 +189,7 @@ extern const struct report_kind report_bundle, report_derived;
 extern const struct report_kind report_access, report_compromised, report_compute;
 extern const struct report_kind report_live, report_overdue, report_breakglass, report_pack;
 extern const struct report_kind report_inventory, report_periods, report_mlbom;
+extern const struct report_kind report_statement;
 
 /* ---- for the kinds ---- */
 

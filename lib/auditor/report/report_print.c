@@ -435,7 +435,9 @@ enum tally_err report_print(struct report *report, const struct source *source,
     const bool csv = report->csv;
     enum tally_err err;
 
-    if (report->kind->document != NULL) {
+    if (report->kind->print != NULL) {
+        err = report->kind->print(report);
+    } else if (report->kind->document != NULL) {
         err = print_document(report, source, result);
     } else if (output->json) {
         err = print_json(report, source, result);

@@ -32,7 +32,7 @@
     X(report_access) X(report_breakglass) X(report_bundle) X(report_changes) \
     X(report_compromised) X(report_compute) X(report_denied) X(report_derived) \
     X(report_exports) X(report_inventory) X(report_live) X(report_mlbom) \
-    X(report_overdue) X(report_pack) \
+    X(report_overdue) X(report_pack) X(report_statement) \
     X(report_times) X(policy_check) X(policy_compile) X(policy_explain) X(policy_test) \
     X(bench) X(cluster_add) X(cluster_promote) X(cluster_recover) X(cluster_remove) \
     X(cluster_move) X(cluster_status) X(cluster_transfer) X(cluster_upgrade) \

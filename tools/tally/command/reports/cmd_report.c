@@ -262,7 +262,7 @@ static const struct report_kind *kind_of(const struct cli *cli)
         &report_changes, &report_denied,    &report_exports, &report_times,
         &report_bundle,  &report_derived,   &report_access,  &report_compromised,
         &report_compute, &report_live,      &report_overdue, &report_breakglass,
-        &report_pack,    &report_inventory, &report_mlbom};
+        &report_pack,    &report_inventory, &report_mlbom,   &report_statement};
 
     if (cli_has(cli, "periods") && cli_any(cli, "periods", "from", "to"))
         return &report_periods;
@@ -458,6 +458,13 @@ static const struct cli_option pack_options[] = {
         "keep one line in this file with the numbers of audited records and of all records"),
     COMMON_OPTIONS};
 
+static const struct cli_option statement_options[] = {
+    INTERVAL_OPTIONS, ENVIRONMENT_OPTION,
+    OPTION_TEXT("out", "DIR",
+                "directory to create for the printable statement, its JSON and its appendix as "
+                "CSV files"),
+    LOG_OPTIONS};
+
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID,
      "a time, interval or subject is invalid, or --state contains other files"},
@@ -545,6 +552,25 @@ REPORT(command_report_pack, "pack", pack_options,
        "failure, breach or stop of the interval. The page for an interval opens with what ran "
        "then, and with the stops that applied.",
        " credit-scorer/7 --out=scorer-evidence");
+const struct cli_command command_report_statement = {
+    .name = "report statement",
+    CLI_OPTIONS(statement_options),
+    .summary = "write a statement for a period that an auditor can sign",
+    .description =
+        "States the period, the checkpoint and its signers, the totals, the exceptions and "
+        "unknowns by kind, the approval rules, who could approve, the changes of policy and of "
+        "roles, and what all this does not prove. With --out, it writes statement.html, whose "
+        "appendix has the register of approvals and every exception, and also statement.json, "
+        "approvals.csv and exceptions.csv. The verifier's page writes the same files.\n\n"
+        "The command audits the whole log in the same pass (see 'tally help audit'). If the "
+        "audit fails, it writes nothing and exits with the audit's status. It needs your own "
+        "trust file, and refuses one inside the export. If the log ends before the period "
+        "does, the heading says that the rest is not covered." INTERVAL,
+    .examples = "tally report statement --from-log=acme-log --trust=acme.trust "
+                "--from=2026-01-01 --to=2026-04-01 --out=first-quarter",
+    CLI_EXITS(exits),
+    .run = run,
+};
 REPORT(command_report_derived, "derived", derived_options,
        "list every version that uses a base, a data set, code or a version",
        "Lists every version that has the input in the lineage that 'tally check' uses. That "
