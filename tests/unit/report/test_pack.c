@@ -278,7 +278,7 @@ START_TEST(newer_edition)
     char *text = strdup(page());
 
     ck_assert_ptr_nonnull(text);
-    strstr(text, "tally-pack v6")[strlen("tally-pack v")] = '9';
+    strstr(text, "tally-pack v")[strlen("tally-pack v")] = '9';
     cli_run_write_text("pack/evidence.html", text);
     free(text);
     expect(TALLY_E_LEVEL, "verify it with a newer tally");

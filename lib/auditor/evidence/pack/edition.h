@@ -12,7 +12,7 @@
 
 enum {
     PACK_EDITION_UNKNOWN = 0, /* the header of the page could not be read */
-    PACK_EDITION = 6,         /* of the packs that this release writes */
+    PACK_EDITION = 7,         /* of the packs that this release writes */
 };
 
 enum edition_difference {

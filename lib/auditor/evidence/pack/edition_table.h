@@ -72,5 +72,11 @@ DIFFERENCE(ACCOUNT, 6,
 DIFFERENCE(EVERY_ENVIRONMENT, 6,
            "The thresholds of an environment with a request hid the limits of the others.")
 
+/* Edition 7. */
+DIFFERENCE(PAST_APPROVAL, 7,
+           "A version's page opened with whether it may run, and no end was an ordinary one.")
+DIFFERENCE(OBSERVED_RUNS, 7,
+           "A version that was recorded as deployed ran, even if its gates reported a stop.")
+
 /* clang-format on */
 #endif
