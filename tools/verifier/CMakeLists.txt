@@ -79,7 +79,7 @@ set(patterns
   lib/client/documents/{document,documents}.c
   lib/gate/check/{cache,gate,gate_files,identities,kept,known_stops,layers,result}.c
   lib/{config/config,ledger/replay/replay}.c
-  lib/ledger/views/{service_periods,serving,undeployed_periods}.c
+  lib/ledger/views/{observed_periods,service_periods,serving,undeployed_periods}.c
   lib/{cli/cli_values,output/out,output/output}.c
   lib/auditor/log/{export/fork,recoveries}.c
   lib/auditor/status/{answer,remedies}.c

@@ -129,6 +129,57 @@ const char *undeployed_end_text(const struct undeployed_period *period,
     return to;
 }
 
+/* Writes the largest unit and the next one, rounded down. */
+static void put_duration(struct text *text, uint64_t ms)
+{
+    static const struct {
+        uint64_t ms;
+        const char *name;
+    } units[] = {{86400000, "day"}, {3600000, "hour"}, {60000, "minute"}, {1000, "second"}};
+    size_t first = 0;
+
+    while (first < COUNT(units) && ms < units[first].ms) first++;
+    if (first == COUNT(units)) text_put(text, "less than a second");
+    for (size_t i = first; i < COUNT(units) && i < first + 2; i++) {
+        const unsigned long long count = ms / units[i].ms;
+
+        if (count == 0) continue;
+        text_put(text, "%s%llu %s%s", i == first ? "" : " ", count, units[i].name,
+                 count == 1 ? "" : "s");
+        ms %= units[i].ms;
+    }
+}
+
+const char *observed_time_text(struct observed_time time, char to[SERVICE_TEXT_SIZE])
+{
+    struct text text = text_begin(to, SERVICE_TEXT_SIZE);
+
+    if (time.running_ms == 0 && time.stopped_ms == 0) {
+        text_put(&text, "not observed");
+        return to;
+    }
+    if (time.running_ms > 0) {
+        text_put(&text, "observed running for ");
+        put_duration(&text, time.running_ms);
+    }
+    if (time.late_ms > 0) {
+        text_put(&text, " (a stop that was recorded late disputes ");
+        put_duration(&text, time.late_ms);
+        text_put(&text, " of that)");
+    }
+    if (time.stopped_ms > 0) {
+        if (time.running_ms > 0) text_put(&text, time.unobserved_ms > 0 ? ", " : " and ");
+        text_put(&text, "observed stopped for ");
+        put_duration(&text, time.stopped_ms);
+        text_put(&text, " (every known replica had been reported as stopped)");
+    }
+    if (time.unobserved_ms > 0) {
+        text_put(&text, " and not observed for ");
+        put_duration(&text, time.unobserved_ms);
+    }
+    return to;
+}
+
 /* ---- events ---- */
 
 /* Returns a period that the event ended in this way, or NULL. */

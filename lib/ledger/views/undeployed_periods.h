@@ -12,7 +12,7 @@
 #ifndef VIEWS_UNDEPLOYED_PERIODS_H
 #define VIEWS_UNDEPLOYED_PERIODS_H
 
-#include "ledger/views/service_periods.h"
+#include "ledger/views/observed_periods.h"
 
 enum undeployed_kind { UNDEPLOYED_ALIAS, UNDEPLOYED_OBSERVED };
 
@@ -47,12 +47,10 @@ struct undeployed_periods {
     struct arena *arena;
     uint32_t count;
     struct undeployed_period **items; /* in the order of their addition; they never move */
+    struct observed_periods observed; /* of the same events */
 
     /* The rest belongs to undeployed_periods.c. */
-    struct service_periods deployments;
-    MAP_OF(struct undeployed_period *) aliases;   /* the open period of each, or NULL */
-    MAP_OF(struct observed_endpoint *) endpoints; /* by subject */
-    struct observation *unused;                   /* a list */
+    MAP_OF(struct undeployed_period *) aliases; /* the open period of each, or NULL */
 };
 
 /* The types that the view reads about models, about endpoints, and both. They end with 0. */
