@@ -14,6 +14,7 @@
 #include "crypto/secret.h"
 #include "output/out.h"
 #include "program/allocated.h"
+#include "server/api/document_lookup.h"
 #include "server/api/erased.h"
 #include "server/api/guard.h"
 #include "server/api/routes.h"
@@ -58,27 +59,6 @@ static enum tally_err refuse_erased(struct call *call, const char *remedy)
         call_refuse(call, 410, "the ledger has erased this document%s", remedy));
 }
 
-/* A bucket's failure gets the status 503, after which a client asks for no other document. */
-static enum tally_err of_store(struct call *call, enum tally_err err)
-{
-    if (err == TALLY_E_IO && call->api->documents->bucket != NULL) call->error_status = 503;
-    return err;
-}
-
-/* Finds the form in which the store has the document with id->hash. A plain document can have
- * the hash of a commitment, and must not hide the salted one. A failing store sets *ret_err. */
-static bool find_stored(struct call *call, struct document_id *id, enum tally_err *ret_err)
-{
-    enum tally_err err = TALLY_E_NOT_FOUND;
-
-    for (int salted = 1; salted >= 0 && err == TALLY_E_NOT_FOUND; salted--) {
-        id->salted = salted;
-        err = documents_probe(call->api->documents, id, &call->diag);
-    }
-    if (err != TALLY_E_NOT_FOUND) *ret_err = of_store(call, err);
-    return err == TALLY_OK;
-}
-
 /* A store whose folder has vanished, such as a share that is not mounted, is not empty. */
 static enum tally_err require_store(struct call *call)
 {
@@ -92,43 +72,9 @@ static enum tally_err require_store(struct call *call)
 
 /* ---- download ---- */
 
-/* What the server may say about a document. After an error, it says nothing. */
-enum finding { PRESENT, MISSING, ERASED, DAMAGED, OUT_OF_SCOPE, OMITTED, POSTPONED };
 static const char *const findings[] = {
     "present", "missing",   "erased", "damaged", DOCUMENTS_OUT_OF_SCOPE,
     "omitted", "postponed", NULL};
-
-/* The first step of every download, which completes `id`. The ledger must confirm that the
- * document is not erased. */
-static enum tally_err locate(struct call *call, struct document_id *id,
-                             enum finding *ret_finding)
-{
-    enum tally_err err = TALLY_OK;
-    bool erased = true;
-
-    *ret_finding = MISSING;
-    if (!find_stored(call, id, &err)) return err;
-    if (id->salted && call->caller.access < ACCESS_FULL)
-        return call_refuse(call, 403, "a salted document needs the access level full");
-    err = erased_find(call, id, &erased);
-    *ret_finding = erased ? ERASED : PRESENT;
-    return err;
-}
-
-/* The second step. For DAMAGED and OUT_OF_SCOPE, the call's diag has the cause. */
-static enum tally_err read_located(struct call *call, const struct document_id *id,
-                                   struct document *ret_document, enum finding *ret_finding)
-{
-    enum tally_err err = documents_get(call_documents(call), id, ret_document, &call->diag);
-
-    *ret_finding = documents_out_of_scope(call_documents(call), err) ? OUT_OF_SCOPE : PRESENT;
-    /* Every caller may learn whether the store is complete. */
-    if (*ret_finding == OUT_OF_SCOPE)
-        err = documents_verify(call->api->documents, id, &call->diag);
-    if (err != TALLY_E_CORRUPT && err != TALLY_E_NOT_FOUND) return of_store(call, err);
-    *ret_finding = err == TALLY_E_CORRUPT ? DAMAGED : MISSING;
-    return TALLY_OK;
-}
 
 /* Opens the file that `before` describes, unless it has changed since. Returns -1 otherwise. */
 static int open_unchanged(const char *path, const struct stat *before)
@@ -183,18 +129,18 @@ static enum tally_err attach(struct call *call, const struct document_id *id)
     char path[DISK_PATH_MAX] = "", hex[OUT_HEX_SIZE], disposition[128];
     struct document document;
     struct stat before = {0};
-    enum finding finding;
+    enum lookup_finding finding;
 
     /* No thread may wait for another one that waits for a bucket. */
     if (call->api->documents->bucket == NULL)
         (void)stat(documents_path(call->api->documents, id, path), &before);
     const bool large = before.st_size > COPIED_SIZE_MAX;
     if (large) (void)pthread_mutex_lock(&one_large);
-    enum tally_err err = read_located(call, id, &document, &finding);
+    enum tally_err err = lookup_read(call, id, &document, &finding);
 
-    if (err == TALLY_OK && finding == PRESENT)
+    if (err == TALLY_OK && finding == LOOKUP_PRESENT)
         err = set_content(call, path, &before, &document);
-    if (err == TALLY_OK && finding == PRESENT) {
+    if (err == TALLY_OK && finding == LOOKUP_PRESENT) {
         (void)snprintf(disposition, sizeof disposition, "attachment; filename=\"%s\"",
                        out_hex(id->hash.bytes, hex));
         http_response_header(&call->response, "Content-Disposition", disposition);
@@ -205,24 +151,24 @@ static enum tally_err attach(struct call *call, const struct document_id *id)
     document_free(&document);
     if (large) (void)pthread_mutex_unlock(&one_large);
     if (err != TALLY_OK) return err;
-    if (finding == OUT_OF_SCOPE)
+    if (finding == LOOKUP_OUT_OF_SCOPE)
         return stating(call, DOCUMENTS_OUT_OF_SCOPE,
                        call_problem(call, 403, TALLY_E_ACCESS, NULL));
-    if (finding == DAMAGED) return refuse_stating(call, "damaged", TALLY_E_CORRUPT);
-    return finding == MISSING ? no_document(call) : stating(call, "present", err);
+    if (finding == LOOKUP_DAMAGED) return refuse_stating(call, "damaged", TALLY_E_CORRUPT);
+    return finding == LOOKUP_MISSING ? no_document(call) : stating(call, "present", err);
 }
 
 static enum tally_err get_document(struct call *call)
 {
     struct document_id id;
-    enum finding finding = MISSING;
+    enum lookup_finding finding = LOOKUP_MISSING;
     enum tally_err err = require_store(call);
 
     (void)call_hash(call, "hash", &id.hash);
-    if (err == TALLY_OK) err = locate(call, &id, &finding);
+    if (err == TALLY_OK) err = lookup_locate(call, &id, &finding);
     if (err != TALLY_OK) return err;
-    if (finding == MISSING) return no_document(call);
-    return finding == ERASED ? refuse_erased(call, "") : attach(call, &id);
+    if (finding == LOOKUP_MISSING) return no_document(call);
+    return finding == LOOKUP_ERASED ? refuse_erased(call, "") : attach(call, &id);
 }
 
 static const struct api_field hash_parameters[] = {
@@ -262,32 +208,32 @@ static bool exceeds_batch(const struct documents *store, const struct document_i
 
 /* Adds the content to `item` if it fits into *space bytes, and lowers that number. */
 static enum tally_err fill_item(struct call *call, json_t *item, uint64_t *space,
-                                enum finding *finding)
+                                enum lookup_finding *finding)
 {
     struct document_id id;
     struct document document = {0};
 
     (void)out_hash_in(item, "hash", &id.hash);
     const bool with_content = !json_is_true(json_object_get(call->body, "without_content"));
-    enum tally_err err = locate(call, &id, finding);
+    enum tally_err err = lookup_locate(call, &id, finding);
 
-    if (err == TALLY_OK && *finding == PRESENT && with_content &&
+    if (err == TALLY_OK && *finding == LOOKUP_PRESENT && with_content &&
         exceeds_batch(call->api->documents, &id))
-        *finding = OMITTED;
-    if (err == TALLY_OK && *finding == PRESENT)
-        err = read_located(call, &id, &document, finding);
+        *finding = LOOKUP_OMITTED;
+    if (err == TALLY_OK && *finding == LOOKUP_PRESENT)
+        err = lookup_read(call, &id, &document, finding);
     if (err != TALLY_OK) return err;
-    if (*finding == DAMAGED) {
+    if (*finding == LOOKUP_DAMAGED) {
         output_note(call->api->output, "a request of %s failed with E_CORRUPT: %s",
                     call->caller.name, call->diag.text);
-    } else if (*finding == OUT_OF_SCOPE) {
+    } else if (*finding == LOOKUP_OUT_OF_SCOPE) {
         char *text = call->diag.text;
 
         (void)inert_copy(text_bytes(text), false, text);
         out_put(item, "detail", json_string(text));
-    } else if (*finding == PRESENT && with_content && document.size > *space) {
-        *finding = document.size > DOCUMENTS_BATCH_BYTES ? OMITTED : POSTPONED;
-    } else if (*finding == PRESENT && with_content) {
+    } else if (*finding == LOOKUP_PRESENT && with_content && document.size > *space) {
+        *finding = document.size > DOCUMENTS_BATCH_BYTES ? LOOKUP_OMITTED : LOOKUP_POSTPONED;
+    } else if (*finding == LOOKUP_PRESENT && with_content) {
         char *text = alloc_or_stop(BASE64_TEXT_SIZE(document.size) + 1);
 
         *space -= document.size;
@@ -305,7 +251,7 @@ static enum tally_err fill_item(struct call *call, json_t *item, uint64_t *space
 static enum tally_err post_batch(struct call *call)
 {
     uint64_t space = DOCUMENTS_BATCH_BYTES, until_ms = UINT64_MAX;
-    enum finding finding = PRESENT;
+    enum lookup_finding finding = LOOKUP_PRESENT;
     json_t *items = call_keep(call, json_array());
     enum tally_err err = require_store(call);
 
@@ -314,15 +260,15 @@ static enum tally_err post_batch(struct call *call)
         json_t *item = json_pack("{s:O}", "hash", hash);
 
         out_push(items, item);
-        if (clock_monotonic_ms() >= until_ms) finding = POSTPONED;
-        if (finding != POSTPONED) err = fill_item(call, item, &space, &finding);
+        if (clock_monotonic_ms() >= until_ms) finding = LOOKUP_POSTPONED;
+        if (finding != LOOKUP_POSTPONED) err = fill_item(call, item, &space, &finding);
         if (err != TALLY_OK) {
             if (call->error_status == 503 ||
                 (call->error_status == 0 && problem_status(err) > 500))
                 return err;
             err = TALLY_OK;
             call->error_status = 0;
-            finding = OMITTED;
+            finding = LOOKUP_OMITTED;
         }
         out_put(item, "state", json_string(findings[finding]));
         /* The wait for the nodes, which the first stored document causes, does not count. */
@@ -397,7 +343,8 @@ static enum tally_err store_upload(struct call *call, const struct document *doc
 
         err = uploads_admit(call, call->api->documents, cost, true);
         if (err == TALLY_OK)
-            err = of_store(call, documents_put(call->api->documents, document, &call->diag));
+            err = lookup_store_error(
+                call, documents_put(call->api->documents, document, &call->diag));
         if (err == TALLY_OK) err = call_note_holder(call, document, cost == 0);
     }
     if (err != TALLY_OK) return err;
@@ -504,7 +451,7 @@ static enum tally_err delete_erased(struct call *call, const struct document_id 
     const uint64_t failures = bucket == NULL ? 0 : bucket->failures;
     const enum tally_err err = erased_delete(call, id);
 
-    return bucket != NULL && bucket->failures > failures ? of_store(call, err) : err;
+    return bucket != NULL && bucket->failures > failures ? lookup_store_error(call, err) : err;
 }
 
 static enum tally_err post_purge(struct call *call)
@@ -515,7 +462,7 @@ static enum tally_err post_purge(struct call *call)
 
     (void)call_hash(call, "hash", &id.hash);
     /* The store can have the hash in both forms. */
-    while (err == TALLY_OK && find_stored(call, &id, &err)) {
+    while (err == TALLY_OK && lookup_stored(call, &id, &err)) {
         err = erased_check(call, &id, &erased);
         if (err == TALLY_OK && !erased)
             return refuse_stating(call, "present",
