@@ -25,6 +25,7 @@ from peer_cache import python_packages, skip
 
 NAMES = ("007", "1.10", "12e45", "1234567890123456789", "2026-03-01", "may-6", "true", "3-4")
 LICENCES = ("mit", "MIT OR Apache-2.0", "LicenseRef-acme", "llama3.1", "Größe; =1+1", "=1+1", "3/4", "")
+SOURCES = ("https://huggingface.co/org/Tiny", "s3://bucket/a%20b", "https://hub.example/a b", "shelf 7", "x://h:80/?a=%")
 VALIDATE = """
 import sys
 from cyclonedx.schema import SchemaVersion
@@ -61,6 +62,7 @@ def fill(cluster):
     for name, licence in zip(NAMES, LICENCES, strict=True):
         event = base(name)
         event["base_model_registered"].update({"licence": licence} if licence else {})
+        event["base_model_registered"].update(source=SOURCES[NAMES.index(name) % len(SOURCES)], revision="a" * 40)
         refs = [{"rel": "REL_BASE", "event_hash": append(event)}]
         append(model(name))
         artifact = {"role": "adapter", "manifest_root": digest(f"adapter {name}"), "size": 1, "file_count": 1}

@@ -126,6 +126,37 @@ START_TEST(lineage_follows_corrections_and_stops)
 }
 END_TEST
 
+#define COMMIT "0123456789abcdef0123456789abcdef01234567"
+
+START_TEST(inputs_are_named_as_at_their_source)
+{
+    team_open(7);
+    team_do("ria",
+            "base register --base=house --name=org/Tiny --revision=" COMMIT
+            " --source=https://huggingface.co/org/Tiny " COMMIT "000000000000000000000000");
+    add_data("raw", "--name=org/letters --revision=v3 --source=s3://bucket/letters");
+    add_data("train", "--derived-from=raw --source=archive:shelf<7>");
+    add_data("exam", "--source=https://data.example/exam --revision=v1");
+    add_data("hub", "--source=https://huggingface.co/datasets/quiz --revision=" COMMIT);
+    team_adapter("a", 1, "");
+    team_do("ann", "register m/1 a --base=house --trained-on=train,hub");
+    team_do("eve", EVALUATE "m/1 --suite=s --result=passed --tested-on=exam");
+    read_document("m/1");
+
+    HAS(component("base/house"), "'name':'house'");
+    HAS(component("base/house"), "'tally:source_name','value':'org/Tiny'");
+    HAS(component("base/house"), "'purl':'pkg:huggingface/org/Tiny@" COMMIT "'");
+    HAS(json_object_get(component(VERSION), "pedigree"), "'version':'" COMMIT "'");
+    HAS(component("dataset/raw"), "'version':'v3'");
+    HAS(component("dataset/raw"), "{'type':'distribution','url':'s3://bucket/letters'}");
+    HAS(component("dataset/train"), "'tally:source','value':'archive:shelf<7>'");
+    LACKS(component("dataset/train"), "externalReferences");
+    LACKS(component("dataset/hub"), "purl");
+    HAS(component("dataset/exam"), "'tally:source_revision','value':'v1'");
+    close_all();
+}
+END_TEST
+
 START_TEST(no_failure_is_hidden)
 {
     team_open((uint32_t)_i);
@@ -252,6 +283,7 @@ int main(void)
     TCase *all = tcase_create("all");
 
     tcase_add_test(all, lineage_follows_corrections_and_stops);
+    tcase_add_test(all, inputs_are_named_as_at_their_source);
     tcase_add_loop_test(all, no_failure_is_hidden, 4, 8);
     tcase_add_test(all, a_missed_threshold_is_a_failure);
     tcase_add_test(all, a_finding_that_is_not_binding_is_marked);

@@ -65,7 +65,10 @@ enum tally_err mlbom_add_details(struct mlbom *bom, const struct event *event)
         put_number(bom, details, "files", artifact->file_count);
         put_number(bom, details, "size", artifact->size);
     }
-    if (event_subject_kind(event->subject, NULL) != SUBJECT_VERSION) return TALLY_OK;
+    if (event_subject_kind(event->subject, NULL) != SUBJECT_VERSION) {
+        mlbom_put_origin(bom, details, event);
+        return TALLY_OK;
+    }
     const char *kind = event_value_text(event->bytes, "kind", arena);
     const enum tally_err err = event_registration(event, arena, &registration);
 

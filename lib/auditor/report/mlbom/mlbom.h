@@ -24,10 +24,9 @@ struct mlbom {
     struct report *report;
     struct json_t *components; /* an object, by subject; the version is the first member */
     struct json_t *inputs;     /* an object: the subjects that each component depends on */
-    struct json_t
-        *details; /* an object: the properties that each registration's event states */
-    struct json_t *metrics;            /* the model card's `performanceMetrics` */
-    struct json_t *card;               /* the model card, with its `properties` */
+    struct json_t *details;    /* an object: the fields that each registration's event states */
+    struct json_t *metrics;    /* the model card's `performanceMetrics` */
+    struct json_t *card;       /* the model card, with its `properties` */
     MAP_OF(struct mlbom_suite) suites; /* by "SUITE (CATEGORY)" */
     text_set open_failures;            /* their record indexes in decimal */
     text_set test_data;                /* subjects */
@@ -50,6 +49,11 @@ TALLY_NODISCARD enum tally_err mlbom_add_test_data(struct mlbom *bom, struct inq
                                                    const char *subject);
 /* Keep what the event that registered an artifact states about it. */
 TALLY_NODISCARD enum tally_err mlbom_add_details(struct mlbom *bom, const struct event *event);
+
+/* ---- origins.c ---- */
+
+/* Add to `details` what the registration of a base or a data set states about its source. */
+void mlbom_put_origin(struct mlbom *bom, struct json_t *details, const struct event *event);
 
 /* ---- results.c ---- */
 

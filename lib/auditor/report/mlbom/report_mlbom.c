@@ -190,11 +190,12 @@ static json_t *mlbom_document(struct report *report, const char *unproven)
 
     json_object_foreach(bom->components, subject, component)
     {
-        const json_t *details = json_object_get(bom->details, subject);
+        json_t *details = json_object_get(bom->details, subject);
         json_t *inputs = json_object_get(bom->inputs, subject);
 
         JSON_EACH (json_object_get(details, "properties"), property)
             out_append(component, "properties", json_incref(property));
+        if (details != NULL) (void)json_object_update_missing(component, details);
         if (component != version) out_push(components, json_incref(component));
         if (out_is(component, "type", "data")) out_push_pack(datasets, "{s:s}", "ref", subject);
         if (inputs != NULL)
