@@ -245,6 +245,10 @@ def refusals_are_explained(owner, other):
     for method in ("GET", "HEAD"):
         response = other.ask(f"/v1/documents/{report}", method=method)
         check((response.status, response.headers["Tally-Document"]) == (FORBIDDEN, "out_of_scope"), response)
+    search = "/api/search?reasons=true&text=planted-reason"
+    check(owner.ask(search).json()["records"], "the owner's search does not find the reason")
+    page = other.ask(search).json()
+    check(not page["records"] and page["reasons"]["out_of_scope"] > 0, f"a search has crossed scopes: {page}")
     review = "/v1/pending?version=scorer/2&all=true"
     for path in (review, "/v1/diff?to=scorer/2", "/v1/inventory", "/v1/signature-requests"):
         response = other.ask(path)

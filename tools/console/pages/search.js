@@ -6,6 +6,7 @@ import { startHashing } from '../ui/hashing.js';
 import { readChosen, readDrop, weightsName } from '../verify/manifest.js';
 import { person, personLink, prose, subjectLink } from '../ui/names.js';
 import { actionsOf } from './person.js';
+import { reasonsCard } from './search-reasons.js';
 import { recordList, rowMark } from '../ui/records.js';
 import { badge, callout, capitalised, card, dataRow, dataTable, h, pageHeader } from '../ui/ui.js';
 import { warningList } from '../ui/state.js';
@@ -158,6 +159,7 @@ function results(given) {
       { title: ['Records that contain ', isHash ? hash(text) : `\u201c${text}\u201d`], id: 'records' },
       recordList(searchRecords({ text }), { empty: 'No record matches.' }),
     ),
+    !isHash && later(reasonsCard(text)),
   ];
 }
 

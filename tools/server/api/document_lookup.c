@@ -3,6 +3,22 @@
 #include "server/api/erased.h"
 #include "server/api/guard.h"
 
+enum tally_err lookup_no_store(struct call *call)
+{
+    return call_fail(call, TALLY_E_NOT_FOUND,
+                     "the server has no document store; start it with --documents=DIR");
+}
+
+enum tally_err lookup_require_store(struct call *call)
+{
+    if (call->api->documents == NULL) return lookup_no_store(call);
+    if (documents_respond(call->api->documents, &call->diag) != TALLY_OK) return TALLY_E_IO;
+    if (call->api->documents->bucket != NULL || disk_exists(call->api->documents->path))
+        return TALLY_OK;
+    return call_fail(call, TALLY_E_IO, "the folder of the document store, '%s', is gone",
+                     call->api->documents->path);
+}
+
 enum tally_err lookup_store_error(struct call *call, enum tally_err err)
 {
     if (err == TALLY_E_IO && call->api->documents->bucket != NULL) call->error_status = 503;

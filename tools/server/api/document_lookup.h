@@ -1,6 +1,6 @@
 /* document_lookup - Reads a document for a caller, within its scope and the ledger's erasures.
  *
- * The server must have a store. Errors are the store's and those of erased.h and guard.h. After
+ * Errors are the store's and those of erased.h and guard.h. After
  * an error, a finding means nothing. The thread of the call. */
 #ifndef API_DOCUMENT_LOOKUP_H
 #define API_DOCUMENT_LOOKUP_H
@@ -19,6 +19,11 @@ enum lookup_finding {
     LOOKUP_POSTPONED,
 };
 
+/* Fails the call with TALLY_E_NOT_FOUND, because the server has no store. */
+enum tally_err lookup_no_store(struct call *call);
+/* Call this before the functions below. A store whose folder has vanished, such as a share that
+ * is not mounted, is not empty, and gives TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err lookup_require_store(struct call *call);
 /* Returns `err`. A bucket's failure gets the status 503, after which a client asks for no other
  * document. */
 enum tally_err lookup_store_error(struct call *call, enum tally_err err);

@@ -24,12 +24,6 @@
 
 enum { COPIED_SIZE_MAX = 256 * 1024 };
 
-static enum tally_err no_store(struct call *call)
-{
-    return call_fail(call, TALLY_E_NOT_FOUND,
-                     "the server has no document store; start it with --documents=DIR");
-}
-
 /* Adds the header by which a client tells this server's statement from a proxy's status. */
 static enum tally_err stating(struct call *call, const char *state, enum tally_err err)
 {
@@ -57,17 +51,6 @@ static enum tally_err refuse_erased(struct call *call, const char *remedy)
     return refuse_stating(
         call, "erased",
         call_refuse(call, 410, "the ledger has erased this document%s", remedy));
-}
-
-/* A store whose folder has vanished, such as a share that is not mounted, is not empty. */
-static enum tally_err require_store(struct call *call)
-{
-    if (call->api->documents == NULL) return no_store(call);
-    if (documents_respond(call->api->documents, &call->diag) != TALLY_OK) return TALLY_E_IO;
-    if (call->api->documents->bucket != NULL || disk_exists(call->api->documents->path))
-        return TALLY_OK;
-    return call_fail(call, TALLY_E_IO, "the folder of the document store, '%s', is gone",
-                     call->api->documents->path);
 }
 
 /* ---- download ---- */
@@ -162,7 +145,7 @@ static enum tally_err get_document(struct call *call)
 {
     struct document_id id;
     enum lookup_finding finding = LOOKUP_MISSING;
-    enum tally_err err = require_store(call);
+    enum tally_err err = lookup_require_store(call);
 
     (void)call_hash(call, "hash", &id.hash);
     if (err == TALLY_OK) err = lookup_locate(call, &id, &finding);
@@ -253,7 +236,7 @@ static enum tally_err post_batch(struct call *call)
     uint64_t space = DOCUMENTS_BATCH_BYTES, until_ms = UINT64_MAX;
     enum lookup_finding finding = LOOKUP_PRESENT;
     json_t *items = call_keep(call, json_array());
-    enum tally_err err = require_store(call);
+    enum tally_err err = lookup_require_store(call);
 
     if (err != TALLY_OK) return err;
     JSON_EACH (json_object_get(call->body, "hashes"), hash) {
@@ -316,7 +299,7 @@ const struct route route_document_batch = {
 
 static enum tally_err admit_upload(struct call *call, size_t *ret_size_max)
 {
-    if (call->api->documents == NULL) return no_store(call);
+    if (call->api->documents == NULL) return lookup_no_store(call);
     *ret_size_max = call->api->upload_size;
     if (call->api->upload_quota > 0) return TALLY_OK;
     return call_refuse(call, 403,
@@ -331,7 +314,7 @@ static enum tally_err store_upload(struct call *call, const struct document *doc
 {
     const struct document_id *id = &document->id;
     bool erased = false;
-    enum tally_err err = require_store(call);
+    enum tally_err err = lookup_require_store(call);
 
     if (err == TALLY_OK && !is_new) err = erased_find(call, id, &erased);
     if (err != TALLY_OK) return err;
@@ -458,7 +441,7 @@ static enum tally_err post_purge(struct call *call)
 {
     struct document_id id;
     bool deleted = false, erased = false;
-    enum tally_err err = require_store(call);
+    enum tally_err err = lookup_require_store(call);
 
     (void)call_hash(call, "hash", &id.hash);
     /* The store can have the hash in both forms. */

@@ -311,7 +311,7 @@ const struct route console_queries[] = {
                   MAY("unrequested", API_FLAG))),
     OF_NODES("/api/search", search_records,
              WITH(FILTERS, MAY_TEXT("text"), MAY_TEXT("person"), MAY("event", API_HASH),
-                  MAY_TEXT("only"),
+                  MAY_TEXT("only"), MAY("reasons", API_FLAG),
                   {"limit", API_NUMBER, .optional = true, .min = 1, .max = SEARCH_PAGE_MAX},
                   MAY("to", API_NUMBER))),
     OF_NODES("/api/search-names", names_search,

@@ -12,6 +12,8 @@
 #include "formats/event/event_inputs.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
+#include "server/api/document_lookup.h"
+#include "server/console/search_reasons.h"
 #include "server/console/search_text.h"
 
 /* The work for one page. Making the JSON of a record costs several times as much as reading
@@ -24,6 +26,8 @@ struct search {
     const char *person; /* principal/<id>, or NULL */
     MAP_OF(bool) keys;  /* the set of the ids of all keys that the person has had, in hex */
     bool only_events, only_denied;
+    bool in_reasons; /* the text is compared with reasons, and not with records */
+    struct search_reasons reasons;
     uint64_t limit, listed, work;
     struct region *scratch; /* for one record */
     FILE *out;
@@ -86,7 +90,8 @@ static bool is_selected(const struct search *search, const struct record *record
 static enum tally_err print_if_matching(struct search *search, struct bytes bytes,
                                         const struct event *event)
 {
-    const struct search_text *text = &search->text;
+    static const struct search_text any_text;
+    const struct search_text *text = search->in_reasons ? &any_text : &search->text;
     const bool cosigned =
         event != NULL && search->person != NULL && strcmp(event->actor, search->person) != 0;
     struct bytes json = {0};
@@ -119,10 +124,17 @@ static enum tally_err visit(void *context, struct bytes bytes, bool *ret_stop)
         err == TALLY_OK && record.kind == RECORD_EVENT ? &decoded : NULL;
 
     if (event != NULL) err = record_event(&record, scratch, &decoded, diag);
-    if (err == TALLY_OK && is_selected(search, &record, event))
-        err = print_if_matching(search, bytes, event);
+    if (err != TALLY_OK) return call_blame_node(err);
+    bool selected = is_selected(search, &record, event);
+
+    if (selected && search->in_reasons)
+        err = search_reasons_match(search->call, &search->reasons, &search->text, event,
+                                   search->scratch, &selected);
+    if (err != TALLY_OK) return err;
+    if (selected) err = print_if_matching(search, bytes, event);
     search->work += 1 + bytes.size / BYTES_FOR_EACH_UNIT;
-    *ret_stop = search->listed >= search->limit || search->work >= WORK_MAX;
+    *ret_stop = search->listed >= search->limit || search->work >= WORK_MAX ||
+                search_reasons_enough(&search->reasons);
     return err == TALLY_OK ? err : call_blame_node(err);
 }
 
@@ -148,6 +160,16 @@ static enum tally_err read_parameters(struct search *search, struct newest_filte
     const enum tally_err err = call_subject(call, "person", SUBJECT_PRINCIPAL, &search->person);
 
     return err == TALLY_OK ? search_text_read(call, &search->text) : err;
+}
+
+static enum tally_err select_requests(struct search *search, struct newest_filter *filter)
+{
+    if (search->text.folded == NULL || filter->type != 0)
+        return call_fail(search->call, TALLY_E_INVALID,
+                         "'reasons' needs 'text', and excludes 'type'");
+    search->in_reasons = search->only_events = true;
+    filter->type = EVENT_APPROVAL_REQUESTED;
+    return lookup_require_store(search->call);
 }
 
 /* An unknown hash is an empty result, and no error. */
@@ -176,6 +198,8 @@ enum tally_err search_records(struct call *call)
     uint64_t next = 0;
     enum tally_err err = read_parameters(&search, &query.filters[0]);
 
+    if (err == TALLY_OK && call_flag(call, "reasons"))
+        err = select_requests(&search, &query.filters[0]);
     if (err == TALLY_OK && search.person != NULL) err = read_keys(&search);
     if (err != TALLY_OK) return err;
     if (by_hash && (query.to != 0 || call_text(call, "type") || call_text(call, "subject")))
@@ -185,7 +209,12 @@ enum tally_err search_records(struct call *call)
     (void)fputs("{\"records\":[", search.out);
     err = by_hash ? visit_event(&search, &event)
                   : newest_read(cluster_of(call->client), &query, &next, &call->diag);
-    (void)fprintf(search.out, "],\"next\":%llu}\n", (unsigned long long)next);
+    (void)fprintf(search.out, "],\"next\":%llu", (unsigned long long)next);
+    if (search.in_reasons) {
+        (void)fputs(",\"reasons\":", search.out);
+        search_reasons_print(&search.reasons, search.out);
+    }
+    (void)fputs("}\n", search.out);
     region_close(search.scratch);
     return err;
 }

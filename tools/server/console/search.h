@@ -12,6 +12,8 @@ enum { SEARCH_PAGE_MAX = 200 };
 /* The handler of a route: {records: [{record, cosigned}], next}, newest first. A record must
  * match every parameter that is given:
  *   text     its JSON contains this text, or the version that the text abbreviates
+ *   reasons  it is a request, and its reason contains `text`, in place of its JSON; the
+ *            response then has `reasons`, the counts of search_reasons.h for this page
  *   person   this principal is its actor, or else has signed it, which sets `cosigned`
  *   subject  it is about this subject or one below it
  *   type     it has this event type
@@ -20,7 +22,8 @@ enum { SEARCH_PAGE_MAX = 200 };
  *   limit    the number of records, at most 200
  *   to       the `next` of the previous page, which is 0 on the last page
  * A page can be short or empty without being the last, because each has a bound on its work.
- * Errors: TALLY_E_INVALID for a bad parameter, those of the client, TALLY_E_NO_MEMORY. */
+ * Errors: TALLY_E_INVALID for a bad parameter, those of the client and of
+ * document_lookup.h, TALLY_E_NO_MEMORY. */
 enum tally_err search_records(struct call *call);
 
 #endif
