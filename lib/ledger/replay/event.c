@@ -307,6 +307,8 @@ static enum tally_err judge(struct ledger_replay *replay, const struct batch *ba
         if (err == TALLY_OK && replay->sink.adverse != NULL && verdict.allowed &&
             is_adverse(&item->event, &replay->facts))
             err = replay->sink.adverse(replay->sink.context, item);
+        if (err == TALLY_OK && replay->visit_facts != NULL && verdict.allowed)
+            err = replay->visit_facts(replay->facts_context, item, &replay->facts);
     }
     return err;
 }

@@ -135,6 +135,13 @@ void replay_observe(struct ledger_replay *replay, const struct replay_observer *
         state_observe(replay->ledger->state, observer->written, observer->context);
 }
 
+void replay_observe_facts(struct ledger_replay *replay, replay_facts_fn *visit, void *context)
+{
+    ASSERT(!replay_waits(replay));
+    replay->visit_facts = visit;
+    replay->facts_context = context;
+}
+
 bool replay_waits(const struct ledger_replay *replay)
 {
     return replay->pending_count > 0;

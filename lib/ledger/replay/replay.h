@@ -31,6 +31,7 @@
 #include "governance/rules/decide.h"
 #include "ledger/ledger.h"
 
+struct facts; /* governance/rules/govern.h */
 struct ledger_replay;
 struct proof_extra; /* formats/record/proof_extra.h */
 
@@ -103,6 +104,12 @@ struct replay_observer {
 };
 /* Set the observer, between batches. It is not told about the genesis. */
 void replay_observe(struct ledger_replay *replay, const struct replay_observer *observer);
+/* Receives an allowed event directly after it has taken effect, with the facts on which it was
+ * decided. It may read the state only through facts->entries. replay_push() returns its error. */
+typedef enum tally_err replay_facts_fn(void *context, const struct replay_item *item,
+                                       const struct facts *facts);
+/* Set that function, between batches. It is not told about the genesis or a recovery. */
+void replay_observe_facts(struct ledger_replay *replay, replay_facts_fn *visit, void *context);
 
 /* Replay the next leaf. A batch is evaluated when its last leaf arrives, so its items must stay
  * valid until replay_waits() is false again. After an error, `diag` describes the expected

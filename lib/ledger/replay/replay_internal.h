@@ -27,6 +27,8 @@ enum { REPLAY_FLUSH_RECORDS = 1024 }; /* approximate interval of flushes */
 struct ledger_replay {
     struct replay_sink sink;
     struct replay_observer observer; /* zeros: none */
+    replay_facts_fn *visit_facts;    /* may be NULL */
+    void *facts_context;
     struct store *store;
     struct ledger *ledger; /* NULL before genesis */
     struct arena *arena;   /* one batch */

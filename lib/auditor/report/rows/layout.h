@@ -80,6 +80,7 @@ struct row_column {
     const char *const *words; /* of a COLUMN_WORD, by value */
     bool is_environment;      /* a text that names an environment without "environment/" */
     bool is_sparse;           /* JSON omits the key if the value is absent */
+    bool has_lines;           /* its texts are sentences, and each gets a line */
     enum csv_group csv_group;
 };
 

@@ -166,7 +166,7 @@ const char *row_text(const struct row *row, const struct row_column *column)
     case COLUMN_HASH:
         return hash_text(value, region);
     case COLUMN_TEXTS:
-        return row_texts_join(value, region);
+        return join(value, column->has_lines ? "\n" : " ", region);
     case COLUMN_WARNINGS:
         return warnings_text(value, region);
     case COLUMN_REFUSALS:

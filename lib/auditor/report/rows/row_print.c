@@ -34,6 +34,14 @@ static void print_line(FILE *out, const struct row *row, const char *name,
 
 static void print_column(FILE *out, const struct row *row, const struct row_column *column)
 {
+    if (column->has_lines) {
+        const struct row_texts *lines = column_value(column, row->members);
+
+        for (size_t i = 0; i < lines->count; i++)
+            print_line(out, row, column->name,
+                       people_rename(&row->people, lines->items[i], row->region));
+        return;
+    }
     if (column->type != COLUMN_REFUSALS) {
         print_line(out, row, column->name, row_readable_text(row, column));
         return;

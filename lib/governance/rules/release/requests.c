@@ -186,8 +186,7 @@ bool votes_has_lapsed(const struct policy_view *view, const struct policy_approv
     return vote->stale || !view->persons[vote->person].active;
 }
 
-/* Does the promotion list the vote in record `index`, and does the policy accept it? */
-static bool is_counted(const struct facts *facts, uint64_t index)
+bool votes_is_counted(const struct facts *facts, uint64_t index)
 {
     const struct policy *policy = facts->facts.governed.policy;
     const struct policy_view *view = &facts->view.view;
@@ -216,7 +215,7 @@ enum tally_err votes_mark_counted(struct facts *facts)
         const enum tally_err err = approval_at(facts->entries, &request->name, i, &vote);
 
         if (err != TALLY_OK) return err;
-        if (is_counted(facts, vote.index)) request->counted |= UINT32_C(1) << i;
+        if (votes_is_counted(facts, vote.index)) request->counted |= UINT32_C(1) << i;
     }
     return TALLY_OK;
 }

@@ -74,6 +74,8 @@ TALLY_NODISCARD enum tally_err votes_kept(struct view_maker *maker,
                                           bool *ret_kept);
 /* Has this vote of the view lapsed, even if no clause asks for it? */
 bool votes_has_lapsed(const struct policy_view *view, const struct policy_approval *vote);
+/* Does the promotion list the vote in record `index`, and does the policy accept it? */
+bool votes_is_counted(const struct facts *facts, uint64_t index);
 /* An allowed stage.transitioned that names a request: set facts->request.counted. */
 TALLY_NODISCARD enum tally_err votes_mark_counted(struct facts *facts);
 

@@ -12,6 +12,7 @@
 
 #include "auditor/log/audit/audit.h"
 #include "auditor/log/mirror/mirror.h"
+#include "auditor/report/approvals/register.h"
 #include "auditor/report/moment.h"
 #include "auditor/report/monitoring.h"
 #include "auditor/report/report.h"
@@ -259,10 +260,11 @@ static enum tally_err run_pass(struct cli *cli, struct report *report, struct so
 static const struct report_kind *kind_of(const struct cli *cli)
 {
     static const struct report_kind *const kinds[] = {
-        &report_changes, &report_denied,    &report_exports, &report_times,
-        &report_bundle,  &report_derived,   &report_access,  &report_compromised,
-        &report_compute, &report_live,      &report_overdue, &report_breakglass,
-        &report_pack,    &report_inventory, &report_mlbom,   &report_statement};
+        &report_changes,  &report_denied,    &report_exports, &report_times,
+        &report_bundle,   &report_derived,   &report_access,  &report_compromised,
+        &report_compute,  &report_live,      &report_overdue, &report_breakglass,
+        &report_pack,     &report_inventory, &report_mlbom,   &report_approvals,
+        &report_statement};
 
     if (cli_has(cli, "periods") && cli_any(cli, "periods", "from", "to"))
         return &report_periods;
@@ -504,6 +506,18 @@ REPORT(command_report_changes, "changes", events_options,
        "Lists the allowed events in ledger order, each with its signers, their keys and the "
        "meaning of each signature. For denied events, use 'tally report denied'." INTERVAL,
        " --from=2026-03-01 --to=2026-04-01");
+REPORT(command_report_approvals, "approvals", events_options,
+       "list each approval with its authors, approvers, rule, service and end",
+       "Prints the register of approvals. Each approval or renewal in the interval has a row "
+       "with the version's authors, the requester and the reason, the approvers or the recipe, "
+       "the rule, the results that counted, and who promoted it. The row also says where and "
+       "when the version served and how the approval ended, up to the end of the log.\n\n"
+       "'separation' says whether authors and approvers differed: yes, no or not known. It is "
+       "not known if a service recorded the version or a source of it without naming an "
+       "author. 'exceptions' marks emergencies, overrides, compromised keys, and service while "
+       "a check said no. Service without an approval, actions under an emergency and overrides "
+       "also have rows of their own." INTERVAL,
+       " --from=2026-01-01 --to=2026-04-01 --environment=production --csv");
 REPORT(command_report_denied, "denied", events_options,
        "list every denied event and the rules that denied it",
        "Lists the events that authenticated principals submitted and the rules denied. A large "

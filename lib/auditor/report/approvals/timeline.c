@@ -1,0 +1,254 @@
+/* An audit and a mirror both begin with the state and then push the same records, so they
+ * cannot differ. Only the observations need earlier records, because the state does not say
+ * whether a replica reported its stop. */
+#include "auditor/report/approvals/timeline.h"
+
+#include <stdlib.h>
+
+#include "auditor/report/undeployed_mirror.h"
+#include "base/text/text.h"
+#include "ledger/answers/check.h"
+#include "ledger/views/service_words.h"
+
+bool timeline_in_scope(const struct report *report, const char *subject,
+                       const char *environment)
+{
+    const char *model = text_or_null(report->scopes[REPORT_MODEL].subject);
+    const char *only = text_or_null(report->scopes[REPORT_ENVIRONMENT].subject);
+
+    if (only != NULL && !text_same(text_last_segment(only), environment)) return false;
+    return model == NULL || (subject != NULL && text_is_below(subject, model));
+}
+
+/* ---- the replay ---- */
+
+/* Only its answer says which model an observed artifact belongs to. */
+static bool is_followed(void *context, const struct answer_item *item)
+{
+    const struct report *report = ((const struct timeline *)context)->report;
+    const char *model =
+        item->model[0] != '\0' ? item->model : report->scopes[REPORT_MODEL].subject;
+
+    return timeline_in_scope(report, model, item->environment);
+}
+
+static enum tally_err on_answer(void *context, const struct answer_change *change)
+{
+    struct timeline *timeline = context;
+
+    refusals_note(&timeline->refusals, change);
+    return TALLY_OK;
+}
+
+static enum tally_err on_before(void *context, const struct replay_item *item)
+{
+    struct timeline *timeline = context;
+    struct report *report = timeline->report;
+    const enum tally_err err = timeline->before(timeline->context, item);
+
+    if (err != TALLY_OK) return err;
+    return service_replay_before(&timeline->service, report->replay, item, &report->refusal);
+}
+
+static enum tally_err add_event(struct undeployed_periods *periods, struct arena *arena,
+                                const struct replay_item *item)
+{
+    const struct service_record record = {item->record.index, item->record.time_ms};
+
+    periods->arena = arena;
+    return report_allowed(item) ? undeployed_periods_add(periods, record, &item->event)
+                                : TALLY_OK;
+}
+
+enum tally_err timeline_learn(struct timeline *timeline, const struct replay_item *item)
+{
+    return add_event(&timeline->history, timeline->report->arena, item);
+}
+
+static enum tally_err resume_place(struct timeline *timeline, const struct place *place)
+{
+    enum tally_err err = TALLY_OK;
+
+    if (place->alias != NULL) {
+        answers_add_alias(timeline->answers, place->subject, place->environment, place->alias);
+    } else {
+        answers_add_endpoint(timeline->answers, place->subject);
+        err = service_resume(&timeline->service.periods, report_entries(timeline->report),
+                             place->subject);
+    }
+    return err == TALLY_OK ? undeployed_resume(&timeline->undeployed, place) : err;
+}
+
+enum tally_err timeline_begin(struct timeline *timeline)
+{
+    struct report *report = timeline->report;
+    const struct answers_options options = {.visit = on_answer,
+                                            .before = on_before,
+                                            .context = timeline,
+                                            .diag = &report->refusal,
+                                            .follows = is_followed,
+                                            .visits_all = true};
+    struct places places;
+    enum tally_err err = places_read(report->replay, report->arena, &places, &report->refusal);
+
+    timeline->answers = answers_open(report->replay, &options);
+    timeline->service.periods.arena = timeline->undeployed.arena = report->arena;
+    timeline->refusals.region = report->region;
+    for (uint32_t i = 0; err == TALLY_OK && i < places.count; i++)
+        err = resume_place(timeline, &places.items[i]);
+    if (err == TALLY_OK) err = answers_advance(timeline->answers, report->from_ms);
+    return err == TALLY_OK ? answers_follow(timeline->answers, NULL) : err;
+}
+
+enum tally_err timeline_follow(struct timeline *timeline, const struct replay_item *item)
+{
+    struct report *report = timeline->report;
+    enum tally_err err = add_event(&timeline->undeployed, report->arena, item);
+
+    if (err != TALLY_OK || replay_waits(report->replay)) return err;
+    err = service_replay_after(&timeline->service, report->replay, &report->refusal);
+    return err == TALLY_OK ? answers_follow(timeline->answers, item) : err;
+}
+
+void timeline_close(struct timeline *timeline)
+{
+    answers_close(timeline->answers);
+    timeline->answers = NULL;
+}
+
+/* ---- the list ---- */
+
+/* `endpoint` is NULL for an alias, which has its environment already. */
+static enum tally_err add_period(struct timeline *timeline, const char *endpoint,
+                                 struct timeline_period period)
+{
+    struct report *report = timeline->report;
+    struct region *region = report->region;
+    const enum tally_err err =
+        endpoint == NULL
+            ? TALLY_OK
+            : check_environment_of(report_entries(report), endpoint, &period.environment);
+
+    if (err != TALLY_OK || !timeline_in_scope(report, period.version, period.environment))
+        return err;
+    period.place = region_strdup(region, period.place);
+    period.environment = region_strdup(region, period.environment);
+    if (period.why != NULL) period.why = region_strdup(region, period.why);
+    REGION_APPEND(region, timeline->periods, timeline->count, period);
+    return TALLY_OK;
+}
+
+static enum tally_err add_deployed(struct timeline *timeline, const struct service_period *from)
+{
+    static const enum timeline_end ends[] = {[SERVICE_REPLACED] = TIMELINE_REPLACED,
+                                             [SERVICE_ROLLED_BACK] = TIMELINE_ROLLED_BACK,
+                                             [SERVICE_RETIRED] = TIMELINE_TAKEN_DOWN};
+    char why[SERVICE_TEXT_SIZE];
+
+    return add_period(
+        timeline, from->endpoint,
+        (struct timeline_period){.place = from->endpoint,
+                                 .version = from->is_inferred ? NULL : from->version,
+                                 .root = from->manifest_root,
+                                 .from = from->from,
+                                 .until = from->until,
+                                 .end = ends[from->end],
+                                 .why = service_end_text(from, why),
+                                 .deployed = from});
+}
+
+static enum tally_err add_undeployed(struct timeline *timeline,
+                                     const struct undeployed_period *from)
+{
+    char why[SERVICE_TEXT_SIZE], place[SERVICE_TEXT_SIZE];
+    struct timeline_period period = {.place = undeployed_place_text(from, place),
+                                     .environment = from->environment,
+                                     .version = refusals_version(&timeline->refusals, from),
+                                     .root = from->manifest_root,
+                                     .from = from->from,
+                                     .until = from->until,
+                                     .why = undeployed_end_text(from, why),
+                                     .undeployed = from};
+
+    if (from->end == UNDEPLOYED_MOVED) period.end = TIMELINE_REPLACED;
+    if (from->end == UNDEPLOYED_REMOVED) period.end = TIMELINE_TAKEN_DOWN;
+    return add_period(timeline, from->kind == UNDEPLOYED_ALIAS ? NULL : from->subject, period);
+}
+
+static int compare_periods(const void *a, const void *b)
+{
+    const struct timeline_period *one = a, *other = b;
+
+    if (one->from.index != other->from.index)
+        return one->from.index < other->from.index ? -1 : 1;
+    if ((one->deployed == NULL) != (other->deployed == NULL)) return one->deployed ? -1 : 1;
+    return memcmp(&one->root, &other->root, sizeof one->root);
+}
+
+/* Reads the history of each endpoint at which something was refused. */
+static enum tally_err read_history(struct timeline *timeline)
+{
+    struct report *report = timeline->report;
+    struct region *scratch = region_open();
+    text_set endpoints = {0};
+    struct needs needs;
+
+    needs_open(report->reader, report->needs->size, &report->refusal, &needs);
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct timeline_period *period = &timeline->periods[i];
+
+        if (text_begins(period->place, "endpoint/") &&
+            timeline_refusals(timeline, period, 0, UINT64_MAX, scratch).count > 0 &&
+            text_set_add(scratch, &endpoints, period->place))
+            undeployed_select(&needs, period->place);
+    }
+    timeline->history.arena = report->arena;
+    undeployed_read(&needs, &timeline->history);
+    needs_close(&needs);
+    region_close(scratch);
+    return needs.err;
+}
+
+enum tally_err timeline_finish(struct timeline *timeline)
+{
+    const struct service_list deployed = timeline->service.periods.all;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < deployed.count && err == TALLY_OK; i++)
+        err = add_deployed(timeline, deployed.items[i]);
+    for (uint32_t i = 0; i < timeline->undeployed.count && err == TALLY_OK; i++)
+        err = add_undeployed(timeline, timeline->undeployed.items[i]);
+    if (timeline->count > 1)
+        qsort(timeline->periods, timeline->count, sizeof *timeline->periods, compare_periods);
+    return err == TALLY_OK && timeline->report->reader != NULL ? read_history(timeline) : err;
+}
+
+/* ---- questions ---- */
+
+struct row_refusals timeline_refusals(const struct timeline *timeline,
+                                      const struct timeline_period *period, uint64_t from_ms,
+                                      uint64_t until_ms, struct region *region)
+{
+    from_ms = max_u64(from_ms, period->from.time_ms);
+    if (period->until.index != 0) until_ms = min_u64(until_ms, period->until.time_ms);
+    if (period->undeployed != NULL)
+        return refusals_within_undeployed(&timeline->refusals, period->undeployed, from_ms,
+                                          until_ms, region);
+    if (period->version == NULL) return (struct row_refusals){.count = 0};
+    return refusals_within(&timeline->refusals, period->deployed, from_ms, until_ms, region);
+}
+
+const char *timeline_observed(const struct timeline *timeline,
+                              const struct timeline_period *period,
+                              const struct row_refusal *refusal, struct region *region)
+{
+    const uint64_t until_ms = min_u64(refusal->until_ms, timeline->report->last_ms);
+    char text[SERVICE_TEXT_SIZE];
+
+    if (!text_begins(period->place, "endpoint/")) return NULL;
+    const struct observed_time time =
+        observed_periods_time(&timeline->history.observed, period->place, &period->root,
+                              min_u64(refusal->from_ms, until_ms), until_ms);
+
+    return region_strdup(region, observed_time_text(time, text));
+}

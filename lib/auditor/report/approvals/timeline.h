@@ -1,0 +1,79 @@
+/* timeline - Follows a report's replay from the start of its interval to the end of the log, and
+ * lists everything that served, with the times in which a check said no to it.
+ *
+ * Deployments, aliases and observations are one list here. It begins with the replay's state,
+ * so the start of a period that precedes the interval can be too late. --model and
+ * --environment apply. Errors are those of a kind (report.h). One thread. */
+#ifndef APPROVALS_TIMELINE_H
+#define APPROVALS_TIMELINE_H
+
+#include "auditor/report/refusals.h"
+#include "auditor/report/report.h"
+#include "ledger/views/service_replay.h"
+
+/* What the end of a period says about the use of its version. */
+enum timeline_end {
+    TIMELINE_NO_END, /* the period lasts or continues in another, or only a gate claims an end */
+    TIMELINE_REPLACED,
+    TIMELINE_ROLLED_BACK,
+    TIMELINE_TAKEN_DOWN, /* without a successor */
+};
+
+struct timeline_period {
+    const char *place;       /* endpoint/<name> or model/<name>@<alias> */
+    const char *environment; /* its name */
+    const char *version;     /* NULL if the artifact is not registered */
+    struct tally_hash root;
+    struct service_record from, until; /* `until` is zeros while it lasts */
+    enum timeline_end end;
+    const char *why; /* it ended; or NULL */
+    /* Exactly one of these is set. */
+    const struct service_period *deployed;
+    const struct undeployed_period *undeployed;
+};
+
+/* Set the first three members, and zero the rest. */
+struct timeline {
+    struct report *report;
+    /* Is called like `before` of a struct replay_observer. */
+    enum tally_err (*before)(void *context, const struct replay_item *item);
+    void *context;
+
+    /* After timeline_finish(), in the order of their beginnings. */
+    size_t count;
+    struct timeline_period *periods;
+    struct service_replay service; /* has the deployments of the newest batch */
+
+    /* The rest belongs to timeline.c. */
+    struct answers *answers;
+    struct undeployed_periods undeployed;
+    struct undeployed_periods history; /* from genesis, for the observations */
+    struct refusals refusals;
+};
+
+/* Is a subject of a model, or NULL, in this environment inside the report's scopes? */
+bool timeline_in_scope(const struct report *report, const char *subject,
+                       const char *environment);
+
+/* In an audit, call this for every record from genesis on. */
+TALLY_NODISCARD enum tally_err timeline_learn(struct timeline *timeline,
+                                              const struct replay_item *item);
+/* Begins with report->replay, and becomes its observer. */
+TALLY_NODISCARD enum tally_err timeline_begin(struct timeline *timeline);
+/* Call this after each later record was pushed. */
+TALLY_NODISCARD enum tally_err timeline_follow(struct timeline *timeline,
+                                               const struct replay_item *item);
+/* Call this once the replay has the last record. */
+TALLY_NODISCARD enum tally_err timeline_finish(struct timeline *timeline);
+void timeline_close(struct timeline *timeline);
+
+/* Lists the refusals in a period, cut to from_ms <= time < until_ms. */
+struct row_refusals timeline_refusals(const struct timeline *timeline,
+                                      const struct timeline_period *period, uint64_t from_ms,
+                                      uint64_t until_ms, struct region *region);
+/* Says what was observed during one of those refusals; NULL for an alias. */
+const char *timeline_observed(const struct timeline *timeline,
+                              const struct timeline_period *period,
+                              const struct row_refusal *refusal, struct region *region);
+
+#endif
