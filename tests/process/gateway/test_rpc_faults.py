@@ -154,6 +154,27 @@ def limits(caller: Caller, other: Caller, nodes: list[Node], stop: Message) -> N
         check(CODE not in other.ask(GET), "another caller")
 
 
+def crowd(url: str, nodes: list[Node], stop: Message) -> None:
+    """Several callers at their limits leave workers for a stop, and for the check of another caller."""
+    released = threading.Event()
+
+    def slow(request: Message) -> Message:
+        if rpc.PROVE in request:
+            released.wait()
+        return forward(nodes[0].real, request)
+
+    play(nodes, slow)
+    callers = [Caller(url, source=f"127.0.0.{number}") for number in range(4, 9)]
+    with ThreadPoolExecutor(4 * WORKERS_OF_A_CALLER) as pool, contextlib.ExitStack() as stack:
+        stack.callback(released.set)
+        for held, caller in enumerate([*sorted(callers[:3] * WORKERS_OF_A_CALLER, key=id), callers[3]], 1):
+            pool.submit(caller.post, {rpc.PROVE: encode({1: 1, 3: 60000})})
+            until(lambda held=held: len(seen(nodes)) == held, "the request waits at a node")
+        check(callers[3].post(GET).status == 429, "the callers can take all workers")
+        check(rpc.APPENDED in callers[3].ask(stop), "the stop")
+        check(CODE not in callers[4].ask(GET), "another caller")
+
+
 def outage(real: str, stop: Message) -> None:
     """A node with an untrusted key is there, so that is no outage."""
     certificate("stranger", "DNS:stranger")
@@ -201,6 +222,7 @@ def main() -> None:
         responses(caller, nodes, stop)
         barriers(caller, nodes)
         limits(caller, other, nodes, stop)
+        crowd(url, nodes, stop)
         outage(cluster.urls[0], stop)
 
 

@@ -13,18 +13,20 @@ static bool have_same_caller(const struct call *a, const struct call *b)
 
 bool caller_workers_enter(struct caller_worker *worker, const struct call *call)
 {
-    size_t count = 0;
+    size_t count = 0, total = 0;
 
     (void)pthread_mutex_lock(&lock);
     for (const struct caller_worker *other = LIST_FIRST(&workers); other != NULL;
-         other = LIST_NEXT(other, link))
+         other = LIST_NEXT(other, link), total++)
         count += have_same_caller(other->call, call);
-    if (count < CALLER_WORKERS_MAX) {
+    const bool enters = count < (total < CALLER_WORKERS_SHARED ? CALLER_WORKERS_MAX : 1);
+
+    if (enters) {
         worker->call = call;
         LIST_INSERT_HEAD(&workers, worker, link);
     }
     (void)pthread_mutex_unlock(&lock);
-    return count < CALLER_WORKERS_MAX;
+    return enters;
 }
 
 void caller_workers_leave(struct caller_worker *worker)

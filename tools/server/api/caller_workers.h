@@ -9,7 +9,9 @@
 
 #include "server/api/call.h"
 
-enum { CALLER_WORKERS_MAX = 16 };
+/* Once all callers together have CALLER_WORKERS_SHARED, each gets only one. The server's other
+ * workers then remain for stops and for further callers. */
+enum { CALLER_WORKERS_MAX = 16, CALLER_WORKERS_SHARED = 48 };
 
 /* Private. It must stay in place between the two calls. */
 struct caller_worker {
@@ -17,7 +19,7 @@ struct caller_worker {
     LIST_ENTRY(caller_worker) link;
 };
 
-/* Returns false if the caller has CALLER_WORKERS_MAX workers. Otherwise the worker counts until
+/* Returns false if the caller has reached one of these limits. Otherwise the worker counts until
  * caller_workers_leave(), and the call must not end or be deferred before that. */
 bool caller_workers_enter(struct caller_worker *worker, const struct call *call);
 void caller_workers_leave(struct caller_worker *worker);

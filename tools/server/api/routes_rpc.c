@@ -198,8 +198,8 @@ static enum tally_err refuse_crowd(struct call *call)
 {
     if (clock_monotonic_ms() < outage_until_ms)
         return call_fail(call, TALLY_E_TIMEOUT, "the server cannot connect to any node");
-    return call_refuse(call, 429, "%.80s has %d requests in progress; try again later",
-                       call->caller.name, CALLER_WORKERS_MAX);
+    return call_refuse(call, 429, "%.80s has too many requests in progress; try again later",
+                       call->caller.name);
 }
 
 static enum tally_err relay(struct post *post)

@@ -24,6 +24,7 @@
 #include "http_server/bearer.h"
 #include "program/allocated.h"
 #include "server/api/api_mirror.h"
+#include "server/api/caller_workers.h"
 #include "server/api/key_callers.h"
 #include "server/api/routes.h"
 #include "server/api/writer.h"
@@ -43,7 +44,7 @@
 /* ---- the parts ------------------------------------------------------------------------- */
 
 enum {
-    GATEWAY_WORKERS = 64,
+    GATEWAY_WORKERS = CALLER_WORKERS_SHARED + 16,
     TILES_BODY_MAX = 64 * 1024, /* no path takes a body, but a POST should get status 405 */
 };
 
