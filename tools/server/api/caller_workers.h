@@ -19,7 +19,7 @@ struct caller_worker {
     LIST_ENTRY(caller_worker) link;
 };
 
-/* Returns false if the caller has reached one of these limits. Otherwise the worker counts until
+/* Returns false if the caller is at its limit. Otherwise the worker counts until
  * caller_workers_leave(), and the call must not end or be deferred before that. */
 bool caller_workers_enter(struct caller_worker *worker, const struct call *call);
 void caller_workers_leave(struct caller_worker *worker);
