@@ -122,7 +122,8 @@ export async function* backwards(filter = {}, firstPart = 10000) {
  */
 export async function* searchRecords(query) {
   for (let { to } = query; to !== 0;) {
-    const { records, next, reasons } = await askJson('search', { limit: 50, ...query, to });
+    const { records, next: index, reasons } = await askJson('search', { limit: 50, ...query, to });
+    const next = index > (query.from ?? 0) ? index : 0;
     const rows = records.map(({ record, cosigned }) => ({ ...rowOf(record), cosigned }));
     yield { rows: await markUndone(rows), from: next, reasons };
     to = next;

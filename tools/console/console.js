@@ -14,6 +14,7 @@ import { modelPage } from './pages/model.js';
 import { forgetInputs, loadPeople, person } from './ui/names.js';
 import { overviewPage } from './pages/overview.js';
 import { passkeysPage } from './pages/passkeys.js';
+import { peoplePage } from './pages/people.js';
 import { policyPage } from './pages/policy.js';
 import { forgetMarks, startReceipts } from './receipts.js';
 import { reviewPage } from './pages/review.js';
@@ -41,6 +42,7 @@ const pages = {
   enrol: enrolPage,
   passkeys: passkeysPage,
   verifier: verifierPage,
+  people: peoplePage,
   policy: policyPage,
   ledger: ledgerPage,
   record: (index) => recordPage({ index }),
@@ -60,6 +62,7 @@ const PARENTS = new Map([
 function above(name, [first = '']) {
   if (name === 'subject' && /^(model|base|dataset|code)/.test(first)) return 'inventory';
   if (name === 'subject' && first.startsWith('incident')) return 'incidents';
+  if (name === 'subject' && first.startsWith('principal')) return 'people';
   return PARENTS.get(name) ?? name;
 }
 

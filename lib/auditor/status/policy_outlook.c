@@ -119,7 +119,8 @@ static enum tally_err add_model(void *context, const struct history_event *item,
     return ARENA_APPEND(people->arena, people->models.items, people->models.count, model);
 }
 
-static void find_gaps(struct cluster cluster, struct stoppers *people,
+/* Returns false if the gaps could not be judged. */
+static bool find_gaps(struct cluster cluster, struct stoppers *people,
                       const struct policy *policy, uint64_t time_ms,
                       struct stop_gap gaps[STOP_KINDS])
 {
@@ -131,6 +132,7 @@ static void find_gaps(struct cluster cluster, struct stoppers *people,
         err = search_each(cluster, &models, add_model, NULL);
     if (err == TALLY_OK) err = stoppers_gaps(people, policy, time_ms, gaps);
     if (err != TALLY_OK) memset(gaps, 0, STOP_KINDS * sizeof *gaps);
+    return err == TALLY_OK;
 }
 
 /* ---- the pending policy ---- */
@@ -195,7 +197,7 @@ static const struct pending_policy *find_pending(struct cluster cluster,
     pending->version = event->policy_published.version;
     pending->effective_ms = effective_ms;
     pending->cancel = cancel_command(cluster, now, event->policy_published.delay_ms, region);
-    if (people != NULL) find_gaps(cluster, people, &policy, effective_ms, pending->gaps);
+    if (people != NULL) (void)find_gaps(cluster, people, &policy, effective_ms, pending->gaps);
     return pending;
 }
 
@@ -212,8 +214,8 @@ struct policy_outlook policy_outlook_read(struct cluster cluster, uint32_t event
     const bool known = read_people(cluster, events_max, &replay, &people) == TALLY_OK;
 
     /* Without a policy, nothing can be approved. */
-    if (known && now.is_any)
-        find_gaps(cluster, &people, &now.policy, clock_wall_ms(), outlook.gaps);
+    outlook.is_known = !now.is_any || (known && find_gaps(cluster, &people, &now.policy,
+                                                          clock_wall_ms(), outlook.gaps));
     outlook.pending = find_pending(cluster, &now, known ? &people : NULL, &replay);
     return outlook;
 }

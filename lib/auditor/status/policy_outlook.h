@@ -22,6 +22,7 @@ struct pending_policy {
 struct policy_outlook {
     struct stop_gap gaps[STOP_KINDS];
     const struct pending_policy *pending; /* or NULL */
+    bool is_known; /* the policy and the people were read, and the gaps were judged */
 };
 
 enum { OUTLOOK_EVENTS_MAX = 4096 };

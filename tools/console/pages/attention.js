@@ -165,11 +165,12 @@ export async function readAttention(principal) {
   const failures = [];
   const attempt = (/** @type {string} */ what, /** @type {Promise<Json>} */ query) =>
     query.catch((error) => void failures.push({ what, message: error.message }));
-  const [status, due, inbox, incidents, unsigned = []] = await Promise.all([
+  const [status, due, inbox, incidents, outlook, unsigned = []] = await Promise.all([
     attempt('what is serving, and whether it may run', readStatus()),
     attempt('the deadlines', askJson('deadlines')),
     attempt('the open requests', askJson('inbox', { principal })),
     attempt('the incidents', allowedRecords('incident')),
+    attempt('the pending policy, and who can record stops', askJson('policy-outlook')),
     attempt('the events that wait for a signature', signatureRequests(principal, failures)),
   ]);
   /** @type {Json[]} */
@@ -177,6 +178,7 @@ export async function readAttention(principal) {
   const now = Date.now();
   const concerns = {
     failures,
+    impossibleStops: outlook?.impossible_stops ?? [],
     stopped: serving.filter((row) => row.may_run !== true),
     mismatches: serving.filter((row) => row.differs),
     /** @type {Deadline[]} */
@@ -188,5 +190,5 @@ export async function readAttention(principal) {
   };
   const recovery = status?.unacknowledged_recovery;
   const allClear = !recovery && Object.values(concerns).every((list) => list.length === 0);
-  return { ...concerns, now, serving, inbox, unsigned, recovery, allClear };
+  return { ...concerns, now, serving, inbox, unsigned, recovery, outlook, allClear };
 }

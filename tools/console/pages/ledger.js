@@ -3,8 +3,9 @@ import { askJson, ledgerSize, rowOf, searchRecords } from '../api.js';
 import { Refused } from '../verify/bytes.js';
 import { UNWITNESSED } from '../verify/chain.js';
 import { h, later, save } from '../ui/dom.js';
-import { filterControls, filtered } from '../ui/filters.js';
+import { dayOf, filterControls, filtered } from '../ui/filters.js';
 import { findInput, personLink, prose, subjectLink } from '../ui/names.js';
+import { recordedPolicy, versionAddress, withoutPolicyBytes } from './policy-versions.js';
 import { showProof } from '../ui/proof.js';
 import { mark, markCounter, receiptOf, trustNow } from '../receipts.js';
 import { recordList } from '../ui/records.js';
@@ -51,18 +52,36 @@ const KINDS = {
   },
 };
 
+/**
+ * The matching records of a range of days, whose first and last records the server finds by a binary search.
+ * @param {Record<string, string>} query @param {string} first @param {string} last A day, or "" for no bound.
+ */
+async function* searchDays(query, first, last) {
+  /** @param {number} time @returns {Promise<number>} */
+  const indexAt = async (time) => (await askJson('position', { time_ms: Math.max(time, 0) })).index ?? Infinity;
+  const [from, to] = await Promise.all([
+    first ? indexAt(dayOf(first).from) : 0,
+    last ? indexAt(dayOf(last).until) : Infinity,
+  ]);
+  if (from < to) yield* searchRecords({ ...query, from, to: to === Infinity ? undefined : to });
+}
+
 /** The records of a tab, below their filters. @param {string} kind @param {string[]} parts The rest of the address. */
 function filteredRecords(kind, parts) {
   const { query, empty } = KINDS[kind];
-  const { input, personSelect } = filterControls(parts);
+  const { input, dayInput, personSelect } = filterControls(parts);
   const form = h.form(
     { class: 'filters', role: 'search', 'aria-label': 'Filter the records' },
     h.label('Text', input('text', { type: 'search', placeholder: 'scorer/7, or approval.granted' })),
     h.label('Signed by', personSelect('person')),
+    h.label('First day (UTC)', dayInput('first')),
+    h.label('Last day (UTC)', dayInput('last')),
   );
-  function view(filter) {
-    const options = { empty: filter.text || filter.person ? 'No record matches the filter.' : empty };
-    return card({}, recordList(searchRecords({ ...query, ...filter }), options));
+  function view({ first, last, ...filter }) {
+    const options = { empty: filter.text || filter.person || first || last ? 'No record matches the filter.' : empty };
+    if (first && last && dayOf(first).from > dayOf(last).from)
+      return callout('warning', null, h.p('The first day is after the last day. Change one of them.'));
+    return card({}, recordList(searchDays({ ...query, ...filter }, first, last), options));
   }
   return [form, filtered(form, `#/ledger/${kind}`, view)];
 }
@@ -127,7 +146,13 @@ function decision(index) {
       const { failed, held, policy } = await askJson('explain', { index });
       place.replaceChildren(
         h.p(
-          policy ? `Decided under version ${policy.version} of the policy ${policy.name}.` : 'No policy was in force.',
+          policy
+            ? [
+                'Decided under ',
+                h.a({ href: versionAddress(policy.version) }, `version ${policy.version} of the policy ${policy.name}`),
+                '.',
+              ]
+            : 'No policy was in force.',
         ),
         h.ul({ class: 'checks' }, failed.map(rule('\u2715', 'against')), held.map(rule('\u2713', 'done'))),
       );
@@ -163,8 +188,9 @@ function withNames(element) {
   return element;
 }
 
-function verified(result) {
+function verified(result, row) {
   const denied = result.event && !result.allowed;
+  const names = { person: personLink, subject: subjectLink };
   return [
     result.checkpoint.unwitnessed
       ? callout(
@@ -177,7 +203,8 @@ function verified(result) {
           denied ? 'Verified: this attempt was denied.' : 'Verified.',
           h.p('The receipt is valid. The details below come from the signed record, except for the names.'),
         ),
-    withNames(card('Signed record', showProof(result, { person: personLink, subject: subjectLink }))),
+    withNames(card('Signed record', showProof({ ...result, event: withoutPolicyBytes(result.event) }, names))),
+    recordedPolicy(row),
     result.event && decision(result.index),
     card(
       'Receipt',
@@ -203,14 +230,15 @@ async function recordContent(row, count) {
         card(
           'Record',
           h.p(moment(row.time), row.event && [' by ', personLink(row.actor)]),
-          row.event && show(row.event),
+          row.event && show(withoutPolicyBytes(row.event)),
         ),
       ),
+      recordedPolicy(row),
     ];
   try {
     const result = await receiptOf({ index: row.index });
     count(row.index, result.checkpoint.unwitnessed ? 'unproven' : 'proven');
-    return verified(result);
+    return verified(result, row);
   } catch (error) {
     if (!(error instanceof Refused) || error.kind === 'STALE')
       return callout('warning', 'Not verified.', h.p(error.message));

@@ -9,6 +9,7 @@ import { groupsOf } from '../ui/groups.js';
 import { longList } from '../ui/long-list.js';
 import { me, remember } from '../sign/identity.js';
 import { person, personLink, prose, subjectAddress, subjectLink, subjectName } from '../ui/names.js';
+import { pendingNotice, stopNotices } from './policy-outlook.js';
 import { mark } from '../receipts.js';
 import { rowMark } from '../ui/records.js';
 import { lazy } from './serving.js';
@@ -389,6 +390,7 @@ export async function overviewPage() {
     found.recovery && recovered(found.recovery),
     contents([urgent, others].flat(2).filter((one) => one && one.querySelector('.items'))),
     urgent,
+    found.outlook && [stopNotices(found.outlook), pendingNotice(found.outlook)],
     found.allClear && allClear(serving.length),
     others,
     h.p(

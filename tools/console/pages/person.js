@@ -67,7 +67,12 @@ const standingView = (item) => [
   ]),
   h.div({ id: 'roles' }, h.h3('Roles'), rolesView(item)),
   h.div({ id: 'keys' }, h.h3('Keys'), keysView(item)),
-  h.p({ class: 'note' }, 'Revoked roles and keys are not listed.'),
+  h.p(
+    { class: 'note' },
+    'Revoked roles and keys are not listed. ',
+    h.a({ href: filterAddress('#/people/roles', { person: item.name }) }, 'See all past roles'),
+    '.',
+  ),
   h.p(
     { class: 'note source' },
     h.span({ class: 'mark said' }, 'unverified'),

@@ -6,6 +6,10 @@ import { h } from './ui.js';
 /** @typedef {Record<string, string>} Filter An empty value does not filter. */
 
 const TYPING_MS = 250;
+const DAY_MS = 24 * 60 * 60 * 1000;
+
+/** The times of a day in UTC, without `until`. @param {string} day The value of a dayInput(). */
+export const dayOf = (day) => ({ from: Date.parse(day), until: Date.parse(day) + DAY_MS });
 
 /** @param {string} page @param {Filter} filter */
 export const filterAddress = (page, filter) =>
@@ -45,6 +49,8 @@ export function filterControls(parts) {
     select,
     /** @param {string} name @param {object} properties */
     input: (name, properties) => h.input({ name, value: given(name), ...properties }),
+    /** @param {string} name @param {string} [day] The value if the address has none. */
+    dayInput: (name, day = '') => h.input({ name, type: 'date', max: '9999-12-31', value: given(name) || day }),
     /** @param {string} name */
     personSelect: (name) =>
       select(

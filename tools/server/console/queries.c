@@ -18,6 +18,7 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
+#include "client/read/history.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
@@ -29,6 +30,7 @@
 #include "server/console/names.h"
 #include "server/console/operation.h"
 #include "server/console/policy_page.h"
+#include "server/console/roles.h"
 #include "server/console/search.h"
 #include "server/console/serving.h"
 #include "server/console/verifier_copy.h"
@@ -129,6 +131,20 @@ static enum tally_err answer_record(struct call *call)
 {
     if (json_object_size(call->parameters) == 1) return reads_record(call);
     return call_fail(call, TALLY_E_INVALID, "give exactly one of 'index' and 'event'");
+}
+
+/* Returns {index}: the first record at or after `time_ms`, or null if there is none yet. It is
+ * found by a binary search. */
+static enum tally_err answer_position(struct call *call)
+{
+    uint64_t index = 0;
+    const enum tally_err err =
+        history_since(cluster_of(call->client), call_number(call, "time_ms", 0),
+                      region_arena(call->region), &index, &call->diag);
+
+    if (err != TALLY_OK && err != TALLY_E_NOT_FOUND) return err;
+    return call_json(call, json_pack("{s:o}", "index",
+                                     err == TALLY_OK ? out_json_number(index) : json_null()));
 }
 
 /* Writes one record on each line. Only the last list has fewer than LOG_RECORDS_MAX. */
@@ -297,7 +313,13 @@ const struct route console_queries[] = {
     QUERY("/api/pack/start", downloads_start, WITH(NEEDS("subject", API_TEXT))),
     QUERY("/api/pack/state", downloads_state, WITH(NEEDS("id", API_TEXT))),
     OF_NODES("/api/pending", answer_pending, WITH(MAY_TEXT("principal"))),
+    OF_NODES("/api/policies", policy_page_history),
     OF_NODES("/api/policy", policy_page_describe),
+    OF_NODES("/api/policy-outlook", policy_page_outlook),
+    OF_NODES("/api/policy-record", policy_page_record, WITH(NEEDS("index", API_NUMBER))),
+    OF_NODES("/api/policy-version", policy_page_version,
+             WITH(NEEDS("version", API_NUMBER), MAY("against", API_NUMBER))),
+    OF_NODES("/api/position", answer_position, WITH(NEEDS("time_ms", API_NUMBER))),
     OF_NODES("/api/receipt", answer_receipt, WITH(RECORD, COSIGNATURES)),
     OF_NODES("/api/receipts", batches_receipts, WITH(NEEDS("indexes", API_TEXT), COSIGNATURES)),
     OF_NODES("/api/record", answer_record, WITH(RECORD)),
@@ -309,9 +331,10 @@ const struct route console_queries[] = {
     OF_NODES("/api/review", reads_pending,
              WITH(MAY_TEXT("version"), MAY_TEXT("environment"), MAY_TEXT("principal"),
                   MAY("unrequested", API_FLAG))),
+    OF_NODES("/api/roles", roles_list),
     OF_NODES("/api/search", search_records,
              WITH(FILTERS, MAY_TEXT("text"), MAY_TEXT("person"), MAY("event", API_HASH),
-                  MAY_TEXT("only"), MAY("reasons", API_FLAG),
+                  MAY_TEXT("only"), MAY("reasons", API_FLAG), MAY("from", API_NUMBER),
                   {"limit", API_NUMBER, .optional = true, .min = 1, .max = SEARCH_PAGE_MAX},
                   MAY("to", API_NUMBER))),
     OF_NODES("/api/search-names", names_search,

@@ -190,6 +190,7 @@ enum tally_err search_records(struct call *call)
 {
     struct search search = {.call = call, .limit = call_number(call, "limit", SEARCH_PAGE_MAX)};
     struct newest_query query = {.filters_count = 1,
+                                 .from = call_number(call, "from", 0),
                                  .to = call_number(call, "to", 0),
                                  .visit = visit,
                                  .context = &search};

@@ -20,6 +20,7 @@ enum { SEARCH_PAGE_MAX = 200 };
  *   event    its event has this hash; this excludes `subject`, `type` and `to`
  *   only     it is an event ("events") or a denied event ("denied")
  *   limit    the number of records, at most 200
+ *   from     it has at least this index, which is then the `next` of the last page
  *   to       the `next` of the previous page, which is 0 on the last page
  * A page can be short or empty without being the last, because each has a bound on its work.
  * Errors: TALLY_E_INVALID for a bad parameter, those of the client and of

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <tally/gate.h>
 
+#include "auditor/explain/policy_json.h"
 #include "auditor/report/rows/event_details.h"
 #include "base/assert.h"
 #include "base/text/duration.h"
@@ -11,7 +12,7 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 
-/* A value that is longer than any subject is opaque, as a compiled policy is. */
+/* A value that is longer than any subject is opaque. */
 enum { READABLE_SIZE_MAX = LIMIT_SUBJECT_SIZE, SHORTENED_SIZE = 32 };
 
 /* ---- columns ---- */
@@ -184,14 +185,38 @@ static const char *with_names(const struct row *row, const char *text)
     return row->people.named_count == 0 ? text : people_rename(&row->people, text, row->region);
 }
 
+/* Names the rules of a record's policy. Returns NULL if it has none that can be decoded. */
+static const char *readable_policy(const struct replay_item *item, struct region *region)
+{
+    const struct event *event = &item->event;
+    struct row_texts names = {.count = 0};
+    struct policy policy;
+
+    if (policy_decode(event_policy(event), region_arena(region), &policy, NULL) != TALLY_OK)
+        return NULL;
+    for (uint32_t i = 0; i < policy.rules_count; i++)
+        REGION_APPEND(region, names.items, names.count, policy.rules[i].name);
+    const char *text =
+        region_printf(region, "%s (rules: %s", policy.name, join(&names, " ", region));
+    const uint64_t version =
+        event->type == EVENT_LEDGER_GENESIS ? 1 : event->policy_published.version;
+
+    if (!item->record.event.decision.allowed) return region_printf(region, "%s)", text);
+    return region_printf(region, "%s; see 'tally policy explain --version=%" PRIu64 "')", text,
+                         version);
+}
+
 static const char *readable_details(const struct row *row)
 {
     const struct event_details details = event_details_list(row_record(row), row->region);
 
     for (size_t i = 0; i < details.count; i++) {
         const char *value = with_names(row, details.items[i].value);
+        const char *rules = text_same(details.items[i].path, "policy")
+                                ? readable_policy(row_record(row), row->region)
+                                : NULL;
 
-        details.items[i].value = row_shorten(value, row->region);
+        details.items[i].value = rules != NULL ? rules : row_shorten(value, row->region);
     }
     return details_text(details, row->region);
 }

@@ -145,6 +145,9 @@ static enum tally_err print_line(struct record_reader *reader, struct bytes byte
     }
     cli_printf(cli, ": %s", denial_recorded(&reader->names, record, decision, sizeof decision));
     print_service(reader, record, event);
+    if (event->type == EVENT_POLICY_PUBLISHED && record->event.decision.allowed)
+        cli_printf(cli, "; see 'tally policy explain --version=%llu'",
+                   (unsigned long long)event->policy_published.version);
     cli_printf(cli, "\n");
     return TALLY_OK;
 }

@@ -323,6 +323,11 @@ static enum tally_err read_other_subject(struct show *show, const char *subject)
     const enum event_subject_kind kind = event_subject_kind(subject, NULL);
 
     if (kind == SUBJECT_DATASET || kind == SUBJECT_BASE) return read_input(show, subject);
+    if (kind == SUBJECT_POLICY)
+        return fail(
+            &show->diag, TALLY_E_NOT_FOUND,
+            "%s is not a version; give MODEL/VERSION, or use 'tally policy explain --history'",
+            subject);
     if (kind != SUBJECT_ENDPOINT)
         return fail(&show->diag, TALLY_E_NOT_FOUND,
                     "%s is not a version; give MODEL/VERSION, or use 'tally get --subject=%s'",

@@ -10,6 +10,7 @@
 #include "base/os/file.h"
 #include "base/text/duration.h"
 #include "command/options.h"
+#include "command/policy/policy_versions.h"
 #include "governance/policy/policy_monitor.h"
 #include "program/region.h"
 
@@ -383,10 +384,11 @@ static enum tally_err run_explain(struct cli *cli)
     const char *draft = cli_text(cli, "dry-run");
     const bool of_ledger = cli_flag(cli, "index") || draft != NULL;
 
+    if (cli_any(cli, "history", "version", "at", "on", "against"))
+        return policy_versions_run(cli);
     if (!of_ledger && cli->arguments_count == 2) return with_policy(cli, explain_cases);
     if (!of_ledger || cli->arguments_count > 0 || (cli_flag(cli, "index") && draft != NULL))
-        return cli_invalid(
-            cli, "give exactly one of: POLICY and CASES, --index=N, or --dry-run=EVENT.json");
+        return cli_invalid(cli, POLICY_EXPLAIN_CHOICES);
     if (!cli_flag(cli, "from-log"))
         return cli_invalid(cli,
                            "--index and --dry-run require a ledger; add --from-log=DIR|URL");
@@ -412,6 +414,16 @@ static const struct cli_option explain_options[] = {
     OPTION_TEXT("key", "FILE",
                 "with --dry-run: assume that this key, public or secret, signed the event "
                 "(default: the actor's newest key)"),
+    OPTION_FLAG("history", "list every version of a ledger's policy, with its times in force"),
+    OPTION_NUMBER("version", "N", 1, INT64_MAX,
+                  "print the rules of this version of a ledger's policy, and what it changed"),
+    OPTION_TEXT("at", "TIME",
+                "like --version, for the version in force at this time in UTC, or at an offset "
+                "such as -30d"),
+    OPTION_TEXT("on", "DATE",
+                "like --version, for the version in force at the end of this day in UTC"),
+    OPTION_NUMBER("against", "N", 1, INT64_MAX,
+                  "compare with this version (default: the one in force at the publication)"),
     OPTION_TEXT(
         "from-log", "DIR|URL",
         "ledger to read: a directory written by 'tally export', or the client addresses "
@@ -428,7 +440,7 @@ static const struct cli_exit explain_exits[] = {
     {TALLY_E_INVALID, "the options conflict"},
     {TALLY_E_MALFORMED, "a YAML file is invalid (errors are listed as file:line:column), "
                         "or EVENT.json is malformed"},
-    {TALLY_E_NOT_FOUND, "the file, the case or the record does not exist"},
+    {TALLY_E_NOT_FOUND, "the file, the case, the record or the version does not exist"},
     {TALLY_E_UNKNOWN_KEY,
      "the event would be refused without a decision, because no enrolled key was found"},
     {TALLY_E_SIGNERS,
@@ -438,7 +450,7 @@ const struct cli_command command_policy_explain = {
     .name = "policy explain",
     .arguments = "[POLICY CASES]",
     CLI_OPTIONS(explain_options),
-    .summary = "explain why an event is allowed or denied",
+    .summary = "explain why an event is allowed or denied, or show a ledger's policies",
     .description =
         "Explains the decision on the cases in a file, on a record of a ledger (--index), or "
         "on an unsigned event (--dry-run). The output names the rule that permits the event, "
@@ -449,11 +461,20 @@ const struct cli_command command_policy_explain = {
         "to the end for --dry-run. The explanation therefore uses the facts that the ledger "
         "had at that point. If the log fails the audit, no explanation is printed. EVENT.json "
         "has the format that 'tally append' reads.\n\n"
+        "With --history, the command lists the versions of the ledger's policy, including "
+        "those "
+        "that never took effect. With --version, --at or --on, it prints one version: when it "
+        "was "
+        "in force, how it differs from its predecessor, and all its rules. These options audit "
+        "the whole log.\n\n"
         "With --state, the command first extends the copy in DIR to the end of the log, and "
         "then replays only a few records from a saved state.",
-    .examples = "tally policy explain default.yaml mine.yaml\n"
-                "tally policy explain --index=1234 --from-log=acme-log --trust=acme.trust\n"
-                "tally policy explain --dry-run=event.json --key=alice.pub --from-log=acme-log",
+    .examples =
+        "tally policy explain default.yaml mine.yaml\n"
+        "tally policy explain --index=1234 --from-log=acme-log --trust=acme.trust\n"
+        "tally policy explain --dry-run=event.json --key=alice.pub --from-log=acme-log\n"
+        "tally policy explain --history --from-log=acme-log --trust=acme.trust\n"
+        "tally policy explain --on=2026-03-31 --from-log=acme-log --trust=acme.trust",
     CLI_EXITS(explain_exits),
     .run = run_explain,
 };
