@@ -128,7 +128,7 @@ MAY["tests"] = set(MAY)
 
 # The files that belong to another layer than their folder.
 PART_OF = {"lib/client/older/eligibility": "lib/client", "lib/client/older/validity": "lib/client/read",
-           "lib/client/older/wording": "lib/client"}
+           "lib/client/older/wording": "lib/client", "lib/auditor/evidence/page/html": "lib/output"}
 
 # The ledger's core knows nothing of models. Whatever MAY allows, it includes only itself and the headers of CORE_USES.
 CORE = below("lib", "base program crypto store wire http_server") | below("lib/formats", "merkle state_tree note")

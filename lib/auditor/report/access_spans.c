@@ -114,7 +114,9 @@ static void begin_role(struct access *access, const char *principal, const char 
                        const char *scope, uint64_t expires_ms)
 {
     const char *name = name_of(access, HELD_ROLE, principal, role, scope);
+    struct span **earlier = MAP_GET(&access->open, name);
 
+    if (earlier != NULL && *earlier != NULL) (*earlier)->is_renewed = true;
     end_span(access, name, "granted again"); /* a repeated grant replaces the expiry */
     begin_span(access, name,
                (struct holding){HELD_ROLE, principal, role,

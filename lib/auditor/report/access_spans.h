@@ -46,6 +46,7 @@ struct span {
     struct bound from;
     struct bound until; /* zeros while no record has ended it */
     const char *note;   /* why it ended or does not count, or "" */
+    bool is_renewed;    /* the record that ended it granted the same role again */
     struct span *next;
 };
 

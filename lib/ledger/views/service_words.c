@@ -150,6 +150,14 @@ static void put_duration(struct text *text, uint64_t ms)
     }
 }
 
+const char *service_duration_text(uint64_t ms, char to[SERVICE_TEXT_SIZE])
+{
+    struct text text = text_begin(to, SERVICE_TEXT_SIZE);
+
+    put_duration(&text, ms);
+    return to;
+}
+
 const char *observed_time_text(struct observed_time time, char to[SERVICE_TEXT_SIZE])
 {
     struct text text = text_begin(to, SERVICE_TEXT_SIZE);

@@ -1,0 +1,436 @@
+/* Counts the totals of a statement, and lists its exceptions and what went live.
+ *
+ * Whether an approval or a time of service is an exception is the register's judgement. Only
+ * the opening of an emergency and the report of a compromised key come straight from events. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "auditor/report/needs.h"
+#include "auditor/report/statement/facts.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "formats/event/event_extras.h"
+#include "governance/state/registration.h"
+#include "ledger/views/service_words.h"
+
+const struct kind_words exception_kinds[EXCEPTION_KINDS] = {
+    [SERVED_WHILE_STOPPED] = {"served_while_stopped", "Served while stopped",
+                              "A revocation, a quarantine, a failed test or another stop "
+                              "applied."},
+    [SERVED_WITHOUT_APPROVAL] = {"served_without_approval", "Served without an approval",
+                                 "It had none there, or only one that was withdrawn or had "
+                                 "expired."},
+    [AUTHOR_APPROVED] = {"author_approved", "Approved by an author",
+                         "An author was an approver, or promoted the version without a vote."},
+    [APPROVED_WITH_COMPROMISED_KEY] = {"approved_with_compromised_key",
+                                       "Approval rests on a compromised key",
+                                       "The key may have been reported after the period."},
+    [APPROVED_WITH_OVERRIDE] = {"approved_with_override", "Approval with an override",
+                                "A finding about the version was overridden, before or after "
+                                "its approval."},
+    [OVERRIDE_RECORDED] = {"override", "Override",
+                           "Two people overrode a finding, such as a failed test."},
+    [EMERGENCY_OPENED] = {"emergency", "Emergency",
+                          "A responder was allowed to act without the usual signers."},
+    [EMERGENCY_USED] = {"emergency_action", "Action under an emergency",
+                        "It covered a rollback, a quarantine or a retirement."},
+    [KEY_COMPROMISED] = {"key_compromised", "Key reported as compromised",
+                         "Somebody other than its owner may have signed with it."},
+};
+
+const struct kind_words unknown_kinds[UNKNOWN_KINDS] = {
+    [UNKNOWN_SEPARATION] = {"separation", "Whether author and approver differed",
+                            "Approvals for which the log cannot tell, as when a service "
+                            "registered the version without naming a person."},
+    [UNKNOWN_REASON] = {"reason", "The reason for a request",
+                        "Approvals whose reason is a document that was not supplied, was "
+                        "erased or cannot be shown."},
+    [UNKNOWN_VERSION] = {"version", "Which version served",
+                         "Exceptions and go-lives whose records identify only the files."},
+    [UNKNOWN_LOST_RECORDS] = {"lost_records", "Whether records were lost",
+                              "Disaster recoveries that may have dropped records of the "
+                              "period."},
+};
+
+const struct event_total event_totals[EVENT_TOTALS] = {
+    {"versions_registered", "new version", {EVENT_VERSION_REGISTERED}},
+    {"evaluations", "test result", {EVENT_EVALUATION_RECORDED}},
+    {"requests", "approval request", {EVENT_APPROVAL_REQUESTED}},
+    {"votes", "approving vote", {EVENT_APPROVAL_GRANTED}},
+    {"rejections", "rejection", {EVENT_APPROVAL_REJECTED}},
+    {"quarantines", "quarantine", {EVENT_VERSION_QUARANTINED, EVENT_DATASET_QUARANTINED}},
+    {"versions_revoked", "revoked version", {EVENT_VERSION_REVOKED}},
+    {"incidents", "new incident", {EVENT_INCIDENT_OPENED}},
+};
+
+static const struct row_column exception_columns[] = {
+    {"time", TIME_AT(struct exception, time_ms)},
+    {"kind", TEXT_AT(struct exception, key)},
+    {"subject", TEXT_AT(struct exception, subject)},
+    {"environment", TEXT_AT(struct exception, environment)},
+    {"place", TEXT_AT(struct exception, place)},
+    {"until", TIME_AT(struct exception, until_ms)},
+    {"lasting", TEXT_AT(struct exception, lasting)},
+    {"reason", TEXT_AT(struct exception, reason)},
+    {"what", TEXT_AT(struct exception, what)},
+    {"observed", TEXT_AT(struct exception, observed)},
+    {"index", OPTIONAL_NUMBER_AT(struct exception, index)},
+};
+const struct row_layout exception_layout = {ROW_LAYOUT(struct exception, exception_columns)};
+
+static const struct row_column go_live_columns[] = {
+    {"time", TIME_AT(struct go_live, time_ms)},
+    {"version", TEXT_AT(struct go_live, version)},
+    {"environment", TEXT_AT(struct go_live, environment)},
+    {"place", TEXT_AT(struct go_live, place)},
+    {"how", TEXT_AT(struct go_live, how)},
+    {"until", TIME_AT(struct go_live, until_ms)},
+    {"why", TEXT_AT(struct go_live, why)},
+    {"manifest_root", HASH_AT(struct go_live, manifest_root)},
+    {"index", NUMBER_AT(struct go_live, index)},
+};
+const struct row_layout go_live_layout = {ROW_LAYOUT(struct go_live, go_live_columns)};
+
+static const char *kept(const struct period_facts *facts, const char *text)
+{
+    return text == NULL ? NULL : region_strdup(facts->report->region, text);
+}
+
+static bool is_in_scope(const struct period_facts *facts, const char *environment)
+{
+    const char *only = facts->report->scopes[REPORT_ENVIRONMENT].subject;
+
+    return only[0] == '\0' || text_same(text_last_segment(only), environment);
+}
+
+/* Copies the texts. */
+static void add_exception(struct period_facts *facts, struct exception one)
+{
+    one.subject = kept(facts, one.subject);
+    one.environment = kept(facts, one.environment);
+    one.place = kept(facts, one.place);
+    one.reason = kept(facts, one.reason);
+    one.what = kept(facts, one.what);
+    one.observed = kept(facts, one.observed);
+    one.key = exception_kinds[one.kind].key;
+    one.position = facts->exceptions_count;
+    REGION_APPEND(facts->report->region, facts->exceptions, facts->exceptions_count, one);
+    facts->exception_counts[one.kind]++;
+}
+
+/* ---- from events ---- */
+
+static void add_emergency(struct period_facts *facts, const struct replay_item *item)
+{
+    const struct event *event = &item->event;
+    struct region *region = facts->report->region;
+
+    if (!is_in_scope(facts, event->environment)) return;
+    *REGION_MAP_PUT(region, &facts->emergencies, OUT_HEX(event->hash.bytes)) =
+        (struct emergency){.position = facts->exceptions_count,
+                           .review_due_ms = event->breakglass.review_due_ms};
+    add_exception(facts, (struct exception){.time_ms = item->record.time_ms,
+                                            .kind = EMERGENCY_OPENED,
+                                            .subject = event->subject,
+                                            .environment = event->environment,
+                                            .what = region_printf(region, "opened by %s",
+                                                                  out_actor(event->actor)),
+                                            .index = {true, item->record.index}});
+}
+
+static void add_review(struct period_facts *facts, const struct replay_item *item)
+{
+    const struct event *event = &item->event;
+    struct emergency *emergency =
+        MAP_GET(&facts->emergencies, OUT_HEX(event->breakglass.opening.bytes));
+
+    if (emergency == NULL || emergency->review != NULL) return;
+    emergency->review = region_printf(
+        facts->report->region, "reviewed %s by %s in record %llu, with the finding '%s'",
+        item->record.time_ms > emergency->review_due_ms ? "late" : "in time",
+        out_actor(event->actor), (unsigned long long)item->record.index,
+        event_finding_name(event->breakglass.finding));
+}
+
+static void note_reviews(struct period_facts *facts)
+{
+    MAP_EACH (&facts->emergencies, emergency) {
+        struct exception *one = &facts->exceptions[emergency->position];
+        const char *missing = facts->report->last_ms > emergency->review_due_ms
+                                  ? "its review is overdue at the end of the log"
+                                  : "not yet reviewed at the end of the log";
+
+        one->what = region_printf(facts->report->region, "%s; %s", one->what,
+                                  emergency->review == NULL ? missing : emergency->review);
+    }
+}
+
+static void add_compromise(struct period_facts *facts, const struct replay_item *item)
+{
+    const struct event *event = &item->event;
+
+    add_exception(facts,
+                  (struct exception){
+                      .time_ms = item->record.time_ms,
+                      .kind = KEY_COMPROMISED,
+                      .subject = event->subject,
+                      .what = region_printf(
+                          facts->report->region,
+                          "the key %.16s is compromised from record %llu on; reported by %s",
+                          OUT_HEX(event->key_revoked.key_id.bytes),
+                          (unsigned long long)event->key_revoked.compromised_since,
+                          out_actor(event->actor)),
+                      .index = {true, item->record.index}});
+}
+
+void facts_needs(struct needs *needs)
+{
+    static const enum event_type types[] = {EVENT_ENDPOINT_REGISTERED,
+                                            EVENT_BREAKGLASS_REVIEWED, 0};
+
+    needs_types(needs, types, needs->size);
+    needs_types(needs, service_types, needs->size);
+    needs_types(needs, undeployed_alias_types, needs->size);
+}
+
+enum tally_err facts_add(struct period_facts *facts, const struct replay_item *item)
+{
+    struct report *report = facts->report;
+    const struct event *event = &item->event;
+    const struct service_record record = {item->record.index, item->record.time_ms};
+    const bool is_inside = report_inside(report, record.time_ms);
+
+    if (!report_allowed(item)) {
+        facts->denied += is_inside;
+        return TALLY_OK;
+    }
+    for (size_t i = 0; i < EVENT_TOTALS && is_inside; i++)
+        facts->events[i] += needs_type_listed(event_totals[i].types, event->type);
+    if (is_inside && event->type == EVENT_BREAKGLASS_OPENED) add_emergency(facts, item);
+    if (is_inside && event->type == EVENT_KEY_REVOKED && event->key_revoked.compromised)
+        add_compromise(facts, item);
+    if (event->type == EVENT_BREAKGLASS_REVIEWED) add_review(facts, item);
+    if (event->type == EVENT_ENVIRONMENT_REGISTERED &&
+        text_same(environment_kind_word((uint8_t)event->environment_registered.kind),
+                  "production"))
+        (void)text_set_add(report->region, &facts->productions,
+                           text_last_segment(event->subject));
+    if (event->type == EVENT_ENDPOINT_REGISTERED)
+        *REGION_MAP_PUT(report->region, &facts->environments, event->subject) =
+            kept(facts, event->environment);
+    if (needs_type_listed(undeployed_alias_types, event->type))
+        return undeployed_periods_add(&facts->aliases, record, event);
+    return needs_type_listed(service_types, event->type)
+               ? service_periods_add(&facts->deployments, record, event)
+               : TALLY_OK;
+}
+
+/* ---- from the register ---- */
+
+static struct approval_totals *totals_of(struct period_facts *facts, const char *environment)
+{
+    return REGION_MAP_PUT(facts->report->region, &facts->by_environment,
+                          environment == NULL ? "" : environment);
+}
+
+static void count_approval(struct approval_totals *totals, const struct register_row *row)
+{
+    totals->approvals++;
+    totals->renewals += row->kind == REGISTER_RENEWAL;
+    if (row->recipe != NULL)
+        totals->by_recipe++;
+    else if (row->approvers.count > 0)
+        totals->by_votes++;
+    else
+        totals->without_votes++;
+    totals->separation[row->separation]++;
+}
+
+static const char *artifact_text(struct region *region, const struct tally_hash *root)
+{
+    return region_printf(region, "artifact %s", OUT_HEX(root->bytes));
+}
+
+static const char *notes_of(struct region *region, const struct register_row *row)
+{
+    const char *text = NULL;
+
+    for (size_t i = 0; i < row->notes.count; i++)
+        text = text == NULL ? row->notes.items[i]
+                            : region_printf(region, "%s; %s", text, row->notes.items[i]);
+    if (register_is_approval(row) || row->by.count == 0) return text;
+    return region_printf(region, "%s%sby %s", text == NULL ? "" : text,
+                         text == NULL ? "" : "; ", row_texts_join(&row->by, region));
+}
+
+static void add_row_as(struct period_facts *facts, const struct register_row *row,
+                       enum exception_kind kind)
+{
+    struct region *scratch = region_open();
+
+    add_exception(facts,
+                  (struct exception){.time_ms = row->time_ms,
+                                     .kind = kind,
+                                     .subject = row->version,
+                                     .environment = row->environment,
+                                     .what = kind == AUTHOR_APPROVED ? row->separation_why
+                                                                     : notes_of(scratch, row),
+                                     .index = row->index});
+    region_close(scratch);
+}
+
+/* The times of service come from take_refusal(), which also has those of earlier approvals. */
+static enum tally_err take_row(void *context, const struct register_row *row)
+{
+    struct period_facts *facts = context;
+
+    if (row->kind == REGISTER_EMERGENCY) add_row_as(facts, row, EMERGENCY_USED);
+    if (row->kind == REGISTER_OVERRIDE) add_row_as(facts, row, OVERRIDE_RECORDED);
+    if (!register_is_approval(row)) return TALLY_OK;
+    count_approval(&facts->totals, row);
+    count_approval(totals_of(facts, row->environment), row);
+    if (row->separation == SEPARATION_NO) add_row_as(facts, row, AUTHOR_APPROVED);
+    if ((row->exception_set >> EXCEPTION_COMPROMISED_KEY & 1) != 0)
+        add_row_as(facts, row, APPROVED_WITH_COMPROMISED_KEY);
+    if ((row->exception_set >> EXCEPTION_OVERRIDE & 1) != 0)
+        add_row_as(facts, row, APPROVED_WITH_OVERRIDE);
+    facts->unknown_counts[UNKNOWN_SEPARATION] += row->separation == SEPARATION_NOT_KNOWN;
+    facts->unknown_counts[UNKNOWN_REASON] += row->reason_state != NULL && row->reason == NULL;
+    return TALLY_OK;
+}
+
+static enum tally_err take_refusal(void *context, const struct register_refusal *one)
+{
+    struct period_facts *facts = context;
+    const struct row_refusal *refusal = &one->refusal;
+    const uint64_t until_ms = min_u64(refusal->until_ms, facts->end_ms);
+    const char *lasting = facts->covers_end ? "at least until the end of the period"
+                                            : "still at the end of the log";
+
+    if (facts->covers_nothing || refusal->from_ms > until_ms) return TALLY_OK;
+    facts->unknown_counts[UNKNOWN_VERSION] += one->version == NULL;
+    add_exception(
+        facts, (struct exception){
+                   .time_ms = refusal->from_ms,
+                   .kind = one->lacks_approval ? SERVED_WITHOUT_APPROVAL : SERVED_WHILE_STOPPED,
+                   .subject = one->version != NULL
+                                  ? one->version
+                                  : artifact_text(facts->report->region, &one->manifest_root),
+                   .environment = one->environment,
+                   .place = one->place,
+                   .until_ms = until_ms,
+                   .duration_ms = until_ms - refusal->from_ms,
+                   .lasting = refusal->until_ms > facts->end_ms ||
+                                      (facts->covers_end && until_ms == facts->end_ms)
+                                  ? lasting
+                                  : NULL,
+                   .reason = refusal->reason,
+                   .what = refusal->why,
+                   .observed = one->observed,
+                   .index = {refusal->cause.record != 0, refusal->cause.record}});
+    return TALLY_OK;
+}
+
+/* ---- what went live ---- */
+
+static void count_go_live(struct region *region, struct approval_totals *totals,
+                          const struct go_live *one)
+{
+    totals->go_lives++;
+    (void)text_set_add(region, &totals->live_versions,
+                       one->version != NULL ? one->version : OUT_HEX(one->manifest_root.bytes));
+}
+
+static void add_go_live(struct period_facts *facts, struct go_live one)
+{
+    struct region *region = facts->report->region;
+
+    if (!report_inside(facts->report, one.time_ms) || !is_in_scope(facts, one.environment))
+        return;
+    one.place = kept(facts, one.place);
+    one.why = kept(facts, one.why);
+    REGION_APPEND(region, facts->go_lives, facts->go_lives_count, one);
+    count_go_live(region, &facts->totals, &one);
+    count_go_live(region, totals_of(facts, one.environment), &one);
+    facts->unknown_counts[UNKNOWN_VERSION] += one.version == NULL;
+}
+
+static void list_go_lives(struct period_facts *facts)
+{
+    char place[SERVICE_TEXT_SIZE], why[SERVICE_TEXT_SIZE];
+
+    for (uint32_t i = 0; i < facts->deployments.all.count; i++) {
+        const struct service_period *period = facts->deployments.all.items[i];
+        const char **environment = MAP_GET(&facts->environments, period->endpoint);
+
+        add_go_live(facts,
+                    (struct go_live){.time_ms = period->from.time_ms,
+                                     .until_ms = period->until.time_ms,
+                                     .version = period->is_inferred ? NULL : period->version,
+                                     .environment = environment == NULL ? NULL : *environment,
+                                     .place = period->endpoint,
+                                     .how = period->start == SERVICE_RESTORED ? "rollback"
+                                                                              : "deployment",
+                                     .why = service_end_text(period, why),
+                                     .manifest_root = period->manifest_root,
+                                     .index = period->from.index});
+    }
+    for (uint32_t i = 0; i < facts->aliases.count; i++) {
+        const struct undeployed_period *period = facts->aliases.items[i];
+
+        add_go_live(facts, (struct go_live){.time_ms = period->from.time_ms,
+                                            .until_ms = period->until.time_ms,
+                                            .version = period->version,
+                                            .environment = period->environment,
+                                            .place = undeployed_place_text(period, place),
+                                            .how = "alias",
+                                            .why = undeployed_end_text(period, why),
+                                            .manifest_root = period->manifest_root,
+                                            .index = period->from.index});
+    }
+}
+
+/* ---- the end ---- */
+
+/* The lost records followed the snapshot's last one, and preceded the recovery. */
+bool facts_may_have_lost(const struct period_facts *facts, size_t position)
+{
+    const struct report *report = facts->report;
+
+    return facts->snapshots_ms[position] < (report->has_to ? report->to_ms : UINT64_MAX) &&
+           report->recoveries.items[position].time_ms >= report->from_ms;
+}
+
+/* The orders are total, because qsort() differs between C libraries. */
+static int compare_exceptions(const void *one, const void *other)
+{
+    const struct exception *a = one, *b = other;
+
+    if (a->time_ms != b->time_ms) return a->time_ms < b->time_ms ? -1 : 1;
+    return (a->position > b->position) - (a->position < b->position);
+}
+
+static int compare_go_lives(const void *one, const void *other)
+{
+    const struct go_live *a = one, *b = other;
+
+    return (a->index > b->index) - (a->index < b->index);
+}
+
+enum tally_err facts_end(struct period_facts *facts)
+{
+    note_reviews(facts);
+    enum tally_err err = register_each_row(facts->collector, take_row, facts);
+
+    if (err == TALLY_OK) err = register_each_refusal(facts->collector, take_refusal, facts);
+    list_go_lives(facts);
+    for (size_t i = 0; i < facts->report->recoveries.count; i++)
+        facts->unknown_counts[UNKNOWN_LOST_RECORDS] += facts_may_have_lost(facts, i);
+    if (facts->exceptions_count > 1)
+        qsort(facts->exceptions, facts->exceptions_count, sizeof *facts->exceptions,
+              compare_exceptions);
+    if (facts->go_lives_count > 1)
+        qsort(facts->go_lives, facts->go_lives_count, sizeof *facts->go_lives,
+              compare_go_lives);
+    return err;
+}

@@ -1,0 +1,553 @@
+/* The main pages of a statement. Every list on them has a limit, so their length does not grow
+ * with the period. Every sentence speaks only of the part of the period that the log covers. */
+#include <string.h>
+
+#include "auditor/log/source/source.h"
+#include "auditor/report/statement/tables.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+
+enum { DAY_MS = 24 * 60 * 60 * 1000 };
+enum { ROWS_MAX = 6, CONSENT_MAX = 12, NAMES_MAX = 10, ANSWERS_MAX = 3 };
+
+#define SAY(style, ...)   sheet_put(&writer->sheet, SHEET_##style, __VA_ARGS__)
+#define FACT(label, text) SHEET_ROW(&writer->sheet, SHEET_PLAIN, label, text)
+
+const char *const statement_limits[] = {
+    "That everything was recorded. A model that somebody ran or changed without telling the "
+    "ledger does not appear. Nor do rollouts that nobody observed, and aliases without an "
+    "environment.",
+    "That what people and services signed is true. This includes authors, training data, test "
+    "results, deployments, and a gate's report that it stopped a model.",
+    "That the policy is adequate, or that a model is safe, fair or lawful. Each record was "
+    "checked only against the policy and the built-in rules of its own time.",
+    "That two registered people are different people, or that a key was used only by its "
+    "owner. "
+    "A compromise that is reported after the checkpoint can still affect this period.",
+    "That the ledger's clock was right, or that its signers showed nobody another log. Only a "
+    "signer outside the operator's control guards against the latter.",
+    "That any version may run now. A past approval is no permission, and later records can "
+    "have "
+    "ended it.",
+    NULL};
+
+static const char *only_environment(const struct period_facts *facts)
+{
+    return text_or_null(text_last_segment(facts->report->scopes[REPORT_ENVIRONMENT].subject));
+}
+
+/* ---- the heading ---- */
+
+static const char *exact_time(struct writer *writer, uint64_t time_ms)
+{
+    const char *text = phrase_time(writer, time_ms);
+
+    return time_ms % 1000 == 0 ? text
+                               : PHRASE(writer, "%s.%03u", text, (unsigned)(time_ms % 1000));
+}
+
+static const char *period_text(struct writer *writer)
+{
+    const struct report *report = writer->facts->report;
+
+    if (report->has_from && report->has_to && report->from_ms % DAY_MS == 0 &&
+        report->to_ms % DAY_MS == 0)
+        return phrase_add(writer, phrase_date(writer, report->from_ms), " to ",
+                          report->to_ms - report->from_ms == DAY_MS
+                              ? NULL
+                              : phrase_date(writer, report->to_ms - DAY_MS));
+    return PHRASE(writer, "From %s to %s",
+                  report->has_from ? exact_time(writer, report->from_ms)
+                                   : "the ledger's first record",
+                  report->has_to ? exact_time(writer, report->to_ms) : "the end of the log");
+}
+
+static void put_coverage(struct writer *writer)
+{
+    const struct period_facts *facts = writer->facts;
+    const struct report *report = facts->report;
+
+    if (facts->covers_nothing)
+        SAY(ALERT,
+            "This period is not covered at all: the log begins at %s and ends at %s UTC. This "
+            "statement says nothing about it.",
+            phrase_time(writer, facts->genesis_ms), phrase_time(writer, report->last_ms));
+    else if (!facts->covers_end && report->has_to)
+        SAY(ALERT, "The log ends at %s UTC. The rest of the period is not covered.",
+            phrase_time(writer, report->last_ms));
+    else if (!facts->covers_end)
+        SAY(SUBTITLE, "The log ends at %s UTC. Later times are not covered.",
+            phrase_time(writer, report->last_ms));
+    if (facts->unknown_counts[UNKNOWN_LOST_RECORDS] > 0)
+        SAY(ALERT, "The ledger was recovered from a snapshot, so records of this period may "
+                   "have been lost.");
+    else if (report->recoveries.count > 0 &&
+             report->recoveries.items[0].time_ms < facts->start_ms)
+        SAY(ALERT, "The ledger was recovered from a snapshot before this period, so earlier "
+                   "stops may have been lost.");
+    if (!facts->covers_nothing && report->has_from && report->from_ms < facts->genesis_ms)
+        SAY(TEXT, "The ledger began at %s UTC, and says nothing about the time before that.",
+            phrase_time(writer, facts->genesis_ms));
+}
+
+static void put_heading(struct writer *writer)
+{
+    const struct period_facts *facts = writer->facts;
+    const struct checkpoint *checkpoint = &facts->report->checkpoint->checkpoint;
+
+    SAY(TITLE, "Statement on changes to AI models");
+    SAY(SUBTITLE, "%s (UTC), %s", period_text(writer),
+        only_environment(facts) == NULL
+            ? "all environments"
+            : PHRASE(writer, "only the environment %s", only_environment(facts)));
+    SAY(NOTE, "Ledger %.*s", (int)checkpoint->origin.size,
+        (const char *)checkpoint->origin.data);
+    put_coverage(writer);
+}
+
+/* ---- the answers ---- */
+
+/* Lists the environments of the kind production first. */
+static struct row_texts environments_of(struct writer *writer, struct region *region)
+{
+    const struct period_facts *facts = writer->facts;
+    struct row_texts names = {.count = 0};
+
+    for (int pass = 0; pass < 2; pass++)
+        MAP_EACH (&facts->by_environment, each)
+            if ((MAP_GET(&facts->productions, map_key(each)) != NULL) == (pass == 0))
+                REGION_APPEND(region, names.items, names.count, map_key(each));
+    return names;
+}
+
+static const char *changes_answer(struct writer *writer)
+{
+    const struct period_facts *facts = writer->facts;
+    const struct row_texts names = environments_of(writer, writer->sheet.region);
+    const char *text = "";
+
+    if (names.count == 0) return "None. No version was approved, and none went live.";
+    for (size_t i = 0; i < names.count && i < ANSWERS_MAX; i++) {
+        const struct approval_totals *totals = MAP_GET(&facts->by_environment, names.items[i]);
+
+        text = PHRASE(writer, "%sIn %s, %s went live and %s %s given. ", text, names.items[i],
+                      phrase_count(writer, totals->live_versions.map.count, "version"),
+                      phrase_count(writer, totals->approvals, "approval"),
+                      totals->approvals == 1 ? "was" : "were");
+    }
+    if (names.count > ANSWERS_MAX)
+        text = PHRASE(writer, "%sChanges also reached %s. ", text,
+                      phrase_count(writer, names.count - ANSWERS_MAX, "other environment"));
+    return PHRASE(writer, "%sSee section 3.", text);
+}
+
+static const char *separation_answer(struct writer *writer)
+{
+    const struct approval_totals *totals = &writer->facts->totals;
+    const uint64_t no = totals->separation[SEPARATION_NO];
+    const uint64_t unknown = totals->separation[SEPARATION_NOT_KNOWN];
+    const char *all = phrase_count(writer, totals->approvals, "approval");
+    const char *text = totals->approvals == 1 ? "Yes, in the only approval."
+                                              : PHRASE(writer, "Yes, in all %s.", all);
+
+    if (totals->approvals == 0) return "There was no approval.";
+    if (no + unknown > 0)
+        text = PHRASE(
+            writer, "%s Of %s, they differed in %s%s%s.", no > 0 ? "No." : "Not known.", all,
+            phrase_number(writer, totals->separation[SEPARATION_YES]),
+            no == 0 ? "" : PHRASE(writer, "; they did not in %s", phrase_number(writer, no)),
+            unknown == 0 ? ""
+                         : PHRASE(writer, "; the log cannot tell for %s",
+                                  phrase_number(writer, unknown)));
+    if (totals->without_votes == 0) return text;
+    return PHRASE(writer, "%s For %s without a vote, the promoter counts as the approver.",
+                  text, phrase_count(writer, totals->without_votes, "approval"));
+}
+
+static const char *rules_answer(struct writer *writer)
+{
+    const struct policy_times *policies = &writer->facts->policies;
+
+    if (policies->times_count == 1)
+        return PHRASE(writer, "Throughout, %s was in force. See section 6.",
+                      tables_policy_name(writer, &policies->times[0]));
+    return PHRASE(writer, "They changed %s: first %s was in force, and last %s. See section 6.",
+                  policies->times_count == 2
+                      ? "once"
+                      : phrase_count(writer, policies->times_count - 1, "time"),
+                  tables_policy_name(writer, &policies->times[0]),
+                  tables_policy_name(writer, &policies->times[policies->times_count - 1]));
+}
+
+static const char *approvers_answer(struct writer *writer)
+{
+    const struct period_facts *facts = writer->facts;
+    struct region *region = writer->sheet.region;
+    struct row_texts roles = {.count = 0};
+    text_set holders = {0};
+
+    for (size_t i = 0; i < facts->roles.times_count; i++)
+        (void)text_set_add(region, &holders, facts->roles.times[i].principal);
+    MAP_EACH (&facts->policies.roles, role)
+        REGION_APPEND(region, roles.items, roles.count, map_key(role));
+    if (roles.count == 0) return "No rule required a vote. See section 6.";
+    return PHRASE(writer, "%s held a role whose votes counted (%s). See section 7.",
+                  phrase_count(writer, holders.map.count, "principal"),
+                  phrase_list(writer, roles, ROWS_MAX));
+}
+
+static const char *service_answer(struct writer *writer)
+{
+    const uint64_t *counts = writer->facts->exception_counts;
+    const uint64_t stopped = counts[SERVED_WHILE_STOPPED];
+    const uint64_t unapproved = counts[SERVED_WITHOUT_APPROVAL];
+    const char *text = "";
+
+    if (stopped + unapproved == 0)
+        return "No. Whatever was recorded or observed as serving was allowed to run at the "
+               "time.";
+    if (stopped > 0)
+        text = PHRASE(writer, "%s while a stop applied", phrase_count(writer, stopped, "time"));
+    if (unapproved > 0)
+        text = phrase_add(writer, text, ", and ",
+                          PHRASE(writer, "%s without an approval in force",
+                                 phrase_count(writer, unapproved, "time")));
+    return PHRASE(writer,
+                  "By the records, yes: something was recorded as serving %s. Each exception "
+                  "says whether gates observed it running or stopped. See section 4.",
+                  text);
+}
+
+static void put_answers(struct writer *writer)
+{
+    static const struct sheet_column columns[] = {{NULL, 33, false}, {NULL, 67, false}, {0}};
+    const struct period_facts *facts = writer->facts;
+    const uint64_t served = facts->exception_counts[SERVED_WHILE_STOPPED] +
+                            facts->exception_counts[SERVED_WITHOUT_APPROVAL];
+    const uint64_t others =
+        facts->exceptions_count - served - facts->exception_counts[AUTHOR_APPROVED];
+
+    SAY(SECTION, "1. Summary");
+    sheet_table(&writer->sheet, columns);
+    FACT("Which changes were made?", changes_answer(writer));
+    SHEET_ROW(&writer->sheet,
+              facts->totals.separation[SEPARATION_NO] > 0 ? SHEET_MARKED : SHEET_PLAIN,
+              "Did author and approver always differ?", separation_answer(writer));
+    FACT("What were the rules?", rules_answer(writer));
+    FACT("Who could approve?", approvers_answer(writer));
+    SHEET_ROW(&writer->sheet, served > 0 ? SHEET_MARKED : SHEET_PLAIN,
+              "Did anything serve while stopped or unapproved?", service_answer(writer));
+    SHEET_ROW(&writer->sheet, others > 0 ? SHEET_MARKED : SHEET_PLAIN,
+              "Any emergency, override or compromised key?",
+              others == 0 ? "No."
+                          : PHRASE(writer, "Yes: %s. See section 4.",
+                                   phrase_count(writer, others, "such exception")));
+    sheet_table_end(&writer->sheet);
+}
+
+/* ---- the basis ---- */
+
+static const char *signers_text(struct writer *writer, bool members)
+{
+    const struct source *source = writer->facts->report->source;
+    struct row_texts names = {.count = 0};
+
+    for (uint32_t i = 0; i < source->trust->witnesses_count; i++) {
+        const struct trust_witness *witness = &source->trust->witnesses[i];
+
+        if ((source->found.witnesses >> i & 1) != 0 &&
+            trust_is_member(source->trust, &witness->key) == members)
+            REGION_APPEND(writer->sheet.region, names.items, names.count, witness->name);
+    }
+    return names.count == 0 ? "none" : phrase_list(writer, names, TRUST_WITNESSES_MAX);
+}
+
+static void put_signers(struct writer *writer)
+{
+    const struct source *source = writer->facts->report->source;
+    char fingerprint[TRUST_FINGERPRINT_SIZE];
+
+    FACT("Signed by",
+         PHRASE(writer, "The ledger's nodes: %s. Outside witnesses: %s.%s",
+                signers_text(writer, true), signers_text(writer, false),
+                source->followed ? "\nThe nodes have changed since the trust file was written; "
+                                   "the log proves each change."
+                                 : ""));
+    FACT("Trust file",
+         PHRASE(writer, "Fingerprint %s", trust_fingerprint(source->trust_text, fingerprint)));
+}
+
+static void put_basis(struct writer *writer)
+{
+    static const struct sheet_column columns[] = {{NULL, 18, false}, {NULL, 82, false}, {0}};
+    const struct period_facts *facts = writer->facts;
+    const struct report *report = facts->report;
+    const struct checkpoint *checkpoint = &report->checkpoint->checkpoint;
+    char text[RECOVERIES_TEXT_SIZE];
+
+    SAY(SECTION, "2. What was verified");
+    SAY(TEXT,
+        "The checkpoint's signatures satisfy the trust file. The records of the log hash to "
+        "the "
+        "checkpoint's root, so none of them is altered or missing. Their signatures are valid, "
+        "and replaying the rules gives every recorded decision.%s",
+        report->mirror == NULL ? ""
+                               : " This run relied on a saved state for the records that "
+                                 "earlier runs had verified.");
+    sheet_table(&writer->sheet, columns);
+    FACT("Covered",
+         PHRASE(writer, "%s, from %s until %s", phrase_count(writer, report->inside, "record"),
+                exact_time(writer, facts->start_ms), exact_time(writer, facts->end_ms)));
+    FACT("Checkpoint",
+         PHRASE(writer, "%s, the newest of %s\nroot %s\nledger %s",
+                phrase_count(writer, checkpoint->size, "record"),
+                phrase_time(writer, report->last_ms), OUT_HEX(checkpoint->root.bytes),
+                OUT_HEX(facts->ledger_id.bytes)));
+    put_signers(writer);
+    FACT("Documents", report->documents.exists
+                          ? "Supplied. Each name and reason that is shown matches its record."
+                          : "Not supplied, so people appear by their ids, and reasons are not "
+                            "shown.");
+    if (report->recoveries.count == 0)
+        FACT("Recoveries", "The log records no disaster recovery.");
+    for (size_t i = 0; i < report->recoveries.count; i++)
+        SHEET_ROW(
+            &writer->sheet, SHEET_MARKED, "Recovery",
+            PHRASE(writer, "The ledger was recovered %s.",
+                   phrase_short(writer, recoveries_text(&report->recoveries.items[i], text))));
+    sheet_table_end(&writer->sheet);
+}
+
+/* ---- the totals ---- */
+
+static void put_total(struct writer *writer, enum sheet_emphasis emphasis, const char *name,
+                      const struct approval_totals *totals)
+{
+    SHEET_ROW(&writer->sheet, emphasis, name, phrase_number(writer, totals->approvals),
+              phrase_number(writer, totals->by_votes), phrase_number(writer, totals->by_recipe),
+              phrase_number(writer, totals->without_votes),
+              phrase_number(writer, totals->live_versions.map.count),
+              phrase_number(writer, totals->go_lives));
+}
+
+static void put_totals(struct writer *writer)
+{
+    static const struct sheet_column columns[] = {
+        {"Environment", 25, false},   {"Approvals", 12, true},
+        {"by votes", 11, true},       {"by a recipe", 12, true},
+        {"without a vote", 14, true}, {"Versions that went live", 14, true},
+        {"Go-lives", 12, true},       {0}};
+    const struct period_facts *facts = writer->facts;
+    const struct row_texts names = environments_of(writer, facts->report->region);
+    const char *text = "";
+
+    SAY(SECTION, "3. Totals");
+    sheet_table(&writer->sheet, columns);
+    for (size_t i = 0; i < names.count && i < ROWS_MAX; i++)
+        put_total(writer, SHEET_PLAIN, names.items[i],
+                  MAP_GET(&facts->by_environment, names.items[i]));
+    if (names.count != 1)
+        put_total(writer, SHEET_SUM,
+                  names.count <= ROWS_MAX ? "All" : PHRASE(writer, "All %zu", names.count),
+                  &facts->totals);
+    sheet_table_end(&writer->sheet);
+    SAY(NOTE, "A recipe is a set of conditions that people approved in advance. A go-live is a "
+              "deployment, a rollback or the move of an alias; its approval can precede the "
+              "period. " APPENDIX_REGISTER " lists the approvals, and " APPENDIX_GO_LIVES
+              " the go-lives.");
+    if (facts->go_lives_count > 0 && facts->go_lives_count <= ROWS_MAX) tables_go_lives(writer);
+    for (size_t i = 0; i < EVENT_TOTALS; i++)
+        text = phrase_add(writer, text, ", ",
+                          phrase_count(writer, facts->events[i], event_totals[i].noun));
+    SAY(TEXT, "In all environments together, the ledger recorded %s and %s.", text,
+        phrase_count(writer, facts->denied, "denied event"));
+}
+
+/* ---- exceptions and unknowns ---- */
+
+static void put_kinds(struct writer *writer, const struct kind_words *kinds,
+                      const uint64_t *counts, size_t count, enum sheet_emphasis emphasis)
+{
+    static const struct sheet_column columns[] = {
+        {"Kind", 35, false}, {"Number", 9, true}, {"Meaning", 56, false}, {0}};
+
+    sheet_table(&writer->sheet, columns);
+    for (size_t i = 0; i < count; i++)
+        SHEET_ROW(&writer->sheet, counts[i] == 0 ? SHEET_MUTED : emphasis, kinds[i].title,
+                  phrase_number(writer, counts[i]), kinds[i].meaning);
+    sheet_table_end(&writer->sheet);
+}
+
+static void put_findings(struct writer *writer)
+{
+    const struct period_facts *facts = writer->facts;
+
+    SAY(SECTION, "4. Exceptions");
+    put_kinds(writer, exception_kinds, facts->exception_counts, EXCEPTION_KINDS, SHEET_MARKED);
+    SAY(NOTE, "An exception need not break the policy. A version served if it was recorded as "
+              "deployed, was the target of an alias, or was observed. A gate's report that it "
+              "stopped the version is noted, but removes no exception.");
+    if (facts->exceptions_count > ROWS_MAX)
+        SAY(CAPTION, "The longest or first of each kind; " APPENDIX_EXCEPTIONS " has all %s",
+            phrase_number(writer, facts->exceptions_count));
+    if (facts->exceptions_count > 0) tables_exceptions(writer, ROWS_MAX);
+    SAY(SECTION, "5. What is not known");
+    put_kinds(writer, unknown_kinds, facts->unknown_counts, UNKNOWN_KINDS, SHEET_SUM);
+}
+
+/* ---- rules and people ---- */
+
+static void put_rules(struct writer *writer)
+{
+    const struct policy_times *policies = &writer->facts->policies;
+    const size_t count = tables_count_consent_rules(writer->facts);
+    bool lacked_policy = false;
+
+    SAY(SECTION, "6. The rules for approval");
+    tables_policy_times(writer, ROWS_MAX);
+    for (size_t i = 0; i < policies->times_count; i++)
+        lacked_policy |= policies->times[i].version == 0;
+    if (lacked_policy)
+        SAY(TEXT, "While no policy was in force, a holder of the role approver or deployer "
+                  "could promote a version without a vote.");
+    if (count > 0) tables_consent_rules(writer, CONSENT_MAX);
+    if (policies->rules_count == 0) return;
+    SAY(NOTE,
+        "%s " APPENDIX_RULES " has every rule for promotions, including those that require "
+        "tests.",
+        count == 0 ? "No rule required a vote or a recipe."
+                   : "A promotion is the record that approves a version. Every matching rule "
+                     "applied, and a promotion that matched none needed no vote.");
+}
+
+static const char *holder_text(struct writer *writer, const struct role_time *one)
+{
+    const char *limits =
+        phrase_add(writer, text_same(one->kind, "human") ? NULL : one->kind, ", ",
+                   one->scope == NULL ? NULL : PHRASE(writer, "only %s", one->scope));
+
+    return limits[0] == '\0' ? one->principal
+                             : PHRASE(writer, "%s [%s]", one->principal, limits);
+}
+
+static void put_role(struct writer *writer, const char *role)
+{
+    const struct role_times *roles = &writer->facts->roles;
+    struct region *region = writer->sheet.region;
+    struct row_texts always = {.count = 0}, partly = {.count = 0};
+    text_set holders = {0}, listed = {0};
+
+    for (size_t i = 0; i < roles->times_count; i++) {
+        const struct role_time *one = &roles->times[i];
+        struct row_texts *list = one->from_ms == 0 && one->until_ms == 0 ? &always : &partly;
+
+        if (!text_same(one->role, role)) continue;
+        const char *text = holder_text(writer, one);
+
+        (void)text_set_add(region, &holders, one->principal);
+        if (text_set_add(region, &listed, text))
+            REGION_APPEND(region, list->items, list->count, text);
+    }
+    SHEET_ROW(&writer->sheet, SHEET_PLAIN, role, phrase_number(writer, holders.map.count),
+              always.count == 0 ? "nobody" : phrase_list(writer, always, NAMES_MAX),
+              partly.count == 0 ? "nobody" : phrase_list(writer, partly, NAMES_MAX));
+}
+
+static void put_approvers(struct writer *writer)
+{
+    static const struct sheet_column columns[] = {{"Role", 13, false},
+                                                  {"Holders", 9, true},
+                                                  {"Throughout", 39, false},
+                                                  {"For part of the time", 39, false},
+                                                  {0}};
+    const text_set *roles = &writer->facts->policies.roles;
+    size_t count = 0;
+
+    SAY(SECTION, "7. Who could approve");
+    if (roles->map.count == 0) {
+        SAY(TEXT, "No rule required a vote. " APPENDIX_RULES " names the roles that could "
+                  "promote a version.");
+        return;
+    }
+    sheet_table(&writer->sheet, columns);
+    MAP_EACH (roles, role)
+        if (count++ < ROWS_MAX) put_role(writer, map_key(role));
+    sheet_table_end(&writer->sheet);
+    SAY(NOTE,
+        "A holder also needed a valid key, and a rule can exclude a holder from a "
+        "vote. " APPENDIX_APPROVERS " has every holder%s, with the times.",
+        count <= ROWS_MAX ? "" : PHRASE(writer, " of all %zu roles", count));
+}
+
+static void put_changes(struct writer *writer)
+{
+    static const char *const nouns[] = {"grant", "revocation", "expiration", "suspension",
+                                        "reinstatement"};
+    const struct role_times *roles = &writer->facts->roles;
+    uint64_t counts[ROLE_CHANGE_KINDS] = {0};
+    const char *text = "";
+
+    SAY(SECTION, "8. Changes of policy and of roles");
+    if (tables_count_publications(writer->facts) == 0)
+        SAY(TEXT, "No policy was published or became due.");
+    else
+        tables_publications(writer, ROWS_MAX);
+    for (size_t i = 0; i < roles->changes_count; i++) counts[roles->changes[i].kind]++;
+    for (size_t kind = 0; kind < ROLE_CHANGE_KINDS; kind++)
+        if (counts[kind] > 0)
+            text =
+                phrase_add(writer, text, ", ", phrase_count(writer, counts[kind], nouns[kind]));
+    if (roles->changes_count == 0)
+        SAY(TEXT, "No role changed, and nobody was suspended or reinstated.");
+    else
+        SAY(TEXT, "Roles and their holders had %s: %s.%s",
+            phrase_count(writer, roles->changes_count, "change"), text,
+            roles->changes_count <= ROWS_MAX ? "" : " " APPENDIX_CHANGES " lists them.");
+    if (roles->changes_count > 0 && roles->changes_count <= ROWS_MAX)
+        tables_role_changes(writer);
+}
+
+/* ---- the whole ---- */
+
+static void put_end(struct writer *writer)
+{
+    SAY(SECTION, "9. What this does not prove");
+    for (size_t i = 0; statement_limits[i] != NULL; i++) SAY(ITEM, "%s", statement_limits[i]);
+    sheet_signature(&writer->sheet, "10. Auditor's signature",
+                    "I produced this statement myself, with my own copy of the verifier or of "
+                    "tally, and with a trust file whose fingerprint in section 2 I confirmed "
+                    "independently of the exported log. I have read its exceptions, its "
+                    "unknowns and its limits. The page itself is no proof: anybody can produce "
+                    "it again from the same log, trust file and documents.");
+}
+
+enum tally_err statement_write_words(struct period_facts *facts, bool as_html, FILE *to)
+{
+    struct writer whole = {.sheet = {.out = to, .is_html = as_html, .region = region_open()},
+                           .facts = facts};
+    struct writer *writer = &whole;
+    const struct checkpoint *checkpoint = &facts->report->checkpoint->checkpoint;
+    enum tally_err err = TALLY_OK;
+
+    sheet_begin(&whole.sheet, PHRASE(writer, "Statement: %s", period_text(writer)),
+                PHRASE(writer, "Checkpoint of %s with the root %.32s",
+                       phrase_count(writer, checkpoint->size, "record"),
+                       OUT_HEX(checkpoint->root.bytes)));
+    put_heading(writer);
+    if (!facts->covers_nothing) {
+        put_answers(writer);
+        put_basis(writer);
+        put_totals(writer);
+        put_findings(writer);
+        put_rules(writer);
+        put_approvers(writer);
+        put_changes(writer);
+        put_end(writer);
+        if (as_html) err = tables_appendix(writer);
+    }
+    if (!facts->covers_nothing && !as_html)
+        SAY(CAPTION, "Pass --out=DIR for the appendices, and for a page to print and sign.");
+    sheet_end(&whole.sheet);
+    region_close(whole.sheet.region);
+    return err;
+}
