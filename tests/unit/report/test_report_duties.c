@@ -422,9 +422,8 @@ END_TEST
 START_TEST(brief)
 {
     ck_assert_int_eq(cli_run("report changes --from-log=log"), 0);
-    const char *policy = strstr(cli_run_out, "policy=0a0");
-    ck_assert_ptr_nonnull(policy);
-    ck_assert_uint_eq(strcspn(policy, " \n"), strlen("policy=") + 32 + strlen("..."));
+    ck_assert_ptr_null(strstr(cli_run_out, "policy=0a0"));
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "; see 'tally policy explain --version=1')"));
     ck_assert_int_eq(cli_run("report changes --from-log=log --csv"), 0);
     ck_assert_uint_gt(strcspn(strstr(cli_run_out, "policy=0a0"), " \""), 256);
 }
