@@ -63,10 +63,11 @@ struct source_reported {
 };
 
 struct source {
-    enum source_trust asked;           /* set by the caller; opening sets the other fields */
-    bool fresh;                        /* likewise; see tally_client_options */
-    bool latest;                       /* likewise; prefer the note `latest` to `checkpoint` */
-    const char *directory;             /* NULL unless reading from a directory */
+    enum source_trust asked; /* set by the caller; opening sets the other fields */
+    bool fresh;              /* likewise; see tally_client_options */
+    bool latest;             /* likewise; prefer the note `latest` to `checkpoint` */
+    const char *directory;   /* NULL unless reading from a directory */
+    const struct source_network *network; /* NULL unless reading from nodes or over HTTP */
     struct remote_log *remote;         /* NULL unless reading over HTTP; no prefetch uses it */
     struct tally_client *client;       /* the first client of `ahead`; NULL without nodes */
     struct tally_client_options nodes; /* for new clients; points into the options */
