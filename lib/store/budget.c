@@ -16,9 +16,9 @@ static struct budget chosen;
 struct budget budget_divide(size_t mib)
 {
     ASSERT(mib >= BUDGET_MIB_MIN);
-    const size_t total = mib << 20, recent = min_u64(total / 32, RECENT_BLOCKS_MAX);
+    const size_t total = mib << 20, recent = (size_t)min_u64(total / 32, RECENT_BLOCKS_MAX);
     const size_t rest = total - FIXED - 2 * recent;
-    const size_t write_buffers = min_u64(rest / 4, WRITE_BUFFERS_MAX);
+    const size_t write_buffers = (size_t)min_u64(rest / 4, WRITE_BUFFERS_MAX);
     const size_t caches = rest - rest / 8 - 2 * write_buffers;
 
     return (struct budget){.total = total,

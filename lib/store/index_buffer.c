@@ -251,7 +251,8 @@ enum tally_err index_buffer_put(struct index_buffer *index_buffer, struct store 
     fill_bins(index_buffer, heap);
     const size_t turns = take_turns(index_buffer, keys);
     const uint64_t needed = bin_after(index_buffer, turns)->heap;
-    size_t capacity = count + (needed > index_buffer->first ? needed - index_buffer->first : 0),
+    size_t capacity = count +
+                      (size_t)(needed > index_buffer->first ? needed - index_buffer->first : 0),
            at = 0;
     for (size_t i = 0; i < turns; i++) capacity += bin_after(index_buffer, i)->count;
     struct store_put *all = take(index_buffer, capacity * sizeof *all);

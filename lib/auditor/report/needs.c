@@ -15,7 +15,7 @@ void needs_open(struct mirror_reader *reader, uint64_t size, struct tally_diag *
                 struct needs *ret_needs)
 {
     *ret_needs = (struct needs){.reader = reader, .size = size, .to = size, .diag = diag};
-    ret_needs->bits = calloc(size / 8 + 1, 1);
+    ret_needs->bits = calloc((size_t)(size / 8) + 1, 1);
     if (ret_needs->bits == NULL) ret_needs->err = TALLY_E_NO_MEMORY;
 }
 

@@ -71,10 +71,10 @@ enum tally_err spool_each(struct spool *spool, spool_visit_fn *visit, void *cont
         struct head head;
 
         if (fread(&head, sizeof head, 1, from) != 1 || head.size > spool->entry_size_max ||
-            fread(data, 1, head.size, from) != head.size)
+            fread(data, 1, (size_t)head.size, from) != head.size)
             err = scratch_failed(strerror(EIO), diag);
         else
-            err = visit(context, head.number, bytes_of(data, head.size));
+            err = visit(context, head.number, bytes_of(data, (size_t)head.size));
     }
     free(data);
     return err;

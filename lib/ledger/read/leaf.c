@@ -358,18 +358,20 @@ static enum tally_err find_path(struct ledger_leaf *leaf, uint64_t position, uin
     if (count > LIMIT_BLOCK_EVENTS || position >= count) return TALLY_E_CORRUPT;
     if (err != TALLY_OK || count == 1) return err;
     if (siblings == NULL || siblings->first != first || siblings->count != count) {
-        siblings = arena_alloc(arena, sizeof *siblings + 2 * count * sizeof *siblings->hashes);
+        siblings =
+            arena_alloc(arena, sizeof *siblings + 2 * (size_t)count * sizeof *siblings->hashes);
         if (siblings == NULL) return TALLY_E_NO_MEMORY;
         *siblings = (struct ledger_siblings){first, count};
         if (leaf->batch != NULL)
-            hash_leaves(leaf->batch->events, count, siblings->hashes);
+            hash_leaves(leaf->batch->events, (size_t)count, siblings->hashes);
         else
             err = hash_recorded(leaf->history, first, count, siblings->hashes);
         if (err != TALLY_OK) return err;
-        merkle_inner_nodes(siblings->hashes, count, siblings->hashes + count);
+        merkle_inner_nodes(siblings->hashes, (size_t)count, siblings->hashes + count);
         leaf->siblings = siblings;
     }
-    merkle_path(siblings->hashes, siblings->hashes + count, count, position, proof);
+    merkle_path(siblings->hashes, siblings->hashes + count, (size_t)count, (size_t)position,
+                proof);
     leaf->batch_path = proof->hashes;
     leaf->batch_path_count = proof->count;
     return TALLY_OK;
