@@ -323,6 +323,7 @@ tally_test(peers/verifier_page 1800 THOROUGH FIRST RELEASE
   COMMAND ${here}/peers/verifier_page.py --browser=chromium --alterations=20 --released-packs=2 --sample=15)
 tally_test(peers/verifier_page_all 1800 CAMPAIGN FIRST RELEASE
   COMMAND ${here}/peers/verifier_page.py --browser=chromium --alterations=60 --released-packs=8)
+tally_test(peers/verifier_statement 900 THOROUGH RELEASE COMMAND ${here}/peers/verifier_statement.py)
 foreach(browser chromium webkit)
   tally_test(peers/verifier_files_${browser} 900 THOROUGH RELEASE COMMAND ${here}/peers/verifier_files.py ${browser})
 endforeach()

@@ -1,4 +1,5 @@
-# `tally verify` as a WebAssembly module, and the page that contains it. cluster/verifier builds this project.
+# `tally verify` and `tally report statement` as two WebAssembly modules, and the page that contains both.
+# cluster/verifier builds this project.
 cmake_minimum_required(VERSION 3.25)
 set(CMAKE_SYSTEM_NAME Generic)
 set(CMAKE_C_COMPILER clang)
@@ -60,8 +61,42 @@ target_include_directories(libraries PRIVATE ${sodium}/include/sodium)
 target_include_directories(libraries SYSTEM PUBLIC ${generated} ${sodium}/include ${sources}/jansson/src
   ${sources}/libyaml/include ${sources}/zlib ${sources}/protobuf-c)
 
-# ---- Tally: no network, database or key file. A call that leads outside this list fails the link. ----
-set(patterns
+# ---- Tally: no network, database or key file. A call that leads outside a module's lists fails its link. ----
+
+# Compiles the files of patterns such as folder/{a,b*}.c as an object library.
+function(tally_objects target)
+  set(files)
+  foreach(pattern ${ARGN})
+    string(REGEX MATCH "(.*){(.*)}(.*)" _ ${pattern})
+    string(REPLACE "," ";" names ${CMAKE_MATCH_2})
+    list(TRANSFORM names PREPEND ${top}/${CMAKE_MATCH_1})
+    list(TRANSFORM names APPEND ${CMAKE_MATCH_3})
+    file(GLOB found CONFIGURE_DEPENDS ${names})
+    list(APPEND files ${found})
+  endforeach()
+  # A file may be in both lists, so that adding it to one never breaks the other module.
+  if(TARGET shared)
+    get_target_property(taken shared SOURCES)
+    list(REMOVE_ITEM files ${taken})
+  endif()
+  add_library(${target} OBJECT ${files})
+  target_include_directories(${target} PRIVATE platform ${top}/lib ${top}/lib/include)
+  # size_t has 32 bits here, so a size from a file must not be narrowed unnoticed.
+  target_compile_options(${target} PRIVATE -Wall -Wshorten-64-to-32 -Werror "SHELL:-include posix.h")
+  target_link_libraries(${target} PRIVATE libraries)
+endfunction()
+
+# The linker keeps only what a module calls.
+function(tally_module name)
+  tally_objects(${name} ${ARGN})
+  add_executable(${name}.wasm $<TARGET_OBJECTS:shared> $<TARGET_OBJECTS:${name}>)
+  target_link_libraries(${name}.wasm PRIVATE libraries wasi-emulated-getpid)
+  # The stack comes first, so that an overflow traps. clang would run wasm-opt if it found one, so the link has no -O.
+  target_link_options(${name}.wasm PRIVATE -Wl,--strip-all,--stack-first,-z,stack-size=8388608,--max-memory=2147483648,--error-limit=0)
+endfunction()
+
+# What `tally verify` needs.
+tally_objects(shared
   lib/base/{alloc,arena,assert,buffer,bytes,err,map,work}.c
   lib/base/os/{clock,disk,file,scratch,window}.c
   lib/base/text/{base64,decimal,duration,encoding,inert,json_scan,json_tree,lines,moment,out_values}.c
@@ -84,28 +119,24 @@ set(patterns
   lib/auditor/log/{export/fork,recoveries}.c
   lib/auditor/status/{answer,remedies}.c
   lib/auditor/{compare,evidence/pack,evidence/page,evidence/page/legacy,verify}/*.c
-  tools/verifier/{.,platform}/*.c)
-set(files)
-foreach(pattern ${patterns})
-  string(REGEX MATCH "(.*){(.*)}(.*)" _ ${pattern})
-  string(REPLACE "," ";" names ${CMAKE_MATCH_2})
-  list(TRANSFORM names PREPEND ${top}/${CMAKE_MATCH_1})
-  list(TRANSFORM names APPEND ${CMAKE_MATCH_3})
-  file(GLOB found CONFIGURE_DEPENDS ${names})
-  list(APPEND files ${found})
-endforeach()
+  tools/verifier/{platform}/*.c)
 include(${top}/tools/embed.cmake)
 embed_texts(auditor/evidence/page styles.h edition1.css edition2.css edition3.css edition5.css edition6.css)
-add_executable(tally-verify.wasm ${files})
-target_include_directories(tally-verify.wasm PRIVATE platform ${top}/lib ${top}/lib/include)
-# size_t has 32 bits here, so a size from a file must not be narrowed unnoticed.
-target_compile_options(tally-verify.wasm PRIVATE -Wall -Wshorten-64-to-32 -Werror "SHELL:-include posix.h")
-target_link_libraries(tally-verify.wasm PRIVATE libraries wasi-emulated-getpid)
-# The stack comes first, so that an overflow traps. clang would run wasm-opt if it found one, so the link has no -O.
-target_link_options(tally-verify.wasm PRIVATE -Wl,--strip-all,--stack-first,-z,stack-size=8388608,--max-memory=2147483648,--error-limit=0)
+tally_module(tally-verify tools/verifier/{.}/*.c)
+
+# What `tally report statement` needs besides. Only the page has this module.
+tally_module(tally-audit
+  lib/wire/{trust_holder}.c
+  lib/store/{budget,mem_table,store,store_changes,store_overlay,index_buffer}.c
+  lib/governance/{rules,rules/*}/*.c
+  lib/ledger/{.,answers,apply,replay,state_tree,storage,views,read,effects}/*.c
+  lib/auditor/log/{audit/audit,export_dir,source/source,tiles}.c
+  lib/auditor/report/{answers,csv,moment,needs,refusals,report,report_pass,report_scope,spool,table,service_mirror,undeployed_mirror}.c
+  lib/auditor/report/{approvals,rows,statement}/*.c
+  tools/verifier/audit/{.,platform}/*.c)
 
 # ---- the page ----
 file(GLOB page CONFIGURE_DEPENDS page/*)
-add_custom_command(OUTPUT tally-verify.html DEPENDS assemble.py tally-verify.wasm ${page} ${top}/CMakeLists.txt VERBATIM
+add_custom_command(OUTPUT tally-verify.html DEPENDS assemble.py tally-verify.wasm tally-audit.wasm ${page} ${top}/CMakeLists.txt VERBATIM
   COMMAND python3 ${PROJECT_SOURCE_DIR}/assemble.py ${CMAKE_BINARY_DIR})
 add_custom_target(page ALL DEPENDS tally-verify.html)

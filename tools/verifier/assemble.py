@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""assemble.py BUILD_DIR: write tally-verify.html from page/, the module and the licences of its libraries.
-The licences are also written to NOTICES, which accompanies the module alone.
+"""assemble.py BUILD_DIR: write tally-verify.html from page/, the modules and the licences of their libraries.
+The licences are also written to NOTICES, which accompanies tally-verify.wasm alone.
 
 Browsers do not load modules from file://, so the modules that each program imports are joined into one script. They
 share its scope, and a name that two of them declare is a syntax error."""
@@ -52,6 +52,8 @@ def version() -> str:
 
 def notices(build: Path) -> str:
     """The name, version and copyright file of each library in the module, and the licences to which those refer."""
+    if not embedded(build, "tally-audit.wasm") <= embedded(build, "tally-verify.wasm"):
+        sys.exit("tools/verifier/assemble.py: tally-audit.wasm has a library that the notices and the SBOM would omit")
     files = {f"{item.name} {item.version}": Path(item.notice) for item in sorted(embedded(build, "tally-verify.wasm"))}
     files |= {str(path): path for path in COMMON_LICENCES}
     for path in files.values():
@@ -71,6 +73,8 @@ def main(build: Path) -> None:
         licences=html.escape(all_notices),
         module=base64.b64encode((build / "tally-verify.wasm").read_bytes()).decode(),
         worker=script("worker.js"),
+        audit_module=base64.b64encode((build / "tally-audit.wasm").read_bytes()).decode(),
+        audit_worker=script("audit_worker.js"),
         relay=relay,
         script=page,
     )

@@ -53,12 +53,13 @@ class Inputs:
 
 @dataclass(frozen=True)
 class Shown:
-    """The verdict on the page. `status` is None if the module gave none, and `pack` tells whether a pack is shown."""
+    """The verdict on the page. `status` is None if the module gave none. The flags tell what is shown below it."""
 
     status: int | None
     tone: str
     text: str
     pack: bool
+    statement: bool
     fingerprint: str
 
 
@@ -119,7 +120,19 @@ class Page:
         self.give(inputs)
         return self.shown()
 
+    def audit(self, trust: Path, log: Path, **period: str) -> Shown:
+        """Choose an exported log, and ask for its statement. `period` changes the form's fields."""
+        self.give(Inputs(trust, log))
+        if self.probe("asksForPeriod"):
+            self.probe("audit", period)
+        return self.shown()
+
     def drop(self, *paths: Path) -> Shown:
+        """Drop files, and wait for the verdict."""
+        self.let_go(*paths)
+        return self.shown()
+
+    def let_go(self, *paths: Path) -> None:
         """Drop files, or in Chromium also folders."""
         self.chosen = dict.fromkeys(("trust", "model"), Path())  # unknown
         files = [path.resolve() for path in paths]
@@ -132,15 +145,14 @@ class Page:
             for step in "dragEnter", "dragOver", "drop":
                 self.browser.call("Input.dispatchDragEvent", type=step, x=100, y=100, data=data)
         self.probe("taken")
-        return self.shown()
 
 
 @contextlib.contextmanager
-def opened(name: str, downloads: Path) -> Iterator[Page]:
+def opened(name: str, downloads: Path, *chromium_options: str) -> Iterator[Page]:
     """Open the page in one of BROWSERS. At the end, it must have made no request and reported no error."""
     downloads.mkdir()
     firefox = shutil.which("firefox-esr") or "firefox"
-    with Firefox(firefox, str(downloads.resolve())) if name == "firefox" else Browser() as browser:
+    with Firefox(firefox, str(downloads.resolve())) if name == "firefox" else Browser(*chromium_options) as browser:
         if name == "chromium":
             browser.call("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(downloads.resolve()))
         page = Page(browser)

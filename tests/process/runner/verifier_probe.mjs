@@ -14,7 +14,8 @@
   function changed({ type, target }) {
     if (type === 'change' && target.type !== 'file') return;
     changes++;
-    if (former?.isConnected || !byId('pack').hidden) faults.push(`a former result is still shown after a ${type}`);
+    if (former?.isConnected || !byId('pack').hidden || !byId('statement').hidden)
+      faults.push(`a former result is still shown after a ${type}`);
   }
   for (const type of ['change', 'drop']) {
     addEventListener(type, () => (former = verdict()), { capture: true });
@@ -76,6 +77,21 @@
       byId('question').requestSubmit();
     },
 
+    /** Waits until the page asks for a period or has a verdict, and returns whether it asks. */
+    async asksForPeriod() {
+      await until(() => verdict() || !byId('log').hidden);
+      return !byId('log').hidden;
+    },
+
+    /** Changes these fields of the period, and starts the audit. */
+    audit(fields) {
+      for (const [name, value] of Object.entries(fields)) {
+        byId('period').elements[name].value = value;
+        byId('period').elements[name].dispatchEvent(new Event('change'));
+      }
+      byId('period').requestSubmit();
+    },
+
     async verdict() {
       await until(verdict);
       return {
@@ -83,6 +99,7 @@
         tone: ['good', 'plain', 'warn', 'bad'].filter((tone) => verdict().classList.contains(tone)).join(),
         text: byId('verdict').textContent,
         pack: !byId('pack').hidden,
+        statement: !byId('statement').hidden,
         fingerprint: byId('fingerprint').textContent,
       };
     },

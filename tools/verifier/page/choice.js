@@ -1,4 +1,5 @@
 // What the user has chosen or dropped, sorted into a trust file, the evidence and a model.
+import { logRootsOf } from './log_files.js';
 
 /**
  * One file, or a folder with all files below it. Each path begins with the name.
@@ -90,10 +91,26 @@ const hasPack = ({ files }) => files.some(({ path }) => /\/(evidence\.html|recei
 /** @type {(item: Item) => boolean} */
 export const isFolder = ({ name, files }) => files[0].path !== name;
 
+/** @type {(item: Item) => boolean} */
+const hasLog = ({ files }) => logRootsOf(files.map(({ path }) => path)).length > 0;
+
+/**
+ * Only its list of entries tells whether a zip file has an exported log. Tally begins that of a pack with the page.
+ * @type {(item: Item) => Promise<boolean>}
+ */
+export async function mayBeLog(item) {
+  if (isFolder(item)) return !hasPack(item);
+  const [{ file }] = item.files;
+  return (await file.slice(0, 4).text()) === 'PK\x03\x04' && (await file.slice(30, 43).text()) !== 'evidence.html';
+}
+
 /** @type {(item: Item) => Item} */
 export function evidenceOf(item) {
-  if (isFolder(item) ? hasPack(item) : item.name !== 'evidence.html') return item;
-  throw new Unusable(`${item.name} is not an evidence pack. Choose the whole folder that contains evidence.html.`);
+  if (isFolder(item) ? hasPack(item) || hasLog(item) : item.name !== 'evidence.html') return item;
+  throw new Unusable(
+    `${item.name} is not an evidence pack. Choose the whole folder that contains evidence.html, or that of an ` +
+      'exported log.',
+  );
 }
 
 /**
@@ -104,7 +121,7 @@ async function roleOf(item) {
   const { name, files } = item;
   // A pack inside a model's folder is one of the model's files.
   const hasWeights = files.some(({ path }) => /\.(safetensors|gguf|onnx|pt|pth)$/.test(path));
-  if (isFolder(item)) return !hasWeights && hasPack(item) ? 'evidence' : 'model';
+  if (isFolder(item)) return !hasWeights && (hasPack(item) || hasLog(item)) ? 'evidence' : 'model';
   const start = await files[0].file.slice(0, 4096).text();
   if (/\.(tlog-proof|status|zip|7z|rar|tar|tgz|tar\.\w+)$/i.test(name) || /^(c2sp\.org\/tlog-proof@|tally-fork )/.test(start))
     return 'evidence';
@@ -112,7 +129,7 @@ async function roleOf(item) {
   if (/\.files$/i.test(name)) return 'list';
   if (/\.gguf$/i.test(name)) return 'model';
   throw new Unusable(
-    `${name} is neither a trust file nor a proof. If it belongs to an evidence pack or a model, drop the whole folder.`,
+    `${name} is neither a trust file nor a proof. If it belongs to a pack, a log or a model, drop the whole folder.`,
   );
 }
 
@@ -137,9 +154,10 @@ export function checkLimits(choice) {
     const item = choice[/** @type {keyof Choice} */ (role)];
     if (!item || (item.files.length <= files && sizeOf(item) <= size)) continue;
     const limit = item.files.length > files ? `${files.toLocaleString('en')} files` : `${size / MIB} MiB`;
+    const forLog = role === 'evidence' ? ", or an exported log with 'tally report statement'" : '';
     throw new Unusable(
       `${item.name} is too large. ${noun} can have at most ${limit} on this page. If you chose the right one, ` +
-        "verify it with the command 'tally verify'.",
+        `verify it with the command 'tally verify'${forLog}.`,
     );
   }
 }

@@ -1,4 +1,4 @@
-// Runs a command of the module (main.c) on a set of files.
+// Runs a command of a module (main.c or audit/main.c) on a set of files.
 import { Signatures } from './signatures.js';
 import { System } from './system.js';
 
@@ -18,9 +18,10 @@ const decline = () => 0;
  * Returns a function that runs commands, one at a time. They share the results for signatures.
  * @param {WebAssembly.Module} module
  * @param {Folder} files
+ * @param {WebAssembly.ModuleImports} [imports] Those that only this module has.
  * @returns {Command}
  */
-export function commandOf(module, files) {
+export function commandOf(module, files, imports = {}) {
   const signatures = new Signatures();
   return async (words) => {
     for (let run = 1; ; run++) {
@@ -29,8 +30,8 @@ export function commandOf(module, files) {
         const parts = [0, 2, 4].map((i) => system.bytes(ranges[i], ranges[i + 1]));
         return signatures.answer(parts, run < RUNS_MAX);
       };
-      const status = await system.run(module, { verify, sha256_start: decline, sha256_finish: decline });
-      if (await signatures.settle()) continue;
+      const status = await system.run(module, { verify, sha256_start: decline, sha256_finish: decline, ...imports });
+      if (!(await signatures.confirm())) continue;
       return { status, out: system.out.text(), err: system.err.text(), scratch: system.scratch };
     }
   };

@@ -1,14 +1,16 @@
 // The page: takes the user's files, runs the worker on them, and shows the verdict. What comes from a file is always
 // inserted as text. A former verdict disappears before anything else happens, so it cannot be taken for a new one.
-import { Unusable, checkLimits, choiceOf, evidenceOf, itemOfInput, itemsOfDrop } from './choice.js';
+import { Unusable, checkLimits, choiceOf, evidenceOf, itemOfInput, itemsOfDrop, mayBeLog } from './choice.js';
 import { isWarning } from './examine.js';
 import { launch } from './launch.js';
-import { showPack } from './reader.js';
+import { openLog } from './log.js';
+import { showDocument } from './reader.js';
 import { verdictOf } from './verdict.js';
 import { counted, timeOf, visible } from './words.js';
 
 /**
  * @typedef {import('./choice.js').Choice} Choice
+ * @typedef {import('./choice.js').Item} Item
  * @typedef {import('./verdict.js').Verdict} Verdict
  */
 
@@ -131,6 +133,11 @@ function showProgress(text, share) {
   byId('progress').hidden = false;
 }
 
+function clear() {
+  for (const id of ['result', 'progress', 'pack', 'statement']) byId(id).hidden = true;
+  byId('verdict').replaceChildren();
+}
+
 // ---- verifying ----
 
 /** @type {(message: any) => void} */
@@ -142,7 +149,8 @@ function receive({ trust, progress, findings, files, skipped, error }) {
   if (!findings) return;
   showVerdict(verdictOf(findings), findings.status, skipped);
   if (['unasked', 'unanswered'].includes(findings.kind) || findings.stale) byId('asking').setAttribute('open', '');
-  if (findings.kind === 'pack') showPack(byId('pack'), files);
+  if (findings.kind === 'pack')
+    showDocument(byId('pack'), files, { name: 'evidence.html', title: 'The page of the evidence pack' });
 }
 
 /** @type {(message: any) => void} */
@@ -163,11 +171,34 @@ function questionOf() {
   return Object.fromEntries(given.map(([name, value]) => [name, isFlag(name) ? true : value]));
 }
 
-function start() {
-  if (!choice.trust && choice.evidence) showProblem('Add the ledger’s trust file.');
-  if (!choice.trust) return;
-  launch({ choice, question: questionOf() }, receiveOrStop, present.signal);
+function startProof() {
+  launch('verify', { choice, question: questionOf() }, receiveOrStop, present.signal);
   if (choice.evidence) showProgress('Verifying');
+}
+
+/** @type {(trust: Item, log: Item) => void} */
+function startLog(trust, log) {
+  const { signal } = present;
+  const view = { showVerdict, showProgress, clear, notLog: startProof };
+  /** @type {(message: any) => void} */
+  const receiveTrust = (message) => {
+    receiveOrStop(message);
+    if (message.trust?.json) openLog({ trust, log, model: choice.model }, view, signal);
+    else if (message.trust) showProblem('This is not a valid trust file.', message.trust.notes);
+  };
+  launch('verify', { choice: { trust }, question: {} }, receiveTrust, signal);
+  showProgress('Reading the files');
+}
+
+async function start() {
+  const { trust, evidence } = choice;
+  const { signal } = present;
+  if (!trust && evidence) showProblem('Add the ledger’s trust file.');
+  if (!trust) return;
+  const isLog = evidence !== undefined && (await mayBeLog(evidence));
+  if (signal.aborted) return;
+  if (isLog) startLog(trust, evidence);
+  else startProof();
 }
 
 /** @param {() => Choice | Promise<Choice>} change Gives the parts of the choice that are replaced. */
@@ -175,8 +206,7 @@ async function update(change) {
   present.abort();
   present = new AbortController();
   const { signal } = present;
-  for (const id of ['result', 'progress', 'pack']) byId(id).hidden = true;
-  byId('verdict').replaceChildren();
+  clear();
   try {
     const changed = await change();
     if (signal.aborted) return;
@@ -190,7 +220,7 @@ async function update(change) {
     showTrust(null);
     // A refused file stays chosen, so that no later verdict is about the file that it replaced.
     checkLimits(choice);
-    start();
+    await start();
   } catch (error) {
     if (signal.aborted) return;
     if (error instanceof Unusable) showProblem(error.message);

@@ -1,7 +1,8 @@
-// Shows the page of a verified pack, from the very bytes that were verified. No script of it can run.
+// Shows the page of a verified pack, from the very bytes that were verified, or a statement.
+// No script of it can run.
 
 /** @type {(name: string, bytes: Uint8Array<ArrayBuffer>) => void} */
-function download(name, bytes) {
+export function download(name, bytes) {
   const href = URL.createObjectURL(new Blob([bytes], { type: 'application/octet-stream' }));
   Object.assign(document.createElement('a'), { href, download: name }).click();
   URL.revokeObjectURL(href);
@@ -60,12 +61,18 @@ function watchAddress(page, clicked) {
   };
 }
 
-/** @type {(section: HTMLElement, files: Map<string, Uint8Array<ArrayBuffer>>) => void} */
-export function showPack(section, files) {
+/**
+ * Shows the file `name` in the section's frame. A frame can be printed only if it may open dialogs.
+ * @param {HTMLElement} section
+ * @param {Map<string, Uint8Array<ArrayBuffer>>} files
+ * @param {{name: string, title: string, prints?: boolean}} how
+ */
+export function showDocument(section, files, { name, title, prints }) {
   const frame = document.createElement('iframe');
-  frame.title = 'The page of the evidence pack';
+  frame.title = title;
   frame.setAttribute('sandbox', 'allow-same-origin allow-top-navigation-by-user-activation');
-  frame.srcdoc = new TextDecoder().decode(files.get('evidence.html'));
+  if (prints) frame.sandbox.add('allow-modals');
+  frame.srcdoc = new TextDecoder().decode(files.get(name));
   frame.addEventListener('load', () => {
     const page = /** @type {Document} */ (frame.contentDocument);
     const watch = callsListeners(page) ? watchClicks : watchAddress;

@@ -1,9 +1,10 @@
 // The P-256 and RSA signatures that the module asks about (platform/crypto.c), verified by Web Crypto.
 //
-// Web Crypto is asynchronous, and the module cannot wait for it. A first run therefore assumes that every new
-// signature is valid, only to collect them. The result of a run counts only if it assumed nothing.
+// Web Crypto is asynchronous, and the module cannot wait for it. A run therefore assumes that every new signature
+// is valid. Its result counts only once all of these have proved valid; otherwise the run is repeated.
 
 const P256_POINT_SIZE = 65;
+const AT_ONCE = 256; // verifications; a log can have hundreds of thousands
 
 /** @type {(bytes: Uint8Array) => string} */
 const base64url = (bytes) =>
@@ -57,12 +58,16 @@ export class Signatures {
     return true;
   }
 
-  /** Verifies what was assumed, and returns whether there was anything. */
-  async settle() {
+  /** Verifies what was assumed, and returns whether all of it was valid. */
+  async confirm() {
     const assumed = [...this.assumed];
     this.assumed.clear();
-    const results = await Promise.all(assumed.map(([, [key, message, signature]]) => isValid(key, message, signature)));
-    assumed.forEach(([name], i) => this.known.set(name, results[i]));
-    return assumed.length > 0;
+    for (let at = 0; at < assumed.length; at += AT_ONCE)
+      await Promise.all(
+        assumed.slice(at, at + AT_ONCE).map(async ([name, [key, message, signature]]) => {
+          this.known.set(name, await isValid(key, message, signature));
+        }),
+      );
+    return assumed.every(([name]) => this.known.get(name));
   }
 }

@@ -8,7 +8,7 @@
  * @typedef {Source | Folder} Entry
  */
 
-const ERRNO = { BADF: 8, EXIST: 20, IO: 29, ISDIR: 31, NOENT: 44, NOSYS: 52, NOTDIR: 54, ROFS: 69 };
+const ERRNO = { BADF: 8, EXIST: 20, INVAL: 28, IO: 29, ISDIR: 31, NOENT: 44, NOSYS: 52, NOTDIR: 54, ROFS: 69 };
 const OPEN = { CREATE: 1, DIRECTORY: 2, EXCLUSIVE: 4 };
 const TYPE = { DIRECTORY: 3, FILE: 4 };
 const ROOT_FD = 3;
@@ -30,7 +30,7 @@ class Exit extends Error {
   }
 }
 
-/** A Source in memory, to which bytes can be appended. */
+/** A Source in memory, which can be written. */
 export class MemoryFile {
   /** @param {Uint8Array} [bytes] */
   constructor(bytes = new Uint8Array()) {
@@ -43,15 +43,16 @@ export class MemoryFile {
     return this.buffer.subarray(at, Math.min(at + size, this.size));
   }
 
-  /** @param {Uint8Array} bytes */
-  append(bytes) {
-    if (this.size + bytes.length > this.buffer.length) {
-      const larger = new Uint8Array(Math.max(this.size + bytes.length, 2 * this.buffer.length));
+  /** @type {(at: number, bytes: Uint8Array) => void} */
+  write(at, bytes) {
+    const end = at + bytes.length;
+    if (end > this.buffer.length) {
+      const larger = new Uint8Array(Math.max(end, 2 * this.buffer.length));
       larger.set(this.buffer);
       this.buffer = larger;
     }
-    this.buffer.set(bytes, this.size);
-    this.size += bytes.length;
+    this.buffer.set(bytes, at);
+    this.size = Math.max(this.size, end);
   }
 
   text() {
@@ -380,11 +381,28 @@ export class System {
 
   /** @type {(fd: number, list: number, count: number, retDone: number) => void} */
   fd_write(fd, list, count, retDone) {
-    const { entry, writes } = this.opened(fd);
+    const opened = this.opened(fd);
+    const { entry, writes, at: start } = opened;
     if (!writes || !(entry instanceof MemoryFile)) throw new SystemError(ERRNO.BADF);
-    const before = entry.size;
-    for (const buffer of this.buffers(list, count)) entry.append(buffer);
-    this.view.setUint32(retDone, entry.size - before, true);
+    for (const buffer of this.buffers(list, count)) {
+      entry.write(opened.at, buffer);
+      opened.at += buffer.length;
+    }
+    this.view.setUint32(retDone, opened.at - start, true);
+  }
+
+  /** @type {(fd: number, offset: bigint, whence: number, retAt: number) => void} */
+  fd_seek(fd, offset, whence, retAt) {
+    const opened = this.opened(fd);
+    const at = [0, opened.at, opened.entry.size][whence] + Number(offset);
+    if (!(at >= 0)) throw new SystemError(ERRNO.INVAL);
+    opened.at = at;
+    this.view.setBigUint64(retAt, BigInt(at), true);
+  }
+
+  /** @type {(fd: number, retAt: number) => void} */
+  fd_tell(fd, retAt) {
+    this.view.setBigUint64(retAt, BigInt(this.opened(fd).at), true);
   }
 
   /** @param {number} fd */

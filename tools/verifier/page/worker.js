@@ -2,6 +2,7 @@
 // {trust}, any number of {progress}, and then {findings, files, skipped} or {error}.
 import { commandOf } from './command.js';
 import { examine, resultOf, verifyWith } from './examine.js';
+import { FileWindow } from './file_window.js';
 import { skippedFiles } from './skipped.js';
 import { MemoryFile, folderOf } from './system.js';
 
@@ -13,32 +14,19 @@ import { MemoryFile, folderOf } from './system.js';
  * @typedef {{module: WebAssembly.Module | Uint8Array<ArrayBuffer>, choice: Choice, question: Options}} Job
  */
 
-const WINDOW_SIZE = 4 << 20; // bytes; each read from the browser has a fixed cost
-const PRESSURE_SIZE = 64 << 20; // bytes
 const PROGRESS_MS = 200;
 
 /** Reads the model's files through one window, and reports how much was read. */
 class ModelReader {
   constructor() {
-    /** @type {{file: File | null, at: number, bytes: Uint8Array}} */
-    this.window = { file: null, at: 0, bytes: new Uint8Array() };
-    this.reader = new (Reflect.get(globalThis, 'FileReaderSync'))();
-    this.pressure = new ArrayBuffer(0);
+    this.window = new FileWindow();
     this.done = 0;
     this.reportedMs = 0;
   }
 
   /** @type {(file: File, at: number, size: number) => Uint8Array} */
   read(file, at, size) {
-    const old = this.window;
-    if (old.file !== file || at < old.at || at >= old.at + old.bytes.length) {
-      const bytes = new Uint8Array(this.reader.readAsArrayBuffer(file.slice(at, at + WINDOW_SIZE)));
-      this.window = { file, at, bytes };
-      // Chromium keeps every read until it collects garbage, which it delays by 700 MiB in a worker that never waits.
-      // An untouched buffer uses no memory, but counts towards the next collection.
-      if (bytes.length === WINDOW_SIZE) this.pressure = new ArrayBuffer(PRESSURE_SIZE);
-    }
-    const part = this.window.bytes.subarray(at - this.window.at, at - this.window.at + size);
+    const part = this.window.read(file, at, size);
     this.done += part.length;
     if (Date.now() >= this.reportedMs + PROGRESS_MS) {
       this.reportedMs = Date.now();

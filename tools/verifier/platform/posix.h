@@ -9,6 +9,7 @@
 #include <sys/types.h>
 
 #define CLOCK_BOOTTIME   CLOCK_MONOTONIC
+#define F_DUPFD_CLOEXEC  1030 /* fcntl() refuses it */
 #define GRND_NONBLOCK    1
 #define NAME_MAX         255
 #define O_PATH           O_RDONLY
@@ -29,5 +30,6 @@ int mkostemp(char *path, int flags);
 char *realpath(const char *path, char *ret_path);
 int renameat2(int from_fd, const char *from, int to_fd, const char *to, unsigned flags);
 int sched_getaffinity(pid_t process, size_t size, cpu_set_t *ret_set);
+int syncfs(int fd);
 
 #endif
