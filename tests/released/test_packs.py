@@ -195,7 +195,7 @@ def write_interval_packs(out):
            "observe --endpoint=at-4 --method=files --root=served-4")
     pack("interval-environment", "--environment=field")
     page = (out / "interval-environment/evidence.html").read_text(encoding="utf-8")
-    check("ran while stopped" in page, "the pack of the environment has no account of its stops")
+    check(" while stopped" in page, "the pack of the environment has no account of its stops")
 
 
 def write_packs(out, count):

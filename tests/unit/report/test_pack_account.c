@@ -133,15 +133,15 @@ START_TEST(later_failures_do_not_displace_a_stop)
     cli_fleet_wait(1);
     const char *folder = make(_i == 0 ? PRODUCTION : "--version=a/1", 2, 2);
 
-    says("1 version ran while a stop applied.");
+    says("1 version was recorded as deployed while a stop applied.");
     says("model/a/version/1 was quarantined (cause: safety) on 2023-11-15");
     says("before the interval");
-    says(
-        "ran while stopped at endpoint/e, between 2023-11-16 00:00:00 and 2023-11-17 00:00:00");
+    says("was recorded as deployed while stopped at endpoint/e, between 2023-11-16 00:00:00 "
+         "and 2023-11-17 00:00:00");
     omits("failed");
     says("It can also miss these stops if they had ended");
     ck_assert_int_eq(cli_run("verify --trust=trust %s", folder), 0);
-    cli_must_print("1 version ran while a stop applied.");
+    cli_must_print("1 version was recorded as deployed while a stop applied.");
     make(PRODUCTION, 4, 4);
     says("This pack shows nothing that ran while a stop applied, but it cannot prove");
 }
@@ -172,8 +172,8 @@ START_TEST(a_missed_limit_is_a_stop)
            i % 2 == 0 ? 5 : 9, i);
     }
     make(PRODUCTION, 5, 5);
-    says(_i == 0 ? "1 version ran while a stop applied"
-                 : "1 version ran while a stop may have");
+    says(_i == 0 ? "1 version was recorded as deployed while a stop applied"
+                 : "1 version was recorded as deployed while a stop may have");
     says("ended on 2023-11-20");
 }
 END_TEST
@@ -230,7 +230,7 @@ START_TEST(a_failure_ends_with_the_pass_that_the_ledger_accepts)
     make(PRODUCTION, 2, 2);
     says(clears ? "ended on 2023-11-17" : "ended on 2023-11-19");
     make("--version=a/1 --state=mirror", 4, 4);
-    says(clears ? "nothing that ran while a stop applied" : "ran while a stop applied.");
+    says(clears ? "nothing that ran while a stop applied" : "deployed while a stop applied.");
     if (!clears) says("ended on 2023-11-19");
 }
 END_TEST
@@ -291,7 +291,7 @@ START_TEST(a_retracted_result_is_a_stop)
     cli_fleet_wait(3);
     cli_fleet_register("a/2", 2, "");
     make(PRODUCTION, 4, 4);
-    says("1 version ran while a stop applied.");
+    says("1 version was recorded as deployed while a stop applied.");
     says("A result of model/a/version/1 was retracted");
 }
 END_TEST
@@ -310,13 +310,13 @@ START_TEST(stops_of_inputs_are_grouped_by_cause)
     cli_fleet_wait(2);
     AS("author", 0, "model create --model=later --owner=author --risk-tier=low");
     make(PRODUCTION, 3, 3);
-    says("1 version ran in the grace period of withdrawn data.");
+    says("1 version was recorded as deployed in the grace period of withdrawn data.");
     omits("revoked");
     const char *folder = make(PRODUCTION, 42, 42);
 
-    says("5 versions of 2 models ran while a stop applied.");
-    says("Revocations15 versions of 2 models ran while stopped");
-    says("Withdrawals of data11 version ran while stopped");
+    says("5 versions of 2 models were recorded as deployed while a stop applied.");
+    says("Revocations15 versions of 2 models were recorded as deployed while stopped");
+    says("Withdrawals of data11 version was recorded as deployed while stopped");
 
     /* A sender who omits the revocation cannot make the page deny it. */
     struct output output = {.out = stdout, .err = stderr, .json = true};
@@ -345,11 +345,12 @@ START_TEST(service_without_an_approval_is_a_stop)
     cli_fleet_wait(103);
     cli_fleet_register("a/3", 3, "");
     make(PRODUCTION, 102, 102);
-    says("2 versions of 1 model ran while a stop applied. Another 1 unidentified artifact ran");
+    says("2 versions of 1 model were recorded as in service while a stop applied.");
+    says("Another 1 unidentified artifact was observed running");
     says("The approval of model/a/version/1 expired on 2024-02-22");
-    says("model/a/version/2 ran while stopped at endpoint/e (observed)");
+    says("model/a/version/2 was observed running while stopped at endpoint/e (observed)");
     make("--version=a/2 --state=mirror", 102, 102);
-    says("1 version ran while a stop applied.");
+    says("1 version was observed running while a stop applied.");
 }
 END_TEST
 
@@ -366,11 +367,12 @@ START_TEST(copies_and_overrides)
     cli_fleet_register("a/2", 2, "");
     make(PRODUCTION, 2, 2);
     says("model/c/version/1 was quarantined");
-    says("model/a/version/1, which shares content with it, ran while");
-    says(_i == 0 ? "1 version ran while a stop applied"
-                 : "1 version ran while a stop may have");
+    says("model/a/version/1, which shares content with it, was recorded as deployed while");
+    says(_i == 0 ? "1 version was recorded as deployed while a stop applied"
+                 : "1 version was recorded as deployed while a stop may have");
     make(PRODUCTION, 5, 5);
-    says(_i == 0 ? "1 version ran while a stop applied" : "This pack shows nothing that ran");
+    says(_i == 0 ? "1 version was recorded as deployed while a stop applied"
+                 : "This pack shows nothing that ran");
 }
 END_TEST
 
@@ -386,7 +388,7 @@ START_TEST(a_compromised_vote_is_a_stop)
     make(PRODUCTION, 1, 1);
     says("This pack shows nothing that ran");
     make(PRODUCTION, 3, 3);
-    says("1 version ran while a stop applied.");
+    says("1 version was recorded as deployed while a stop applied.");
     says("A key of approver was reported as compromised");
 }
 END_TEST
@@ -415,7 +417,8 @@ START_TEST(an_emergency_stops_only_its_environment)
     cli_fleet_wait(3);
     AS("everyone", 0, "release --version=a/1 --report=report --with=approver");
     make(PRODUCTION, 1, 1);
-    says(_i == 0 ? NOTHING_RAN : "1 version ran while a stop may have applied.");
+    says(_i == 0 ? NOTHING_RAN
+                 : "1 version was recorded as deployed while a stop may have applied.");
 }
 END_TEST
 
@@ -428,7 +431,7 @@ START_TEST(a_later_input_was_no_certain_stop)
     AS("everyone", 0, "dataset release --dataset=d --report=report --with=approver");
     cli_fleet_register("a/2", 1, "--trained-on=d");
     make(PRODUCTION, 1, 1);
-    omits("ran while stopped");
+    omits("while stopped");
 }
 END_TEST
 
@@ -451,11 +454,11 @@ START_TEST(a_later_policy_does_not_shorten_a_past_grace_period)
     cli_fleet_wait(20);
     cli_fleet_register("a/2", 2, "");
     make(PRODUCTION, 10, 10);
-    omits("ran while stopped");
+    omits("while stopped");
     make(PRODUCTION, 25, 25);
-    says("1 version ran while a stop");
+    says("1 version was recorded as deployed while a stop");
     make(PRODUCTION, 35, 35);
-    says("1 version ran while a stop applied.");
+    says("1 version was recorded as deployed while a stop applied.");
 }
 END_TEST
 
@@ -473,10 +476,10 @@ START_TEST(a_restored_grace_period_does_not_hide_a_stop)
     cli_fleet_wait(20);
     cli_fleet_register("a/2", 2, "");
     make(questions[_i], 2, 2);
-    says("1 version ran in the grace period");
+    says("1 version was recorded as deployed in the grace period");
     says("was due to end on 2023-");
     make(questions[_i], 10, 10);
-    says("1 version ran while a stop may have applied.");
+    says("1 version was recorded as deployed while a stop may have applied.");
     says("at the earliest");
 }
 END_TEST
@@ -493,10 +496,10 @@ START_TEST(an_approved_twin_outlasts_an_expiry)
     cli_fleet_wait(10);
     cli_fleet_register("a/3", 3, "");
     make(questions[_i], 102, 102);
-    says("1 version ran while a stop applied.");
+    says("1 version was recorded as deployed while a stop applied.");
     make(questions[_i], 110, 110);
-    omits("ran while stopped");
-    says("ran while possibly stopped");
+    omits("while stopped");
+    says("deployed while possibly stopped");
 }
 END_TEST
 
@@ -528,6 +531,85 @@ START_TEST(an_observed_artifact_can_have_another_approval)
     cli_fleet_register("a/2", 2, "");
     make(_i == 0 ? "--version=c/1" : "--version=c/1 --state=mirror", 1, 1);
     says(NOTHING_RAN);
+}
+END_TEST
+
+static void observe(const char *replica, const char *options)
+{
+    AS("everyone", 0, "observe --endpoint=e --replica=%s %s", replica, options);
+}
+
+#define STARTS  "--method=files --root=a1 --add"
+#define STOPS   "--stopped --root=a1"
+#define IN_PACK " (every replica in this pack had been reported as stopped)"
+#define DEPLOYED                                                                               \
+    "1 version was recorded as deployed while a stop applied. In that time, it was "
+
+static const char *const subjects_and_sources[] = {
+    PRODUCTION, PRODUCTION " --state=mirror", "--version=a/1", "--version=a/1 --state=mirror"};
+
+START_TEST(an_observed_stop_annotates_a_case)
+{
+    const char *options = subjects_and_sources[_i];
+
+    go_live("a/1", 1, "");
+    AS("evaluator", 0, "quarantine --version=a/1 --cause=safety");
+    cli_fleet_wait(2);
+    observe("one", STARTS);
+    observe("two", STARTS);
+    cli_fleet_wait(2);
+    observe("one", STOPS);
+    cli_fleet_wait(2);
+    observe("two", "--stopped");
+    cli_fleet_wait(3);
+    observe("one", STARTS);
+    cli_fleet_wait(2);
+    cli_fleet_register("a/2", 2, "");
+    make(options, 1, 1);
+    says(DEPLOYED "not observed for 1 day. The pack does not show whether it ran.");
+    make(options, 5, 5);
+    says(DEPLOYED "observed running for 1 day.");
+    const char *folder = make(options, 7, 8);
+
+    says(DEPLOYED "observed stopped for 2 days" IN_PACK ".");
+    omits(" ran ");
+    ck_assert_ptr_nonnull(strstr((const char *)cli_run_read(PACK_FILE(folder, PACK_PAGE)).data,
+                                 "interval, it was observed stopped for 2 days"));
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "\"ran\""));
+    make(options, 1, 10);
+    says(DEPLOYED "observed running for 5 days 1 hour, observed stopped for ");
+}
+END_TEST
+
+START_TEST(a_late_observation_counts_in_its_interval)
+{
+    go_live("a/1", 1, "");
+    observe("one", STARTS);
+    AS("evaluator", 0, "quarantine --version=a/1 --cause=safety");
+    observe("one", STOPS);
+    cli_fleet_wait(5);
+    observe("two", STARTS " --observed=2023-11-17");
+    observe("two", STOPS " --observed=2023-11-17T18:00Z");
+    make(subjects_and_sources[_i], 2, 3);
+    says("observed running for 1 day (a stop that was recorded late disputes 6 hours of that) "
+         "and observed stopped for 1 day");
+}
+END_TEST
+
+START_TEST(an_endpoint_says_nothing_about_an_alias)
+{
+    go_live("a/1", 1, "");
+    observe("one", STARTS);
+    AS("everyone", 0, "alias set --model=a --version=a/1 --alias=best " PRODUCTION);
+    AS("evaluator", 0, "quarantine --version=a/1 --cause=safety");
+    AS("approver", 0, "withdraw --version=a/1 --approval " PRODUCTION);
+    observe("one", STOPS);
+    cli_fleet_wait(3);
+    cli_fleet_register("a/2", 2, "");
+    make(PRODUCTION, 1, 1);
+    says("1 version was recorded as in service while a stop applied. In that time, added up "
+         "over the places, it was observed stopped for 1 day" IN_PACK
+         " and not observed for 1 day.");
 }
 END_TEST
 
@@ -726,6 +808,42 @@ static const char *count_text(const bool counted[VERSIONS])
     return FORMAT("%d versions of %d model%s", versions, models, models == 1 ? "" : "s");
 }
 
+/* The pack has a selection of the records, and the report has all. */
+static void check_observed(int only, uint32_t first, uint32_t last)
+{
+    static const char *const keys[][2] = {{"running_ms", "observed_running_ms"},
+                                          {"stopped_ms", "observed_stopped_ms"},
+                                          {"not_observed_ms", "not_observed_ms"}};
+    const json_t *endpoints =
+        json_object_get(json_object_get(verified, "service"), "endpoints");
+    json_t *period, *row;
+    size_t i, k;
+
+    ck_assert_int_eq(cli_run("report live --periods --json --from-log=log --trust=trust "
+                             "--state=mirror --from=%s --to=%s",
+                             OUT_TIME_MS(DAY_0_MS + first * DAY_MS),
+                             OUT_TIME_MS(DAY_0_MS + (last + 1) * DAY_MS)),
+                     0);
+    json_t *report = json_loads(cli_run_out, 0, NULL);
+
+    json_array_foreach(json_object_get(report, "rows"), i, row)
+    {
+        const json_t *observed = NULL;
+
+        if (only >= 0 && !has_text(row, "version", subjects[only])) continue;
+        json_array_foreach(json_object_get(json_array_get(endpoints, 0), "periods"), k, period)
+        {
+            if (json_equal(json_object_get(period, "from"), json_object_get(row, "from")))
+                observed = json_object_get(period, "observed");
+        }
+        for (k = 0; k < COUNT(keys); k++)
+            ck_assert_msg(json_equal(json_object_get(observed, keys[k][0]),
+                                     json_object_get(row, keys[k][1])),
+                          "days %u to %u: %s", first, last, json_dumps(row, 0));
+    }
+    json_decref(report);
+}
+
 /* `only` is the version of the pack, or -1. Returns the number of stops. */
 static size_t check_pack(int only, uint32_t first, uint32_t last, const char *source)
 {
@@ -746,8 +864,9 @@ static size_t check_pack(int only, uint32_t first, uint32_t last, const char *so
     ck_assert_msg(json_equal(shown, expected), "days %u to %u have %s:\n%s", first, last,
                   json_dumps(expected, 0), opening);
     says(FORMAT("shows %s in service", count_text(ran)));
-    says(count == 0 ? "shows nothing that ran while a stop applied"
-                    : FORMAT("%s ran while a stop applied.", count_text(stopped)));
+    ck_assert(text_begins(strstr(opening, " UTC\n") + strlen(" UTC\n"),
+                          count == 0 ? NOTHING_RAN : FORMAT("%s w", count_text(stopped))));
+    check_observed(only, first, last);
     json_decref(shown);
     json_decref(expected);
     return count;
@@ -786,6 +905,11 @@ int main(void)
     tcase_add_loop_test(stories, a_missed_limit_is_a_stop, 0, 2);
     tcase_add_test(stories, stops_of_inputs_are_grouped_by_cause);
     tcase_add_test(stories, service_without_an_approval_is_a_stop);
+    tcase_add_loop_test(stories, an_observed_stop_annotates_a_case, 0,
+                        COUNT(subjects_and_sources));
+    tcase_add_loop_test(stories, a_late_observation_counts_in_its_interval, 0,
+                        COUNT(subjects_and_sources));
+    tcase_add_test(stories, an_endpoint_says_nothing_about_an_alias);
     tcase_add_loop_test(stories, a_failure_ends_with_the_pass_that_the_ledger_accepts, 0,
                         COUNT(passes));
     tcase_add_loop_test(stories, a_run_counts_from_feature_level_8_on, 0, 3);

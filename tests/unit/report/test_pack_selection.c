@@ -55,6 +55,15 @@ static uint64_t record(const char *line)
     return index;
 }
 
+static const char *restart_payload(const struct tally_hash *root, bool stopped)
+{
+    return fixture_payload(&run->fixture,
+                           "{\"deployment_observed\": {\"manifest_root\": \"%H\", "
+                           "\"observed_ms\": 1700000000000, \"replica\": \"restarts\", "
+                           "\"method\": \"OBSERVATION_METHOD_FILES\"%s}}",
+                           root, stopped ? ", \"stopped\": true" : "");
+}
+
 /* Records a multiple of BATCH events about the artifact of a/1. Returns the index
  * of the first one. */
 static uint64_t flood(enum event_type type, const char *subject, uint32_t count)
@@ -77,7 +86,11 @@ static uint64_t flood(enum event_type type, const char *subject, uint32_t count)
             "\"MONITORING_OUTCOME_WITHIN\", \"from_ms\": 1, \"to_ms\": 2}}",
             &manifest.root, &manifest.root);
     for (uint32_t done = 0; done < count; done += BATCH) {
-        for (uint32_t i = 0; i < BATCH; i++) events[i] = fixture_event(&run->fixture, &spec);
+        for (uint32_t i = 0; i < BATCH; i++) {
+            if (type == EVENT_DEPLOYMENT_OBSERVED)
+                spec.payload = restart_payload(&manifest.root, i % 2 == 1);
+            events[i] = fixture_event(&run->fixture, &spec);
+        }
         const struct bytes batch =
             fixture_batch(&run->fixture, FIXTURE_EVALUATOR, events, BATCH);
 
@@ -200,6 +213,36 @@ START_TEST(a_past_interval_covers_what_was_live)
 END_TEST
 
 /* c/1 and c/2 have one artifact. Deploying c/1 again replaces its first deployment. */
+/* A reader cannot tell whether such a pack lacks a replica that never stopped. */
+START_TEST(a_selection_of_observations_shows_no_stop)
+{
+    (void)flood(EVENT_DEPLOYMENT_OBSERVED, "endpoint/e", TOO_MANY);
+    (void)record("quarantine --version=a/1 --cause=safety");
+    cli_fleet_wait(20);
+    cli_fleet_register("a/2", 2, "");
+    cli_fleet_export();
+    ck_assert_int_eq(
+        cli_run("report pack --from-log=log --trust=trust --out=pack --version=a/1 "
+                "--from=2023-11-01 --to=2023-12-01"),
+        0);
+    has(cli_run_err,
+        "1 version was recorded as deployed while a stop applied. The pack may have "
+        "only a selection of the observations, so it does not tell what was running");
+}
+END_TEST
+
+/* Restarts before the interval need not be in the pack. */
+START_TEST(only_the_last_earlier_stop_stays)
+{
+    const uint64_t first = flood(EVENT_DEPLOYMENT_OBSERVED, "endpoint/e", BATCH);
+
+    cli_fleet_wait(50);
+    cli_fleet_register("a/2", 2, "");
+    has(make("--environment=production" DECEMBER, ""), "observed stopped for 31 days");
+    ck_assert(has_record(first + BATCH - 2) && !has_record(first + BATCH - 3));
+}
+END_TEST
+
 START_TEST(a_retirement_ends_only_its_own_deployment)
 {
     const bool retires_both = _i == 1;
@@ -329,6 +372,8 @@ int main(void)
     tcase_add_loop_test(all, an_interval_has_earlier_stops_but_no_routine, 0, 2);
     tcase_add_test(all, a_past_interval_covers_what_was_live);
     tcase_add_loop_test(all, a_retirement_ends_only_its_own_deployment, 0, 2);
+    tcase_add_test(all, a_selection_of_observations_shows_no_stop);
+    tcase_add_test(all, only_the_last_earlier_stop_stays);
     tcase_add_test(all, optional_records_never_prevent_a_pack);
     tcase_add_test(all, a_state_without_the_index_is_replayed_once);
     suite_add_tcase(suite, all);

@@ -72,7 +72,7 @@ static void make(const char *folder, const char *options)
 static void says(const char *text)
 {
     ck_assert_msg(strstr(page, text) != NULL, "no '%s' in:\n%.3000s", text,
-                  strstr(page, "What ran"));
+                  strstr(page, "What was in service"));
 }
 
 static void omits(const char *text)
@@ -392,8 +392,8 @@ static void deploy_randomly(uint64_t *seed)
     for (int i = 0; i < STEPS; i++) {
         const int version = 1 + (int)policy_random_draw(seed, 3), files = 2 - version % 2;
         const uint64_t action = policy_random_draw(seed, 10);
-        const char *common =
-            region_printf(region, "--cluster=u --key=everyone --endpoint=e --out=step%d", i);
+        /* The fixture cannot prove the earlier record that a repeated command finds. */
+        const char *common = "--cluster=u --key=everyone --endpoint=e --ack=committed";
 
         cli_fleet_wait(1);
         if (action < 5)

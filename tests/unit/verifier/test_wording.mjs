@@ -182,13 +182,15 @@ test('a live version that may not run is in the headline, whatever the other ans
 });
 
 test('a yes at the checkpoint does not hide a stop in the interval', async () => {
-  for (const [effect, missing, tone, label] of [
-    ['ran', 0, 'bad', /^Ran while stopped/],
+  for (const [effect, missing, tone, label, observed = null] of [
+    ['ran', 0, 'bad', /^Recorded as in service while stopped/],
+    ['ran', 0, 'bad', /^Recorded as in service while stopped/, { running_ms: 0, stopped_ms: 5 }],
+    ['ran', 0, 'bad', /^Observed running while stopped/, { running_ms: 1, stopped_ms: 5 }],
     ['possible', 0, 'warn', /^May have run/],
     ['not_in_service', 1, 'warn', /^May have run/],
     ['not_in_service', 0, 'good', /^Yes/],
   ]) {
-    const interval = { summary: 'The answer.', missing_stops: missing, stops: [{ versions: [{ effect }] }] };
+    const interval = { summary: 'The answer.', missing_stops: missing, stops: [{ versions: [{ effect }] }], observed };
     const verdict = await ofPack([entry()], { interval });
     assert.equal(verdict.tone, tone);
     assert.match(verdict.label, label);

@@ -122,7 +122,9 @@ function withInterval(interval, grade) {
   /** @type {{versions: {effect: string}[]}[]} */
   const stops = interval.stops;
   const effects = new Set(stops.flatMap(({ versions }) => versions.map(({ effect }) => effect)));
-  if (effects.has('ran')) return { tone: 'bad', label: 'Ran while stopped' };
+  // The effect "ran" also covers a version that was only recorded as deployed.
+  const how = interval.observed?.running_ms > 0 ? 'Observed running' : 'Recorded as in service';
+  if (effects.has('ran')) return { tone: 'bad', label: `${how} while stopped` };
   if (effects.has('possible') || interval.missing_stops > 0)
     return { tone: 'warn', label: 'May have run while stopped' };
   return grade;

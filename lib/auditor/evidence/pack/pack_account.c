@@ -119,6 +119,7 @@ const struct pack_account *pack_account_find(const struct pack *pack)
     pack_find_runs(pack, account);
     if (pack_has_account(pack)) pack_find_stops(pack, account);
     sort_stops(account);
+    if (account->observations != NULL) pack_find_observed(pack, account);
     for (uint32_t i = 0; i < account->runners_count; i++)
         if (account->runners[i].runs_count > 0) add_runner(&census, &account->runners[i], true);
     account->ran = census.count;
@@ -151,29 +152,50 @@ const char *pack_headcount_text(struct pack_headcount count, char to[PACK_TEXT_S
     return to;
 }
 
+static void put_predicate(struct text *text, const struct pack_account *account,
+                          enum pack_effect effect)
+{
+    static const char *const times[EFFECTS] = {
+        [EFFECT_RAN_STOPPED] = "while a stop applied",
+        [EFFECT_POSSIBLE] = "while a stop may have applied",
+        [EFFECT_IN_GRACE] = "in the grace period of withdrawn data",
+    };
+    const uint32_t count = pack_headcount_total(account->affected[effect]);
+    const struct pack_observed observed = account->observed[effect];
+    char sentence[PACK_ACCOUNT_TEXT_SIZE];
+
+    if (account->observations == NULL) {
+        text_put(text, " ran %s.", times[effect]);
+        return;
+    }
+    text_put(text, " %s %s %s.", count == 1 ? "was" : "were", pack_ways_text(observed.ways),
+             times[effect]);
+    if (effect == EFFECT_RAN_STOPPED && pack_tells_observed(account))
+        text_put(text, " %s", pack_observed_sentence(observed, count, sentence));
+}
+
 const char *pack_account_text(const struct pack_account *account,
                               char to[PACK_ACCOUNT_TEXT_SIZE])
 {
-    static const char *const predicates[EFFECTS] = {
-        [EFFECT_RAN_STOPPED] = "ran while a stop applied",
-        [EFFECT_POSSIBLE] = "ran while a stop may have applied",
-        [EFFECT_IN_GRACE] = "ran in the grace period of withdrawn data",
-    };
     struct text text = text_begin(to, PACK_ACCOUNT_TEXT_SIZE);
     char count[PACK_TEXT_SIZE];
     bool is_first = true;
 
     for (enum pack_effect effect = EFFECT_RAN_STOPPED; effect > EFFECT_WHILE_IDLE; effect--) {
         if (pack_headcount_total(account->affected[effect]) == 0) continue;
-        text_put(&text, "%s%s %s.", is_first ? "" : " Another ",
-                 pack_headcount_text(account->affected[effect], count), predicates[effect]);
+        text_put(&text, "%s%s", is_first ? "" : " Another ",
+                 pack_headcount_text(account->affected[effect], count));
+        put_predicate(&text, account, effect);
         is_first = false;
     }
     if (is_first)
         text_put(&text, "This pack shows nothing that ran while a stop applied, but it cannot "
                         "prove that nothing did.");
     if (account->selects_observations)
-        text_put(&text, " The pack may have only a selection of the observations.");
+        text_put(&text, " The pack may have only a selection of the observations%s.",
+                 account->observations == NULL
+                     ? ""
+                     : ", so it does not tell what was running and what had stopped");
     if (account->missing_count > 0) {
         text_put(&text, " The pack lacks the records of ");
         put_amount(&text, account->missing_count, "open stop");

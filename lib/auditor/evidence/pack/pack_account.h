@@ -5,6 +5,10 @@
  * from the records, which are a selection. It can show that a stop applied, but never that none
  * did. Where the records do not decide, a stop is listed as possible.
  *
+ * A "run" is any service that the records show. From edition 7 on, the words tell whether it
+ * was only recorded or also observed. An observed stop annotates a case, and never changes its
+ * effect.
+ *
  * The page is generated from these structures, so a change needs a new edition. Times are in
  * milliseconds. Everything is in the pack's region. One thread. */
 #ifndef PACK_PACK_ACCOUNT_H
@@ -13,6 +17,7 @@
 #include <string.h>
 
 #include "auditor/evidence/pack/pack.h"
+#include "ledger/views/observed_periods.h"
 
 #define PACK_NEVER UINT64_MAX
 
@@ -44,6 +49,13 @@ struct pack_run {
     /* The pack visibly lacks its end, or the records do not tell which of several versions with
      * its artifact it was. */
     bool is_doubtful;
+};
+
+/* The runs of some versions in some ranges of time, added up. */
+struct pack_observed {
+    uint8_t ways;   /* 1 << enum pack_way */
+    bool is_summed; /* there is more than one version or place */
+    struct observed_time time;
 };
 
 /* A version in an environment that ran there in the interval, or whose verdict shows an
@@ -92,6 +104,7 @@ struct pack_case {
     struct pack_range certain; /* the part of that in which it did */
     uint64_t grace_until_ms;   /* or 0 */
     uint64_t ended_by;         /* the record that ends `range`, or 0 */
+    struct pack_observed observed; /* in pack_case_range(), from edition 7 on */
 };
 
 struct pack_stop {
@@ -119,9 +132,20 @@ struct pack_account {
     uint32_t missing_count; /* open stops that a proof names, and whose record is not there */
     struct pack_headcount ran;
     struct pack_headcount affected[EFFECTS]; /* each version counts under its gravest effect */
+    /* From edition 7 on; otherwise NULL and zeros. */
+    const struct observed_periods *observations; /* of the pack's records */
+    struct pack_observed observed[EFFECTS];      /* a time under several stops counts once */
 };
 
-enum { PACK_ACCOUNT_TEXT_SIZE = 512 };
+/* Returns the part of the interval to which the effect of a case refers. */
+static inline struct pack_range pack_case_range(const struct pack_account *account,
+                                                const struct pack_case *found)
+{
+    return pack_range_common(
+        found->effect == EFFECT_RAN_STOPPED ? found->certain : found->range, account->range);
+}
+
+enum { PACK_ACCOUNT_TEXT_SIZE = 1024 };
 
 /* The identifiers for JSON. */
 extern const char *const pack_way_names[PACK_WAYS];
@@ -144,9 +168,28 @@ static inline uint32_t pack_headcount_total(struct pack_headcount count)
 const char *pack_account_text(const struct pack_account *account,
                               char to[PACK_ACCOUNT_TEXT_SIZE]);
 
-/* The parts of pack_account_find(), in pack_runs.c and pack_stops.c. */
+/* ---- what was observed, from edition 7 on (pack_observed.c) ---- */
+
+/* Can the pack tell what was observed? A selection of the observations may lack a replica. */
+static inline bool pack_tells_observed(const struct pack_account *account)
+{
+    return account != NULL && account->observations != NULL && !account->selects_observations;
+}
+/* Divide the part of a deployed period that is in the interval. */
+struct observed_time pack_observed_period(const struct pack_account *account,
+                                          const struct service_period *period);
+/* Return "recorded as deployed", "observed running" or the like for a set of ways. */
+const char *pack_ways_text(uint8_t ways);
+/* Write "observed running for 2 seconds and not observed for 1 day". Returns `to`. */
+const char *pack_observed_text(struct observed_time time, char to[PACK_ACCOUNT_TEXT_SIZE]);
+/* Write a sentence about that, which follows one that names `count` versions. Returns `to`. */
+const char *pack_observed_sentence(struct pack_observed observed, uint32_t count,
+                                   char to[PACK_ACCOUNT_TEXT_SIZE]);
+
+/* The parts of pack_account_find(), in pack_runs.c, pack_stops.c and pack_observed.c. */
 void pack_find_runs(const struct pack *pack, struct pack_account *account);
 void pack_find_stops(const struct pack *pack, struct pack_account *account);
+void pack_find_observed(const struct pack *pack, struct pack_account *account);
 
 /* ---- rules that the writer shares, so that a pack has the records that they read ---- */
 

@@ -104,7 +104,15 @@ static json_t *omitted_json(const struct pack *pack)
     return list;
 }
 
-static json_t *period_json(const struct pack_period *period)
+static json_t *observed_json(struct observed_time time)
+{
+    return json_pack("{s:o, s:o, s:o, s:o}", "running_ms", out_json_number(time.running_ms),
+                     "stopped_ms", out_json_number(time.stopped_ms), "not_observed_ms",
+                     out_json_number(time.unobserved_ms), "disputed_ms",
+                     out_json_number(time.late_ms));
+}
+
+static json_t *period_json(const struct pack_account *account, const struct pack_period *period)
 {
     const struct service_period *recorded = period->recorded;
     json_t *object = json_pack("{s:s?}", "version", period->artifact.version);
@@ -114,10 +122,15 @@ static json_t *period_json(const struct pack_period *period)
     out_put(object, "from", out_json_time(recorded->from.time_ms));
     out_put(object, "until", out_json_time_or_null(recorded->until.time_ms));
     out_put(object, "proven", json_boolean(period->is_proven));
+    out_put(object, "observed",
+            period->is_asked && pack_tells_observed(account)
+                ? observed_json(pack_observed_period(account, recorded))
+                : json_null());
     return object;
 }
 
-static json_t *endpoint_json(const struct pack_endpoint *endpoint)
+static json_t *endpoint_json(const struct pack_account *account,
+                             const struct pack_endpoint *endpoint)
 {
     json_t *spans = json_array(), *periods = json_array();
 
@@ -125,7 +138,7 @@ static json_t *endpoint_json(const struct pack_endpoint *endpoint)
         out_push_pack(spans, "{s:o, s:o}", "from", out_json_time(endpoint->spans[i].from_ms),
                       "until", out_json_time(endpoint->spans[i].until_ms));
     for (uint32_t i = 0; i < endpoint->periods_count; i++)
-        out_push(periods, period_json(&endpoint->periods[i]));
+        out_push(periods, period_json(account, &endpoint->periods[i]));
     return json_pack("{s:s, s:b, s:o, s:o}", "endpoint", endpoint->name, "complete",
                      endpoint->is_complete, "spans", spans, "periods", periods);
 }
@@ -138,7 +151,7 @@ static json_t *service_json(const struct pack *pack)
     json_t *object = json_object(), *endpoints = json_array();
 
     for (uint32_t i = 0; i < pack->service->endpoints_count; i++)
-        out_push(endpoints, endpoint_json(&pack->service->endpoints[i]));
+        out_push(endpoints, endpoint_json(pack->account, &pack->service->endpoints[i]));
     out_put(object, "from",
             question->has_from ? out_json_time(question->from_ms) : json_null());
     out_put(object, "until",
@@ -181,7 +194,7 @@ static json_t *other_periods_json(const struct pack_account *account)
     return list;
 }
 
-static json_t *stop_json(const struct pack_stop *stop)
+static json_t *stop_json(const struct pack_account *account, const struct pack_stop *stop)
 {
     json_t *versions = json_array();
 
@@ -190,6 +203,9 @@ static json_t *stop_json(const struct pack_stop *stop)
 
         out_put(object, "effect", json_string(pack_effect_names[stop->cases[i].effect]));
         out_put(object, "until", end_json(stop->cases[i].range.until_ms));
+        out_put(object, "observed",
+                pack_tells_observed(account) ? observed_json(stop->cases[i].observed.time)
+                                             : json_null());
         out_push(versions, object);
     }
     return json_pack("{s:s, s:s, s:o, s:o, s:o}", "kind", pack_stop_names[stop->kind],
@@ -207,10 +223,14 @@ static json_t *interval_json(const struct pack *pack)
     json_t *object = json_object(), *stops = json_array();
 
     for (uint32_t i = 0; i < account->stops_count; i++)
-        out_push(stops, stop_json(account->stops[i]));
+        out_push(stops, stop_json(account, account->stops[i]));
     out_put(object, "summary", json_string(pack_account_text(account, text)));
     out_put(object, "missing_stops", out_json_number(account->missing_count));
     out_put(object, "stops", stops);
+    out_put(object, "observed",
+            pack_tells_observed(account)
+                ? observed_json(account->observed[EFFECT_RAN_STOPPED].time)
+                : json_null());
     return object;
 }
 

@@ -185,6 +185,12 @@ void pack_find_runs(const struct pack *pack, struct pack_account *account)
         if (pack->records[i].item->record.event.decision.allowed)
             learn_record(&finder, pack->records[i].item);
     account->selects_observations = finder.observations_count >= PACK_CLASS_MAX;
+    if (pack_has(pack, EDITION_OBSERVED_RUNS)) {
+        struct observed_periods *kept = region_alloc(pack->region, sizeof *kept);
+
+        *kept = finder.undeployed.observed;
+        account->observations = kept;
+    }
     for (uint32_t i = 0; i < pack->verdicts_count; i++)
         add_verdict(&finder, &pack->verdicts[i]);
     for (uint32_t i = 0; i < pack->service->endpoints_count; i++) {

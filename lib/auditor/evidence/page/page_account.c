@@ -43,6 +43,13 @@ static const char *const effects[EFFECTS] = {
     [EFFECT_WHILE_IDLE] = "had no service then",
 };
 
+/* From edition 7 on, these follow pack_ways_text(). */
+static const char *const effect_times[EFFECTS] = {
+    [EFFECT_RAN_STOPPED] = "while stopped",
+    [EFFECT_POSSIBLE] = "while possibly stopped",
+    [EFFECT_IN_GRACE] = "in the grace period",
+};
+
 /* ---- pieces ------------------------------------------------------------------------------ */
 
 static void put_time(struct page *page, uint64_t time_ms)
@@ -110,6 +117,26 @@ static struct pack_range put_places(struct page *page, const struct pack_runner 
     return hull;
 }
 
+/* Writes what `count` versions did in these ways. */
+static void put_effect(struct page *page, enum pack_effect effect, uint8_t ways, uint32_t count)
+{
+    if (effect == EFFECT_WHILE_IDLE || !page_has(page, EDITION_OBSERVED_RUNS))
+        page_put(page, " %s", effects[effect]);
+    else
+        page_put(page, " %s %s %s", count == 1 ? "was" : "were", pack_ways_text(ways),
+                 effect_times[effect]);
+}
+
+static uint8_t ways_of(struct pack_stop *const *stops, uint32_t count, enum pack_effect effect)
+{
+    uint8_t ways = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        for (uint32_t k = 0; k < stops[i]->cases_count; k++)
+            if (stops[i]->cases[k].effect == effect) ways |= stops[i]->cases[k].observed.ways;
+    return ways;
+}
+
 /* Writes "2 versions of 2 models ran while stopped; 1 version had no service then". */
 static void put_effects(struct page *page, struct pack_stop *const *stops, uint32_t count)
 {
@@ -123,8 +150,12 @@ static void put_effects(struct page *page, struct pack_stop *const *stops, uint3
         const bool is_grave = effect == EFFECT_RAN_STOPPED;
 
         if (pack_headcount_total(found) == 0) continue;
-        page_put(page, "%s%s%s %s%s", separator, is_grave ? "<b class=incident>" : "",
-                 pack_headcount_text(found, text), effects[effect], is_grave ? "</b>" : "");
+        page_put(page, "%s%s%s", separator, is_grave ? "<b class=incident>" : "",
+                 pack_headcount_text(found, text));
+        put_effect(page, (enum pack_effect)effect,
+                   ways_of(stops, count, (enum pack_effect)effect),
+                   pack_headcount_total(found));
+        if (is_grave) page_put(page, "</b>");
         separator = "; ";
     }
     region_close(region);
@@ -152,14 +183,21 @@ static void put_case_end(struct page *page, const struct pack_case *found)
     page_mark(page, found->ended_by);
 }
 
+static void put_case_observed(struct page *page, const struct pack_case *found)
+{
+    char text[PACK_ACCOUNT_TEXT_SIZE];
+
+    if (found->effect == EFFECT_WHILE_IDLE || !pack_tells_observed(page->pack->account)) return;
+    page_put(page, " %s", pack_observed_sentence(found->observed, 1, text));
+    if (found->observed.time.stopped_ms > 0) page_mark(page, found->observed.time.stop.index);
+}
+
 static void put_case(struct page *page, const struct pack_stop *stop,
                      const struct pack_case *found)
 {
     const struct pack_runner *runner = found->runner;
     const char *subject = stop->record->item->event.subject;
-    const struct pack_range range =
-        pack_range_common(found->effect == EFFECT_RAN_STOPPED ? found->certain : found->range,
-                          page->pack->account->range);
+    const struct pack_range range = pack_case_range(page->pack->account, found);
 
     page_put(page, "<li>");
     put_runner(page, runner);
@@ -172,7 +210,7 @@ static void put_case(struct page *page, const struct pack_stop *stop,
     } else if (stop->kind <= STOP_FAILURE && !text_same(subject, runner->version)) {
         page_put(page, ", which is built from it,");
     }
-    page_put(page, " %s", effects[found->effect]);
+    put_effect(page, found->effect, found->observed.ways, 1);
     if (found->effect != EFFECT_WHILE_IDLE) {
         page_put(page, " at ");
         const struct pack_range hull = put_places(page, runner, range);
@@ -183,6 +221,7 @@ static void put_case(struct page *page, const struct pack_stop *stop,
         put_end(page, hull.until_ms);
     }
     page_put(page, ".");
+    put_case_observed(page, found);
     put_case_end(page, found);
     page_put(page, "</li>\n");
 }
@@ -253,8 +292,10 @@ static void put_causes(struct page *page)
     const struct pack_account *account = page->pack->account;
 
     if (account->stops_count < 2) return;
-    page_put(page, "<table class=causes>\n<thead><tr><th>Cause</th><th>Stops</th>"
-                   "<th>In the interval</th><th>Models that ran</th></tr></thead>\n<tbody>\n");
+    page_put(page,
+             "<table class=causes>\n<thead><tr><th>Cause</th><th>Stops</th>"
+             "<th>In the interval</th><th>Models %s</th></tr></thead>\n<tbody>\n",
+             page_has(page, EDITION_OBSERVED_RUNS) ? "in service" : "that ran");
     for (uint32_t i = 0; i < account->stops_count; i += count_of_kind(account, i)) {
         const enum pack_stop_kind kind = account->stops[i]->kind;
 
@@ -366,7 +407,8 @@ static void put_heading(struct page *page)
 {
     const struct pack_account *account = page->pack->account;
 
-    page_put(page, "<section id=interval>\n<h2>What ran");
+    page_put(page, "<section id=interval>\n<h2>What %s",
+             page_has(page, EDITION_OBSERVED_RUNS) ? "was in service" : "ran");
     if (page->pack->question.has_from) {
         page_put(page, " from ");
         put_time(page, account->range.from_ms);
@@ -395,6 +437,11 @@ void page_account(struct page *page)
     for (uint32_t i = 0; i < account->stops_count; i += count_of_kind(account, i))
         put_kind(page, account->stops + i, count_of_kind(account, i));
     put_runners(page);
+    if (page_has(page, EDITION_OBSERVED_RUNS) && account->stops_count > 0)
+        page_put(page,
+                 "<p class=hint>A deployment or an alias is a record, and does not show that a "
+                 "version ran. An observation is the claim of one gate or observer. A stop of "
+                 "a replica therefore removes no case from this account.</p>\n");
     page_put(
         page,
         "<p class=hint id=inferred>A stop is a recorded cause for which a version may not "

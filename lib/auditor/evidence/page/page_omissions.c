@@ -73,8 +73,11 @@ void page_omissions(struct page *page)
     if (page->pack->account != NULL)
         page_put(page,
                  "<p>It keeps the records of the periods of aliases, and up to %d observations "
-                 "that show where an artifact ran without being live.%s</p>\n",
+                 "that show %s.%s</p>\n",
                  PACK_CLASS_MAX,
+                 page_has(page, EDITION_OBSERVED_RUNS)
+                     ? "when replicas started and stopped"
+                     : "where an artifact ran without being live",
                  pack_has_account(page->pack)
                      ? " It also keeps the first and the newest failure of each test that was "
                        "failing when the interval began, and the pass that ended them."

@@ -1,4 +1,4 @@
-/* Writes the section "What ran, and when", from edition 5 on: a table of service periods for
+/* Writes the section about what was in service, from edition 5 on: a table of periods for
  * each endpoint (pack_service.h), with the approval of each period and the cause of its end.
  *
  * The word "proven" stands only for the periods. What the section adds to a period comes from
@@ -266,6 +266,29 @@ static void put_ending(struct page *page, const struct page_event *ending)
     page_put(page, "</dd>\n");
 }
 
+static void put_observed(struct page *page, const struct pack_period *period)
+{
+    const struct pack_account *account = page->pack->account;
+    char text[PACK_ACCOUNT_TEXT_SIZE];
+
+    if (!pack_tells_observed(account)) return;
+    const struct observed_time time = pack_observed_period(account, period->recorded);
+    const char *when = pack_has_account(page->pack) ? " in the pack's interval" : "";
+
+    page_put(page, "<dt>Observations</dt><dd>");
+    if (time.running_ms + time.stopped_ms == 0)
+        page_put(page, "This pack shows none%s, so it was only recorded as deployed.", when);
+    else
+        page_put(page, "While it was deployed%s, it was %s.", when,
+                 pack_observed_text(time, text));
+    if (time.stopped_ms > 0) {
+        page_put(page, " The first such time began on ");
+        put_moment(page, time.stop);
+        page_put(page, ".");
+    }
+    page_put(page, "</dd>\n");
+}
+
 static void put_details(struct section *section, const struct pack_endpoint *endpoint,
                         const struct pack_period *period)
 {
@@ -281,6 +304,7 @@ static void put_details(struct section *section, const struct pack_endpoint *end
     put_approvals(page, approvals, period);
     if (version != NULL) put_findings(section, "Meanwhile", version, period->recorded);
     put_findings(section, "At the endpoint", endpoint->name, period->recorded);
+    put_observed(page, period);
     if (ending != NULL) put_ending(page, ending);
     page_put(page, "</dl></td></tr>\n");
 }
@@ -369,7 +393,12 @@ void page_service(struct page *page)
 
     if (!page_has(page, EDITION_SERVICE_PERIODS)) return;
     index_records(&section);
-    page_put(page, "<section id=service>\n<h2>What ran, and when</h2>\n");
+    page_put(page, "<section id=service>\n<h2>What %s, and when</h2>\n",
+             page_has(page, EDITION_OBSERVED_RUNS) ? "was in service" : "ran");
+    if (page_has(page, EDITION_OBSERVED_RUNS) && !pack_tells_observed(page->pack->account))
+        page_put(page,
+                 "<p class=details>The pack may have only a selection of the observations, "
+                 "so it does not tell what was running and what had stopped.</p>\n");
     if (service->endpoints_count == 0)
         page_put(page, "<p>This pack shows no %s%s.</p>\n",
                  has_others(page->pack) ? "deployment" : "service period",

@@ -84,8 +84,8 @@ static void need_endpoint(void *context, const struct replay_item *item)
                need_target, context);
 }
 
-/* Visits the matching observations until the interval ends, although the scope of a pack skips
- * those before it. */
+/* Visits the matching observations, although the scope of a pack skips those outside its
+ * interval. A later one may state a time inside it. */
 static void need_observations(struct needs *needs, struct mirror_query query,
                               needs_visit *visit, void *context)
 {
@@ -93,7 +93,6 @@ static void need_observations(struct needs *needs, struct mirror_query query,
 
     query.type = EVENT_DEPLOYMENT_OBSERVED;
     query.allowed = true;
-    query.to = needs->to;
     const struct mirror_matches matches = needs_find(needs, query, arena);
 
     for (size_t i = 0; i < matches.count; i++)

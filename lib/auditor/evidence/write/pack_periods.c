@@ -147,6 +147,7 @@ static void choose_period(struct pack_work *work, const struct pack_chain *chain
     pack_choose(work, rollout);
     pack_choose(work, period->from.index);
     if (period->end != SERVICE_NOT_ENDED) pack_choose(work, period->until.index);
+    pack_choose_observations(work, period);
     if (link->target != NULL) choose_target(work, chain, link);
     if (version != NULL && rollout < work->from)
         pack_choose_approval(work, version, chain->environment,

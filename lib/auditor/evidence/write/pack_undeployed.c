@@ -1,15 +1,17 @@
-/* Selects the records that show the periods of aliases and observations in a pack.
+/* Selects the records that show the periods of aliases, and what was observed, in a pack.
  *
  * A slot is an alias, or a replica of an endpoint. Invariant: if a pack has a record of a slot,
  * then it has every change of that slot in the interval, and the earlier ones since the slot
- * was last reset. An old record that the pack has for another reason therefore never seems to
- * be still in effect. Repeated observations change nothing, so they stay optional. Observations
- * must never prevent a pack, so at most PACK_CLASS_MAX are added here, and the page says if a
- * pack has so many. */
+ * was last reset. For an observation, it also has those that follow it. An old record that the
+ * pack has for another reason therefore never seems to be still in effect. An observation that
+ * is recorded after the interval is a change if it states an earlier time. Repeated
+ * observations change nothing, so they stay optional. Observations must never prevent a pack,
+ * so at most PACK_CLASS_MAX are added here, and the page says if a pack has so many. */
 #include "auditor/evidence/write/pack_work.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/observations.h"
 
 struct slot_change {
     uint64_t index;
@@ -17,19 +19,32 @@ struct slot_change {
     bool is_observation;
 };
 
+/* An artifact that a replica may serve. */
+struct slot_artifact {
+    struct tally_hash root;
+    uint64_t index, stated_ms; /* of the change that added it; the earliest time stated since */
+};
+
 struct pack_slot {
     struct slot_change *changes;
-    uint32_t count;
-    bool holds; /* `root` is the artifact of the last change, which added it */
-    struct tally_hash root;
-    uint32_t added_count; /* of the artifacts that it may hold; 0: it is empty */
-    bool is_chosen;
+    uint32_t count, chosen_count; /* the newest changes are chosen first */
+    struct slot_artifact *held;
+    uint32_t held_count, held_capacity;
+    bool is_unsure;   /* a deployment may have discarded some of `held` */
+    bool has_version; /* of a version's pack, at any time */
+};
+
+/* The observation of an artifact that was the last to end before the interval. */
+struct slot_ending {
+    struct pack_slot *slot;
+    uint64_t from_index, until_index;
 };
 
 /* An endpoint or a model. */
 struct pack_slots {
     MAP_OF(struct pack_slot) by_name;
-    bool has_observed_version; /* of a version's pack */
+    MAP_OF(struct slot_ending) endings; /* by manifest root */
+    bool has_observed_version;          /* of a version's pack */
     bool is_chosen;
 };
 
@@ -70,37 +85,81 @@ static bool is_followed(const struct pack_work *work, const char *subject,
 
 /* ---- the pass ---------------------------------------------------------------------------- */
 
-/* Returns whether the observation may change the slot. */
-static bool learn_observation(struct pack_slot *slot, const struct event_deployment *observed,
-                              struct slot_change *change)
+/* An event that concerns a slot of an endpoint. */
+struct slot_step {
+    struct pack_work *work;
+    struct pack_slots *slots;
+    struct pack_slot *slot;
+    struct slot_change change;
+};
+
+/* Removes the artifacts that have this root, or those that do not. Returns their number. */
+static uint32_t release(const struct slot_step *step, const struct tally_hash *root, bool same)
 {
-    change->is_observation = true;
-    change->resets =
-        observed->stopped ? hash_is_zero(&observed->manifest_root) : observed->mode == 0;
-    if (!observed->stopped && slot->holds &&
-        hash_equal(&slot->root, &observed->manifest_root) &&
-        (!change->resets || slot->changes[slot->count - 1].resets))
-        return false;
-    if (change->resets) slot->added_count = 0;
-    if (!observed->stopped)
-        slot->added_count++;
-    else if (slot->added_count == 1 && slot->holds &&
-             hash_equal(&slot->root, &observed->manifest_root))
-        slot->added_count = 0;
-    slot->holds = !observed->stopped;
-    slot->root = observed->manifest_root;
+    struct pack_slot *slot = step->slot;
+    const uint32_t count = slot->held_count;
+
+    slot->held_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct slot_artifact held = slot->held[i];
+
+        if (hash_equal(&held.root, root) != same)
+            slot->held[slot->held_count++] = held;
+        else if (step->change.index < step->work->from)
+            *REGION_MAP_PUT(step->work->report->region, &step->slots->endings,
+                            OUT_HEX(held.root.bytes)) =
+                (struct slot_ending){slot, held.index, step->change.index};
+    }
+    return count - slot->held_count;
+}
+
+/* Returns whether the artifact is new, or is now stated for an earlier time. */
+static bool hold(const struct slot_step *step, const struct event_deployment *observed)
+{
+    struct pack_slot *slot = step->slot;
+    const struct slot_artifact added = {observed->manifest_root, step->change.index,
+                                        observed->observed_ms};
+
+    for (uint32_t i = 0; i < slot->held_count; i++) {
+        struct slot_artifact *held = &slot->held[i];
+
+        if (!hash_equal(&held->root, &added.root)) continue;
+        if (held->stated_ms <= added.stated_ms) return false;
+        held->stated_ms = added.stated_ms;
+        return true;
+    }
+    if (slot->held_count == slot->held_capacity)
+        REGION_APPEND(step->work->report->region, slot->held, slot->held_capacity, added);
+    slot->held[slot->held_count++] = added;
     return true;
 }
 
-/* Likewise for a deployment. */
-static bool learn_deployment(struct pack_slot *slot, const struct event *event,
-                             struct slot_change *change)
+/* Returns whether the observation may change the slot. */
+static bool learn_observation(struct slot_step *step, const struct event_deployment *observed)
 {
-    change->resets = service_replaces_all(event);
-    if (slot->added_count == 0 || event->type == EVENT_DEPLOYMENT_STARTED) return false;
-    if (event->type == EVENT_DEPLOYMENT_ACTIVATED && !change->resets) return false;
-    slot->holds = false;
-    if (change->resets) slot->added_count = 0;
+    struct pack_slot *slot = step->slot;
+    const struct tally_hash *root = &observed->manifest_root;
+    bool changes = observed->stopped || slot->is_unsure;
+
+    if (observed->stopped)
+        (void)release(step, root, !hash_is_zero(root));
+    else if (observed->mode == 0)
+        changes |= release(step, root, false) > 0;
+    step->change.resets = slot->held_count == 0 || (!observed->stopped && observed->mode == 0);
+    if (step->change.resets) slot->is_unsure = false;
+    return (!observed->stopped && hold(step, observed)) || changes;
+}
+
+/* Likewise for a deployment. */
+static bool learn_deployment(struct slot_step *step, const struct event *event)
+{
+    static const struct tally_hash zeros;
+
+    step->change.resets = service_replaces_all(event);
+    if (step->slot->held_count == 0 || event->type == EVENT_DEPLOYMENT_STARTED) return false;
+    if (event->type == EVENT_DEPLOYMENT_ACTIVATED && !step->change.resets) return false;
+    step->slot->is_unsure = !step->change.resets;
+    if (step->change.resets) (void)release(step, &zeros, false);
     return true;
 }
 
@@ -109,46 +168,51 @@ enum tally_err pack_learn_undeployed(struct pack_work *work, const struct replay
     struct region *region = work->report->region;
     const struct event *event = &item->event;
     const struct service_record record = {item->record.index, item->record.time_ms};
-    struct slot_change change = {.index = record.index, .resets = true};
+    const bool is_observation = event->type == EVENT_DEPLOYMENT_OBSERVED;
+    const bool is_later = record.index >= work->to;
     char name[2 * LIMIT_SUBJECT_SIZE];
-    bool changes = true;
 
-    if (!undeployed_reads(event->type) || record.index >= work->to) return TALLY_OK;
+    if (!undeployed_reads(event->type)) return TALLY_OK;
+    if (is_later && (!is_observation || event->deployment.observed_ms >= work->report->to_ms))
+        return TALLY_OK;
     if (is_alias(event) && text_or_null(event->environment) == NULL) return TALLY_OK;
     struct pack_slots **slots = REGION_MAP_PUT(region, &work->slots, event->subject);
 
     if (*slots == NULL) *slots = region_zalloc(region, 1, sizeof **slots);
     struct pack_slot *slot = REGION_MAP_PUT(region, &(*slots)->by_name, slot_name(event, name));
+    struct slot_step step = {work, *slots, slot, {record.index, !is_later, is_observation}};
+    bool changes = true;
 
-    if (event->type == EVENT_DEPLOYMENT_OBSERVED) {
-        changes = learn_observation(slot, &event->deployment, &change);
-        (*slots)->has_observed_version |=
-            work->registered && hash_equal(&event->deployment.manifest_root, &work->root);
-    } else if (!is_alias(event)) {
-        changes = learn_deployment(slot, event, &change);
-    }
-    if (changes) REGION_APPEND(region, slot->changes, slot->count, change);
-    return undeployed_periods_add(&work->undeployed, record, event);
+    if (is_observation && work->registered &&
+        hash_equal(&event->deployment.manifest_root, &work->root))
+        (*slots)->has_observed_version = slot->has_version = true;
+    if (!is_later && !is_alias(event))
+        changes = is_observation ? learn_observation(&step, &event->deployment)
+                                 : learn_deployment(&step, event);
+    if (changes) REGION_APPEND(region, slot->changes, slot->count, step.change);
+    return is_later ? TALLY_OK : undeployed_periods_add(&work->undeployed, record, event);
 }
 
 /* ---- the selection ----------------------------------------------------------------------- */
 
-static void choose_slot(struct pack_work *work, struct pack_slot *slot)
+/* Goes back to a reset that precedes the interval and does not follow the record `since`. */
+static void choose_slot(struct pack_work *work, struct pack_slot *slot, uint64_t since)
 {
-    if (slot->is_chosen) return;
-    slot->is_chosen = true;
-    for (uint32_t i = slot->count; i-- > 0;) {
-        const struct slot_change *change = &slot->changes[i];
+    for (; slot->chosen_count < slot->count; slot->chosen_count++) {
+        const struct slot_change *next = &slot->changes[slot->count - slot->chosen_count - 1];
 
-        if (change->is_observation && work->observations_count == PACK_CLASS_MAX) return;
-        work->observations_count += change->is_observation;
-        pack_choose(work, change->index);
-        if (change->resets && change->index < work->from) return;
+        if (slot->chosen_count > 0 && next[1].resets && next[1].index < work->from &&
+            next[1].index <= since)
+            return;
+        if (next->is_observation && work->observations_count == PACK_CLASS_MAX) return;
+        work->observations_count += next->is_observation;
+        pack_choose(work, next->index);
     }
 }
 
-void pack_complete_slot(struct pack_work *work, const struct event *event)
+void pack_complete_slot(struct pack_work *work, const struct replay_item *item)
 {
+    const struct event *event = &item->event;
     char name[2 * LIMIT_SUBJECT_SIZE];
 
     if (event->type != EVENT_DEPLOYMENT_OBSERVED && event->type != EVENT_ALIAS_SET) return;
@@ -157,7 +221,8 @@ void pack_complete_slot(struct pack_work *work, const struct event *event)
     if (slots == NULL || !is_followed(work, event->subject, event->environment)) return;
     struct pack_slot *slot = MAP_GET(&(*slots)->by_name, slot_name(event, name));
 
-    if (slot != NULL) choose_slot(work, slot);
+    if (slot != NULL)
+        choose_slot(work, slot, is_alias(event) ? UINT64_MAX : item->record.index);
 }
 
 static bool is_asked(const struct pack_work *work, const struct undeployed_period *period)
@@ -178,16 +243,35 @@ bool pack_has_undeployed(const struct pack_work *work)
     return false;
 }
 
-/* A replica that had stopped before the interval adds nothing to it. */
+/* Adds the replicas that may have served in the interval. */
 static void choose_replicas(struct pack_work *work, struct pack_slots *slots)
 {
+    /* A verifier needs the replicas of other artifacts only to repeat a displacement. */
+    const bool takes_all =
+        work->report->subject == NULL || MAP_GET(&slots->by_name, REPLICA_DISPLACED) != NULL;
+
     if (slots->is_chosen) return;
     slots->is_chosen = true;
     MAP_EACH (&slots->by_name, slot) {
-        if (slot->count == 0) continue;
-        if (slot->added_count > 0 || slot->changes[slot->count - 1].index >= work->from)
-            choose_slot(work, slot);
+        if (slot->count == 0 || (!takes_all && !slot->has_version)) continue;
+        if (slot->held_count > 0 || slot->changes[slot->count - 1].index >= work->from)
+            choose_slot(work, slot, UINT64_MAX);
     }
+}
+
+/* Of the replicas that had stopped before the interval, the last one shows since when all had.
+ */
+void pack_choose_observations(struct pack_work *work, const struct service_period *period)
+{
+    struct pack_slots **slots = MAP_GET(&work->slots, period->endpoint);
+
+    if (slots == NULL) return;
+    const struct slot_ending *ending =
+        MAP_GET(&(*slots)->endings, OUT_HEX(period->manifest_root.bytes));
+
+    choose_replicas(work, *slots);
+    if (ending != NULL && ending->until_index > period->from.index)
+        choose_slot(work, ending->slot, ending->from_index);
 }
 
 void pack_choose_undeployed(struct pack_work *work)

@@ -165,7 +165,8 @@ bool pack_lists_chain(const struct pack_work *work, const struct pack_chain *cha
  * one. */
 bool pack_choose_approval(struct pack_work *work, const char *version, const char *environment,
                           uint64_t before);
-/* Add the beginning, the end and the approval of each period that the pack is asked for. */
+/* Add the beginning, the end, the approval and the observations of each period that the pack is
+ * asked for. */
 void pack_choose_periods(struct pack_work *work);
 /* Offer the deployments that prove these periods complete, once the required records are
  * chosen. */
@@ -181,7 +182,9 @@ bool pack_has_undeployed(const struct pack_work *work);
 /* Add the records of these periods. */
 void pack_choose_undeployed(struct pack_work *work);
 /* Add what may have ended the alias or the observation of a chosen record. */
-void pack_complete_slot(struct pack_work *work, const struct event *event);
+void pack_complete_slot(struct pack_work *work, const struct replay_item *item);
+/* Add the observations that show what ran in the part of a period that is in the interval. */
+void pack_choose_observations(struct pack_work *work, const struct service_period *period);
 
 /* ---- pack_write.c ---- */
 

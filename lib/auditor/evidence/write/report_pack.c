@@ -303,7 +303,7 @@ static void choose_supporting(struct pack_work *work, uint32_t position)
         pack_choose_subject(work, subject);
     if (event->type == EVENT_VERSION_REGISTERED) choose_retraction(work, event->subject);
     choose_erasures(work, event);
-    pack_complete_slot(work, event);
+    pack_complete_slot(work, &item);
     if (event->on_behalf_of[0] != '\0') pack_choose_subject(work, event->on_behalf_of);
     pack_choose_subject(work, event->subject);
     choose_authority(work, &item);
@@ -404,8 +404,8 @@ static void choose_incidents(struct pack_work *work)
 static void choose_required(struct pack_work *work)
 {
     pack_choose_answers(work);
-    pack_choose_periods(work); /* after the answers, because a successor needs no verdict */
-    pack_choose_undeployed(work);
+    pack_choose_undeployed(work); /* before the periods, with which it shares a limit */
+    pack_choose_periods(work);    /* after the answers, because a successor needs no verdict */
     pack_choose_listed(work, work->changes, work->changes_count);
     /* The meaning of an override depends on the feature level. */
     pack_choose_listed(work, work->upgrades, work->upgrades_count);
