@@ -1,6 +1,7 @@
 /* report live: one row for everything that is serving, and whether it may run. */
 #include <tally/gate.h>
 
+#include "auditor/report/observations.h"
 #include "auditor/report/rows/row.h"
 #include "auditor/report/serving.h"
 #include "base/count.h"
@@ -10,6 +11,7 @@
 #include "crypto/hash.h"
 #include "formats/event/event_extras.h"
 #include "governance/eligibility/mismatch.h"
+#include "ledger/views/undeployed_periods.h"
 
 enum live_state {
     LIVE_NOTHING,       /* nothing is live or observed at the endpoint */
@@ -60,6 +62,8 @@ struct live_row {
         struct row_warnings warnings;
         uint64_t valid_until_ms; /* 0: the answer has no known end */
     } answer;
+    struct row_observed
+        since; /* of the checked artifact, since its deployment or alias began */
 };
 
 /* Columns that later releases added come last, because programs may count them. */
@@ -86,6 +90,7 @@ static const struct row_column columns[] = {
     {"warnings", WARNINGS_AT(struct live_row, answer.warnings)},
     {"replicas", TEXT_AT(struct live_row, observed.replicas)},
     {"cause", CAUSE_AT(struct live_row, answer.cause)},
+    OBSERVED_COLUMNS(struct live_row, since),
 };
 static const struct row_layout layout = {ROW_LAYOUT(struct live_row, columns), .head_count = 6};
 
@@ -96,6 +101,7 @@ struct live {
     text_set deployed; /* the endpoints at which a deployment was ever started */
     /* By claim_key(): the version that the newest observation names. */
     MAP_OF(const char *) claims;
+    struct observed_periods observed;
 };
 
 enum { CLAIM_KEY_SIZE = LIMIT_SUBJECT_SIZE + 1 + OUT_HEX_SIZE };
@@ -128,11 +134,16 @@ static enum tally_err live_record(struct report *report, const struct replay_ite
 {
     struct live *live = report->state;
     const struct event *event = &item->event;
+    const struct service_record record = {item->record.index, item->record.time_ms};
 
-    if (!report_inside(report, item->record.time_ms) || event->deployment.stopped)
-        return TALLY_OK;
+    if (!report_inside(report, record.time_ms)) return TALLY_OK;
+    live->observed.arena = report->arena;
+    const enum tally_err err = observed_periods_add(&live->observed, record, event);
+
+    if (err != TALLY_OK || event->deployment.stopped) return err;
     if (event->type == EVENT_DEPLOYMENT_OBSERVED) return note_claim(report, event);
-    (void)text_set_add(report->region, &live->deployed, event->subject);
+    if (event->type == EVENT_DEPLOYMENT_STARTED)
+        (void)text_set_add(report->region, &live->deployed, event->subject);
     return TALLY_OK;
 }
 
@@ -222,6 +233,20 @@ static struct live_answer answer_of(const struct served *item,
     };
 }
 
+static struct row_observed observed_since(const struct report *report,
+                                          const struct report_target *target,
+                                          const struct served *item)
+{
+    const struct live *live = report->state;
+    const struct observations observations = {&live->observed, report->last_ms, report->of_row};
+    const bool is_past = report->has_to && report->to_ms <= report_now(report);
+
+    if (item->how == SERVED_OBSERVED) return (struct row_observed){.text = NULL};
+    return observations_describe(&observations, text_or_null(target->endpoint),
+                                 &item->manifest_root, item->time_ms,
+                                 is_past ? report->to_ms : UINT64_MAX);
+}
+
 /* Returns the row of a target without any artifact. */
 static struct live_row empty_row(const struct report_target *target)
 {
@@ -248,6 +273,7 @@ static enum tally_err add_artifact(struct report *report, const struct report_ta
     row.deployed = deployment_of(&target->served, item);
     row.observed = observation_of(report, target, &item->manifest_root);
     row.answer = answer_of(item, &eligibility.answer);
+    row.since = observed_since(report, target, item);
     return report_add(report, &row);
 }
 
@@ -280,12 +306,11 @@ static enum tally_err live_state(struct report *report)
     return report_serving_visit(report, add_target);
 }
 
-static const enum event_type types[] = {EVENT_DEPLOYMENT_STARTED, EVENT_DEPLOYMENT_OBSERVED, 0};
 const struct report_kind report_live = {.command = "report live",
                                         .layout = &layout,
                                         .omits = "aliases without an environment",
                                         .state_size = sizeof(struct live),
-                                        .types = types,
+                                        .types = undeployed_endpoint_types,
                                         .record = live_record,
                                         .state = live_state,
                                         .state_of_moment = true};

@@ -8,9 +8,11 @@
  *
  * The periods of aliases and observations are further rows. An audit gives their view every
  * event. With a mirror, a first view begins with the state and only finds the subjects that had
- * such a period in the interval; the second then gets the whole history of those. */
+ * such a period in the interval; the second then gets the whole history of those, and of the
+ * endpoints of the other rows, for what was observed there. */
 #include <stdlib.h>
 
+#include "auditor/report/observations.h"
 #include "auditor/report/refusals.h"
 #include "auditor/report/report.h"
 #include "auditor/report/service_mirror.h"
@@ -45,6 +47,8 @@ struct period_row {
     const char *undeployed; /* "alias" or "observed"; NULL for a deployment */
     const char *alias;      /* model/<name>@<alias> */
     struct optional_number replicas;
+    struct row_observed observed;             /* inside the interval */
+    struct row_observed not_allowed_observed; /* only the sums over `not_allowed` */
 };
 
 static const struct row_column columns[] = {
@@ -67,6 +71,13 @@ static const struct row_column columns[] = {
     {"alias", TEXT_AT(struct period_row, alias), .csv_group = CSV_AFTER_DOCUMENTS},
     {"replicas", OPTIONAL_NUMBER_AT(struct period_row, replicas),
      .csv_group = CSV_AFTER_DOCUMENTS},
+    OBSERVED_COLUMNS(struct period_row, observed),
+    OBSERVED_COLUMN("not_allowed_running_ms",
+                    OPTIONAL_NUMBER_AT(struct period_row, not_allowed_observed.running_ms)),
+    OBSERVED_COLUMN("not_allowed_stopped_ms",
+                    OPTIONAL_NUMBER_AT(struct period_row, not_allowed_observed.stopped_ms)),
+    OBSERVED_COLUMN("not_allowed_not_observed_ms",
+                    OPTIONAL_NUMBER_AT(struct period_row, not_allowed_observed.unobserved_ms)),
 };
 static const struct row_layout layout = {ROW_LAYOUT(struct period_row, columns),
                                          .head_count = 3};
@@ -280,6 +291,7 @@ static enum tally_err read_undeployed(struct report *report)
 {
     struct periods *periods = report->state;
     const struct undeployed_periods found = periods->undeployed;
+    const struct service_list deployed = periods->service.periods.all;
     text_set subjects = {0};
     struct needs needs;
 
@@ -288,6 +300,10 @@ static enum tally_err read_undeployed(struct report *report)
         if (is_undeployed_listed(report, found.items[i]) &&
             text_set_add(report->region, &subjects, found.items[i]->subject))
             undeployed_select(&needs, found.items[i]->subject);
+    for (uint32_t i = 0; i < deployed.count; i++)
+        if (is_listed(report, deployed.items[i]) &&
+            text_set_add(report->region, &subjects, deployed.items[i]->endpoint))
+            undeployed_select_observed(&needs, deployed.items[i]->endpoint);
     periods->undeployed = (struct undeployed_periods){.arena = report->arena};
     undeployed_read(&needs, &periods->undeployed);
     needs_close(&needs);
@@ -379,6 +395,36 @@ static void leave_future_open(const struct report *report, struct period_row *ro
     if (last->until_ms == report->to_ms) last->until_ms = UINT64_MAX;
 }
 
+static void add_to(struct optional_number *sum, struct optional_number part)
+{
+    *sum = (struct optional_number){true, sum->value + part.value};
+}
+
+/* An observed stop annotates a refusal, and changes neither it nor `may_run`. */
+static void observe_row(const struct report *report, struct period_row *row, struct span span)
+{
+    const struct periods *periods = report->state;
+    const struct observations observations = {&periods->undeployed.observed, report->last_ms,
+                                              report->of_row};
+    struct row_observed *sum = &row->not_allowed_observed;
+
+    if (span.from_ms > report_now(report)) return;
+    row->observed =
+        observations_describe(&observations, row->endpoint, &row->manifest_root, span.from_ms,
+                              span.until_ms > report_now(report) ? UINT64_MAX : span.until_ms);
+    for (size_t i = 0; i < row->not_allowed.count; i++) {
+        struct row_refusal *part = &row->not_allowed.items[i];
+
+        if (part->from_ms > report_now(report)) break;
+        part->observed = observations_describe(
+            &observations, row->endpoint, &row->manifest_root, part->from_ms,
+            part->until_ms > report_now(report) ? UINT64_MAX : part->until_ms);
+        add_to(&sum->running_ms, part->observed.running_ms);
+        add_to(&sum->stopped_ms, part->observed.stopped_ms);
+        add_to(&sum->unobserved_ms, part->observed.unobserved_ms);
+    }
+}
+
 static enum tally_err add_row(struct report *report, const struct service_period *period)
 {
     const struct periods *periods = report->state;
@@ -404,6 +450,7 @@ static enum tally_err add_row(struct report *report, const struct service_period
         judge_row(&row, span);
     }
     leave_future_open(report, &row);
+    observe_row(report, &row, span);
     return report_add(report, &row);
 }
 
@@ -434,6 +481,7 @@ static enum tally_err add_undeployed_row(struct report *report,
                                                  span.until_ms, report->of_row);
     judge_row(&row, span);
     leave_future_open(report, &row);
+    observe_row(report, &row, span);
     return report_add_further(report, &row);
 }
 

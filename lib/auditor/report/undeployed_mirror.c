@@ -19,6 +19,18 @@ void undeployed_select(struct needs *needs, const char *subject)
     region_close(scratch);
 }
 
+void undeployed_select_observed(struct needs *needs, const char *endpoint)
+{
+    struct region *scratch = region_open();
+    const struct mirror_query query = {MIRROR_SUBJECT, .text = endpoint,
+                                       .type = EVENT_DEPLOYMENT_OBSERVED, .allowed = true};
+    const struct mirror_matches matches = needs_find(needs, query, region_arena(scratch));
+
+    if (matches.count > 0 && !needs_has(needs, matches.items[0].index))
+        undeployed_select(needs, endpoint);
+    region_close(scratch);
+}
+
 /* An observation that is selected already belongs to an endpoint that is. */
 void undeployed_select_artifact(struct needs *needs, const struct tally_hash *root)
 {

@@ -12,6 +12,8 @@
 
 /* Selects the events of an endpoint, or those of a model's aliases. NULL selects all. */
 void undeployed_select(struct needs *needs, const char *subject);
+/* Selects the events of an endpoint, if anything was ever observed there. */
+void undeployed_select_observed(struct needs *needs, const char *endpoint);
 /* Selects the events of each endpoint at which this artifact was ever observed. */
 void undeployed_select_artifact(struct needs *needs, const struct tally_hash *root);
 /* Adds the selected events to the view. */

@@ -179,7 +179,7 @@ const char *observed_time_text(struct observed_time time, char to[SERVICE_TEXT_S
         if (time.running_ms > 0) text_put(&text, time.unobserved_ms > 0 ? ", " : " and ");
         text_put(&text, "observed stopped for ");
         put_duration(&text, time.stopped_ms);
-        text_put(&text, " (every known replica had been reported as stopped)");
+        text_put(&text, " (" OBSERVED_STOPPED_MEANS ")");
     }
     if (time.unobserved_ms > 0) {
         text_put(&text, " and not observed for ");

@@ -35,6 +35,8 @@ const char *undeployed_end_text(const struct undeployed_period *period,
 
 /* Writes a duration in its two largest units, rounded down, as in "3 days 4 hours". */
 const char *service_duration_text(uint64_t ms, char to[SERVICE_TEXT_SIZE]);
+
+#define OBSERVED_STOPPED_MEANS "every known replica had been reported as stopped"
 /* Says what was observed in a time of service, without a final full stop, as in "observed
  * running for 2 seconds and observed stopped for 3 days 4 hours (every known replica had been
  * reported as stopped)". Without any observation it says "not observed". */

@@ -243,6 +243,20 @@ def undeployed_periods(pages: Pages, ledger: Ledger) -> None:
     pages.expect("#periods td .mark", *["proof"] * 4)
 
 
+def observed_stop(pages: Pages, ledger: Ledger) -> None:
+    """The stop of the last replica is shown beside the refusal, which stays."""
+    ledger.record("deployer", "deploy start", endpoint="north", version="ranker/1")
+    ledger.record("deployer", "deploy activate", endpoint="north", root="c")
+    ledger.record("officer", "quarantine", version="ranker/1", cause="safety")
+    ask = "fetch('v1/service-periods?model=ranker').then((response) => response.json())"
+    for replica, text in ("one", "still observed running"), ("two", "observed stopped since"):
+        ledger.record("deployer", "observe", "--stopped", endpoint="north", replica=replica)
+        ledger.publish()
+        pages.browser.wait(ask + f".then((page) => page.items[0]?.observations.startsWith('{text}'))")
+        for page in "live", "model/ranker", "":
+            pages.open(page, text[1:], "Must not run")  # the first letter may be a capital
+
+
 def main() -> None:
     if CHROMIUM is None:
         print("skipped: there is no Chromium")
@@ -265,6 +279,7 @@ def main() -> None:
                 monitoring(pages)
                 undone_releases(pages, ledger)
                 undeployed_periods(pages, ledger)
+                observed_stop(pages, ledger)
                 changed_period(pages)
                 complaints = [text for text in browser.complaints if "status of 503" not in text]  # a slow first start
                 check(not complaints, f"the pages complain: {complaints}")

@@ -117,7 +117,8 @@ def the_report_agrees(ledger: Ledger, periods: list[Period]) -> None:
     rows = json.loads(ledger.tally("report live", "--periods", "--json", from_log=ledger.env["TALLY_CLUSTER"]))["rows"]
     for row, period in zip(rows, periods, strict=True):
         keys = period.keys() - {"began", "version_inferred"}
-        check({key: row[key] for key in keys} == {key: period[key] or "" for key in keys}, (row, period))
+        expected = {key: "" if period[key] is None else period[key] for key in keys}
+        check({key: row[key] for key in keys} == expected, (row, period))
 
 
 def a_node_alone_admits_an_inference(ledger: Ledger) -> None:
@@ -161,7 +162,10 @@ def undeployed(url: str, query: str) -> list[Period]:
 
 
 def undeployed_periods_are_a_list_of_their_own(url: str, ledger: Ledger, deployed: list[Period]) -> None:
-    check(listed(url, "limit=1") == deployed, "the released list has changed")
+    now = listed(url, "limit=1")
+    check(now[0]["not_observed_ms"] > deployed[0]["not_observed_ms"], "a live period lasts until the newest record")
+    now[0]["not_observed_ms"] = deployed[0]["not_observed_ms"]
+    check(now == deployed, "the released list has changed")
     periods = undeployed(url, "environment=production")
     found = [(each["undeployed"], each["version"][-1], each["ended"], each["replicas"]) for each in periods]
     check(found == [("alias", "1", "moved", None), ("alias", "2", None, None), ("observed", "2", None, 2)], found)

@@ -127,7 +127,7 @@ START_TEST(deadlines_pass_without_a_record)
     expect(0, "valid_until", "2023-12-31T00:00:00.000Z");
     cli_must_print("\"type\": \"data_withdrawal\"");
     ck_assert_int_eq(cli_run("report live --at=2023-12-30 --from-log=log --csv"), 0);
-    cli_must_print(",\"data_withdrawal\",\"\"\r\n");
+    cli_must_print(",\"data_withdrawal\",\"\",\"not observed\",");
     ck_assert_uint_eq(ask("live --at=2023-12-31"), 1);
     expect(0, "reason", "data_withdrawn");
     ck_assert_uint_eq(ask("live"), 1); /* by the clock */

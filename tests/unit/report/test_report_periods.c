@@ -117,6 +117,59 @@ START_TEST(findings_and_time_alone_refuse_parts_of_a_period)
 }
 END_TEST
 
+static void expect_days(const json_t *list, const char *key, double days)
+{
+    const json_t *ms = json_object_get(json_array_get(list, 0), key);
+
+    ck_assert_msg(json_is_integer(ms), "%s is no number", key);
+    ck_assert_double_eq_tol(json_number_value(ms) / 86400000, days, 0.001);
+}
+
+START_TEST(an_observed_stop_annotates_a_refusal)
+{
+    cli_fleet_deploy("a/1", "");
+    DO("alias set --model=a --version=a/1 --alias=best --environment=production");
+    cli_fleet_wait(1);
+    DO("observe --endpoint=e --method=files --root=a1 --replica=one");
+    DO("observe --endpoint=e --method=files --root=a1 --replica=two");
+    cli_fleet_wait(1);
+    DO("quarantine --version=a/1 --cause=safety");
+    DO("observe --endpoint=e --stopped --replica=one");
+    cli_fleet_wait(2);
+    DO("observe --endpoint=e --stopped --replica=two");
+    cli_fleet_wait(4);
+    DO("observe --endpoint=e --method=files --root=a1 --replica=one --observed=2023-11-22");
+    DO("observe --endpoint=e --stopped --replica=one");
+    cli_fleet_export();
+
+    const json_t *rows = rows_of("live --periods --from=2023-11-18 --to=2023-11-22T12:00Z");
+
+    expect(rows, 0, "may_run", "no");
+    expect(parts_of(rows, 0), 0, "observations",
+           "observed running for 1 day 10 hours and observed stopped for 3 days 1 hour (every");
+    expect_days(rows, "not_allowed_running_ms", 1.426);
+    rows = rows_of("live --periods --on=2023-11-20");
+    expect(rows, 0, "may_run", "no");
+    expect(rows, 0, "observed_stopped_since", "2023-11-18T22:13");
+    expect_days(rows, "observed_stopped_ms", 1);
+    expect(undeployed_of("live --periods --on=2023-11-20"), 0, "observations", "not observed");
+    rows = rows_of("live --periods");
+    expect(parts_of(rows, 0), 0, "observations", "observed stopped since 2023-11-22T22:13");
+    expect_days(rows, "not_observed_ms", 1);
+    expect_days(rows, "not_allowed_not_observed_ms", 0);
+
+    expect(rows_of("live --at=2023-11-15"), 0, "observations", "not observed");
+    expect_days(rows_of("live --at=2023-11-18"), "observed_stopped_ms", 0);
+    rows = rows_of("live --at=2023-11-20");
+    expect(rows, 0, "state", "deployed");
+    expect(rows, 0, "may_run", "no");
+    expect(rows, 0, "observed_stopped_since", "2023-11-18T22:13");
+    expect_days(rows, "observed_running_ms", 3);
+    ck_assert_int_eq(cli_run("report live --periods --from-log=log --trust=trust"), 0);
+    cli_must_print("meanwhile   observed stopped since 2023-11-22");
+}
+END_TEST
+
 START_TEST(the_future_ends_no_refusal_and_allows_nothing)
 {
     cli_fleet_deploy("a/1", "");
@@ -378,6 +431,7 @@ int main(void)
 
     tcase_add_checked_fixture(all, setup, teardown);
     tcase_add_test(all, findings_and_time_alone_refuse_parts_of_a_period);
+    tcase_add_test(all, an_observed_stop_annotates_a_refusal);
     tcase_add_test(all, the_future_ends_no_refusal_and_allows_nothing);
     tcase_add_test(all, an_endpoint_warns_of_a_live_version_that_may_not_run);
     tcase_add_test(all, aliases_and_observations_have_periods_of_their_own);

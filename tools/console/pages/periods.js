@@ -2,6 +2,7 @@
 // them (GET /v1/service-periods); the browser verifies the records that began and ended each one.
 // The periods of aliases and observations have a table of their own, below that of the deployments.
 import { askRoute } from '../api.js';
+import { observedNote } from './observed.js';
 import { mark } from '../receipts.js';
 import { growingList } from '../ui/growing.js';
 import { mirrored, unverifiedNote } from '../ui/mirrored.js';
@@ -84,7 +85,7 @@ function placeNote({ undeployed, endpoint, alias, environment, replicas }, scope
 /** @param {Period[]} periods @param {Scope} scope @param {Interval} axis */
 function periodTable(periods, scope, axis) {
   const rows = periods.map((period) => [
-    [servedName(period), placeNote(period, scope)],
+    [servedName(period), placeNote(period, scope), observedNote(period)],
     fromCell(period),
     untilCell(period),
     bar(period, axis),

@@ -2,6 +2,7 @@
 import { askJson, every, newest } from '../api.js';
 import { readStatus } from './attention.js';
 import { extentText, foldReplicas, leadOf, replicasOf } from './affected.js';
+import { readObserved } from './observed.js';
 import { tableOf } from '../ui/dom.js';
 import { longList } from '../ui/long-list.js';
 import { prose, rootLink, subjectAddress, subjectLink } from '../ui/names.js';
@@ -15,14 +16,14 @@ import { counted, moment, placeName, word } from '../ui/words.js';
 const PAGE = 20; // the rows of a table before "Show more"
 
 /**
- * For each way of serving: its description, and the types of the records that start it.
- * @type {Record<string, {text: string, types: string[]}>}
+ * For each way of serving: its description, the label of its start, and the types of the records that start it.
+ * @type {Record<string, {text: string, start: string, types: string[]}>}
  */
 const WAYS = {
-  live: { text: 'Live at', types: ['deployment.activated', 'deployment.rolled_back'] },
-  rollout: { text: 'Rolling out to', types: ['deployment.started'] },
-  observed: { text: 'Observed at', types: ['deployment.observed'] },
-  alias: { text: 'Target of the', types: ['alias.set'] },
+  live: { text: 'Live at', start: 'Deployed', types: ['deployment.activated', 'deployment.rolled_back'] },
+  rollout: { text: 'Rolling out to', start: 'Rollout began', types: ['deployment.started'] },
+  observed: { text: 'Observed at', start: 'Observed', types: ['deployment.observed'] },
+  alias: { text: 'Target of the', start: 'Alias set', types: ['alias.set'] },
 };
 
 /**
@@ -60,16 +61,20 @@ export const servedPlace = (row) => [
 ];
 
 /**
- * "Live at north", with the replicas that were observed there folded.
+ * "Live at north", with the replicas that were observed there folded. A deployment that must not run also says what its
+ * gates reported.
  * @param {Row[]} rows Those of one artifact at one place. @param {string} [suffix] It follows the name of the place.
  */
 export function foldedPlace(rows, suffix = '') {
-  if (rows.length === 1) return [servedPlace(rows[0]), suffix];
+  const lead = leadOf(rows);
+  const observed = lead.how === 'live' && !lead.may_run && [' ', lazy(() => readObserved(lead))];
+  if (rows.length === 1) return [servedPlace(lead), suffix, observed];
   const replicas = replicasOf(rows);
   return [
-    servedPlace({ ...leadOf(rows), replica: '' }),
+    servedPlace({ ...lead, replica: '' }),
     suffix,
     replicas.length > 0 && [' ', h.details({ class: 'replicas' }, h.summary(counted(replicas.length, 'replica')), replicas.join(', '))],
+    observed,
   ];
 }
 
@@ -141,7 +146,7 @@ async function proofs(row) {
   /** @type {(text: string, time: number | string, mark: unknown) => HTMLElement} */
   const line = (text, time, mark) => h.span({ class: 'line' }, text, moment(time), ' ', mark);
   return [
-    line('Serving since ', serving.record.time, serving.mark),
+    line(`${WAYS[row.how].start} `, serving.record.time, serving.mark),
     approval && line('Approved ', approval.time, approval.mark),
   ];
 }

@@ -5,10 +5,13 @@
  * and the version that a rollback restored. A cursor's position is a service_page's `next`.
  *
  * The periods of aliases and observations are a second list, which the mirror supplies. It has
- * its own paging, so that the pages of the first list keep their size. */
+ * its own paging, so that the pages of the first list keep their size. The same view tells what
+ * was observed in the periods of the first list. */
 #include <jansson.h>
 
 #include "auditor/log/cluster.h"
+#include "auditor/report/observations.h"
+#include "auditor/report/report.h"
 #include "auditor/report/service_mirror.h"
 #include "auditor/report/undeployed_mirror.h"
 #include "auditor/status/service_output.h"
@@ -22,25 +25,36 @@
 #include "server/api/list_cursor.h"
 #include "server/api/schemas.h"
 
-SCHEMA(period_schema, "ServicePeriod",
-       "A time in which a version was live at an endpoint, as deployers recorded it.",
-       TEXT("version", "The subject of the version.", OR_NULL),
-       FLAG("version_inferred",
-            "A rollback restored the artifact, possibly as another version that has it."),
-       TEXT("endpoint", "The subject of the endpoint."),
-       TEXT("environment", "The name of its environment."),
-       TEXT("deployment", "The name of the deployment."),
-       HASH("manifest_root", "The manifest root of the artifact."),
-       TIME("from", "When the period began."),
-       NUMBER("from_index", "The record that began it."),
-       TEXT("began", "How it began. A rollback restores a version.",
-            .words = service_start_words),
-       TIME("until", "When it ended, or null if the version is still live.", OR_NULL),
-       NUMBER("until_index", "The record that ended it.", OR_NULL),
-       TEXT("ended", "This is replaced, redeployed, rolled_back or retired.", OR_NULL),
-       TEXT("cause", "The cause of the rollback that ended it.", OR_NULL),
-       TEXT("successor", "The version that went live when it ended.", OR_NULL),
-       TEXT("why", "Why it ended, for people.", OR_NULL));
+SCHEMA(
+    period_schema, "ServicePeriod",
+    "A time in which a version was live at an endpoint, as deployers recorded it.",
+    TEXT("version", "The subject of the version.", OR_NULL),
+    FLAG("version_inferred",
+         "A rollback restored the artifact, possibly as another version that has it."),
+    TEXT("endpoint", "The subject of the endpoint."),
+    TEXT("environment", "The name of its environment."),
+    TEXT("deployment", "The name of the deployment."),
+    HASH("manifest_root", "The manifest root of the artifact."),
+    TIME("from", "When the period began."), NUMBER("from_index", "The record that began it."),
+    TEXT("began", "How it began. A rollback restores a version.", .words = service_start_words),
+    TIME("until", "When it ended, or null if the version is still live.", OR_NULL),
+    NUMBER("until_index", "The record that ended it.", OR_NULL),
+    TEXT("ended", "This is replaced, redeployed, rolled_back or retired.", OR_NULL),
+    TEXT("cause", "The cause of the rollback that ended it.", OR_NULL),
+    TEXT("successor", "The version that went live when it ended.", OR_NULL),
+    TEXT("why", "Why it ended, for people.", OR_NULL),
+    TEXT("observations",
+         "What gates and other observers reported about the whole period, for people.", MAYBE),
+    NUMBER("observed_running_ms",
+           "For how long a replica had reported its start and no stop. A period without an "
+           "end is measured up to the newest record.",
+           MAYBE),
+    NUMBER("observed_stopped_ms",
+           "For how long every known replica had been reported as stopped.", MAYBE),
+    NUMBER("not_observed_ms", "For how long it was only recorded as deployed.", MAYBE),
+    TIME("observed_stopped_since",
+         "Since when it was observed stopped, if it was at the end of the period.", MAYBE,
+         OR_NULL));
 SCHEMA(undeployed_schema, "UndeployedPeriod",
        "A time in which an artifact served behind an alias, or was observed at an endpoint "
        "where it was not live.",
@@ -226,20 +240,32 @@ static enum tally_err add_earlier(struct call *call, struct service_reader *read
     return err;
 }
 
+static void select_undeployed(struct needs *needs, const struct service_query *query,
+                              struct hashes roots)
+{
+    if (query->endpoint != NULL || query->subject == NULL) {
+        undeployed_select(needs, query->endpoint);
+        return;
+    }
+    undeployed_select(needs, SUBJECT_TOP(query->subject));
+    for (uint32_t i = 0; i < roots.count; i++)
+        undeployed_select_artifact(needs, &roots.items[i]);
+}
+
+/* `query` is that of the second list, or NULL if the response has none. */
 static enum tally_err read_undeployed(struct call *call, uint64_t size,
+                                      const struct service_page *page,
                                       const struct service_query *query, struct hashes roots,
                                       struct undeployed_periods *periods)
 {
+    text_set endpoints = {0};
     struct needs needs;
 
     needs_open(call->reader, size, &call->diag, &needs);
-    if (query->endpoint != NULL || query->subject == NULL) {
-        undeployed_select(&needs, query->endpoint);
-    } else {
-        undeployed_select(&needs, SUBJECT_TOP(query->subject));
-        for (uint32_t i = 0; i < roots.count; i++)
-            undeployed_select_artifact(&needs, &roots.items[i]);
-    }
+    if (query != NULL) select_undeployed(&needs, query, roots);
+    for (uint32_t i = 0; i < page->count; i++)
+        if (text_set_add(call->region, &endpoints, page->items[i].period->endpoint))
+            undeployed_select_observed(&needs, page->items[i].period->endpoint);
     undeployed_read(&needs, periods);
     needs_close(&needs);
     return needs.err;
@@ -247,16 +273,47 @@ static enum tally_err read_undeployed(struct call *call, uint64_t size,
 
 /* ---- the route ---- */
 
-static enum tally_err put_undeployed(struct call *call, struct service_reader *reader,
-                                     struct service_query query, struct hashes roots,
-                                     json_t *response)
+static void put_observed(json_t *item, const struct row_observed *observed)
 {
-    struct undeployed_periods periods = {.arena = region_arena(call->region)};
+    if (observed->text == NULL) return; /* the period began and ended at the same time */
+    out_put(item, "observations", json_string(observed->text));
+    out_put(item, "observed_running_ms", out_json_number(observed->running_ms.value));
+    out_put(item, "observed_stopped_ms", out_json_number(observed->stopped_ms.value));
+    out_put(item, "not_observed_ms", out_json_number(observed->unobserved_ms.value));
+    out_put(item, "observed_stopped_since", out_json_time_or_null(observed->stopped_since_ms));
+}
+
+static enum tally_err observe_items(struct call *call, uint64_t size,
+                                    const struct service_page *page,
+                                    const struct observed_periods *view, json_t *items)
+{
+    struct replay_item newest;
+    const enum tally_err err =
+        mirror_record(call->reader, size - 1, region_arena(call->region), &newest, &call->diag);
+
+    if (err != TALLY_OK) return err;
+    const struct observations observations = {view, newest.record.time_ms, call->region};
+
+    for (uint32_t i = 0; i < page->count; i++) {
+        const struct service_period *period = page->items[i].period;
+        const struct row_observed observed = observations_describe(
+            &observations, period->endpoint, &period->manifest_root, period->from.time_ms,
+            period->end == SERVICE_NOT_ENDED ? UINT64_MAX : period->until.time_ms);
+
+        put_observed(json_array_get(items, i), &observed);
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err put_undeployed(struct call *call, struct service_reader *reader,
+                                     struct service_query query,
+                                     const struct undeployed_periods *periods, json_t *response)
+{
     struct undeployed_page page = {.count = 0};
-    enum tally_err err = read_undeployed(call, reader->size, &query, roots, &periods);
 
     query.to = min_u64(query.to, call_number(call, "undeployed_before", UINT64_MAX));
-    if (err == TALLY_OK) err = undeployed_page_fill(reader, &query, &periods, &page);
+    const enum tally_err err = undeployed_page_fill(reader, &query, periods, &page);
+
     out_put(response, "undeployed_periods", undeployed_page_json(&page));
     out_put(response, "undeployed_next",
             page.next == 0 ? json_null() : out_json_number(page.next));
@@ -272,17 +329,24 @@ static enum tally_err respond(struct call *call, const struct list_cursor *curso
                                     .size = cursor->size,
                                     .restored = find_restored,
                                     .context = call};
+    const bool is_first = call_text(call, "cursor") == NULL;
+    struct undeployed_periods periods = {.arena = region_arena(call->region)};
     struct service_page page = {.count = 0};
     enum tally_err err = service_reader_list(&reader, query, &page);
 
     if (err == TALLY_OK && page.next == 0 && query->from > 0)
         err = add_earlier(call, &reader, query, &page);
+    if (err == TALLY_OK)
+        err = read_undeployed(call, cursor->size, &page, is_first ? query : NULL, roots,
+                              &periods);
     if (err != TALLY_OK) return err;
     json_t *response = json_pack("{s:o, s:o}", "time", out_json_time(cursor->time_ms), "items",
                                  service_page_json(&page));
 
-    if (call_text(call, "cursor") == NULL)
-        err = put_undeployed(call, &reader, *query, roots, response);
+    err = observe_items(call, cursor->size, &page, &periods.observed,
+                        json_object_get(response, "items"));
+    if (err == TALLY_OK && is_first)
+        err = put_undeployed(call, &reader, *query, &periods, response);
     if (err == TALLY_OK) return list_respond(call, cursor, page.next, response);
     json_decref(response);
     return err;

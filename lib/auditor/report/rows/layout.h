@@ -37,11 +37,19 @@ struct row_warnings {
     const struct tally_cause *causes; /* one for each item */
 };
 
+/* What was observed in a time of service (observations.h). All zeros: it was not asked. */
+struct row_observed {
+    const char *text;
+    struct optional_number running_ms, stopped_ms, unobserved_ms;
+    uint64_t stopped_since_ms; /* if it was observed stopped at the end of that time; or 0 */
+};
+
 /* A time in which a version was not allowed to run. */
 struct row_refusal {
     uint64_t from_ms, until_ms; /* from_ms <= time < until_ms; UINT64_MAX: it has not ended */
     const char *reason, *why;   /* as in struct tally_answer */
     struct tally_cause cause;
+    struct row_observed observed;
 };
 
 struct row_refusals {
@@ -79,6 +87,7 @@ struct row_column {
     size_t offset, size;      /* of the member, in bytes */
     const char *const *words; /* of a COLUMN_WORD, by value */
     bool is_environment;      /* a text that names an environment without "environment/" */
+    bool is_repeat;           /* the text omits it, because another column says the same */
     bool is_sparse;           /* JSON omits the key if the value is absent */
     bool has_lines;           /* its texts are sentences, and each gets a line */
     enum csv_group csv_group;
@@ -108,6 +117,18 @@ struct row_column {
     COLUMN_AT(row, member, COLUMN_CAUSE, struct tally_cause), .csv_group = CSV_OMITTED
 #define DETAILS_AT(row, member)                                                                \
     COLUMN_AT(row, member, COLUMN_DETAILS, const struct replay_item *)
+
+/* The columns of a struct row_observed. Only the sentence is printed as text. */
+#define OBSERVED_COLUMN(name, ...)                                                             \
+    {name, __VA_ARGS__, .is_repeat = true, .csv_group = CSV_AFTER_DOCUMENTS}
+/* NOLINTBEGIN(bugprone-macro-parentheses): the argument is a member */
+#define OBSERVED_COLUMNS(row, member)                                                          \
+    {"observations", TEXT_AT(row, member.text), .csv_group = CSV_AFTER_DOCUMENTS},             \
+        OBSERVED_COLUMN("observed_running_ms", OPTIONAL_NUMBER_AT(row, member.running_ms)),    \
+        OBSERVED_COLUMN("observed_stopped_ms", OPTIONAL_NUMBER_AT(row, member.stopped_ms)),    \
+        OBSERVED_COLUMN("not_observed_ms", OPTIONAL_NUMBER_AT(row, member.unobserved_ms)),     \
+        OBSERVED_COLUMN("observed_stopped_since", TIME_AT(row, member.stopped_since_ms))
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 struct row_layout {
     size_t size;                      /* of the structure, in bytes */

@@ -50,6 +50,18 @@ static json_t *warnings_json(const struct row_warnings *warnings, struct region 
     return list;
 }
 
+static void put_observed(json_t *object, const struct row_observed *observed)
+{
+    const uint64_t since_ms = observed->stopped_since_ms;
+
+    out_put_pack(object, "observations", "s", observed->text);
+    out_put(object, "observed_running_ms", out_json_number(observed->running_ms.value));
+    out_put(object, "observed_stopped_ms", out_json_number(observed->stopped_ms.value));
+    out_put(object, "not_observed_ms", out_json_number(observed->unobserved_ms.value));
+    out_put(object, "observed_stopped_since",
+            since_ms == 0 ? json_string("") : out_json_time(since_ms));
+}
+
 static json_t *refusals_json(const struct row_refusals *refusals, struct region *region)
 {
     json_t *list = json_array();
@@ -58,12 +70,13 @@ static json_t *refusals_json(const struct row_refusals *refusals, struct region 
         const struct row_refusal *refusal = &refusals->items[i];
         json_t *until = refusal->until_ms == UINT64_MAX ? json_string("")
                                                         : out_json_time(refusal->until_ms);
+        json_t *object =
+            json_pack("{s:o, s:o, s:s, s:o, s:o}", "from", out_json_time(refusal->from_ms),
+                      "until", until, "reason", refusal->reason, "cause",
+                      cause_json(&refusal->cause), "why", text_json(refusal->why, region));
 
-        list = out_extended(list,
-                            json_pack("{s:o, s:o, s:s, s:o, s:o}", "from",
-                                      out_json_time(refusal->from_ms), "until", until, "reason",
-                                      refusal->reason, "cause", cause_json(&refusal->cause),
-                                      "why", text_json(refusal->why, region)));
+        if (refusal->observed.text != NULL) put_observed(object, &refusal->observed);
+        list = out_extended(list, object);
     }
     return list;
 }

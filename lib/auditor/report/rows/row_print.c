@@ -34,6 +34,7 @@ static void print_line(FILE *out, const struct row *row, const char *name,
 
 static void print_column(FILE *out, const struct row *row, const struct row_column *column)
 {
+    if (column->is_repeat) return;
     if (column->has_lines) {
         const struct row_texts *lines = column_value(column, row->members);
 
@@ -52,6 +53,8 @@ static void print_column(FILE *out, const struct row *row, const struct row_colu
         const char *text = row_refusal_text(&refusals->items[i], row->region);
 
         print_line(out, row, column->name, people_rename(&row->people, text, row->region));
+        if (refusals->items[i].observed.text != NULL)
+            print_line(out, row, "  meanwhile", refusals->items[i].observed.text);
     }
 }
 

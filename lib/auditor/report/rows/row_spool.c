@@ -49,6 +49,17 @@ static void put_warnings(FILE *to, const struct row_warnings *warnings)
     }
 }
 
+static void put_observed(FILE *to, const struct row_observed *observed)
+{
+    put_number(to, observed->text != NULL);
+    if (observed->text == NULL) return;
+    put_bytes(to, text_bytes(observed->text));
+    put_number(to, observed->running_ms.value);
+    put_number(to, observed->stopped_ms.value);
+    put_number(to, observed->unobserved_ms.value);
+    put_number(to, observed->stopped_since_ms);
+}
+
 static void put_refusals(FILE *to, const struct row_refusals *refusals)
 {
     put_number(to, refusals->count);
@@ -58,6 +69,7 @@ static void put_refusals(FILE *to, const struct row_refusals *refusals)
         put_bytes(to, text_bytes(refusals->items[i].reason));
         put_bytes(to, text_bytes(refusals->items[i].why));
         put_cause(to, &refusals->items[i].cause);
+        put_observed(to, &refusals->items[i].observed);
     }
 }
 
@@ -186,6 +198,19 @@ static struct row_warnings get_warnings(struct bytes_reader *from, struct region
     return (struct row_warnings){count, items, causes};
 }
 
+static struct row_observed get_observed(struct bytes_reader *from, struct region *region)
+{
+    struct row_observed observed = {.text = NULL};
+
+    if (get_number(from) == 0) return observed;
+    observed.text = get_text(from, region);
+    observed.running_ms = (struct optional_number){true, get_number(from)};
+    observed.stopped_ms = (struct optional_number){true, get_number(from)};
+    observed.unobserved_ms = (struct optional_number){true, get_number(from)};
+    observed.stopped_since_ms = get_number(from);
+    return observed;
+}
+
 static struct row_refusals get_refusals(struct bytes_reader *from, struct region *region)
 {
     const size_t count = get_size(from);
@@ -197,6 +222,7 @@ static struct row_refusals get_refusals(struct bytes_reader *from, struct region
         items[i].reason = get_text(from, region);
         items[i].why = get_text(from, region);
         items[i].cause = get_cause(from, region);
+        items[i].observed = get_observed(from, region);
     }
     return (struct row_refusals){count, items};
 }

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "ledger/views/service_words.h"
 
 /* ---- cells ---- */
 
@@ -70,6 +71,8 @@ static void add_live(struct summary *summary, const struct row *row)
                                  place_of(row), cell(row, "environment")),
     };
 
+    if (cell(row, "observed_stopped_since")[0] != '\0')
+        note.example = region_printf(row->region, "%s (observed stopped)", note.example);
     /* In a summary of periods, "observed" alone stands for an artifact that is not deployed. */
     summary_count(summary, text_same(state, "observed") ? "deployed and observed" : state);
     if (text_same(cell(row, "may_run"), "no")) summary_note(summary, note);
@@ -89,6 +92,19 @@ static const char *minute_text(const struct row *row, uint64_t time_ms)
     return region_printf(row->region, "%.*sZ", (int)MINUTE_LENGTH, OUT_TIME_MS(time_ms));
 }
 
+/* The words are few, because a summary has a line for each example. */
+static const char *observed_mark(const struct row *row, const struct row_observed *observed)
+{
+    char text[SERVICE_TEXT_SIZE];
+    const uint64_t running_ms = observed->running_ms.value;
+    const bool has_stopped = observed->stopped_ms.value > 0;
+
+    if (running_ms == 0) return has_stopped ? " (observed stopped)" : "";
+    return region_printf(row->region, " (observed running for %s%s)",
+                         service_duration_text(running_ms, text),
+                         has_stopped ? ", and also observed stopped" : "");
+}
+
 static void add_period(struct summary *summary, const struct row *row)
 {
     const struct row_refusals *refusals = value_of(row, "not_allowed");
@@ -99,10 +115,11 @@ static void add_period(struct summary *summary, const struct row *row)
     for (size_t i = 0; i < refusals->count; i++) {
         const struct row_refusal *part = &refusals->items[i];
         const char *example = region_printf(
-            row->region, "%s at %s%s, from %s until %s", version_text(row, version),
+            row->region, "%s at %s%s, from %s until %s%s", version_text(row, version),
             place_of(row), mark, minute_text(row, part->from_ms),
             part->until_ms == UINT64_MAX ? "the end of the log"
-                                         : minute_text(row, part->until_ms));
+                                         : minute_text(row, part->until_ms),
+            way[0] == '\0' ? observed_mark(row, &part->observed) : "");
 
         summary_note(summary, (struct summary_note){part->reason, false,
                                                     either(version, place_of(row)), example});

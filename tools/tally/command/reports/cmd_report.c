@@ -553,19 +553,20 @@ REPORT(command_report_mlbom, "mlbom", mlbom_options,
        "the log's newest record, and is no permission to run the version. The coverage summary "
        "goes to standard error.",
        " credit-scorer/7 > scorer.cdx.json");
-REPORT(command_report_pack, "pack", pack_options,
-       "write an evidence pack: a readable page and a receipt for each record",
-       "Writes a directory with one printable, offline page that describes the decisions about "
-       "a version or in an environment, who made them, and on what evidence. The page opens "
-       "with the verdict of 'tally check' and a summary. The "
-       "directory also has the documents that the records name, except erased ones, and the "
-       "proofs of each statement on the page. 'tally verify' checks all of these files. With "
-       "--from and --to, the pack covers the records in that "
-       "interval and those that they and the verdicts depend on. Where routine records such as "
-       "passed evaluations are too many, the pack omits older ones and says so. It omits no "
-       "failure, breach or stop of the interval. The page for an interval opens with what ran "
-       "then, and with the stops that applied.",
-       " credit-scorer/7 --out=scorer-evidence");
+REPORT(
+    command_report_pack, "pack", pack_options,
+    "write an evidence pack: a readable page and a receipt for each record",
+    "Writes a directory with one printable, offline page that describes the decisions about "
+    "a version or in an environment, who made them, and on what evidence. The page opens "
+    "with the verdict of 'tally check' and a summary. The "
+    "directory also has the documents that the records name, except erased ones, and the "
+    "proofs of each statement on the page. 'tally verify' checks all of these files. With "
+    "--from and --to, the pack covers the records in that "
+    "interval and those that they and the verdicts depend on. Where routine records such as "
+    "passed evaluations are too many, the pack omits older ones and says so. It omits no "
+    "failure, breach or stop of the interval. The page for an interval opens with what was in "
+    "service then, and with the stops that applied.",
+    " credit-scorer/7 --out=scorer-evidence");
 const struct cli_command command_report_statement = {
     .name = "report statement",
     CLI_OPTIONS(statement_options),
@@ -644,7 +645,10 @@ REPORT(command_report_live, "live", live_options,
        "ended, and in which parts of it 'tally check' would have said no. Further rows, which "
        "the column 'undeployed' marks, have the periods behind "
        "an alias, and those in which an artifact was observed where it was not live. In JSON, "
-       "they are in 'undeployed_periods'.",
+       "they are in 'undeployed_periods'.\n\n"
+       "A deployment is only a record. In both forms, 'observations' says for how long the "
+       "artifact was observed running, observed stopped and not observed. An observed stop is "
+       "a gate's claim, and changes no answer.",
        " --on=2026-03-01 --environment=production");
 REPORT(command_report_inventory, "inventory", inventory_options,
        "list every model with its owner, purpose, uses, approvals, inputs and incidents",

@@ -1,0 +1,31 @@
+// What gates reported about a deployment (GET /v1/service-periods). A reported stop is a claim, so it changes no badge.
+import { askRoute } from '../api.js';
+import { capitalised, h } from '../ui/ui.js';
+import { moment } from '../ui/words.js';
+
+const TIME = /(\d{4}-\d\d-\d\dT[\d:.]+Z)/;
+
+/** @param {unknown[]} text */
+const note = (...text) => h.div({ class: 'note observed' }, text);
+
+/** The server's sentence about a period. @param {any} period An item of that route. @param {string} [lead] */
+export function observedNote({ observations, observed_running_ms: running, observed_stopped_ms: stopped }, lead = '') {
+  if (!observations) return false;
+  if (running + stopped === 0) return note('Recorded as deployed, and not observed');
+  const parts = capitalised(lead + observations).split(TIME);
+  return note(parts.map((part, i) => (i % 2 === 0 ? part : moment(part))));
+}
+
+/**
+ * Likewise for the deployment in a row of `tally status`. The durations are those of the whole deployment, and must not
+ * be taken for those of the refusal beside them.
+ * @param {{endpoint: string, version: string}} row
+ */
+export async function readObserved({ endpoint, version }) {
+  const page = await askRoute('service-periods', { endpoint, version, limit: 1 }).catch(() => null);
+  const [period] = page?.items ?? [];
+  if (!period || period.ended) return note('Recorded as deployed; its observations could not be read');
+  const since = period.observed_stopped_since;
+  if (since) return note('Observed stopped since ', moment(since), ': every known replica was reported as stopped');
+  return observedNote(period, 'since its deployment: ');
+}
