@@ -27,6 +27,7 @@ GET = {
     /api/subject?subject={version} /api/trust /api/version?version={version} /api/adverse /api/policy
     /api/live-then?endpoint=endpoint/e&to={index}&time_ms=1 /api/undone-releases /api/verifier
     /api/inputs?to={version} /api/overview /api/receipts?indexes={index} /api/serving
+    /api/approval-rule?index={promotion} /api/version-stops?version={version}&environments=production
     /api/mirror /api/search /api/search-names?text=fine
     /api/pack/state?id={pack} /api/pack/file?id={pack} /api/pack/start?subject=fine/1""",
     "tiles": """/checkpoint /latest /metrics /tile/0/000.p/{size} /tile/entries/000.p/{size} /chain/1.tlog-proof
@@ -112,7 +113,9 @@ def routes(services, facts):
     note = services.request("tiles", "/latest").text
     origin, size = note.splitlines()[:2]
     packs = {name: start_pack(services, name) for name in running(services, "console", "server")}
+    promotions = services.request(next(iter(packs)), "/api/records?subject=model/fine&type=stage.transitioned")
     values = facts | {
+        "promotion": promotions.json()["records"][-1]["record"]["index"],
         "origin": hashlib.sha256(origin.encode()).hexdigest(),
         "size": size,
         "upload": hashlib.sha256(b"a document").hexdigest(),

@@ -89,6 +89,9 @@ export function ledgerSummary() {
   return summary;
 }
 
+// The time by which deadlines are judged. The browser's clock can be wrong.
+export const serverTime = async () => (await ledgerSummary()).now_ms;
+
 export const ledgerSize = async () => (await ledgerSummary()).records;
 
 // A new page must not miss the records that were appended since the previous one.

@@ -384,7 +384,7 @@ def closed_requests(browser, story):
     check(count(browser, "#decision [data-action]") > 0, "a repeated request has no buttons")
     browser.ask("loaded('sign/identity.js').then(({ remember }) => remember('approver'))")
     visit(browser, "scorer/1/production")
-    shows(browser, "#decision", "was approved for production, and promoted by deployer", "Withdraw my approval")
+    shows(browser, "#decision", "was approved for production, and promoted by deployer", "Withdraw my vote")
     shows(browser, "#evaluations", "auc 0.9")
     visit(browser, "scorer/1/staging")
     shows(browser, "#decision", "Nobody has requested approval of this version for staging")

@@ -158,7 +158,7 @@ def test_pages(history):
             browser.ask(f"location.hash = '#/review/{model}/1/production'")
             browser.shows(f"{model} 1 for production", within="h1")
             browser.shows("abridged" if model == "long" else "complete", within="#review-status")
-            browser.shows("needs 1 more approval", "Thresholds: 1 met.", within="#review-answer")
+            browser.shows("needs 1 more vote", "Thresholds: 1 met.", within="#review-answer")
             check_page(browser, suites)
             browser.ask(f"location.hash = '#/model/{model}/version/1'")
             browser.shows(f"{len(suites['nightly'])} runs", within="#tests")

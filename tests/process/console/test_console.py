@@ -181,19 +181,19 @@ def read_pages(reader: Reader) -> None:
     browser.wait("[...document.getElementById('who').options].some((option) => option.value === 'approver')")
     browser.ask("const who = document.getElementById('who'); who.value = 'approver'; who.dispatchEvent(new Event('change'))")
     browser.wait("document.querySelector('#mine a[href=\"#/review/scorer/2/production\"]')")
-    reader.open("", "The <b>Author (author) requested approval", "It needs 1 more approval.")
+    reader.open("", "The <b>Author (author) requested approval", "It needs 1 more vote.")
     reader.open("live", "Live at north", "scorer 1")
     check(reader.texts("main .badge.success") == ["Approved"], "a version without warnings is not green")
     browser.wait("document.querySelectorAll('main .mark.proven').length === 2")
     reader.open("review/scorer/2/production", "0.93", "<i>x</i>", "ROUGE_L", "0.0016243636028391095")
     found = good("tally", "log", "--json", "--type=evaluation.recorded").text.splitlines()[0]
     reader.open("event/" + json.loads(found)["event"]["event_hash"], "<i>x</i>", "ROUGE_L", "0.0016243636028391095")
-    reader.open("subject/principal%2Fauthor", "The <b>Author (author)", "Principal named")
+    reader.open("subject/principal%2Fauthor", "The <b>Author (author)", "Name of a person or service recorded")
     reader.open("constructor", "Page not found")
     reader.open("subject/%", "This page could not be loaded")
     reader.open("inventory", "scorer", "Live at north")
     reader.open("model/scorer", "at north", "tiny")
-    reader.open("ledger/denied", "n1", "Cosigned by", "Approval granted", "Truncated", "denied: ")
+    reader.open("ledger/denied", "n1", "Cosigned by", "Vote to approve", "Truncated", "denied: ")
     found = good("tally", "log", "--json", "--type=model.created").out.splitlines()[-1]
     reader.open("record/%d" % json.loads(found)["index"], "Verified: this attempt was denied.")
     reader.open("search/evaluator", "Evaluation recorded")
@@ -284,10 +284,11 @@ STATES = """loaded('ui/state.js').then(({ versionState }) => {
 
 
 def state_badges(browser: Browser) -> None:
-    """Only a yes without a warning is green, and every no is red."""
+    """Only a yes without a warning is green. A no is red, unless it may be ordinary, and it is then never grey without proof."""
     for reason, warnings, serving, state in browser.ask(STATES):
         case = "%s, %s: %s" % (reason, warnings, state)
-        check(state["tone"] == ("danger" if reason else "warning" if warnings else "success"), case)
+        undecided = reason in ("not_approved", "retired", "approval_expired") and not serving and "rolled_back" not in warnings
+        check(state["tone"] == ("warning" if undecided else "danger" if reason else "warning" if warnings else "success"), case)
         if reason and serving:
             check(state["label"] == "Must not run", case)
             continue
@@ -375,7 +376,7 @@ def order_of_sections(reader: Reader, cluster: Cluster) -> None:
     cluster.wait()
     reader.open("", "1 of 2 serving models and 1 unregistered artifact must not run", "Live at north in production", "Quarantined:", "version quarantined by approver")
     order = reader.browser.ask("[...document.querySelectorAll('main > section')].map((section) => section.id)")
-    check(order[:7] == ["stopped", "mismatches", "deadlines", "mine", "requests", "incidents", "warned"], "the sections are %s" % order)
+    check(order[:6] == ["stopped", "deadlines", "mine", "requests", "incidents", "warned"], "the sections are %s" % order)
     check(reader.texts("#stopped .badge.danger.solid") == ["Must not run"] * 2, "what must not run is not red")
 
 
@@ -384,7 +385,7 @@ def folded_replicas(reader: Reader, cluster: Cluster) -> None:
     tally = recorder(cluster)
     for number in range(4):
         tally("deployer", "observe", "--endpoint=north", "--method=files", "--root=v1", "--replica=pod-%d" % number)
-    extent = "1 model (1 version) and 1 unregistered artifact at 2 places"
+    extent = "scorer 1 and 1 unregistered artifact at north and behind the alias champion"
     reader.open("", "1 of 2 serving models and 1 unregistered artifact must not run", extent, "4 replicas")
     check(len(reader.texts("#stopped .affected-version")) == 2, "the overview repeats a version")
     reader.browser.wait("document.getElementById('bad').textContent === '2 must not run'")
@@ -399,7 +400,8 @@ def folded_replicas(reader: Reader, cluster: Cluster) -> None:
     with open(ours, errors="replace") as terminal:
         head = [terminal.readline().strip() for _ in range(2)]
     piped = run("tally", "status")
-    check(head[1] == "must stop  " + extent and done.returncode == piped.status != 0, f"at a terminal: {head}")
+    counts = "1 model (1 version) and 1 unregistered artifact at 2 places"
+    check(head[1] == "must stop  " + counts and done.returncode == piped.status != 0, f"at a terminal: {head}")
     check(piped.out.count("at replica pod-") == 4, "a pipe lacks rows: " + piped.out)
 
 

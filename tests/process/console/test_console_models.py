@@ -258,7 +258,7 @@ def used_by(pages):
 
 
 def versions(pages):
-    pages.open("model/scorer", HTML.format("use"), "Waiting for 1 approval", "Rejected by " + NAME)
+    pages.open("model/scorer", HTML.format("use"), "Waiting for 1 vote", "Rejected by " + NAME)
     expected = {
         1: "Approved \u00b7 past incident",
         2: "Approved",

@@ -275,7 +275,7 @@ def test_days(pages, records):
     pages.browser.ask(
         f"const day = document.querySelector('[name=first]'); day.value = '{first}'; day.form.requestSubmit()"
     )
-    pages.browser.shows("Ledger genesis", within="main")
+    pages.browser.shows("Ledger created", within="main")
     check(
         pages.browser.ask("location.hash") == f"#/ledger/all/first={first}/last={first}", "the address lacks the days"
     )

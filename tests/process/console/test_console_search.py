@@ -274,7 +274,7 @@ def test_pages(browser, log):
         browser.ask("document.querySelector('#names tbody a').textContent") == "scorer spring",
         "the exact name is not first",
     )
-    search("Örjan Example", "What Örjan Example (bo) did", "Dataset registered")
+    search("Örjan Example", "What Örjan Example (bo) did", "Data set registered")
     search("İLKER ΝΊΚΟΣ", "Exact match", "What İlker Νίκος (adam) did")
     item = next(item for _, item in log if item.get("event", {}).get("type") == "model.created")
     search(str(item["index"]), f"Record {item['index']}", "Model created")

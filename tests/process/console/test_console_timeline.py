@@ -207,7 +207,7 @@ def undone_releases(pages: Pages, ledger: Ledger) -> None:
     ledger.record("curator officer third", "dataset release", dataset="claims", report="report")
     ledger.record("second officer", "release", "scorer/9", report="report")
     ledger.publish()
-    pages.open(data, "Dataset released")
+    pages.open(data, "Data set released")
     pages.expect(".page-header .badge, .undone")
 
     for name in "curator", "second":

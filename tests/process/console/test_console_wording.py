@@ -156,11 +156,11 @@ def quarantine(number: int) -> Callable[[Person], None]:
 def pages(people: list[Person]) -> None:
     for principal, address, *expected in (
         ("officer", "", "badge danger.*Must not run", "quiet . Since", "badge warning.*Incident"),
-        ("officer", "model/scorer", "badge warning.*open incident", "Waiting for 1 approval"),
+        ("officer", "model/scorer", "badge warning.*open incident", "Waiting for 1 vote"),
         ("officer", "subject/incident%2Fleak", "badge warning.*open incident"),
         ("officer", "subject/endpoint%2Fnorth", "callout.*incident"),
-        ("officer", version(5), "badge danger.*Not approved", "quarantine"),
-        ("officer", "review/scorer/3/production", "1 incident is open", "passed after misses", "1 more approval"),
+        ("officer", version(5), "badge neutral.*Not approved", "quarantine"),
+        ("officer", "review/scorer/3/production", "1 incident is open", "passed after misses", "1 more vote"),
         ("officer", "review/scorer/4/production", "^no$", "Earlier decisions"),
         ("guest", "review/scorer/3/production", "withheld . Approve: only for people who have the approver"),
         ("guest", version(1), "withheld . Quarantine: only for people who have the approver"),

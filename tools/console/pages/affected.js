@@ -41,14 +41,33 @@ export function extentOf(rows) {
 /** @param {number} count @param {string} noun */
 const some = (count, noun) => `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 
-/** "2 models (3 versions) and 1 unregistered artifact at 4 places". @param {Row[]} rows */
-export function extentText(rows) {
-  const { models, versions, unregistered, places } = extentOf(rows);
+/** "scorer 5", "2 versions of scorer", "2 models" or "3 versions of 2 models". @param {Row[]} rows They have versions. */
+function versionsText(rows) {
+  const { models, versions } = extentOf(rows);
+  const [, model, , number] = rows[0].version.split('/');
+  if (versions === 1) return `${model} ${number}`;
+  if (versions === models) return some(models, 'model');
+  return `${some(versions, 'version')} of ${models === 1 ? model : some(models, 'model')}`;
+}
+
+/** "at north", or "at 3 endpoints and behind the alias champion". @param {Row[]} rows */
+function placesText(rows) {
+  const places = groupsOf(rows, placeOf).map(([row]) => row);
+  const [endpoints, aliases] = [true, false].map((has) => places.filter((row) => Boolean(row.endpoint) === has));
   const parts = [
-    models > 0 && `${some(models, 'model')} (${some(versions, 'version')})`,
-    unregistered > 0 && some(unregistered, 'unregistered artifact'),
+    endpoints.length === 1 && `at ${endpoints[0].endpoint.replace('endpoint/', '')}`,
+    endpoints.length > 1 && `at ${some(endpoints.length, 'endpoint')}`,
+    aliases.length === 1 && `behind the alias ${aliases[0].alias}`,
+    aliases.length > 1 && `behind ${aliases.length.toLocaleString('en')} aliases`,
   ];
-  return `${parts.filter(Boolean).join(' and ')} at ${some(places, 'place')}`;
+  return parts.filter(Boolean).join(' and ');
+}
+
+/** "scorer 5 at north", or "3 versions of 2 models and 1 unregistered artifact at 4 endpoints". @param {Row[]} rows */
+export function extentText(rows) {
+  const [known, { unregistered }] = [rows.filter((row) => row.version), extentOf(rows)];
+  const parts = [known.length > 0 && versionsText(known), unregistered > 0 && some(unregistered, 'unregistered artifact')];
+  return `${parts.filter(Boolean).join(' and ')} ${placesText(rows)}`;
 }
 
 /** "2 of 5 serving models and 1 unregistered artifact". @param {Row[]} rows @param {Row[]} all */

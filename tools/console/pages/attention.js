@@ -1,6 +1,6 @@
 // Collects what needs attention in a ledger, for the overview. The queries run in parallel and use only the ledger's
 // state and indexes. A query that fails is listed in `failures`, and the result is then never all clear.
-import { askJson, askRoute, every } from '../api.js';
+import { askJson, askRoute, every, serverTime } from '../api.js';
 import { fromBase64, unhex } from '../verify/bytes.js';
 import { unverifiedEvent } from '../sign/pending.js';
 import { schemaNow } from '../receipts.js';
@@ -8,10 +8,11 @@ import { schemaNow } from '../receipts.js';
 /**
  * @typedef {object} Deadline
  * @property {number} due In milliseconds since 1970.
+ * @property {string} kind
  * @property {string} what
  * @property {string} subject
  * @property {string} effect What happens at the deadline, or what is needed before it.
- * @property {string} [command] What clears it. The reader replaces the words in capitals.
+ * @property {string} [command] What clears it, if the console cannot. The reader replaces the words in capitals.
  * @property {string} [environment]
  * @property {string} [address] The page on which to act, if it is not that of the subject.
  */
@@ -45,16 +46,16 @@ export async function countRefused() {
 export const reviewAddress = ({ version, environment }) =>
   `#/review/${version.replace(/^model\/([^/]+)\/version\//, '$1/')}/${environment}`;
 
-/** For each kind of deadline: its title, its effect with the action that clears it, and the command of that action. */
+/** For each kind of deadline: its title, its effect with the action that clears it, and any command of that action. */
 const DEADLINES = new Map([
-  ['approval', ['Approval expires', 'It must then stop running. Renew the approval:', 'request {version}']],
+  ['approval', ['Approval expires', 'It must then stop running. Renew the approval.']],
   [
     'grace_period',
     ['Grace period for withdrawn data ends', 'It must then stop running. Deploy a version without those data.'],
   ],
   [
     'approval_or_grace_period',
-    ['Approval or grace period ends', 'It must then stop running. List what renews or replaces it:', 'show {version}'],
+    ['Approval or grace period ends', 'It must then stop running. Its page says what ends, and can start a renewal.'],
   ],
   [
     'evidence',
@@ -81,7 +82,7 @@ const DEADLINES = new Map([
       'recipe propose --recipe=NAME --file=RECIPE',
     ],
   ],
-  ['proposal', ['Proposed recipe expires', 'It still lacks an approval:', 'recipe approve --recipe={name}']],
+  ['proposal', ['Proposed recipe expires', 'It still lacks a vote.']],
   [
     'review',
     [
@@ -99,9 +100,9 @@ function deadlineOf({ what: kind, subject, environment, due_ms: due }) {
   const address = kind === 'request' ? reviewAddress({ version: subject, environment }) : undefined;
   const name = subject.replace(/^[^/]+\//, '').replace('/version/', '/');
   /** @type {Record<string, string>} */
-  const values = { name, subject, version: `${name} --environment=${environment}` };
+  const values = { name, subject };
   const command = template && `tally ${template.replace(/\{(\w+)\}/g, (_, key) => values[key])} --key=YOUR-KEY`;
-  return { due, what, effect, command, subject, environment, address };
+  return { due, kind, what, effect, command, subject, environment, address };
 }
 
 export const SEVERITIES = ['SEVERITY_SERIOUS', 'SEVERITY_HIGH', 'SEVERITY_MEDIUM', 'SEVERITY_LOW'];
@@ -159,23 +160,31 @@ export async function signatureRequests(principal, failures) {
   });
 }
 
+const STUCK_LISTED_MS = 14 * 86_400_000;
+
+/**
+ * A request that cannot be completed is a task only if a new one can succeed, and until it has evidently been given up.
+ * @param {Json} request @param {number} now
+ */
+const needsNewRequest = ({ again, expires }, now) => again && !(Date.parse(expires) + STUCK_LISTED_MS < now);
+
 /** @param {string} principal The reader's id, or "". */
 export async function readAttention(principal) {
   /** @type {{what: string, message: string}[]} */
   const failures = [];
   const attempt = (/** @type {string} */ what, /** @type {Promise<Json>} */ query) =>
     query.catch((error) => void failures.push({ what, message: error.message }));
-  const [status, due, inbox, incidents, outlook, unsigned = []] = await Promise.all([
+  const [status, due, inbox, incidents, outlook, unsigned = [], now = Date.now()] = await Promise.all([
     attempt('what is serving, and whether it may run', readStatus()),
     attempt('the deadlines', askJson('deadlines')),
     attempt('the open requests', askJson('inbox', { principal })),
     attempt('the incidents', allowedRecords('incident')),
     attempt('the pending policy, and who can record stops', askJson('policy-outlook')),
     attempt('the events that wait for a signature', signatureRequests(principal, failures)),
+    attempt("the server's time", serverTime()),
   ]);
   /** @type {Json[]} */
   const serving = status?.serving ?? [];
-  const now = Date.now();
   const concerns = {
     failures,
     impossibleStops: outlook?.impossible_stops ?? [],
@@ -190,5 +199,10 @@ export async function readAttention(principal) {
   };
   const recovery = status?.unacknowledged_recovery;
   const allClear = !recovery && Object.values(concerns).every((list) => list.length === 0);
-  return { ...concerns, now, serving, inbox, unsigned, recovery, outlook, allClear };
+  const stuck = (inbox?.stuck ?? []).filter((/** @type {Json} */ request) => needsNewRequest(request, now));
+  /** @param {Json} task */
+  const hasDeadline = ({ subject, due: time }) =>
+    concerns.deadlines.some((one) => one.subject === subject && Math.abs(one.due - Date.parse(time)) < 1000);
+  const tasks = (inbox?.others ?? []).filter((/** @type {Json} */ task) => !hasDeadline(task));
+  return { ...concerns, now, serving, inbox, stuck, tasks, unsigned, recovery, outlook, allClear };
 }

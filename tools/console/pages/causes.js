@@ -5,11 +5,13 @@ import { artifactOf, causesOf, extentText, leadOf, modelOf, placeOf } from './af
 import { copyButton } from '../ui/dom.js';
 import { groupsOf } from '../ui/groups.js';
 import { longList } from '../ui/long-list.js';
-import { personLink, prose } from '../ui/names.js';
+import { personLink, prose, subjectAddress } from '../ui/names.js';
+import { requestButton } from '../sign/promotion.js';
 import { rowMark } from '../ui/records.js';
 import { foldedPlace, lazy, searchText, servedName } from './serving.js';
 import { reasonLabel, stateBadge } from '../ui/state.js';
-import { capitalised, h } from '../ui/ui.js';
+import { capitalised, h, linkButton } from '../ui/ui.js';
+import { eventName } from '../ui/event-names.js';
 import { ago, counted, moment, word } from '../ui/words.js';
 
 /** @typedef {import('./affected.js').Mention} Mention */
@@ -104,7 +106,7 @@ async function stoppedSince({ type, index, ended = 0 }) {
   const record = /** @type {any} */ (rowOf(await askJson('record', { index })));
   const since = Math.max(record.time, record.payload?.effective_ms ?? 0);
   if (ended > since) return dated(ended); // a grace period followed the record
-  return [dated(since), `, ${word(record.type)} by `, personLink(record.actor), ' ', rowMark(record)];
+  return [dated(since), `, ${eventName(record.type)} by `, personLink(record.actor), ' ', rowMark(record)];
 }
 
 /** @param {Mention} mention */
@@ -121,14 +123,29 @@ function folded(lines, noun) {
 /** @param {Mention[]} mentions */
 const rowsOf = (mentions) => mentions.map(({ row }) => row);
 
+/** The buttons for a remedy that the console can apply. @param {Mention[]} mentions Those of one version and one cause. */
+function remedyButtons(mentions) {
+  const [{ type, row }] = mentions;
+  const remedy = REMEDIES.get(type);
+  if (!row.version) return [];
+  if (remedy === RENEW)
+    return groupsOf(rowsOf(mentions), ({ environment }) => environment).map(([{ environment }]) =>
+      requestButton(row.version, environment, type !== 'not_approved'),
+    );
+  if (type === 'incident') return [linkButton(`#/${modelOf(row)}/incidents`, 'Open the incidents')];
+  const stopped = remedy === RELEASE && row.cause?.subject;
+  return stopped && !stopped.startsWith('base/') ? [linkButton(subjectAddress(stopped), 'Review the quarantine')] : [];
+}
+
 /** @param {Mention[]} mentions Those of one version. @param {boolean} explained The cause has one explanation. */
 function versionView(mentions, explained) {
-  const rows = rowsOf(mentions);
+  const [rows, buttons] = [rowsOf(mentions), remedyButtons(mentions)];
   const places = groupsOf(rows, placeOf).map((here) => h.div(foldedPlace(here, ` in ${here[0].environment}`)));
   return h.div(
     { class: 'affected-version' },
     h.div({ class: 'row' }, h.b(servedName(rows[0])), stateBadge(leadOf(rows), { serving: true })),
     h.div(folded(places, 'place'), !explained && groupsOf(mentions, ({ why }) => why).map(([one]) => explanation(one))),
+    buttons.length > 0 && h.div({ class: 'row remedies' }, buttons),
     commandsOf(rows),
   );
 }

@@ -75,7 +75,7 @@ function answersView(item) {
     const context = { serving: places.length > 0, rolledBack: item.rolledBack };
     return h.li(
       { class: 'state' },
-      h.div(stateBadge(answer, context), ` in ${answer.environment}`),
+      h.div(stateBadge({ ...answer, version: item.version }, context), ` in ${answer.environment}`),
       places.map(placeView),
       !answer.may_run && places.length > 0 && h.div({ class: 'note' }, prose(answer.why)),
     );

@@ -40,7 +40,7 @@ async function idleStates(version, places) {
     const { label } = versionState(answer);
     states.set(label, { answer, where: [...(states.get(label)?.where ?? []), name] });
   }
-  const notable = [...states.values()].filter(({ answer }) => answer.reason !== 'not_approved');
+  const notable = [...states.values()].filter(({ answer }) => answer.cause?.kind !== 'never_approved');
   const shown = notable.length > 0 || places.length > 0 ? notable : [...states.values()];
   if (shown.length + places.length === 0) return h.span({ class: 'quiet' }, 'Not serving');
   return shown.map(({ answer, where }) => h.div(stateBadge(answer), h.div({ class: 'note' }, `Not serving in ${where.join(', ')}`)));

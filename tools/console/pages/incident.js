@@ -16,6 +16,7 @@ import { cosignAddress } from '../sign/signing.js';
 import { severityBadge } from '../ui/state.js';
 import { actOf } from '../sign/statement.js';
 import { badge, callout, capitalised, card, fields, h, icon, pageHeader } from '../ui/ui.js';
+import { eventName } from '../ui/event-names.js';
 import { moment, word } from '../ui/words.js';
 
 /** @typedef {import('./incident-data.js').Incident} Incident */
@@ -56,7 +57,7 @@ const DEEDS = {
 
 /** @param {Row} row */
 function deed(row) {
-  const what = `the event "${word(row.type)}"`;
+  const what = `the event "${eventName(row.type)}"`;
   if (!row.allowed) return [`tried to record ${what}. `, h.span({ class: 'no' }, 'The ledger denied it.')];
   const [verb, rest] = DEEDS[row.type]?.(row) ?? ['recorded', what];
   return [h.b(verb), ' ', rest, '.', undoneNote(row)];

@@ -2,11 +2,12 @@
 import { command } from './causes.js';
 import { longTable } from '../ui/dom.js';
 import { inert } from '../ui/inert.js';
-import { personLink, prose, rootLink, subjectLink } from '../ui/names.js';
+import { personLink, prose, rootLink, subjectAddress, subjectLink } from '../ui/names.js';
+import { requestButton } from '../sign/promotion.js';
 import { versionLink } from './sentences.js';
 import { servedPlace } from './serving.js';
 import { versionState } from '../ui/state.js';
-import { badge, capitalised, card, dataRow, h } from '../ui/ui.js';
+import { badge, capitalised, card, dataRow, h, linkButton } from '../ui/ui.js';
 import { counted } from '../ui/words.js';
 
 /** @typedef {any} Json A part of a response of GET /v1/inventory. */
@@ -44,7 +45,7 @@ const folded = (lines) =>
  * @param {Json} use @param {number} now @param {Json[]} actions Those of its model.
  */
 export function daysLeft({ version, environment, may_run: yes, valid_until: end }, now, actions) {
-  const isAbout = (/** @type {Json} */ one) => one.subject === version && one.command.endsWith(`=${environment}`);
+  const isAbout = (/** @type {Json} */ one) => one.subject === version && one.environment === environment;
   const near = yes && end && actions.some((one) => one.cause === 'expiring' && isAbout(one));
   return near ? Math.max(1, Math.ceil((Date.parse(end) - now) / DAY_MS)) : 0;
 }
@@ -65,7 +66,7 @@ export const DIFFERS = 'Endpoint serves an undeployed artifact';
 /** @param {Json} use It serves or is approved. */
 export function useState(use) {
   const warnings = [...use.warnings, ...use.incidents.map(() => ({ type: 'incident' }))];
-  return versionState({ may_run: use.may_run, reason: use.reason, warnings }, use);
+  return versionState({ may_run: use.may_run, reason: use.reason, cause: use.cause, warnings }, use);
 }
 
 /** @param {Json} use @param {number} now @param {Json[]} actions */
@@ -84,7 +85,7 @@ function stateCell(use, now, actions) {
 }
 
 /** @param {Json} use @param {number} now */
-function approvalCell({ approved, approvers, recipe, approval_expires: end }, now) {
+function approvalCell({ approved, approvers, recipe, serving, approval_expires: end }, now) {
   if (!approved) return h.span({ class: 'quiet' }, 'None');
   const expired = end && Date.parse(end) <= now;
   return [
@@ -92,7 +93,7 @@ function approvalCell({ approved, approvers, recipe, approval_expires: end }, no
     recipe && h.div('Under the recipe ', subjectLink(recipe)),
     approvers.length === 0 && !recipe && h.div('No approver is named'),
     note('Given ', day(approved)),
-    expired ? h.div({ class: 'no' }, 'Expired ', day(end)) : note(end ? ['Expires ', day(end)] : 'No expiry'),
+    expired ? h.div({ class: serving && 'no' }, 'Expired ', day(end)) : note(end ? ['Expires ', day(end)] : 'No expiry'),
   ];
 }
 
@@ -178,7 +179,18 @@ const incidentLine = ({ incident, about, severity, opened }) =>
   );
 
 /** @param {Json} action */
-const actionLine = (action) => h.div(`${capitalised(action.purpose)}:`, command(action.command));
+function actionLine({ command_name: name, command: text, purpose, subject, environment }) {
+  const line = (/** @type {unknown} */ what, /** @type {unknown} */ control) => h.p({ class: 'row' }, h.span(what), control);
+  const use = [subjectLink(subject), ` in ${environment}`];
+  if (name === 'request') return line(['Renew the approval of ', use, '.'], requestButton(subject, environment, true));
+  if (name === 'incident close')
+    return line(['Close the incident ', subjectLink(subject), ' once it is resolved.'], linkButton(subjectAddress(subject), 'Update or close'));
+  if (name !== 'show') return h.div(`${capitalised(purpose)}:`, command(text));
+  return h.div(
+    line([use, ' needs attention. Its page has the cause.'], linkButton(subjectAddress(subject), 'Open the version')),
+    h.details(h.summary('Commands'), h.p(`${capitalised(purpose)}:`), command(text)),
+  );
+}
 
 /** @param {Json} item @param {number} now The time of the inventory, in milliseconds since 1970. */
 export function modelDetails(item, now) {

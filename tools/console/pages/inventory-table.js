@@ -18,6 +18,11 @@ const NOT_SERVING = new Map([
   ['empty', 'Nothing; it has no version'],
 ]);
 
+const NO_OWNER = new Map([
+  ['suspended', 'Owner is suspended'],
+  ['keys_revoked', 'Owner has no valid key'],
+]);
+
 /** @param {Json[]} uses They have the same version and the same state. */
 function servingLine(uses) {
   const [{ version, manifest_root: root }] = uses;
@@ -27,7 +32,7 @@ function servingLine(uses) {
     { class: 'row' },
     h.span(
       version ? h.a({ href: `#/${version}` }, `Version ${version.split('/').at(-1)}`) : rootLink(root),
-      h.span({ class: 'quiet' }, ' at ', places.length === 1 ? placeName(uses[0]) : counted(places.length, 'place')),
+      h.span({ class: 'quiet' }, ' at ', places.length === 1 ? placeName(uses[0]) : counted(places.length, ...(uses.every((use) => use.endpoint) ? ['endpoint'] : ['endpoint or alias', 'endpoints and aliases']))),
     ),
     badge(tone, label, { variant }),
   );
@@ -56,7 +61,7 @@ function concernsCell(item, now) {
     item.incidents.length > 0 && badge('warning', counted(item.incidents.length, 'open incident')),
     days.length > 0 && endBadge('Expires', Math.min(...days)),
     has('monitoring_overdue') && badge('warning', 'Monitoring overdue'),
-    has('owner_missing') && badge('warning', 'Owner missing'),
+    has('owner_missing') && badge('warning', NO_OWNER.get(item.owner_missing) ?? 'Owner missing'),
     has('ineligible') && badge('warning', 'Its newest approved version may not run'),
     has('warning') && badge('warning', 'A version has a warning'),
   ];

@@ -11,6 +11,7 @@ import { mark, markCounter, receiptOf, trustNow } from '../receipts.js';
 import { recordList } from '../ui/records.js';
 import { reportFailure } from '../ui/trust.js';
 import { badge, button, callout, capitalised, card, dataTable, fields, pageHeader, tabs } from '../ui/ui.js';
+import { eventTitle } from '../ui/event-names.js';
 import { ago, moment, show, word } from '../ui/words.js';
 
 function nodeState(one, leader) {
@@ -173,7 +174,7 @@ async function nameOf(code) {
   if (input) return subjectLink(input.subject);
   if (!code.parentElement.matches('a')) return null;
   const row = rowOf(await askJson('record', { event: code.textContent }));
-  return [capitalised(word(row.type)), ' ', subjectLink(row.subject), ' by ', personLink(row.actor)];
+  return [eventTitle(row.type), ' ', subjectLink(row.subject), ' by ', personLink(row.actor)];
 }
 
 // Puts its name above each hash that has one. The hash stays, because it is what was signed.
@@ -229,7 +230,7 @@ async function recordContent(row, count) {
       withNames(
         card(
           'Record',
-          h.p(moment(row.time), row.event && [' by ', personLink(row.actor)]),
+          h.p(eventTitle(row.type), ' ', h.code(row.type), ', ', moment(row.time), row.event && [' by ', personLink(row.actor)]),
           row.event && show(withoutPolicyBytes(row.event)),
         ),
       ),

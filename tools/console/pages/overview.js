@@ -10,13 +10,14 @@ import { longList } from '../ui/long-list.js';
 import { me, remember } from '../sign/identity.js';
 import { person, personLink, prose, subjectAddress, subjectLink, subjectName } from '../ui/names.js';
 import { pendingNotice, stopNotices } from './policy-outlook.js';
+import { requestButton } from '../sign/promotion.js';
 import { mark } from '../receipts.js';
 import { rowMark } from '../ui/records.js';
 import { lazy } from './serving.js';
 import { cosignAddress } from '../sign/signing.js';
 import { actOf } from '../sign/statement.js';
 import { severityBadge, stateBadge } from '../ui/state.js';
-import { badge, button, callout, capitalised, card, h, pageHeader, riskBadge } from '../ui/ui.js';
+import { badge, button, callout, capitalised, card, h, linkButton, pageHeader, riskBadge } from '../ui/ui.js';
 import { ago, counted, moment, word } from '../ui/words.js';
 
 /** @typedef {import('./attention.js').Json} Json */
@@ -59,7 +60,7 @@ const stoppedSection = (rows, serving) =>
   card(
     { id: 'stopped', tone: 'danger', title: `${shareText(rows, serving)} must not run` },
     causeList(rows.map(refusalOf)),
-    h.footer(`In all, ${extentText(rows)}. The ledger does not stop a server that does not keep checking.`),
+    h.footer(`This affects ${extentText(rows)}. The ledger does not stop a server that does not keep checking.`),
   );
 
 /**
@@ -75,10 +76,25 @@ const warningSection = (heading, mentions) =>
 
 // ---- deadlines ----
 
-/** @param {import('./attention.js').Deadline} deadline @param {number} now */
-function deadlineItem({ due, what, effect, command: action, subject, environment, address }, now) {
+/**
+ * The button for a deadline that the console can clear.
+ * @param {import('./attention.js').Deadline} deadline @param {Json[]} requests The open ones.
+ */
+function deadlineButton({ kind, subject, environment = '', address }, requests) {
+  const renewal = requests.find((one) => one.version === subject && one.environment === environment);
+  if (kind === 'approval')
+    return renewal ? linkButton(reviewAddress(renewal), 'Review the renewal') : requestButton(subject, environment, true);
+  if (kind === 'approval_or_grace_period') return linkButton(subjectAddress(subject), 'Open the version');
+  if (kind === 'proposal') return linkButton(subjectAddress(subject), 'Review the recipe');
+  return address && linkButton(address, 'Review the request');
+}
+
+/** @param {import('./attention.js').Deadline} deadline @param {number} now @param {Json[]} requests The open ones. */
+function deadlineItem(deadline, now, requests) {
+  const { due, what, effect, command: action, subject, environment, address } = deadline;
+  const control = deadlineButton(deadline, requests);
   const days = Math.round((due - now) / 86_400_000);
-  const left = days >= 2 ? `in ${days} days` : ago(due);
+  const left = days >= 2 ? `in ${days} days` : ago(due, now);
   return item(
     h.h3(
       what,
@@ -86,9 +102,9 @@ function deadlineItem({ due, what, effect, command: action, subject, environment
       h.a({ href: address ?? subjectAddress(subject) }, subjectName(subject)),
       environment && ` in ${environment}`,
     ),
-    [h.p({ class: 'quiet' }, moment(due), ' \u00b7 ', effect), action && command(action)],
+    [h.p({ class: 'quiet' }, moment(due), ' \u00b7 ', effect), action && command(action), control && h.p(control)],
     due < now
-      ? badge('danger', ['Overdue, due ', ago(due)], { icon: 'clock', variant: 'solid' })
+      ? badge('danger', ['Overdue, due ', ago(due, now)], { icon: 'clock', variant: 'solid' })
       : badge('warning', left, { icon: 'clock' }),
   );
 }
@@ -135,7 +151,7 @@ function requestItem(request, mine) {
     [
       requestLine(request),
       h.p(
-        votes > 0 ? `It needs ${counted(votes, 'more approval')}. ` : 'It has all of its approvals. ',
+        votes > 0 ? `It needs ${counted(votes, 'more vote')}. ` : 'It has all of its votes. ',
         request.policy_lacks.every((/** @type {string} */ text) => !text) && votes === 0 && 'It can be promoted. ',
         request.not_for_you && `${capitalised(request.not_for_you)}.`,
       ),
@@ -151,15 +167,11 @@ function requestItem(request, mine) {
 
 /** @param {Json} request */
 const stuckItem = (request) =>
-  item(h.h3(subjectLink(request.version), ` for ${request.environment}`), [
-    requestLine(request),
-    h.p(
-      'It cannot be completed: ',
-      prose(request.why),
-      request.again ? '. To request approval again:' : '. To withdraw it:',
-    ),
-    command(`tally ${request.again ? 'request' : 'withdraw'} --key=YOUR-KEY ${request.options}`),
-  ]);
+  item(
+    h.h3(subjectLink(request.version), ` for ${request.environment}`),
+    [requestLine(request), h.p('It cannot be completed: ', prose(request.why), '.')],
+    requestButton(request.version, request.environment, false),
+  );
 
 const TASKS = new Map([
   ['breakglass.opened', 'Review the emergency access'],
@@ -171,7 +183,9 @@ const TASKS = new Map([
 const taskItem = (task) =>
   item(h.h3(TASKS.get(task.event), ' ', subjectLink(task.subject)), [
     h.p({ class: 'quiet' }, 'Recorded by ', personLink(task.by), ', due ', moment(task.due)),
-    command(`${task.answer} --key=YOUR-KEY`),
+    task.event === 'recipe.proposed'
+      ? h.p(linkButton(subjectAddress(task.subject), 'Review the recipe'))
+      : command(`${task.answer} --key=YOUR-KEY`),
   ]);
 
 // Once somebody is chosen, the header names them and links to the page that changes the choice.
@@ -267,7 +281,7 @@ function incidentItem({ row, severity, status, update }, serving) {
         status && [` \u00b7 ${word(status)} `, ago(update.time), ' ', rowMark(update)],
       ),
     ],
-    h.a({ class: 'button', href: subjectAddress(row.subject) }, 'Update or close'),
+    linkButton(subjectAddress(row.subject), 'Update or close'),
   );
 }
 
@@ -346,7 +360,7 @@ function contents(sections) {
   /** @param {HTMLElement} one */
   const link = (one) => {
     const [title, count] = ['h2', 'header > :not(h2)'].map((selector) => one.querySelector(selector)?.textContent);
-    return button([title, count && ` (${count.replace(/ \(\d+ versions?\)| at .*/g, '')})`], () => one.scrollIntoView(), 'link');
+    return button([title, count && ` (${count.replace(/ (at|behind) .*/, '')})`], () => one.scrollIntoView(), 'link');
   };
   return sections.length > 1 && h.nav({ class: 'row contents', 'aria-label': 'Also on this page' }, 'Further below:', sections.slice(1).map(link));
 }
@@ -360,14 +374,14 @@ export async function overviewPage() {
     stoppedSection(found.stopped, serving),
     warningSection(
       { id: 'mismatches', tone: 'danger', title: 'Serving something other than what was deployed' },
-      warnings.filter(isMismatch),
+      warnings.filter((one) => isMismatch(one) && one.row.may_run), // the section above has the others
     ),
   ];
   const others = [
     section(
       { id: 'deadlines', tone: 'warning', title: 'Expires or is due soon' },
       deadlines,
-      (one) => deadlineItem(one, now),
+      (one) => deadlineItem(one, now, inbox?.requests ?? []),
       deadlineTotals(deadlines),
     ),
     unsignedSections(found.unsigned),
@@ -377,8 +391,8 @@ export async function overviewPage() {
       { id: 'warned', title: 'Serving with warnings' },
       warnings.filter((one) => !isMismatch(one)),
     ),
-    section({ id: 'tasks', title: 'Other tasks' }, inbox?.others ?? [], taskItem),
-    section({ id: 'stuck', title: 'Requests that cannot be completed' }, inbox?.stuck ?? [], stuckItem),
+    section({ id: 'tasks', title: 'Other tasks' }, found.tasks, taskItem),
+    section({ id: 'stuck', title: 'Requests that must be made again' }, found.stuck, stuckItem),
     section({ id: 'suspended', title: 'Lapsed delegations' }, found.suspended, suspendedItem),
   ];
   return [

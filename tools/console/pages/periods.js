@@ -137,12 +137,12 @@ function periodList(scope, day) {
 }
 
 /** @param {Scope} scope */
-export function periodsCard(scope) {
+export function periodsCard(scope, title = 'Service periods') {
   const results = h.div(periodList(scope, ''));
   const day = h.input({ type: 'date', name: 'day', min: '1970-01-01', max: '9998-12-31' });
   day.addEventListener('change', () => results.replaceChildren(periodList(scope, day.validity.valid ? day.value : '')));
   return card(
-    { title: 'Service periods', id: 'periods', aside: h.label({ class: 'row note' }, 'Live on', day) },
+    { title, id: 'periods', aside: h.label({ class: 'row note' }, 'Live on', day) },
     results,
     unverifiedNote(
       'The server derived these periods from deployments, aliases and observations. They do not say whether a version ',

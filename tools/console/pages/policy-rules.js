@@ -2,6 +2,7 @@
 import { filterControls, filtered } from '../ui/filters.js';
 import { decodedName } from '../ui/inert.js';
 import { capitalised, card, dataTable, h } from '../ui/ui.js';
+import { eventName } from '../ui/event-names.js';
 import { policyText, word } from '../ui/words.js';
 
 /**
@@ -16,8 +17,6 @@ import { policyText, word } from '../ui/words.js';
 const PROMOTION = 'stage.transitioned';
 const LISTED_MAX = 6; // the text of a clause has at least so many of its items
 
-/** @param {string} type */
-const eventName = (type) => (type === PROMOTION ? 'promotion' : word(type));
 /** @param {Rule} rule @param {string} type */
 const covers = ({ match: { events } }, type) => events.length === 0 || events.includes(type);
 
@@ -37,7 +36,7 @@ const SELECTORS = [
 
 /** @param {Rule} rule */
 export const scopeCell = ({ match }) => [
-  capitalised(match.events.map(eventName).join(', ') || 'every event'),
+  capitalised(match.events.map(eventName).join('; ') || 'every event'),
   SELECTORS.filter(([key]) => match[key].length > 0).map(([key, label]) =>
     h.div({ class: 'note' }, `${label}: `, h.b(match[key].join(' or '))),
   ),

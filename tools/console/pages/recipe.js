@@ -1,6 +1,7 @@
 // The top of the page of a recipe: what it permits, who has approved it, and whether it has ended. The sentences follow
 // "Recipes" in docs/spec/rules.md.
 import { actionButton } from '../sign/actions.js';
+import { serverTime } from '../api.js';
 import { approveRecipe } from '../sign/authority.js';
 import { hex } from '../verify/bytes.js';
 import { personLink, rootLink, subjectLink, subjectName } from '../ui/names.js';
@@ -125,7 +126,7 @@ export async function recipeSummary(subject, rows) {
   const terms = proven ? proven.event.recipe_proposed : proposal.payload;
   const all = rows.filter((row) => row.type === 'recipe.approved');
   const approvals = all.filter((row) => all.find(({ actor }) => actor === row.actor) === row); // each person's newest
-  const ended = withdrawal ? 'Withdrawn' : Number(terms.expires_ms) <= Date.now() && 'Expired';
+  const ended = withdrawal ? 'Withdrawn' : Number(terms.expires_ms) <= (await serverTime()) && 'Expired';
   const state = ended || (approvals.length > 0 ? `${counted(approvals.length, 'approval')} recorded` : 'Proposed');
   const approve = () => approveRecipe(subject, proposal.hash, termsView);
   const trial = { command: 'recipe-approve', options: { recipe: subject, proposal: proposal.hash } };

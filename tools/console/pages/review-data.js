@@ -3,7 +3,7 @@
 //
 // A decided review is read in the same way, from the records before the decision and the server's replay of them. Only
 // `history`, `later`, `answer` and `decided.since` can then contain anything newer.
-import { askJson, askRoute, forwards, markUndone, newestFirst, rowOf } from '../api.js';
+import { askJson, askRoute, forwards, markUndone, newestFirst, rowOf, serverTime } from '../api.js';
 import { Refused } from '../verify/bytes.js';
 import { judgedIn, markJudged, resultsOf } from './evaluations.js';
 import { checkLong, readAbridged } from './long-history.js';
@@ -135,9 +135,9 @@ function decisionAt(rows, environment, record) {
 /**
  * Finds the current request for the environment, and what became of it. The newest request may repeat an earlier one,
  * which then stays in force. Only a node, or the record that closes the request, tells which one that is.
- * @param {Row[]} rows @param {string} environment @param {any} pending
+ * @param {Row[]} rows @param {string} environment @param {any} pending @param {number} now
  */
-function stateOf(rows, environment, pending) {
+function stateOf(rows, environment, pending, now) {
   const requests = requestsOf(rows, environment);
   const closings = decisionsOf(rows, environment).filter(({ state }) => state !== 'voted');
   const after = closings.filter(({ ended }) => ended.index > (requests[0]?.index ?? -1));
@@ -151,7 +151,7 @@ function stateOf(rows, environment, pending) {
   if (open) return { asked, open, state: open.ready && !open.policy_lacks.some(Boolean) ? 'ready' : 'open' };
   if (!asked) return { state: 'none' };
   // If no new request could succeed either, the node's reason matters more than the date.
-  const expired = (!stuck || stuck.again) && asked.payload.expires_ms <= Date.now();
+  const expired = (!stuck || stuck.again) && asked.payload.expires_ms <= now;
   return { asked, state: expired ? 'expired' : 'stuck', why: stuck?.why };
 }
 
@@ -274,7 +274,7 @@ export async function readReview(name, number, environment, record) {
   const newer = await forwards({ subject: version, from: first[0].index + 1 });
   const history = [...newer.reverse(), ...first].filter((row) => row.subject === version);
   const allowed = history.filter((row) => row.allowed);
-  const found = record ? decisionAt(allowed, environment, record) : stateOf(allowed, environment, pending);
+  const found = record ? decisionAt(allowed, environment, record) : stateOf(allowed, environment, pending, await serverTime());
   const request = await withJudgement({ model, version, environment, ...found }, allowed);
   const { told, ended, end } = request;
   const isEarlier = (/** @type {Row} */ { index }) => index < end;

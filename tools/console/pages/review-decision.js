@@ -5,7 +5,7 @@ import { shortfalls } from '../ui/concerns.js';
 import { copyButton } from '../ui/dom.js';
 import { decodedName, inert } from '../ui/inert.js';
 import { personLink, subjectLink } from '../ui/names.js';
-import { promoteButton } from '../sign/promotion.js';
+import { promoteButton, requestAction } from '../sign/promotion.js';
 import { rowMark } from '../ui/records.js';
 import { stateBadge } from '../ui/state.js';
 import { badge, capitalised, card, h, icon } from '../ui/ui.js';
@@ -50,8 +50,8 @@ function commandFor(title, command, review) {
 function voteNote({ row, withdrawn, lost }, { ended, decided }) {
   if (withdrawn) return ['Withdrawn ', ago(withdrawn.time)];
   if (lost) return [ended ? 'Did not count: ' : 'No longer counts: ', said(lost)];
-  if (!ended) return ['Approved ', ago(row.time)];
-  return [decided?.votes_counted ? 'Approved on ' : 'Voted on ', moment(row.time)];
+  if (!ended) return ['Voted to approve ', ago(row.time)];
+  return [decided?.votes_counted ? 'Voted to approve on ' : 'Voted on ', moment(row.time)];
 }
 
 /** @param {Review} review */
@@ -68,7 +68,7 @@ function approvals(review) {
       ended && h.div({ class: 'note' }, h.a({ href }, 'Show the review at this vote')),
     );
   }
-  return votes.length > 0 && [h.h3(ended ? 'Votes' : 'Approvals'), h.ul({ class: 'checklist votes' }, votes.map(line))];
+  return votes.length > 0 && [h.h3('Votes'), h.ul({ class: 'checklist votes' }, votes.map(line))];
 }
 
 /** @param {string} text */
@@ -78,7 +78,7 @@ const requirement = (text) => phrase(policyText(text));
 export function stillNeeded({ open }) {
   const others = shortfalls(open).length;
   const parts = [
-    open.approvals_missing > 0 && `needs ${counted(open.approvals_missing, 'more approval')}`,
+    open.approvals_missing > 0 && `needs ${counted(open.approvals_missing, 'more vote')}`,
     others > 0 && `fails ${counted(others, 'requirement')} that no vote can meet`,
   ].filter(Boolean);
   const stop = shortfalls(open).find(({ kind }) => kind === 'finding')?.text;
@@ -92,7 +92,7 @@ export function stillNeeded({ open }) {
 /** @param {import('../ui/words.js').Requirement} unmet */
 function unmetItem({ text, lacks, kind, lack, found = 0, needed = 0, by_class: byClass }) {
   const isCount = kind === 'approvals' && lack === 'count' && needed > found && !byClass;
-  const title = isCount ? h.b(counted(needed - found, 'more approval')) : requirement(lacks);
+  const title = isCount ? h.b(counted(needed - found, 'more vote')) : requirement(lacks);
   return item('warning', title, h.div({ class: 'note' }, requirement(text)));
 }
 
@@ -160,8 +160,7 @@ function closed(review) {
   const withdraw = withdrawButton(request);
   const actions = [
     withdraw && h.div({ class: 'decision-buttons' }, withdraw),
-    state !== 'approved' &&
-      commandFor(state === 'none' ? 'How to request approval' : 'How to request approval again', 'request', review),
+    state !== 'approved' && answer && requestAction(version, environment, answer),
   ];
   return [
     h.p({ class: 'outcome' }, outcome(review)),

@@ -53,8 +53,8 @@ export function setbacksCallout(review) {
     const what = isRequest
       ? 'a request for '
       : target
-        ? 'an approval of '
-        : type === 'approval.withdrawn' && 'a request or an approval of ';
+        ? target.type === 'approval.granted' ? 'a vote for ' : 'an approval of '
+        : type === 'approval.withdrawn' && 'a request, a vote or an approval of ';
     const releases = recordsOf(review).filter((one) => one.type === 'version.released' && one.payload.quarantine === row.hash);
     return h.li(
       [personLink(row.actor), ' ', h.b(SETBACKS[type]), ' ', what],

@@ -8,7 +8,8 @@ import { personLink, subjectAddress, subjectLink } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { valueWord } from './sentences.js';
 import { callout, capitalised, card, h, icon } from '../ui/ui.js';
-import { moment, said, word } from '../ui/words.js';
+import { eventName } from '../ui/event-names.js';
+import { moment, said } from '../ui/words.js';
 
 /** @typedef {import('./evaluations.js').Row} Row */
 /** @typedef {import('./review-data.js').Review} Review */
@@ -69,7 +70,7 @@ function sentenceAboutOther(row) {
   const values = [payload.kind, payload.result, payload.status, payload.cause].filter(Boolean);
   const details = [payload.suite, ...values.map((value) => valueWord(value))];
   const rest = details.filter(Boolean).join(', ');
-  const [did, what] = DEEDS[type] ?? ['recorded', `"${word(type)}" for`];
+  const [did, what] = DEEDS[type] ?? ['recorded', `"${eventName(type)}" for`];
   const change = isChange(row) && [': ', changeView(row)];
   return h.span(personLink(actor), ' ', h.b(did), ` ${what} `, subjectLink(subject), rest && ` (${rest})`, change, '.');
 }

@@ -5,6 +5,7 @@ import { outcomeOf } from './evaluations.js';
 import { personLink, subjectAddress, subjectLink } from '../ui/names.js';
 import { rowMark, undoneNote } from '../ui/records.js';
 import { h, icon } from '../ui/ui.js';
+import { eventName } from '../ui/event-names.js';
 import { moment, word } from '../ui/words.js';
 
 /** @typedef {import('./evaluations.js').Row} Row */
@@ -40,7 +41,7 @@ function entryOf(row, { version, rows, votes, ended }) {
       return [
         'warning',
         h.b('withdrew'),
-        target?.type === 'approval.requested' ? ' the request' : ' an approval',
+        target?.type === 'approval.requested' ? ' the request' : target?.type === 'approval.granted' ? ' a vote' : ' an approval',
         place(target),
       ];
     }
@@ -66,7 +67,7 @@ function entryOf(row, { version, rows, votes, ended }) {
     case 'annotation.added':
       return ['neutral', `added a note of the kind ${payload.kind}`];
   }
-  return documentOf(row, 'comment') ? ['neutral', `commented on the event "${word(type)}"`] : null;
+  return documentOf(row, 'comment') ? ['neutral', `commented on the event "${eventName(type)}"`] : null;
 }
 
 /** The documents of a request or a note. The page shows the current reason at its top. @param {Row} row @param {Review} review */

@@ -4,6 +4,7 @@ import { inert } from '../ui/inert.js';
 import { personLink, subjectLink } from '../ui/names.js';
 import { isVersion, numberOf } from './registry.js';
 import { h } from '../ui/ui.js';
+import { eventName } from '../ui/event-names.js';
 import { word } from '../ui/words.js';
 
 /** @typedef {import('./registry.js').Row} Row */
@@ -102,7 +103,10 @@ const SENTENCES = {
   'stage.transitioned': [
     'promoted',
     'promote',
-    (row) => [it(row), ' to ', row.payload.environment, row.payload.recipe && ` by the recipe ${row.payload.recipe}`],
+    (row) => [
+      [it(row), ' to ', row.payload.environment, row.payload.recipe && ` by the recipe ${row.payload.recipe}`],
+      row.allowed && ', which approved it there',
+    ],
   ],
   'alias.set': ['pointed', 'point', (row) => [alias(row), ' at ', nameOf(row.payload.version)]],
   'alias.removed': ['removed', 'remove', alias],
@@ -154,7 +158,7 @@ const SENTENCES = {
 
 /** @param {Row} row */
 export function sentence(row) {
-  const type = word(row.type);
+  const type = eventName(row.type);
   const [did, attempt, rest] = SENTENCES[row.type] ?? ['recorded', 'record', () => [`"${type}" for `, it(row)]];
   const rules = (row.rules ?? []).map((/** @type {string} */ rule) =>
     rule === 'policy_rule' ? 'the policy' : word(rule),

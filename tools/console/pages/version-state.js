@@ -52,7 +52,7 @@ export function versionBadge(answer, version, { incidents, rollbacks }, serving)
       .filter(({ closed }) => closed?.payload.resolution !== 'INCIDENT_RESOLUTION_UNFOUNDED')
       .map(({ closed }) => (closed ? 'closed_incident' : 'incident')),
   ];
-  return stateBadge({ ...answer, warnings: [...answer.warnings, ...earlier.map((type) => ({ type }))] }, { serving });
+  return stateBadge({ ...answer, version, warnings: [...answer.warnings, ...earlier.map((type) => ({ type }))] }, { serving });
 }
 
 /**
@@ -83,7 +83,7 @@ function requestLine({ request, version, environment }) {
   const count = request.approvals_missing;
   if (count === 0 && request.unmet)
     return h.a({ class: 'waiting', href }, badge('warning', 'Requirements not met'), ' Review');
-  const text = count === 0 ? 'Waiting for promotion' : `Waiting for ${counted(count, 'approval')}`;
+  const text = count === 0 ? 'Waiting for promotion' : `Waiting for ${counted(count, 'vote')}`;
   return h.a({ class: 'waiting', href }, badge('info', text, { icon: 'clock' }), ' Review');
 }
 

@@ -1,4 +1,4 @@
-// The page of one version: its state in each environment, its evidence, and its complete history.
+// The page of one version: whether it was approved, where it served, whether it may run, its evidence and its history.
 import { statusButtons, withdrawButton } from '../sign/actions.js';
 import { askJson } from '../api.js';
 import { assessButton, releaseButton } from '../sign/assessments.js';
@@ -16,7 +16,7 @@ import { personLink } from '../ui/names.js';
 import { packButton } from './pack.js';
 import { deferred } from '../ui/paging.js';
 import { periodsCard } from './periods.js';
-import { requestButton } from '../sign/promotion.js';
+import { requestAction } from '../sign/promotion.js';
 import { rowMark } from '../ui/records.js';
 import * as registry from './registry.js';
 import { retractionCallouts } from './retractions.js';
@@ -28,6 +28,7 @@ import { reasonLabel } from '../ui/state.js';
 import { completeness } from './subject.js';
 import { callout, card, dataTable, fields, h, pageHeader, withSidebar } from '../ui/ui.js';
 import { factsOf, readVersion, registration } from './version-facts.js';
+import { approvalsCard, pastStops, presentStops } from './version-past.js';
 import { placesText, readStates, stateView } from './version-state.js';
 import { counted } from '../ui/words.js';
 
@@ -59,10 +60,8 @@ const withdrawal = ({ request, version, environment }) =>
   });
 
 /** The button that asks for an approval or its renewal, unless a request is open. @param {State} state */
-function requesting({ answer, request, version, environment }) {
-  if ((request && !request.stuck) || ['revoked', 'retired', 'quarantined'].includes(answer.reason)) return null;
-  return h.p(requestButton(version, environment, answer.approved || answer.reason === 'approval_expired'));
-}
+const requesting = ({ answer, request, version, environment }) =>
+  (!request || Boolean(request.stuck)) && requestAction(version, environment, answer);
 
 /** @param {State[]} states */
 function stateCard(states) {
@@ -71,7 +70,7 @@ function stateCard(states) {
     [stateView(state, { detailed: true }), withdrawal(state), requesting(state)],
   ]);
   return card(
-    { title: 'State', id: 'states', aside: h.span({ class: 'note' }, 'As reported by the ledger') },
+    { title: 'May it run now?', id: 'states', aside: h.span({ class: 'note' }, 'As reported by the ledger') },
     rows.length > 0
       ? dataTable(['Environment', 'State'], rows)
       : h.p({ class: 'quiet' }, 'The ledger has no environment.'),
@@ -174,9 +173,10 @@ export async function versionPage(subject) {
   ]);
   const title = `${name} ${number}`;
   if (!version) return [pageHeader(title, { breadcrumbs }), h.p('The ledger has no such version.')];
-  const [states, runs] = await Promise.all([
+  const [states, runs, stopped] = await Promise.all([
     readStates(subject, environments, Promise.resolve(serving), Promise.resolve(setbacks), { thresholds: 1 }),
     version.abridged ? readRuns(subject) : NO_FURTHER_RUNS,
+    pastStops(version, setbacks),
   ]);
   const tests = testCards(version, runs, states);
   const isRevoked = states.some(({ answer }) => answer.reason === 'revoked');
@@ -198,12 +198,16 @@ export async function versionPage(subject) {
       ],
     }),
     mustStop(states),
+    presentStops(version, states),
+    stopped,
     retractionCallouts(version.facts),
     missingIncidents(setbacks),
     openIncidents(setbacks, `#/${model}/incidents`),
     withSidebar(
       [
         [
+          approvalsCard(version, states),
+          periodsCard({ version: subject }, 'Where did it serve?'),
           stateCard(states),
           tests.summary,
           tests.details,
@@ -215,7 +219,7 @@ export async function versionPage(subject) {
           ]),
           modelCard(version),
         ],
-        [periodsCard({ version: subject }), impactCards(subject), historyCard(version)],
+        [impactCards(subject), historyCard(version)],
       ],
       [
         card({ title: 'Artifact', id: 'artifact' }, fields([['Registered by', registration(version)], ...facts])),

@@ -253,13 +253,13 @@ export function withdrawButton(request, vote = request.approvals?.find(isMine)) 
   if (!vote || !isMine(vote)) return null;
   const comment = commentBox('reason');
   const withdraw = () =>
-    decide(`Withdraw your approval of ${titleOf(request)}`, commandOf('withdraw', request.options), async (steps) => {
+    decide(`Withdraw your vote on ${titleOf(request)}`, commandOf('withdraw', request.options), async (steps) => {
       await fillIn(steps, labelled('Reason (optional)', comment));
-      const notes = h.p(`It is the approval for ${request.environment} by ${person(vote.by)}.`);
+      const notes = h.p(`It is the vote for ${request.environment} by ${person(vote.by)}.`);
       return { intent: await withdrawal(request, vote), comment: comment.value, notes };
     });
   const trial = { command: 'withdraw', options: { version: request.version, event: vote.event }, stop: true };
-  return actionButton('withdraw', 'Withdraw my approval', withdraw, '', trial);
+  return actionButton('withdraw', 'Withdraw my vote', withdraw, '', trial);
 }
 
 /** @param {Message} request @param {string} comment */
@@ -295,7 +295,7 @@ export function voteButtons(request, verifyPage) {
   comment.addEventListener('input', () => unsent.set(request.request, comment.value));
   return h.div(
     { class: 'vote' },
-    counts ? h.p('You have approved this request.') : labelled('Comment (optional)', comment),
+    counts ? h.p('You have voted to approve.') : labelled('Comment (optional)', comment),
     h.div(
       { class: 'row' },
       !counts &&

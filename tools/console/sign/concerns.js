@@ -59,7 +59,7 @@ function view(event, request) {
     unmet.length > 0 &&
       callout(
         'warning',
-        'Even with your approval, this version cannot be promoted yet',
+        'Even with your vote, this version cannot be promoted yet',
         h.ul(unmet.map(({ text }) => h.li(said(capitalised(policyText(text)))))),
       ),
     concernCallouts(rest, (count) => `A node reports ${counted(count, 'warning')} about this version`),

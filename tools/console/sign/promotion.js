@@ -51,7 +51,7 @@ async function promotion(request, verifyPage) {
     },
     comment: '',
     notes: [
-      h.p(`The promotion relies on ${voters.length > 0 ? `${counted(voters.length, 'approval')}, by ${voters.join(' and ')}` : 'no approval'}.`),
+      h.p(`The promotion relies on ${voters.length > 0 ? `${counted(voters.length, 'vote')}, by ${voters.join(' and ')}` : 'no vote'}.`),
       abridged && abridgedWarning(),
       outdated &&
         callout('warning', 'This version has new records', h.p('To read them first, cancel and reload the page.')),
@@ -125,3 +125,12 @@ export function requestButton(subject, environment, renews) {
   const [action, text] = renews ? ['renew', 'Start a renewal'] : ['request', 'Request approval'];
   return actionButton(action, text, request, '', { command: 'request', options: { version: subject, environment } });
 }
+
+/**
+ * Returns requestButton(), or null if the version's state rules out a request.
+ * @param {string} subject @param {string} environment @param {Message} answer The output of `tally check --json`.
+ */
+export const requestAction = (subject, environment, { approved, reason }) =>
+  ['revoked', 'retired', 'quarantined'].includes(reason)
+    ? null
+    : h.p(requestButton(subject, environment, approved || reason === 'approval_expired'));

@@ -5,9 +5,11 @@ import { effectsView } from './effects.js';
 import { INCIDENT_ACTS, INCIDENT_MEANINGS } from './incident-words.js';
 import { causeWord } from './intents.js';
 import { person, subjectName } from '../ui/names.js';
+import { otherVersions } from './other-versions.js';
 import { missingSigners } from './pending.js';
 import { typeOf } from '../ui/proof.js';
 import { badge, h } from '../ui/ui.js';
+import { eventName } from '../ui/event-names.js';
 import { counted, word } from '../ui/words.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
@@ -31,7 +33,7 @@ const ACTS = {
   approval_granted: (name, { environment }) => `approve ${name} for ${environment}`,
   approval_rejected: (name, payload) => `reject the request for ${name} ${grounds(payload)}`,
   approval_requested: (name, { environment }) => `request approval of ${name} for ${environment}`,
-  approval_withdrawn: (name) => `withdraw an approval or a request for ${name}`,
+  approval_withdrawn: (name) => `withdraw a vote, a request or an approval for ${name}`,
   dataset_consent_withdrawn: (name, { scope, records_count: count, effective_ms: from = 0 }) =>
     `record that consent is withdrawn for ${scope === 'CONSENT_SCOPE_ALL' ? 'all' : 'part'} of the data set ${name}` +
     `${count ? ` (${counted(count, 'data record')})` : ''}, with effect from ${timeText(from)}`,
@@ -56,10 +58,10 @@ const MEANINGS = {
   ...INCIDENT_MEANINGS,
   approval_commented: 'This is not a vote, and does not change the request.',
   approval_granted:
-    'Your approval applies only to the files that are registered for this version. You can withdraw it until the version is promoted.',
+    'Your vote applies only to the files that are registered for this version. You can withdraw it until the version is promoted.',
   approval_rejected: 'A rejection closes the request. The requester can make a new one.',
   approval_requested:
-    'A request approves nothing, and does not change an approval that is in force. The version needs the approvals that the policy requires, and then a promotion.',
+    'A request approves nothing, and does not change an approval that is in force. The version needs the votes that the policy requires, and then a promotion.',
   approval_withdrawn: 'The withdrawn event no longer counts, but stays in the history.',
   dataset_consent_withdrawn:
     "From that time, even if only a part is withdrawn, no run can start on the data set, and no version that was " +
@@ -98,7 +100,7 @@ const visible = (text) => text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, (one) => `\\u{${
  */
 export function actOf(event) {
   const act = ACTS[event.chosen]?.(subjectName(event.subject), event[event.chosen], event);
-  return visible(act ?? `record the event "${word(typeOf(event))}" about ${event.subject}`);
+  return visible(act ?? `record the event "${eventName(typeOf(event))}" about ${event.subject}`);
 }
 
 /**
@@ -170,7 +172,7 @@ export function statement(pending, owners, { signer, comment, notes, concerns, e
     MEANINGS[chosen] && h.p(MEANINGS[chosen]),
     othersFollow && h.p('The other signers can complete this decision later, and you cannot withdraw your signature.'),
     concerns,
-    expected && effectsView(expected),
+    expected && [effectsView(expected), otherVersions(pending.event, expected)],
     notes,
     comment ? [h.h3('Comment'), h.blockquote({ dir: 'auto' }, comment)] : null,
     envelope.required_signers.length > 1 && [h.h3('Signatures'), signerList(pending, owners)],

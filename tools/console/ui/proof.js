@@ -2,6 +2,7 @@
 import { hex } from '../verify/bytes.js';
 import { h } from './dom.js';
 import { keyType, passkeyFlags, passkeyOrigin } from '../verify/pubkey.js';
+import { eventTitle } from './event-names.js';
 import { counted, hash, moment, person, show, table, versionName, word } from './words.js';
 
 // The type of a verified event: approval_granted is approval.granted.
@@ -92,7 +93,7 @@ export function showProof(result, names = { person, subject: versionName }) {
   }
   const more = Object.entries(event).filter(([name]) => !ENVELOPE.includes(name) && name !== event.chosen);
   const facts = [
-    ['event', word(typeOf(event))],
+    ['event', [eventTitle(typeOf(event) || 'truncated'), ' ', h.code(typeOf(event))]],
     ['subject', names.subject(event.subject)],
     ['actor', [names.person(event.actor), event.on_behalf_of && [' on behalf of ', names.person(event.on_behalf_of)]]],
     ['time (UTC)', moment(record.time_ms)],

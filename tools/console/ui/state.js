@@ -2,19 +2,26 @@
 //
 // 1. A version with an open incident, a rollback, a quarantine or a revocation never appears as a plain green
 //    "Approved". Green requires a yes without any warning, including warnings of a type that is unknown here.
-// 2. A version that may not run is always red, and never grey.
+// 2. A version that may not run is never green. It is red if it serves or was stopped, and grey only if its no is
+//    known to be ordinary: it has no approval yet, its approval has expired, or it was retired for replacement or age.
+import { askJson } from '../api.js';
+import { whenSeen } from '../receipts.js';
 import { inert } from './inert.js';
 import { badge, h } from './ui.js';
 import { counted, said, word } from './words.js';
 
 /**
  * The output of `tally check --json`, or a row of `tally status --json`.
- * @typedef {{approved?: boolean, may_run?: boolean, reason?: string, warnings?: {type: string}[]}} Answer
+ * @typedef {{approved?: boolean, may_run?: boolean, reason?: string, cause?: {kind: string} | null,
+ *   warnings?: {type: string}[], version?: string, environment?: string}} Answer
  */
+/** @typedef {{environment: string, reason: string, kind: string, record: number, why: string}} Stop */
+/** @typedef {{stops: Stop[], compromised: number[], retired_for?: string}} Stops As in tools/server/console/version_past.h. */
 /**
  * @typedef {object} Context
  * @property {boolean} [serving] The version is serving in this environment.
  * @property {boolean} [rolledBack] The version was rolled back, even if the answer does not warn about that.
+ * @property {Stops} [stops] The stops of the version in this environment.
  */
 
 const REASONS = new Map([
@@ -53,23 +60,60 @@ const CONCERNS = new Map([
   ['closed_incident', 'past incident'], // added by version-state.js
 ]);
 
+const KINDS = new Map([
+  ['approval_withdrawn', 'Approval withdrawn'],
+  ['registration_retracted', 'Registration retracted'],
+]);
+
 /** @param {Answer} answer */
-export const reasonLabel = (answer) => REASONS.get(answer.reason ?? '') ?? 'Must not run';
+export const reasonLabel = ({ reason = '', cause }) => KINDS.get(cause?.kind ?? '') ?? REASONS.get(reason) ?? 'Must not run';
+
+/** @param {Stops} stops */
+const retiredLabel = ({ retired_for: cause }) =>
+  cause ? `Retired for ${cause === 'replaced' ? 'replacement' : cause}` : 'Retired';
+
+/** @param {Stop} stop @param {Stops} stops */
+export const stopLabel = ({ reason, kind }, stops) =>
+  kind === 'retired' ? retiredLabel(stops) : reasonLabel({ reason, cause: { kind } });
+
+/** Is the no ordinary, unless its reason hides a stop? @param {Answer} answer */
+export const canBeOrdinary = ({ reason = '', cause }) =>
+  ['not_approved', 'retired', 'approval_expired'].includes(reason) && !KINDS.has(cause?.kind ?? '');
+
+/** An answer has only its first reason, and not the cause of a retirement. @param {Answer} answer */
+const canHideStop = (answer) => canBeOrdinary(answer) && answer.cause?.kind !== 'never_approved';
+
+/** @param {string} version @param {string[]} environments @returns {Promise<Stops>} */
+export const readStops = (version, environments) =>
+  askJson('version-stops', { version, environments: environments.join(',') });
+
+/**
+ * The state of a version that may not run, and does not serve.
+ * @param {Answer} answer @param {string[]} named Its concerns. @param {Stops} [told]
+ * @returns {{tone: import('./ui.js').Tone, label: string}}
+ */
+function idleState(answer, named, told) {
+  const stops = told?.stops.map((stop) => stopLabel(stop, told)) ?? [];
+  const first = told && canBeOrdinary(answer) && answer.reason === 'retired' ? retiredLabel(told) : reasonLabel(answer);
+  const hidden = stops.filter((label) => label !== first).map((label) => label.toLowerCase());
+  const label = [first, ...hidden, ...named.slice(0, 2)].join(' \u00b7 ');
+  if (!canBeOrdinary(answer) || stops.length > 0 || named.includes(CONCERNS.get('rolled_back') ?? ''))
+    return { tone: 'danger', label };
+  return { tone: named.length > 0 || (canHideStop(answer) && !told) ? 'warning' : 'neutral', label };
+}
 
 /**
  * @param {Answer} answer
  * @param {Context} [context]
- * @returns {{tone: import('./ui.js').Tone, label: string, variant?: 'solid' | 'outline'}}
+ * @returns {{tone: import('./ui.js').Tone, label: string, variant?: 'solid'}}
  */
-export function versionState(answer, { serving = false, rolledBack = false } = {}) {
+export function versionState(answer, { serving = false, rolledBack = false, stops } = {}) {
   const types = (answer.warnings ?? []).map(({ type }) => type);
   if (rolledBack) types.push('rolled_back');
   const named = [...CONCERNS].filter(([type]) => types.includes(type)).map(([, text]) => text);
   if ((answer.approved ?? answer.may_run) !== true) {
     if (serving) return { tone: 'danger', label: 'Must not run', variant: 'solid' };
-    const routine = named.length === 0 && ['not_approved', 'retired'].includes(answer.reason ?? '');
-    const label = [reasonLabel(answer), ...named.slice(0, 2)].join(' \u00b7 ');
-    return { tone: 'danger', label, variant: routine ? 'outline' : undefined };
+    return idleState(answer, named, stops);
   }
   if (named.length > 0) return { tone: 'warning', label: ['Approved', ...named.slice(0, 2)].join(' \u00b7 ') };
   if (types.length > 0)
@@ -78,12 +122,22 @@ export function versionState(answer, { serving = false, rolledBack = false } = {
 }
 
 /**
+ * A no that can hide a stop has a warning's colour, until the server has listed the version's stops.
  * @param {Answer} answer
  * @param {Context} [context]
+ * @returns {HTMLElement}
  */
-export function stateBadge(answer, context) {
+export function stateBadge(answer, context = {}) {
   const { tone, label, variant } = versionState(answer, context);
-  return badge(tone, label, { variant });
+  const element = badge(tone, label, { variant });
+  const { version, environment } = answer;
+  if (context.serving || context.stops || !version || !environment || !canHideStop(answer)) return element;
+  return whenSeen(element, () =>
+    readStops(version, [environment]).then(
+      (stops) => element.replaceWith(stateBadge(answer, { ...context, stops })),
+      (error) => (element.title = `It is not known whether the version was also stopped: ${error.message}`),
+    ),
+  );
 }
 
 /** The severity of an incident, in the same colour on every page. @param {string} severity @param {boolean} [closed] */

@@ -38,7 +38,7 @@ export const icon = (name) =>
  * A short status. For the state of a version, use stateBadge() of state.js instead.
  * @param {Tone} tone
  * @param {Content} text
- * @param {{icon?: keyof typeof ICONS, variant?: 'solid' | 'outline'}} [options] `solid` is only for `danger`.
+ * @param {{icon?: keyof typeof ICONS, variant?: 'solid'}} [options] `solid` is only for `danger`.
  */
 export const badge = (tone, text, options = {}) =>
   h.span({ class: `badge ${tone} ${options.variant ?? ''}`.trim() }, icon(options.icon ?? tone), h.span(text));
@@ -153,6 +153,9 @@ export const tabs = (label, links) =>
  * @param {'' | 'primary' | 'danger' | 'primary danger' | 'link'} [kind]
  */
 export const button = (text, onclick, kind = '') => h.button({ type: 'button', class: kind || null, onclick }, text);
+
+/** A link to the page on which the reader can act. @param {string} href @param {Content} text */
+export const linkButton = (href, text) => h.a({ class: 'button', href }, text);
 
 let dialogs = 0;
 

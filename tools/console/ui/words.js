@@ -11,8 +11,8 @@ export function moment(time) {
 }
 
 // "3 hours ago", "in 2 days".
-export function ago(time) {
-  const seconds = (new Date(time) - Date.now()) / 1000;
+export function ago(time, now = Date.now()) {
+  const seconds = (new Date(time) - now) / 1000;
   const [size, unit] = [
     [86400, 'day'],
     [3600, 'hour'],

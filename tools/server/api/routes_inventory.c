@@ -90,7 +90,9 @@ SCHEMA(action_schema, "InventoryAction", "Something that somebody must do about 
                      "monitoring_overdue, owner_missing or incident."),
        TEXT("subject", "The version, endpoint, incident or model that it concerns."),
        TEXT("command", "The command to run. Replace the words in capitals."),
-       TEXT("purpose", "What the command achieves."));
+       TEXT("purpose", "What the command achieves."),
+       TEXT("command_name", "The name of that command, such as request or incident close."),
+       TEXT("environment", "The environment that it concerns, or an empty string."));
 SCHEMA(model_schema, "InventoryModel", "A row of `tally report inventory --json`.",
        TEXT("model", "Its subject."), TEXT("name", "Its display name."),
        TEXT("status",

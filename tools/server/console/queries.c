@@ -34,6 +34,7 @@
 #include "server/console/search.h"
 #include "server/console/serving.h"
 #include "server/console/verifier_copy.h"
+#include "server/console/version_past.h"
 
 enum {
     LOG_RECORDS_MAX = 500,
@@ -103,17 +104,19 @@ static enum tally_err answer_deadlines(struct call *call)
         call, json_pack("{s:i, s:o}", "horizon_days", NEARNESS_DAYS_MAX, "deadlines", list));
 }
 
-/* Returns {ledger, records, documents, feature_level}. It must be fast, because every list
- * starts with this request. */
+/* Returns {ledger, records, documents, feature_level, now_ms}. It must be fast, because every
+ * list starts with this request. */
 static enum tally_err answer_ledger(struct call *call)
 {
     const enum tally_err err = call_ledger(call);
 
     if (err != TALLY_OK) return err;
-    return call_json(call, json_pack("{s:s, s:I, s:b, s:i}", "ledger", call->ledger->ledger,
-                                     "records", (json_int_t)call->ledger->records, "documents",
-                                     call->api->settings.documents != NULL, "feature_level",
-                                     (int)call->ledger->feature_level));
+    return call_json(call,
+                     json_pack("{s:s, s:I, s:b, s:i, s:o}", "ledger", call->ledger->ledger,
+                               "records", (json_int_t)call->ledger->records, "documents",
+                               call->api->settings.documents != NULL, "feature_level",
+                               (int)call->ledger->feature_level, "now_ms",
+                               out_json_number(clock_wall_ms())));
 }
 
 /* Returns {copied, verified}, for the progress bar of a page that waits for the mirror. */
@@ -286,6 +289,7 @@ static enum tally_err answer_trust(struct call *call)
 
 const struct route console_queries[] = {
     OF_NODES("/api/adverse", operation_adverse, WITH(MAY("from", API_NUMBER))),
+    OF_NODES("/api/approval-rule", version_past_rule, WITH(NEEDS("index", API_NUMBER))),
     OF_NODES("/api/check", answer_check,
              WITH(MAY("root", API_HASH), MAY_TEXT("environment"), MAY_TEXT("version"))),
     OF_NODES("/api/deadlines", answer_deadlines),
@@ -353,5 +357,7 @@ const struct route console_queries[] = {
     QUERY("/api/verifier", verifier_copy_state),
     QUERY("/api/verifier/file", verifier_copy_file),
     OF_NODES("/api/version", models_version, WITH(NEEDS("version", API_TEXT))),
+    OF_NODES("/api/version-stops", version_past_stops,
+             WITH(NEEDS("version", API_TEXT), MAY_TEXT("environments"))),
     {0},
 };

@@ -44,7 +44,8 @@ static void add_for_version(struct search *search, const struct use *use, const 
                                         text_last_segment(use->model),
                                         text_last_segment(use->version), use->environment);
 
-    add(search, (struct model_action){cause, use->version, command, purpose});
+    add(search,
+        (struct model_action){cause, use->version, command, purpose, verb, use->environment});
 }
 
 /* Adds an action whose command takes the use's endpoint, and then these options. */
@@ -55,7 +56,8 @@ static void add_for_endpoint(struct search *search, const struct use *use, const
     const char *command = region_printf(search->region, "tally %s --endpoint=%s %s", verb,
                                         text_last_segment(endpoint), options);
 
-    add(search, (struct model_action){cause, endpoint, command, purpose});
+    add(search,
+        (struct model_action){cause, endpoint, command, purpose, verb, use->environment});
 }
 
 static bool ends_soon(struct survey *survey, const struct tally_answer *answer)
@@ -133,7 +135,8 @@ static void add_of_incidents(struct search *search, struct model_uses *model)
             text_last_segment(open.items[i]));
 
         add(search, (struct model_action){"incident", open.items[i], command,
-                                          "once the incident is resolved, close it"});
+                                          "once the incident is resolved, close it",
+                                          "incident close", NULL});
     }
 }
 
@@ -145,8 +148,8 @@ static void add_of_owner(struct search *search, const struct model_uses *model)
         region_printf(search->region, "tally model update --model=%s --owner=PERSON",
                       text_last_segment(model->model));
 
-    add(search,
-        (struct model_action){"owner_missing", model->model, command, "name a new owner"});
+    add(search, (struct model_action){"owner_missing", model->model, command,
+                                      "name a new owner", "model update", NULL});
 }
 
 struct model_actions actions_find(struct survey *survey, struct model_uses *model,

@@ -158,9 +158,11 @@ struct model_person {
 /* Something that somebody must do. */
 struct model_action {
     const char *cause; /* one of the words of InventoryAction in docs/reference/openapi.json */
-    const char *subject; /* the version, endpoint, incident or model that it concerns */
-    const char *command; /* the user replaces the words in capitals */
-    const char *purpose; /* what the command achieves */
+    const char *subject;     /* the version, endpoint, incident or model that it concerns */
+    const char *command;     /* the user replaces the words in capitals */
+    const char *purpose;     /* what the command achieves */
+    const char *verb;        /* the name of that command, such as "request" */
+    const char *environment; /* of the use that it concerns; NULL if it concerns none */
 };
 struct model_actions {
     uint32_t count;

@@ -203,6 +203,8 @@ static json_t *actions_json(const struct model_actions *actions)
         put_text(&json, "subject", action->subject);
         put_text(&json, "command", action->command);
         put_text(&json, "purpose", action->purpose);
+        put_text(&json, "command_name", action->verb);
+        put_text(&json, "environment", action->environment == NULL ? "" : action->environment);
         list = out_extended(list, json);
     }
     return list;
