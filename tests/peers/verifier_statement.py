@@ -63,7 +63,6 @@ def natively(trust: Path, log: Path, period: dict[str, str]) -> dict[str, bytes]
     end = datetime.date.fromisoformat(period["last"]) + datetime.timedelta(days=1)
     words = [f"--from-log={log}", f"--trust={trust}", f"--from={period['first']}", f"--to={end}", f"--out={out}"]
     words += [f"--environment={period['environment']}"] if period["environment"] else []
-    words += [f"--documents={log}/documents"] if (log / "documents").exists() else []
     good("tally", "report", "statement", *words)
     return read_folder(out)
 

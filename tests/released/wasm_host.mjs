@@ -42,7 +42,7 @@ class Host extends System {
     if (fd === 0 && at === entry.size) {
       this.requests.push(JSON.parse(this.out.text()));
       this.out.size = 0;
-      entry.append(Buffer.from(`${JSON.stringify(this.call.response)}\n`));
+      entry.write(entry.size, Buffer.from(`${JSON.stringify(this.call.response)}\n`));
     }
     super.fd_read(fd, ...rest);
   }

@@ -126,12 +126,14 @@ tally_module(tally-verify tools/verifier/{.}/*.c)
 
 # What `tally report statement` needs besides. Only the page has this module.
 tally_module(tally-audit
-  lib/wire/{trust_holder}.c
+  lib/{client/read/delegations,wire/trust_holder}.c
   lib/store/{budget,mem_table,store,store_changes,store_overlay,index_buffer}.c
   lib/governance/{rules,rules/*}/*.c
   lib/ledger/{.,answers,apply,replay,state_tree,storage,views,read,effects}/*.c
   lib/auditor/log/{audit/audit,export_dir,source/source,tiles}.c
-  lib/auditor/report/{answers,csv,moment,needs,refusals,report,report_pass,report_scope,spool,table,service_mirror,undeployed_mirror}.c
+  lib/auditor/report/{access_spans,answers,csv,moment,needs,refusals,report,report_pass,report_scope}.c
+  lib/auditor/report/{service_mirror,spool,stopped,table,undeployed_mirror}.c
+  lib/auditor/review/{document_view,people}.c
   lib/auditor/report/{approvals,rows,statement}/*.c
   tools/verifier/audit/{.,platform}/*.c)
 

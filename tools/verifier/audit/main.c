@@ -39,8 +39,6 @@ static void tell_progress(void *context, uint64_t done, uint64_t total)
 /* Sets what read_options() of cmd_report.c sets for this kind. */
 static enum tally_err set_options(const struct request *request, struct report *report)
 {
-    const char *documents =
-        region_printf(report->region, "%s/documents", request->log.location);
     struct tally_diag diag = {""};
     enum tally_err err = report_time_read("--", "from", request->from, &report->has_from,
                                           &report->from_ms, &diag);
@@ -53,8 +51,7 @@ static enum tally_err set_options(const struct request *request, struct report *
                             "the period ends before it begins");
     report->trust_file = request->log.trust_file;
     report->pack_folder = request->out;
-    report->documents.wanted = disk_exists(documents);
-    report->documents.folder = report->documents.wanted ? documents : NULL;
+    report->documents.wanted = true;
     if (request->environment == NULL) return TALLY_OK;
     return workflow_subject(&report->output->reporter, "environment", SUBJECT_ENVIRONMENT,
                             request->environment, report->scopes[REPORT_ENVIRONMENT].subject);

@@ -81,8 +81,7 @@ class Auditor {
     const { status } = outcome;
     if (status === NO_MEMORY) throw new Refused({ kind: 'memory', status, notes: [] });
     if (this.unread) throw new Refused({ kind: 'unread', notes: [this.unread] });
-    // A statement's output is a text for the terminal.
-    const result = resultOf(status === 0 && words[0] === 'statement' ? { ...outcome, out: '' } : outcome);
+    const result = resultOf(outcome);
     if (status === 0) return result;
     const fault = result.json?.fault;
     const notes = fault ? [fault.message] : result.notes;

@@ -382,6 +382,7 @@ export class System {
   /** @type {(fd: number, list: number, count: number, retDone: number) => void} */
   fd_write(fd, list, count, retDone) {
     const opened = this.opened(fd);
+    if (fd < ROOT_FD) opened.at = opened.entry.size; // a stream has no position
     const { entry, writes, at: start } = opened;
     if (!writes || !(entry instanceof MemoryFile)) throw new SystemError(ERRNO.BADF);
     for (const buffer of this.buffers(list, count)) {
