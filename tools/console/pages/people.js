@@ -246,7 +246,7 @@ function votersTable(voters, day, now) {
   const textOf = (/** @type {(typeof voters)[0]} */ { principal }) => person(principal.subject);
   return h.div(
     { class: 'voters' },
-    longList(voters, { list, body: list.tBodies[0], view, size: PAGE, noun: 'approvers', textOf }),
+    longList(voters, { list, body: list.tBodies[0], view, size: PAGE, noun: 'rows', textOf }),
   );
 }
 
