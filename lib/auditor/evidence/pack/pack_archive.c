@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "artifact/formats/inflate.h"
 #include "artifact/formats/zip.h"
+#include "auditor/evidence/pack/zip_writer.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
@@ -18,10 +18,8 @@
 #include "base/text/text.h"
 
 enum {
-    LOCAL_SIZE = 30, /* the headers of an entry, before its name */
-    CENTRAL_SIZE = 46,
-    END_SIZE = 22,
-    ENTRIES_MAX = 65534, /* more would need ZIP64 */
+    END_SIZE = 22, /* of the record that ends a zip file */
+    ENTRIES_MAX = ZIP_WRITER_ENTRIES_MAX,
     NAME_SIZE = sizeof PACK_DOCUMENTS + NAME_MAX + 1,
     SIGNATURE_SIZE_MAX = 32,
     PART_SIZE = 16 * 1024,
@@ -34,25 +32,9 @@ static const char *const folders[] = {PACK_DOCUMENTS, PACK_RECEIPTS, PACK_STATUS
 
 struct archive {
     const char *directory;
-    int fd;
-    FILE *central; /* collects the central directory, which follows the entries */
-    size_t size, central_size;
-    uint32_t count;
+    struct zip_writer zip;
     struct tally_diag *diag;
 };
-
-static void put_little(uint8_t *at, uint64_t value, size_t size)
-{
-    for (size_t i = 0; i < size; i++) at[i] = (uint8_t)(value >> (8 * i));
-}
-
-static enum tally_err write_failed(struct tally_diag *diag)
-{
-    return fail(diag, TALLY_E_IO,
-                "cannot write a temporary file in '%.80s': %s; set TMPDIR to a writable "
-                "directory with more free space",
-                scratch_directory(), strerror(errno));
-}
 
 static enum tally_err too_large(struct tally_diag *diag)
 {
@@ -62,34 +44,6 @@ static enum tally_err too_large(struct tally_diag *diag)
                 PACK_ARCHIVE_SIZE_MAX >> 20, ENTRIES_MAX);
 }
 
-static enum tally_err put_entry(struct archive *archive, struct bytes name,
-                                struct bytes content)
-{
-    uint8_t local[LOCAL_SIZE] = {'P', 'K', 3, 4}, central[CENTRAL_SIZE] = {'P', 'K', 1, 2};
-    const size_t at = archive->size;
-
-    archive->size += sizeof local + name.size + content.size;
-    archive->central_size += sizeof central + name.size;
-    if (++archive->count > ENTRIES_MAX ||
-        archive->size + archive->central_size + END_SIZE > PACK_ARCHIVE_SIZE_MAX)
-        return too_large(archive->diag);
-    put_little(local + 4, 10, 2);    /* version 1.0 can extract it */
-    put_little(local + 12, 0x21, 2); /* 1980-01-01, the earliest date */
-    put_little(local + 14, inflate_checksum(content), 4);
-    put_little(local + 18, content.size, 4);
-    put_little(local + 22, content.size, 4);
-    put_little(local + 26, name.size, 2);
-    put_little(central + 4, 10, 2);
-    memcpy(central + 6, local + 4, sizeof local - 4);
-    put_little(central + 42, at, 4);
-    (void)fwrite(central, 1, sizeof central, archive->central);
-    (void)fwrite(name.data, 1, name.size, archive->central);
-    return file_write_on(archive->fd, bytes_of(local, sizeof local)) &&
-                   file_write_on(archive->fd, name) && file_write_on(archive->fd, content)
-               ? TALLY_OK
-               : write_failed(archive->diag);
-}
-
 static enum tally_err put_file(struct archive *archive, const char *name)
 {
     const char *path = PACK_FILE(archive->directory, name);
@@ -97,8 +51,7 @@ static enum tally_err put_file(struct archive *archive, const char *name)
     size_t size = 0;
 
     enum tally_err err = file_read(path, PACK_ARCHIVE_SIZE_MAX, &content, &size, archive->diag);
-    if (err == TALLY_E_TOO_LARGE) return too_large(archive->diag);
-    if (err == TALLY_OK) err = put_entry(archive, text_bytes(name), bytes_of(content, size));
+    if (err == TALLY_OK) err = zip_writer_add(&archive->zip, name, bytes_of(content, size));
     free(content);
     return err;
 }
@@ -131,48 +84,20 @@ static enum tally_err put_folder(struct archive *archive, const char *folder)
     return err;
 }
 
-static enum tally_err put_end(const struct archive *archive, struct bytes central)
-{
-    uint8_t end[END_SIZE] = {'P', 'K', 5, 6};
-
-    if (central.size != archive->central_size) return TALLY_E_NO_MEMORY;
-    put_little(end + 8, archive->count, 2);
-    put_little(end + 10, archive->count, 2);
-    put_little(end + 12, central.size, 4);
-    put_little(end + 16, archive->size, 4);
-    return file_write_on(archive->fd, central) &&
-                   file_write_on(archive->fd, bytes_of(end, sizeof end))
-               ? TALLY_OK
-               : write_failed(archive->diag);
-}
-
 enum tally_err pack_archive_write(const char *directory, int *ret_fd, size_t *ret_size,
                                   struct tally_diag *diag)
 {
-    struct archive archive = {
-        .directory = directory, .fd = scratch_file(scratch_directory()), .diag = diag};
-    char *central = NULL;
-    size_t size = 0;
+    struct archive archive = {.directory = directory, .diag = diag};
 
-    if (archive.fd < 0) return write_failed(diag);
-    archive.central = open_memstream(&central, &size);
-    enum tally_err err =
-        archive.central == NULL ? TALLY_E_NO_MEMORY : put_file(&archive, PACK_PAGE);
+    zip_writer_begin(&archive.zip, PACK_ARCHIVE_SIZE_MAX, diag);
+    enum tally_err err = put_file(&archive, PACK_PAGE);
     for (size_t i = 0; i < COUNT(optional) && err == TALLY_OK; i++)
         if (disk_exists(PACK_FILE(directory, optional[i])))
             err = put_file(&archive, optional[i]);
     for (size_t i = 0; i < COUNT(folders) && err == TALLY_OK; i++)
         err = put_folder(&archive, folders[i]);
-    if (archive.central != NULL) (void)fclose(archive.central);
-    if (err == TALLY_OK) err = put_end(&archive, bytes_of(central, size));
-    free(central);
-    if (err != TALLY_OK) {
-        (void)close(archive.fd);
-        return err;
-    }
-    *ret_fd = archive.fd;
-    *ret_size = archive.size + archive.central_size + END_SIZE;
-    return TALLY_OK;
+    err = zip_writer_end(&archive.zip, err, ret_fd, ret_size);
+    return err == TALLY_E_TOO_LARGE ? too_large(diag) : err;
 }
 
 /* ---- verifying --------------------------------------------------------------------------- */
@@ -303,7 +228,7 @@ static enum tally_err compare(int fd, uint64_t size, const char *directory,
 /* Returns what happened to a refused file, and the remedy. Sets *ret_cause. */
 static const char *explain(int fd, uint64_t size, const char **ret_cause)
 {
-    /* The first header up to its checksum, as put_entry() writes it. */
+    /* The first header up to its checksum, as zip_writer.c writes it. */
     static const uint8_t own[] = {'P', 'K', 3, 4, 10, 0, 0, 0, 0, 0, 0, 0, 0x21, 0};
     uint8_t start[sizeof own], end[2 * END_SIZE];
     struct zip zip = {0};
