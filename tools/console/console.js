@@ -17,6 +17,7 @@ import { passkeysPage } from './pages/passkeys.js';
 import { peoplePage } from './pages/people.js';
 import { policyPage } from './pages/policy.js';
 import { forgetMarks, startReceipts } from './receipts.js';
+import { reportsPage } from './pages/reports.js';
 import { reviewPage } from './pages/review.js';
 import { isVersion } from './pages/registry.js';
 import { searchPage } from './pages/search.js';
@@ -33,6 +34,7 @@ const pages = {
   live: livePage,
   inventory: inventoryPage,
   incidents: incidentListPage,
+  reports: reportsPage,
   models: (name = '') => inventoryPage(`name=${name}`), // the address in earlier releases
   model: modelPage,
   compare: comparePage,

@@ -200,7 +200,7 @@ bool export_file_equals(const char *directory, const char *name, struct bytes da
     return equal;
 }
 
-static void link_name(uint32_t position, char ret_name[TILES_PATH_SIZE])
+void export_link_name(uint32_t position, char ret_name[TILES_PATH_SIZE])
 {
     (void)snprintf(ret_name, TILES_PATH_SIZE, "chain/%u.tlog-proof", (unsigned)position + 1);
 }
@@ -212,7 +212,7 @@ enum tally_err export_chain_write(const char *directory, struct links links,
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < links.count && err == TALLY_OK; i++) {
-        link_name(i, name);
+        export_link_name(i, name);
         if (!export_file_equals(directory, name, links.list[i]))
             err = export_file_write_synced(directory, name, links.list[i], diag);
     }
@@ -227,7 +227,7 @@ struct links export_chain_read(const char *directory, struct arena *arena)
     for (size_t size = 0;
          links.list != NULL && links.count < LINKS_MAX && size < LINKS_SIZE_MAX;
          size += links.list[links.count++].size) {
-        link_name(links.count, name);
+        export_link_name(links.count, name);
         if (join(directory, name, path, NULL) != TALLY_OK ||
             disk_read(path, LIMIT_PROOF_FILE_SIZE, arena, &links.list[links.count], NULL) !=
                 TALLY_OK)

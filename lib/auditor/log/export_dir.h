@@ -29,6 +29,8 @@ TALLY_NODISCARD enum tally_err export_bundle_read(const char *directory, uint64_
                                                   struct bytes *ret_leaves,
                                                   struct tally_diag *diag);
 
+/* Writes the path of the proof at this position of the chain, which begins with 0. */
+void export_link_name(uint32_t position, char ret_name[TILES_PATH_SIZE]);
 /* Reads the proofs of the membership changes into the arena, up to the first that is
  * missing. */
 struct links export_chain_read(const char *directory, struct arena *arena);

@@ -292,6 +292,9 @@ TALLY_NODISCARD enum tally_err report_pass_mirror(struct report *report);
  * TALLY_E_NOT_FOUND (the log lacks the subject or a scope), and those of the kind. */
 TALLY_NODISCARD enum tally_err report_pass_end(struct report *report);
 
+/* Return the object `covers` of the report's JSON, which is new; NULL without memory. */
+struct json_t *report_covers(const struct report *report, const struct source *source,
+                             const struct audit_result *result);
 /* Print the rows and the part of the log that they cover, as text, JSON or CSV. Errors,
  * reported: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_print(struct report *report, const struct source *source,

@@ -123,10 +123,11 @@ static enum tally_err was_covered(struct report *report, uint64_t index, bool *r
     const struct replay_sink sink = {
         .context = ret_covered, .decision = note_use, .asked = index};
     struct ledger_replay *replay = NULL;
-    enum tally_err err =
-        mirror_replay_at(report->reader, index, &sink, &replay, &report->refusal);
+    enum tally_err err = report_continues(report);
 
     *ret_covered = false;
+    if (err == TALLY_OK)
+        err = mirror_replay_at(report->reader, index, &sink, &replay, &report->refusal);
     if (err == TALLY_OK)
         err = mirror_replay_to(report->reader, replay, index + 1, NULL, NULL, &report->refusal);
     replay_close(replay);

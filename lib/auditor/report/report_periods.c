@@ -183,10 +183,10 @@ static enum tally_err after_record(void *context, const struct replay_item *item
     struct report *report = context;
     struct periods *periods = report->state;
     const struct service_record record = {item->record.index, item->record.time_ms};
-    enum tally_err err = TALLY_OK;
+    enum tally_err err = report_continues(report);
 
     periods->undeployed.arena = report->arena;
-    if (report_allowed(item))
+    if (err == TALLY_OK && report_allowed(item))
         err = undeployed_periods_add(&periods->undeployed, record, &item->event);
     if (err != TALLY_OK || periods->answers == NULL || replay_waits(report->replay)) return err;
     err = service_replay_after(&periods->service, report->replay, &report->refusal);

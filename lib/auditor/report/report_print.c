@@ -80,8 +80,8 @@ static json_t *json_filters(const struct model_filter_options *given)
                      given->serving, "incidents", given->incidents);
 }
 
-static json_t *json_covers(const struct report *report, const struct source *source,
-                           const struct audit_result *result)
+json_t *report_covers(const struct report *report, const struct source *source,
+                      const struct audit_result *result)
 {
     char reason[REASON_SIZE], proof[REASON_SIZE];
     const char *why = incomplete(report, source, reason);
@@ -407,7 +407,7 @@ static enum tally_err print_json(struct report *report, const struct source *sou
         err = print_json_rows(report, report->kind->further_key, &report->further);
     if (err != TALLY_OK) return err;
     (void)fputs("  \"covers\": ", out);
-    err = put_json(out, json_covers(report, source, result), "  ");
+    err = put_json(out, report_covers(report, source, result), "  ");
     if (report->output->unconfirmed != NULL) (void)fputs(",\n  \"unconfirmed\": true", out);
     if (err == TALLY_OK) (void)fputs("\n}\n", out);
     return err;

@@ -4,17 +4,20 @@
 An approver signs with a passkey while the witness has cosigned nothing. The pages must say "not yet witnessed" and
 report no failure, and must show the record as verified once a tile server has the cosignature."""
 
+import io
 import json
 import os
 import shutil
 import subprocess
 import sys
+import zipfile
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from runner import downloads
 from runner.browser import CHROMIUM, Browser
 from runner.console import console
-from runner.http_api import sandbox
+from runner.http_api import Client, sandbox
 from runner.mock_witness import MockWitness
 from runner.passkeys import Authenticator, enrol, localhost
 from runner.person import Person
@@ -62,6 +65,18 @@ def reloaded(person, index):
     return person.browser.ask("document.querySelector('main').textContent")
 
 
+def downloads_tell_what_is_witnessed():
+    """A report reads the nodes, as its command does. The exported log must satisfy the whole trust file."""
+    client = Client(f"{HOST}:7700")
+    for report in "approvals", "totals":
+        covers = downloads.fetch(client, report)[0]["covers"]
+        check(not covers["complete"] and "not yet witnessed" in covers["reason"], covers)
+    state, content = downloads.fetch(client, "log")
+    check("auditor.example" in state["covers"]["cosigners"], state)
+    zipfile.ZipFile(io.BytesIO(content)).extractall("log")
+    good("tally", "audit", "--from-log=log")
+
+
 def main():
     if CHROMIUM is None:
         print("skipped: there is no Chromium")
@@ -93,6 +108,7 @@ def main():
                 until(lambda: "auditor.example" in reloaded(person, index), "the page has the cosignature")
                 person.sees("main", "record", "Verified.")
                 good("tally", "report", "pack", "--subject=scorer/1", "--out=pack")
+                downloads_tell_what_is_witnessed()
             good("tally", "verify", "pack")
             check(not browser.ask("document.getElementById('failure').textContent"), "a failure is reported")
 

@@ -208,11 +208,15 @@ def sweep(caller, packs):
     """Return the planted texts in all responses. A new required parameter needs a value here."""
     if own := pack_of(caller):
         packs.append(own[0])
+        for report in "approvals&format=json", "totals", "log&documents=all":
+            packs.append(caller.ask(f"/api/download/start?report={report}").json()["id"])
+            until(lambda: caller.ask(f"/api/download/state?id={packs[-1]}").json()["ready"], report)
     hashes = [name for name, path in stored().items() if planted(path.read_bytes())]
     index = tally(f"get --subject={VERSION} --json").json()["index"]
     values = {"hash": hashes, "id": packs, "index": [index], "subject": [OURS, VERSION], "version": ["scorer/2"]}
     values |= {"name": ["scorer", "scorer/2", VERSION], "to": ["scorer/2"], "principal": ["bob"], "all": ["true"]}
     values |= {"endpoint": ["endpoint/north"], "indexes": [index], "text": ["scorer/2", "bob"], "person": ["bob"]}
+    values |= {"report": ["access"], "time_ms": [0]}
     found = set()
     for method, path, required, optional in routes():
         body = None if method == "GET" else b"x" if "/documents" in path else {}

@@ -188,6 +188,10 @@ def every_query_blames_the_server(address):
     state = "pack/state?id=" + get("pack/start?subject=" + version)[1]["id"]
     until(lambda: get(state)[0] != 200, "the job of the pack ends")
     check(get(state)[0] == 502, f"a pack: {get(state)}")
+    for report in "approvals", "totals", "log":
+        state = "download/state?id=" + get("download/start?report=" + report)[1]["id"]
+        until(lambda state=state: get(state)[1].get("ready", True), "the job of the download ends")
+        check(get(state)[0] == 502, f"{report}: {get(state)}")
 
 
 def a_server_renews_its_certificate(machines):

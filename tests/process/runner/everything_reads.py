@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from runner import downloads
 from runner.everything import CASES, CHAT, MAIL, NOTE, PRODUCTION, records, subject, tally, version
 from runner.http_api import Client
 from support import SOURCE, check, digest, until
@@ -202,6 +203,10 @@ ROUTES = [
     Read("/api/pack/start", "?subject=zoo/mail", "id"),
     Read("/api/pack/state", "?id={pack}", "ready"),
     Read("/api/pack/file", "?id={pack}", "evidence.html " + CHAT),
+    Read("/api/download/start", "?report=approvals", "id"),
+    Read("/api/download/state", "?id={register}", "covers"),
+    Read("/api/download/file", "?id={register}", CHAT_VERSION),
+    Read("/api/download/cancel", "?id={register}"),
     Read("/api/explain", "?index={truncated}", "ref_unknown"),
     Read("/api/receipt", "?index={truncated}", "{truncated}"),
     Read("/api/record", "?index={truncated}", "ref_unknown"),
@@ -316,6 +321,8 @@ def get_routes(host: str, values: dict[str, Any], answers: dict[str, Any]) -> No
     until(lambda: int(main.ask("/checkpoint").body.split()[1]) >= values["size"], "the server has the whole log")
     values = values | {"pack": main.ask("/api/pack/start?subject=zoo/chat").json()["id"]}
     until(lambda: main.ask("/api/pack/state?id=" + values["pack"]).json()["ready"], "the server writes a pack")
+    values["register"] = downloads.start(main, "approvals&format=csv")
+    downloads.finish(main, values["register"])
     for read in ROUTES:
         path = (read.name.removesuffix("{name}").removesuffix("{index}") + read.arguments).format(**values)
         client = monitoring if read.name in MONITORING else main

@@ -28,7 +28,7 @@
 #include "server/api/key_callers.h"
 #include "server/api/routes.h"
 #include "server/api/writer.h"
-#include "server/console/downloads.h"
+#include "server/console/download_content.h"
 #include "server/console/pages.h"
 #include "server/console/queries.h"
 #include "server/console/readers.h"
@@ -526,7 +526,7 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
     follower_stop(server.follower);
     notifier_stop(server.notifier);
     api_mirror_end();
-    packs_remove();
+    download_remove_mirror();
     runtime_exit(err);
 }
 
