@@ -155,6 +155,23 @@ START_TEST(every_use_has_the_answer_of_a_check)
 }
 END_TEST
 
+START_TEST(a_refused_deployment_says_whether_it_was_observed_stopped)
+{
+    go_live("a/1", 1, "");
+    AS("everyone", 0, "observe --endpoint=e --method=files --root=a1 --replica=x");
+    AS("everyone", 0, "quarantine --version=a/1 --cause=safety");
+    cli_fleet_wait(1);
+    AS("everyone", 0, "observe --endpoint=e --stopped --replica=x");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("--on=2023-11-14 --serving=refused"), 1);
+    expect("0.uses.0.observed_stopped_since", "null");
+    ck_assert_uint_eq(ask("--on=2023-11-15 --serving=refused"), 1);
+    expect("0.uses.0.observed_stopped_since", "2023-11-15T22:13:20.000Z");
+    ck_assert_int_eq(cli_run(REPORT), 0);
+    cli_must_print("stopped since 2023-11-15");
+}
+END_TEST
+
 START_TEST(each_date_has_the_state_of_that_date)
 {
     cli_fleet_wait(1); /* 15 November */
@@ -591,6 +608,7 @@ int main(void)
 
     tcase_add_checked_fixture(all, cli_fleet_open, teardown);
     tcase_add_test(all, every_use_has_the_answer_of_a_check);
+    tcase_add_test(all, a_refused_deployment_says_whether_it_was_observed_stopped);
     tcase_add_test(all, each_date_has_the_state_of_that_date);
     tcase_add_test(all, a_compromise_counts_once_it_is_declared);
     tcase_add_test(all, lineage_follows_weights_and_not_names);

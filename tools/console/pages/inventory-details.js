@@ -5,6 +5,7 @@ import { inert } from '../ui/inert.js';
 import { personLink, prose, rootLink, subjectAddress, subjectLink } from '../ui/names.js';
 import { requestButton } from '../sign/promotion.js';
 import { versionLink } from './sentences.js';
+import { stoppedNote } from './observed.js';
 import { servedPlace } from './serving.js';
 import { versionState } from '../ui/state.js';
 import { badge, capitalised, card, dataRow, h, linkButton } from '../ui/ui.js';
@@ -81,6 +82,7 @@ function stateCell(use, now, actions) {
     use.may_run && use.valid_until !== use.approval_expires && use.valid_until && note('until ', day(use.valid_until)),
     use.differs && badge('danger', use.how === 'observed' ? 'Not what was deployed' : DIFFERS),
     !use.may_run && note(prose(use.why)),
+    use.observed_stopped_since && stoppedNote(use.observed_stopped_since),
   );
 }
 

@@ -8,6 +8,10 @@ const TIME = /(\d{4}-\d\d-\d\dT[\d:.]+Z)/;
 /** @param {unknown[]} text */
 const note = (...text) => h.div({ class: 'note observed' }, text);
 
+/** @param {string} since A time. */
+export const stoppedNote = (since) =>
+  note('Observed stopped since ', moment(since), ': every known replica was reported as stopped');
+
 /** The server's sentence about a period. @param {any} period An item of that route. @param {string} [lead] */
 export function observedNote({ observations, observed_running_ms: running, observed_stopped_ms: stopped }, lead = '') {
   if (!observations) return false;
@@ -26,6 +30,5 @@ export async function readObserved({ endpoint, version }) {
   const [period] = page?.items ?? [];
   if (!period || period.ended) return note('Recorded as deployed; its observations could not be read');
   const since = period.observed_stopped_since;
-  if (since) return note('Observed stopped since ', moment(since), ': every known replica was reported as stopped');
-  return observedNote(period, 'since its deployment: ');
+  return since ? stoppedNote(since) : observedNote(period, 'since its deployment: ');
 }

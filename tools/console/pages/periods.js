@@ -85,10 +85,10 @@ function placeNote({ undeployed, endpoint, alias, environment, replicas }, scope
 /** @param {Period[]} periods @param {Scope} scope @param {Interval} axis */
 function periodTable(periods, scope, axis) {
   const rows = periods.map((period) => [
-    [servedName(period), placeNote(period, scope), observedNote(period)],
+    [servedName(period), placeNote(period, scope)],
     fromCell(period),
     untilCell(period),
-    bar(period, axis),
+    [bar(period, axis), observedNote(period)],
   ]);
   return [
     dataTable(['Version', 'From (UTC)', 'Until (UTC)', 'Timeline'], rows),

@@ -51,6 +51,10 @@ SCHEMA(use_schema, "InventoryUse", "A version in one place, with the answer of a
        {"manifest_root", API_HASH, .text = "The manifest root of the artifact."},
        TIME("since", "The time of its deployment, observation, alias or approval.", OR_NULL),
        TIME("observed", "The time of its newest observation there.", OR_NULL),
+       TIME("observed_stopped_since",
+            "For a deployment that may not run: since when every known replica has been "
+            "reported as stopped.",
+            OR_NULL),
        FLAG("differs", "The endpoint serves an artifact that is not deployed there."),
        FLAG("may_run", "The answer; null if the version is only registered.", OR_NULL),
        TEXT("reason", "The identifier of the reason for a no."),

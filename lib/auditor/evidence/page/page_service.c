@@ -273,16 +273,16 @@ static void put_observed(struct page *page, const struct pack_period *period)
 
     if (!pack_tells_observed(account)) return;
     const struct observed_time time = pack_observed_period(account, period->recorded);
-    const char *when = pack_has_account(page->pack) ? " in the pack's interval" : "";
+    const char *when = pack_has_account(page->pack) ? " in the interval" : "";
 
     page_put(page, "<dt>Observations</dt><dd>");
     if (time.running_ms + time.stopped_ms == 0)
-        page_put(page, "This pack shows none%s, so it was only recorded as deployed.", when);
+        page_put(page, "This pack shows none%s, only the record of its deployment.", when);
     else
         page_put(page, "While it was deployed%s, it was %s.", when,
                  pack_observed_text(time, text));
     if (time.stopped_ms > 0) {
-        page_put(page, " The first such time began on ");
+        page_put(page, " It was first observed stopped on ");
         put_moment(page, time.stop);
         page_put(page, ".");
     }

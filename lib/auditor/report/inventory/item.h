@@ -96,11 +96,12 @@ struct model_use {
     uint64_t approved_ms;              /* of the approval that the answer names; 0: none */
 
     /* These are NULL or zero unless it serves. */
-    enum tally_serving_how how;         /* the way in which it serves */
-    const char *endpoint;               /* endpoint/<name>; NULL for an alias */
-    const char *alias;                  /* model/<name>@<alias>; NULL for an endpoint */
-    uint64_t observed_ms;               /* of its newest observation there; 0: none */
-    bool differs;                       /* the endpoint serves something that is not deployed */
+    enum tally_serving_how how; /* the way in which it serves */
+    const char *endpoint;       /* endpoint/<name>; NULL for an alias */
+    const char *alias;          /* model/<name>@<alias>; NULL for an endpoint */
+    uint64_t observed_ms;       /* of its newest observation there; 0: none */
+    uint64_t stopped_ms;        /* since when a refused deployment is observed stopped; or 0 */
+    bool differs;               /* the endpoint serves something that is not deployed */
     struct model_monitoring monitoring; /* at the endpoint */
 };
 

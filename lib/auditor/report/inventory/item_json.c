@@ -144,6 +144,7 @@ static json_t *use_json(const struct model_use *use)
     put(&json, "incidents", out_json_texts(use->incidents.items, use->incidents.count));
     put(&json, "monitoring_due", out_json_time_or_null(use->monitoring.due_ms));
     put(&json, "monitoring_overdue", json_boolean(use->monitoring.overdue));
+    put(&json, "observed_stopped_since", out_json_time_or_null(use->stopped_ms));
     return json;
 }
 

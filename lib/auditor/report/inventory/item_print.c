@@ -6,6 +6,7 @@
 #include "auditor/status/answer.h"
 #include "base/text/text.h"
 #include "governance/eligibility/input_classes.h"
+#include "ledger/views/service_words.h"
 #include "output/out.h"
 
 enum { PURPOSE_LINES_MAX = 10, PERSON_SIZE = NAMES_SHOWN_SIZE + 32 };
@@ -154,6 +155,9 @@ static void print_use(struct output *output, const struct model_item *item,
         print_answer(output, use);
         if (use->observed_ms != 0)
             out_line(output, "", "observed    %s", OUT_TIME_MS(use->observed_ms));
+        if (use->stopped_ms != 0)
+            out_line(output, "", "observed    stopped since %s (" OBSERVED_STOPPED_MEANS ")",
+                     OUT_TIME_MS(use->stopped_ms));
         if (use->approved_ms != 0) print_approval(output, item, use);
     }
     if (use->ended) out_line(output, "", "ended       %s", model_use_why(use));

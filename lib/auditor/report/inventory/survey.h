@@ -10,6 +10,7 @@
 #include "auditor/report/monitoring.h"
 #include "auditor/report/serving.h"
 #include "governance/eligibility/provenance.h"
+#include "ledger/views/undeployed_periods.h"
 #include "program/region.h"
 
 /* A version or an artifact in one place, with as much as a filter has needed to know about it.
@@ -58,6 +59,8 @@ struct survey {
     struct incidents incidents; /* the open ones */
     struct naming_index naming; /* it loads with texts_load_subject() */
     MAP_OF(struct model_person) people; /* that were read, by principal */
+    struct undeployed_periods history;  /* of the endpoints in `histories` */
+    text_set histories;
 };
 
 /* ---- survey.c ---- */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "auditor/report/inventory/survey.h"
+#include "auditor/report/undeployed_mirror.h"
 #include "base/text/text.h"
 #include "formats/event/outcome.h"
 #include "governance/eligibility/ancestry.h"
@@ -577,6 +578,29 @@ static struct model_monitoring describe_monitoring(struct survey *survey, struct
     return monitoring;
 }
 
+/* It reads the history of an endpoint once, and only for a deployment that may not run. */
+static uint64_t stopped_since(struct survey *survey, struct use *use)
+{
+    struct report *report = survey->report;
+    const char *endpoint = use->target->endpoint;
+    struct needs needs;
+
+    if (use->item->how != SERVED_LIVE || use->seen != NULL || !use_is_refused(survey, use))
+        return 0;
+    if (text_set_add(report->region, &survey->histories, endpoint)) {
+        survey->history.arena = report->arena;
+        needs_open(report->reader, survey->size, &report->refusal, &needs);
+        undeployed_select_observed(&needs, endpoint);
+        undeployed_read(&needs, &survey->history);
+        needs_close(&needs);
+        if (!survey_ok(survey, needs.err)) return 0;
+    }
+    /* The last state of the view has no end. */
+    return observed_periods_time(&survey->history.observed, endpoint, &use->root,
+                                 UINT64_MAX - 1, UINT64_MAX)
+        .stop.time_ms;
+}
+
 struct model_use use_describe(struct survey *survey, struct use *use)
 {
     const struct tally_answer *answer = use_answer(survey, use);
@@ -596,6 +620,7 @@ struct model_use use_describe(struct survey *survey, struct use *use)
         shown.endpoint = text_or_null(use->target->endpoint);
         shown.alias = text_or_null(use->target->alias);
         shown.observed_ms = use->seen == NULL ? 0 : use->seen->time_ms;
+        shown.stopped_ms = stopped_since(survey, use);
         shown.differs = use->differs;
         shown.monitoring = describe_monitoring(survey, use);
     } else if (shown.environment != NULL) {
