@@ -119,7 +119,7 @@ set(long_suites test_audit_temporary test_cli_afterwards test_cli_answer_budget 
 # These need more than three seconds of processor time, so they run only once, with sanitizers.
 foreach(name test_audit_resume test_checks test_cli_effects test_cli_stop_leftovers test_cli_stop_race test_index_buffer
     test_ledger_passkey test_long_lineage test_mirror test_no_memory test_pack test_pack_service test_raft_storm
-    test_pack_account test_state_tree_rewrite test_store_damage)
+    test_pack_account test_pack_history test_state_tree_rewrite test_store_damage)
   set(options_${name} THOROUGH)
 endforeach()
 foreach(name test_client test_client_reach test_listener test_peer_net test_service test_tls)

@@ -39,6 +39,9 @@ struct eligibility_question {
      * `version` to the proof. */
     bool with_history;
     bool with_classes; /* replay_prove_answer() also proves the data class of `version` */
+    /* It also proves whether these records depend on a compromised key. */
+    const uint64_t *judged;
+    uint32_t judged_count;
     /* Read only entries that a status proof can contain. At level 4 this changes nothing but
      * `same_weights`. At level 3 the answer then names no inputs and has at most one warning,
      * and TALLY_E_LEVEL refuses `base_root`, `strict`, and `weights` for an approved artifact

@@ -6,7 +6,9 @@
  * The promotion must be one that the ledger allowed under this policy. A reader of records
  * seldom knows every fact by which rules match, so the summary has only what holds for every
  * value of the facts that are not known. It states the rule, and not who voted. Pure and
- * thread-safe; nothing here allocates. */
+ * thread-safe; nothing here allocates.
+ *
+ * Evidence pages have the text, so a change of wording needs a new edition of them. */
 #ifndef POLICY_POLICY_SUMMARY_H
 #define POLICY_POLICY_SUMMARY_H
 

@@ -16,6 +16,7 @@
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
 #include "formats/record/genesis.h"
+#include "governance/authority/compromise.h"
 #include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/eligibility/verdict.h"
@@ -505,6 +506,10 @@ enum tally_err replay_prove_answer(struct ledger_replay *replay,
     if (err == TALLY_OK && now.with_classes && now.version != NULL &&
         level_has(governance.level, FEATURE_DATA_CLASSES))
         err = read_classes(&entries, &now);
+    const struct compromises compromises = compromises_of(&governance);
+
+    for (uint32_t i = 0; i < now.judged_count && err == TALLY_OK; i++)
+        err = compromise_check_record(&entries, &compromises, now.judged[i], &(bool){false});
     /* A verifier may not know the endpoint, or the model that is deployed there. */
     if (err == TALLY_OK && now.endpoint != NULL) {
         now.endpoint = NULL;

@@ -498,6 +498,8 @@ START_TEST(a_pack_shows_the_recipe_and_the_delegation)
         ck_assert_msg(strstr(page, texts[i]) != NULL, "the page lacks '%s'", texts[i]);
     ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
     ck_assert_ptr_nonnull(strstr(cli_run_out, "approved automatically by recipe/r"));
+    if (_i == 0)
+        cli_must_print("which was approved by bo and cem; rule: a recipe with two approvers");
 }
 END_TEST
 

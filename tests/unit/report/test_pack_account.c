@@ -53,6 +53,7 @@ static void read_opening(const char *folder)
     char *to = region_strdup(region, from);
 
     from = strstr(from, "<section");
+    if (text_begins(from, "<section id=history>")) from = strstr(from + 1, "<section");
     ck_assert(text_begins(from, "<section id=interval>"));
     for (opening = to; !text_begins(from, "</section>"); from++) {
         if (text_begins(from, "\xc2\xa0<a class=mark")) from = strstr(from, "</a>");

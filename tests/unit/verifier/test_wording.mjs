@@ -203,6 +203,89 @@ test('only a person whose vote is known to have counted is called an approver', 
   assert.deepEqual((await ofPack([entry({ votes_counted: false })])).notes, ['approved after ann voted for it']);
 });
 
+// ---- the past of a version ----
+
+const RETIREMENT = { time: TIME, text: 'it was retired as replaced' };
+const APPROVAL = {
+  environment: 'production',
+  time: TIME,
+  promoted_by: 'principal/cy',
+  recipe: null,
+  voters: ['principal/ann', 'principal/bo'],
+  votes_counted: true,
+  missing_votes: 0,
+  cosigners: [],
+  policy_version: 1,
+  rule: 'two approvers, neither an author',
+};
+const SERVED = { kind: 'deployment', place: 'endpoint/e', from: TIME, until: TIME, end: 'replaced', proven: true };
+const end = (more) => ({ retirement: null, ordinary_end: false, exceptions: [], ever_approved: true, ...more });
+const ORDINARY = end({ retirement: RETIREMENT, ordinary_end: true });
+const past = (outcome, more) => ({
+  history: {
+    ...outcome,
+    registration: { time: TIME, actor: 'principal/cy' },
+    approvals: [APPROVAL],
+    served: [SERVED],
+    ...more,
+  },
+});
+const exception = (kind, stops) => ({ kind, stops, text: `it is ${kind}`, time: null, count: 1 });
+
+test('a retired version is first said to have been approved, and is neither red nor green', async () => {
+  const more = { ...past(ORDINARY), matches: [ANSWER.version] };
+  for (const dir of [undefined, 'model']) {
+    const verdict = await shown(async () => result(pack([entry({ reason: 'retired', outcome: ORDINARY })], more)), {}, dir);
+    assert.deepEqual([verdict.tone, verdict.label], ['plain', 'Approved, and later retired; may no longer run']);
+    const terms = verdict.statements.map(({ term }) => term);
+    assert.deepEqual(terms.slice(0, 5), ['Recorded', 'Approved', 'Served', 'Ended', 'May not run']);
+    assert.match(verdict.statements[1].text, /by ann and bo\. The rule: two approvers, neither an author\.$/);
+    assert.doesNotMatch(JSON.stringify(verdict), /or was revoked/);
+  }
+});
+
+test('an exception is in the headline, and only a yes is green', async () => {
+  for (const [reason, exceptions, tone, label] of [
+    ['', [], 'good', 'Approved; may run in production'],
+    ['', [exception('rolled_back', false)], 'warn', 'Approved, but it is rolled_back; may run in production'],
+    ['verdict_expired', [], 'warn', 'Approved; its permission to run is out of date'],
+    ['revoked', [exception('revoked', true)], 'bad', 'Approved, but it is revoked; may not run'],
+    ['retired', [exception('emergency', false)], 'warn', 'Approved, but it is emergency; may not run'],
+    ['retired', [exception('key_compromised', false)], 'bad', 'Approved, but it is key_compromised; may not run'],
+  ]) {
+    const outcome = end({ exceptions });
+    const verdict = await ofPack([entry({ reason, outcome })], past(outcome));
+    assert.deepEqual([verdict.tone, verdict.label], [tone, label]);
+  }
+  const live = await ofPack([entry({ reason: 'retired', outcome: ORDINARY, must_stop: true })], past(ORDINARY));
+  assert.deepEqual([live.tone, live.label], ['bad', 'Still live without permission']);
+  assert.equal((await ofPack([], past(end()))).tone, 'plain');
+});
+
+test('a version without an approval is not called approved, even after an ordinary end', async () => {
+  const outcome = { ...ORDINARY, ever_approved: false };
+  const { tone, label } = await ofPack([entry({ reason: 'retired', outcome })], past(outcome, { approvals: [] }));
+  assert.deepEqual([tone, label], ['bad', 'Recorded, but not approved; may no longer run']);
+});
+
+test('the retired versions of an environment are red only for another stop', async () => {
+  const other = end({ retirement: RETIREMENT, exceptions: [exception('approval_withdrawn', true)] });
+  const verdicts = [ORDINARY, other].map((outcome, at) =>
+    entry({ version: `model/m/version/${at}`, reason: 'retired', outcome }),
+  );
+  const { lines } = await ofPack(verdicts, { subject: 'environment/production' });
+  assert.deepEqual([lines[0].tone, lines[1].tone], ['plain', 'bad']);
+  assert.match(lines[1].text, /retired as replaced and it is approval_withdrawn/);
+});
+
+test('evidence without a past answers only whether the version may run', async () => {
+  const proved = await shown(proof(() => result(status({ approved: false, reason: 'retired' }), 20)));
+  for (const { question, label, unverified } of [proved, await ofPack([entry({ reason: 'retired' })])]) {
+    assert.deepEqual([question, label], ['May it run?', 'No']);
+    assert.match(unverified.join(), /approved earlier|was an ordinary one/);
+  }
+});
+
 test('transport is blamed only if it explains every fault, whatever a fault quotes', async () => {
   for (const [causes, tone, words] of [
     [['line_ends'], 'warn', /transport/],

@@ -6,11 +6,14 @@ import { capital, counted, listOf, nameOf, personOf, timeOf } from './words.js';
  * @typedef {import('./verdict.js').Line} Line
  * @typedef {{version: string, environment: string, yes: boolean, reason: string, why: string, recipe: string,
  *   approvers: string[], votes_counted?: boolean, warnings: string[], incident: boolean, until: string | null,
- *   must_stop?: boolean}} Answer
+ *   must_stop?: boolean, outcome?: Outcome | null}} Answer
+ * @typedef {{kind: string, text: string, stops: boolean, time: string | null, count: number}} Exception
+ * @typedef {{retirement: {time: string, text: string} | null, ordinary_end: boolean, exceptions: Exception[],
+ *   ever_approved?: boolean}} Outcome All that a pack proves against a version, from edition 7 on.
  */
 
 /** @type {Record<string, string>} */
-export const REASONS = {
+const REASONS = {
   unknown: 'it was never registered as a version',
   revoked: 'it is revoked',
   quarantined: 'it is in quarantine',
@@ -29,6 +32,16 @@ export const REASONS = {
   wrong_behaviour: 'its registration misdescribes its files',
   warning: 'it has a warning, and you asked for none',
 };
+
+/**
+ * Returns why a version may not run. Only an outcome tells a retirement from a revocation, and what it hides.
+ * @type {(answer: Answer) => string | undefined}
+ */
+export function reasonOf({ reason, outcome }) {
+  if (reason !== 'retired' || !outcome) return REASONS[reason];
+  const stops = outcome.exceptions.filter((exception) => exception.stops).map(({ text }) => text);
+  return listOf([...new Set([...(outcome.retirement ? [outcome.retirement.text] : []), ...stops])]);
+}
 
 /**
  * Unless the evidence says that the votes counted, one of them may have lapsed before the approval.
@@ -58,19 +71,35 @@ export function predicateOf(answer) {
   const { environment, yes, reason, warnings, until } = answer;
   if (reason === 'verdict_expired')
     return `could run in ${environment}, but that answer has expired${until ? ` (it held until ${timeOf(until)} at most)` : ''}`;
+  const cause = reasonOf(answer);
   const live = answer.must_stop ? ', but is still live there' : '';
-  if (!yes) return `may not run in ${environment}${REASONS[reason] ? `, because ${REASONS[reason]}` : ''}${live}`;
+  if (!yes) return `may not run in ${environment}${cause ? `, because ${cause}` : ''}${live}`;
   const warned = warnings.length > 0 ? `, but with ${counted(warnings.length, 'warning')}` : '';
   return `may run in ${environment}, ${approvalOf(answer)}${warned}`;
+}
+
+/**
+ * A no is red, unless the pack proves that nothing but an ordinary retirement stops the version.
+ * @type {(answer: Answer) => Pick<Line, 'tone' | 'label' | 'notes'>}
+ */
+function gradeOfNo({ reason, why, outcome, must_stop: mustStop }) {
+  const isTold = reason === 'retired' && outcome; // by reasonOf()
+  const untold = (outcome?.exceptions ?? []).filter(({ kind, stops }) => !stops || (!isTold && kind !== reason));
+  const notes = untold.map(({ text }) => text);
+  if (!outcome?.ordinary_end || mustStop) return { tone: 'bad', label: 'No', notes: isTold ? notes : [why, ...notes] };
+  return notes.length > 0 ? { tone: 'warn', label: 'Retired, but', notes } : { tone: 'plain', label: 'Retired', notes };
 }
 
 /** @type {(answer: Answer) => Line} */
 export function lineOf(answer) {
   const text = `${capital(nameOf(answer.version))} ${predicateOf(answer)}.`;
-  const { yes, reason, why, warnings, until } = answer;
+  const { yes, reason, warnings, until } = answer;
   const warned = warnings.map((warning) => `warning: ${warning}`);
   if (reason === 'verdict_expired') return { tone: 'warn', label: 'Out of date', text, notes: warned };
-  if (!yes) return { tone: 'bad', label: 'No', text, notes: [why, ...warned] };
+  if (!yes) {
+    const refusal = gradeOfNo(answer);
+    return { ...refusal, text, notes: [...refusal.notes, ...warned] };
+  }
   const notes = [...warned, ...(until ? [`this answer ends on ${timeOf(until)}`] : [])];
   return warnings.length > 0
     ? { tone: 'warn', label: 'Yes, but', text, notes }

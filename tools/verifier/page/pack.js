@@ -1,6 +1,8 @@
 // The verdict on a verified pack: three statements, which say that it is unaltered, for what it is complete, and what
-// may run. A pack for an interval adds a fourth. The single answers follow if there are several.
-import { REASONS, approvalOf, filesClause, generalLimits, headlineOf, lineOf } from './answers.js';
+// may run. A pack for an interval adds a fourth. From edition 7 on, a version's pack begins with the version's past.
+// The single answers follow if there are several.
+import { approvalOf, filesClause, generalLimits, headlineOf, lineOf, reasonOf } from './answers.js';
+import { gradeOfPast, pastOf } from './history.js';
 import { capital, counted, listOf, nameOf, timeOf } from './words.js';
 
 /**
@@ -80,7 +82,7 @@ function summaryOf(subject, answers) {
   if (answers.some(({ version }) => version !== answers[0].version)) return countsOf(subject, answers);
   const places = answers.filter(isRefusal).map(({ environment }) => environment);
   const anywhere = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(places);
-  const reason = answers.every((answer) => answer.reason === answers[0].reason) && REASONS[answers[0].reason];
+  const reason = answers.every((answer) => reasonOf(answer) === reasonOf(answers[0])) && reasonOf(answers[0]);
   const parts = answers.filter((answer) => !isRefusal(answer)).map(permissionOf);
   if (places.length > 0) parts.push(`may not run in ${anywhere}${reason ? `, because ${reason}` : ''}`);
   return `${nameOf(answers[0].version)} ${parts.join(', and ')}`;
@@ -148,22 +150,37 @@ function gradeOf(subject, answers) {
   return { tone: 'plain', label };
 }
 
-/** @type {(answers: Answer[]) => Pick<Verdict, 'notes' | 'lines'>} */
-function detailsOf(answers) {
+/**
+ * A version need not be approved in every environment, so such a no is not red beside a past approval elsewhere.
+ * @type {(answer: Answer) => import('./verdict.js').Line}
+ */
+function lineBesidePast(answer) {
+  const line = lineOf(answer);
+  const isUnasked = answer.reason === 'not_approved' && answer.outcome?.ever_approved === false && !answer.must_stop;
+  return isUnasked ? { ...line, tone: 'plain', notes: [] } : line;
+}
+
+/** @type {(answers: Answer[], history: any) => Pick<Verdict, 'notes' | 'lines'>} */
+function detailsOf(answers, history) {
+  if (history?.ordinary_end && answers.every(({ outcome }) => outcome?.ordinary_end)) return { notes: [] };
+  if (answers.length > 1 && history?.approvals.length > 0) return { notes: [], lines: answers.map(lineBesidePast) };
   if (answers.length !== 1) return { notes: [], lines: answers.map(lineOf) };
   const [answer] = answers;
   const { notes } = lineOf({ ...answer, until: null }); // the third statement gives the end
-  return { notes: answer.yes ? [...notes, approvalOf(answer)] : notes };
+  return { notes: answer.yes && !history ? [...notes, approvalOf(answer)] : notes };
 }
 
 /** @type {(json: any) => string[]} */
-function packLimits({ documents, recoveries, omitted, service, interval }) {
+function packLimits({ subject, history, documents, recoveries, omitted, service, interval }) {
   const count = (/** @type {string} */ wanted) =>
     documents.filter((/** @type {any} */ { state }) => state === wanted).length;
   const [absent, erased] = [count('absent'), count('erased')];
   const left = omitted.reduce((/** @type {number} */ sum, /** @type {any} */ { records }) => sum + records, 0);
   return [
     'Any version or environment that this verdict does not name.',
+    ...(history || !subject.startsWith('model/')
+      ? []
+      : ['Whether an end was an ordinary one. A pack of this edition does not say; its page lists the approvals.']),
     service
       ? 'Service at an endpoint that the pack does not list, or that its page marks as unproven.'
       : 'Where and when a version was in service. A pack of this edition has no service periods; ask for a new one.',
@@ -191,14 +208,20 @@ export function ofPack(findings) {
       incident: each.warnings.includes('incident'),
       until: each.valid_until,
     }));
-  const { tone, label } = withInterval(json.interval, gradeOf(json.subject, answers));
+  const { history } = json;
+  const present = gradeOf(json.subject, answers);
+  const { tone, label } = withInterval(json.interval, history ? gradeOfPast(history, answers, present) : present);
   const account = json.interval ? [{ term: 'In the interval', text: json.interval.summary }] : [];
   const unaltered = { term: 'Unaltered', text: `The pack matches the signed records; ${filesClause(findings)}.` };
+  const integrity = [unaltered, completenessOf(json)];
+  const eligibility = [eligibilityOf(json, answers), ...account];
+  const others = json.subject.startsWith('model/') ? 'May it run?' : 'May these versions run?';
   return {
     tone,
+    question: history ? 'Was it recorded and approved, and may it run?' : others,
     label: headlineOf(label, answers),
-    statements: [unaltered, completenessOf(json), eligibilityOf(json, answers), ...account],
-    ...detailsOf(answers),
+    statements: history ? [...pastOf(json), ...eligibility, ...integrity] : [...integrity, ...eligibility],
+    ...detailsOf(answers, history),
     unverified: [...generalLimits(findings, json.as_of), ...packLimits(json)],
   };
 }

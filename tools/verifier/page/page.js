@@ -64,7 +64,7 @@ function skippedBox(paths) {
 
 /** @type {(statements: import('./verdict.js').Statement[]) => HTMLElement} */
 const statementList = (statements) =>
-  element('dl', '', ...statements.flatMap(({ term, text }) => [element('dt', '', term), element('dd', '', text)]));
+  element('dl', '', ...statements.flatMap(({ term, text, isAlarm }) => [element('dt', '', term), element('dd', isAlarm ? 'warning' : '', text)]));
 
 function readingButton() {
   const button = element('button', '', 'Read what ran, and who approved it');
@@ -80,6 +80,7 @@ function showVerdict(verdict, status, skipped = []) {
   const { tone, label, sentence = '', statements, lines = [], notes, unverified = [], identity } = verdict;
   const hasWarning = notes.some(isWarning);
   const box = element('div', `verdict ${tone}`, element('h2', '', label));
+  if (verdict.question) box.prepend(element('p', 'question', verdict.question));
   box.append(statements ? statementList(statements) : element('p', 'sentence', sentence));
   box.append(...(hasWarning ? bullets(notes) : foldedBullets(notes)), ...skippedBox(skipped));
   if (statements) box.append(readingButton());

@@ -9,13 +9,14 @@ import { nameOf, personOf, timeOf } from './words.js';
  * @typedef {import('./examine.js').Findings} Findings
  * @typedef {'good' | 'plain' | 'warn' | 'bad'} Tone
  * @typedef {{tone: Tone, label: string, text: string, notes: string[]}} Line
- * @typedef {{term: string, text: string}} Statement
+ * @typedef {{term: string, text: string, isAlarm?: boolean}} Statement
  *
  * @typedef {object} Verdict
  * @property {Tone} tone
+ * @property {string} [question] What the label answers, unless it speaks for itself.
  * @property {string} label A few words.
  * @property {string} [sentence]
- * @property {Statement[]} [statements] A verified pack has three or four instead of the sentence.
+ * @property {Statement[]} [statements] A verified pack has these instead of the sentence.
  * @property {Line[]} [lines] The single answers of a pack that has several.
  * @property {string[]} notes Reasons and warnings, in the words of `tally verify`.
  * @property {string[]} [unverified] What the verdict does not cover.
@@ -68,6 +69,7 @@ function ofStatus(findings) {
   const said = `As of ${timeOf(json.as_of)}, ${nameOf(json.version)} ${predicate}`;
   const unverified = [
     ...generalLimits(findings, json.as_of),
+    ...(json.approved ? [] : ['Whether it was approved earlier, and how that ended. Ask for its evidence pack.']),
     ...(json.hosted ? [`That ${json.hosted} is unchanged. Nobody but its provider can see its weights.`] : []),
     ...(json.any_prompt ? ['Which prompts and settings are used with the provider’s model.'] : []),
     ...(json.base && !json.hosted ? [`The files of ${nameOf(json.base.subject)}, on which it was built.`] : []),
@@ -222,12 +224,14 @@ export function verdictOf(findings) {
   const { kind, model, evidence } = findings;
   const namesNoFiles = kind === 'receipt' && model?.cause === 'no_files';
   if (!model || model.matches || namesNoFiles) {
-    const verdict = { ...KINDS[kind](findings), identity: identityOf(findings) };
+    const question = kind === 'status' ? 'May it run?' : undefined;
+    const verdict = { question, ...KINDS[kind](findings), identity: identityOf(findings) };
     const warnings = (model?.notes ?? []).filter(isWarning);
     const warned = verdict.tone === 'good' && warnings.length > 0;
     const remarks = model?.cause === 'whole_folder' ? model.notes : warnings;
     const notes = [...new Set([...verdict.notes, ...remarks])];
-    return warned ? { ...verdict, tone: 'warn', label: 'Yes, but', notes } : { ...verdict, notes };
+    const label = verdict.label === 'Yes' ? 'Yes, but' : `${verdict.label}, with a warning`;
+    return warned ? { ...verdict, tone: 'warn', label, notes } : { ...verdict, notes };
   }
   if (model.status !== STATUS.MISMATCH && !model.json?.manifest_root)
     return {

@@ -16,6 +16,7 @@
 #include "auditor/evidence/pack/pack_account.h"
 #include "auditor/evidence/pack/pack_documents.h"
 #include "auditor/evidence/pack/pack_folder.h"
+#include "auditor/evidence/pack/pack_history.h"
 #include "auditor/evidence/pack/pack_service.h"
 #include "base/assert.h"
 #include "base/fail.h"
@@ -442,6 +443,8 @@ enum tally_err pack_read_attachments(struct pack *pack)
     }
     if (err == TALLY_OK && pack_has(pack, EDITION_ACCOUNT))
         pack->account = pack_account_find(pack);
+    if (err == TALLY_OK && pack_has(pack, EDITION_PAST_APPROVAL))
+        pack->history = pack_history_find(pack);
     arena_close(pack->scratch);
     pack->scratch = NULL;
     return err;

@@ -102,6 +102,7 @@ struct pack_verdict {
     bool approved_as_unknown;
     const struct pack_terms *terms; /* from edition 5 on; NULL: the proof does not tell */
     const struct pack_eligibility *eligibility; /* likewise, if pack_has_account() holds */
+    const struct pack_outcome *outcome;         /* likewise, from edition 7 on */
 };
 
 struct pack {
@@ -128,6 +129,7 @@ struct pack {
     struct pack_hunks *hunks;              /* of the caller; see pack_hunks.h */
     const struct pack_service *service;    /* NULL below edition 5; see pack_service.h */
     const struct pack_account *account;    /* NULL below edition 6; see pack_account.h */
+    const struct pack_history *history;    /* of a version, from edition 7 on; or NULL */
 };
 
 /* Does the pack's edition have this behaviour? */

@@ -17,9 +17,14 @@ struct pack_result {
 
 /* Return the new object that `tally verify --json` prints. */
 struct json_t *pack_result_json(const struct pack_result *result);
-/* Print the three lines of the verdict, the warnings and the details of a verified pack. */
+/* Print the verdict, the warnings and the details of a verified pack. */
 void pack_result_print(struct output *output, const struct pack_result *result);
 /* Print a note for each fault. Faults with the same cause share one. */
 void pack_result_note_faults(struct output *output, const struct pack_result *result);
+
+/* The parts of these for edition 7 (pack_result_history.c). NULL gives a JSON null. */
+void pack_result_print_history(struct output *output, const struct pack_history *history);
+struct json_t *pack_result_history_json(const struct pack_history *history);
+struct json_t *pack_result_outcome_json(const struct pack_outcome *outcome);
 
 #endif

@@ -64,7 +64,7 @@ static json_t *verdict_json(const struct pack *pack, const struct pack_verdict *
     for (size_t i = 0; i < answer->check.approvers_count; i++)
         out_push(approvers, json_string(answer->check.approvers[i]));
     return json_pack(
-        "{s:s, s:s, s:b, s:s, s:o, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b}",
+        "{s:s, s:s, s:b, s:s, s:o, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:o}",
         "version", verdict->version, "environment", verdict->environment, "may_run",
         reason[0] == '\0', "reason", reason, "cause", cause_json(&answer->cause), "why",
         answer->check.why, "recipe", answer->recipe, "approvers", approvers, "warnings",
@@ -72,7 +72,7 @@ static json_t *verdict_json(const struct pack *pack, const struct pack_verdict *
         out_json_time(pack->time_ms), "valid_until",
         out_json_time_or_null(answer->valid_until_ms), "votes_counted",
         verdict->terms != NULL && verdict->terms->votes_counted, "must_stop",
-        pack_must_stop(verdict));
+        pack_must_stop(verdict), "outcome", pack_result_outcome_json(verdict->outcome));
 }
 
 static json_t *documents_json(const struct pack *pack)
@@ -261,6 +261,7 @@ json_t *pack_result_json(const struct pack_result *result)
     out_put(object, "ignored", texts_json(pack, findings->ignored, findings->ignored_count));
     out_put(object, "service", ok ? service_json(pack) : json_null());
     out_put(object, "other_periods", other_periods_json(ok ? pack->account : NULL));
+    out_put(object, "history", pack_result_history_json(ok ? pack->history : NULL));
     out_put(object, "interval", ok ? interval_json(pack) : json_null());
     return object;
 }

@@ -1,11 +1,13 @@
 /* Prints a pack's verification as text.
  *
- * Three lines say that the pack is unaltered, for what it is complete, and what may run. All
- * that qualifies them follows at once, and the details come after an empty line. */
+ * Three lines say that the pack is unaltered, for what it is complete, and what may run. The
+ * past of a version precedes the third. All that qualifies them follows at once, and the
+ * details come after an empty line. */
 #include <string.h>
 
 #include "auditor/evidence/pack/pack_account.h"
 #include "auditor/evidence/pack/pack_documents.h"
+#include "auditor/evidence/pack/pack_outcome.h"
 #include "auditor/evidence/pack/pack_result.h"
 #include "auditor/evidence/pack/pack_service.h"
 #include "auditor/evidence/pack/pack_terms.h"
@@ -191,6 +193,17 @@ static void print_ignored(struct output *output, const struct pack_findings *fin
                  attributes - LISTED_MAX);
 }
 
+/* Adds what the first reason of a no does not tell. */
+static void put_outcome(struct text *text, const struct pack_verdict *verdict)
+{
+    const struct pack_outcome *outcome = verdict->outcome;
+
+    if (outcome->retirement.is_ordinary) text_put(text, "; %s", outcome->retirement.text);
+    for (uint32_t i = 0; i < outcome->exceptions.count; i++)
+        if (!pack_answer_tells(verdict, &outcome->exceptions.items[i]))
+            text_put(text, "; %s", outcome->exceptions.items[i].text);
+}
+
 static void print_answer(struct output *output, const struct pack_verdict *verdict)
 {
     const struct tally_answer *answer = verdict->answer;
@@ -202,6 +215,7 @@ static void print_answer(struct output *output, const struct pack_verdict *verdi
         text_put(&text, ": %s [%s]", answer->check.why, verdict->reason);
     else if (answer->recipe[0] != '\0')
         text_put(&text, ", approved automatically by %s", answer->recipe);
+    if (!is_yes(verdict) && verdict->outcome != NULL) put_outcome(&text, verdict);
     out_line(output, "answer", "%s %s", verdict->version, line);
 }
 
@@ -246,6 +260,7 @@ void pack_result_print(struct output *output, const struct pack_result *result)
 
     out_line(output, "unaltered", "no file was changed, and the page matches the records");
     print_complete(output, pack);
+    if (pack->history != NULL) pack_result_print_history(output, pack->history);
     print_verdict(output, pack);
     print_account(output, pack);
     for (uint32_t i = 0; i < pack->verdicts_count; i++)

@@ -11,6 +11,7 @@
 #include "auditor/evidence/pack/pack_account.h"
 #include "auditor/evidence/pack/pack_eligibility.h"
 #include "auditor/evidence/pack/pack_folder.h"
+#include "auditor/evidence/pack/pack_outcome.h"
 #include "auditor/evidence/pack/pack_terms.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -239,6 +240,8 @@ static enum tally_err take_results(struct tally_status *status, const struct pac
     if (err == TALLY_OK) take_uses(pack, &found);
     if (err == TALLY_OK && pack_has(pack, EDITION_APPROVAL_TERMS))
         verdict->terms = pack_terms_copy(&found, pack->region);
+    if (err == TALLY_OK && pack_has(pack, EDITION_PAST_APPROVAL))
+        err = pack_outcome_find(pack, &inquiry, &found, &verdict->outcome);
     if (err == TALLY_OK && pack_has_account(pack)) {
         verdict->eligibility = pack_eligibility_copy(&found, pack->region);
         err = take_misses(&inquiry, pack, &found);

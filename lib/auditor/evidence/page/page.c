@@ -3,7 +3,7 @@
  * The page is a stored format. It is a function of the pack's files, of the code in this folder
  * and in pack/, and of formats that are themselves frozen: the encodings of events and
  * policies, the names of rules, the judgement of thresholds, the classes of files behind a
- * weight digest, the view of service periods, and compare/.
+ * weight digest, the view of service periods, the summary of a policy, and compare/.
  * It must not call a report, the review or the live diff, whose wording is free to change;
  * tools/dev/layers.py enforces that, and tests/released verifies stored pages. */
 #include "auditor/evidence/page/page.h"

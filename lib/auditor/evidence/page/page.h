@@ -315,6 +315,11 @@ void page_learn_approvals(struct page *page);
 /* Write who approved and on which results, as items of a <dl>. */
 void page_approval(struct page *page, const char *label, const struct page_event *approval);
 
+/* ---- page_history.c, from edition 7 on ---- */
+
+/* Write a clause of pack_outcome.h as a sentence. */
+void page_clause(struct page *page, const char *clause);
+
 /* ---- page_decisions.c ---- */
 
 /* Does such a record change what may run, if it is allowed? */
@@ -378,6 +383,7 @@ char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE]);
 
 void page_opening(struct page *page);        /* page_opening.c */
 void page_recoveries(struct page *page);     /* page_opening.c */
+void page_history(struct page *page);        /* page_history.c */
 void page_account(struct page *page);        /* page_account.c */
 void page_other_periods(struct page *page);  /* page_account.c */
 void page_service(struct page *page);        /* page_service.c */

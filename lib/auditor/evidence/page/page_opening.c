@@ -1,11 +1,12 @@
 /* Writes the top of the page: its head, its title and the facts about the pack. From edition 2
  * on, the verdict, the summary and the results come before those facts. From edition 6 on,
- * the account of an interval comes first.
+ * the account of an interval comes first. From edition 7 on, the past of a version precedes it.
  *
  * The verdict comes only from the status proofs, never from the records, which are a selection.
  * The summary sorts the records into rows by how they relate to the pack's version. */
 #include <string.h>
 
+#include "auditor/evidence/pack/pack_outcome.h"
 #include "auditor/evidence/page/html.h"
 #include "auditor/evidence/page/page.h"
 #include "base/count.h"
@@ -184,10 +185,45 @@ static bool is_merely_unapproved(const struct pack_verdict *verdict)
     return strcmp(verdict->reason, "not_approved") == 0 && !pack_must_stop(verdict);
 }
 
+/* Does a no need no attention? */
+static bool is_routine(const struct pack_verdict *verdict)
+{
+    if (verdict->outcome == NULL) return is_merely_unapproved(verdict);
+    if (verdict->outcome->exceptions.count > 0 || pack_must_stop(verdict)) return false;
+    return verdict->outcome->is_ordinary || is_merely_unapproved(verdict);
+}
+
+/* The caller ends the paragraph. */
+static void put_reasons(struct page *page, const struct pack_verdict *verdict)
+{
+    const struct pack_outcome *outcome = verdict->outcome;
+    const char *space = " ";
+
+    page_put(page, "<p>");
+    if (outcome != NULL && strcmp(verdict->reason, "retired") == 0)
+        space = "";
+    else
+        put_identifier(page->to, reasons, verdict->reason);
+    if (outcome == NULL) return;
+    if (outcome->retirement.is_ordinary) {
+        page_put(page, "%s", space);
+        page_clause(page, outcome->retirement.text);
+        page_mark(page, outcome->retirement.record->index);
+        space = " ";
+    }
+    for (uint32_t i = 0; i < outcome->exceptions.count; i++) {
+        if (pack_answer_tells(verdict, &outcome->exceptions.items[i])) continue;
+        page_put(page, "%s<b class=incident>", space);
+        page_clause(page, outcome->exceptions.items[i].text);
+        page_put(page, "</b>");
+        space = " ";
+    }
+}
+
 static void put_verdict(struct page *page, const struct pack_verdict *verdict)
 {
     const bool yes = verdict->reason[0] == '\0';
-    const char *no = is_merely_unapproved(verdict) ? "open" : "stopped";
+    const char *no = is_routine(verdict) ? "open" : "stopped";
     uint64_t until_ms = verdict->answer->valid_until_ms;
 
     if (!page_has(page, EDITION_END_IN_HEADLINE)) until_ms = 0;
@@ -198,12 +234,10 @@ static void put_verdict(struct page *page, const struct pack_verdict *verdict)
     if (page_has(page, EDITION_OPEN_INCIDENTS) && has_incident(verdict))
         page_put(page, " <b class=incident>An incident is open.</b>");
     page_put(page, "</p>\n");
-    if (yes) {
+    if (yes)
         put_approval(page, verdict);
-    } else {
-        page_put(page, "<p>");
-        put_identifier(page->to, reasons, verdict->reason);
-    }
+    else
+        put_reasons(page, verdict);
     page_put(page, "\xc2\xa0<a class=mark href=\"%s\">proof</a></p>\n", verdict->file);
     if (page_has(page, EDITION_DATA_CLASSES)) {
         page_put(page, "<p>");
@@ -245,11 +279,11 @@ static bool lacks_proof(const struct page *page, const struct page_event *event)
     return true;
 }
 
-/* Findings come first, then permissions, then the versions that are merely not approved. */
+/* Findings come first, then permissions, then the noes that need no attention. */
 static uint32_t rank_of(const struct pack_verdict *verdict)
 {
     if (verdict->reason[0] == '\0') return verdict->answer->warnings_count > 0 ? 1 : 2;
-    return is_merely_unapproved(verdict) ? 3 : 0;
+    return is_routine(verdict) ? 3 : 0;
 }
 
 static void put_totals(struct page *page)
@@ -287,7 +321,8 @@ static void page_verdict(struct page *page)
     enum { RANKS = 4 };
     const struct pack *pack = page->pack;
 
-    page_put(page, "<section id=verdict>\n<h2>Verdict</h2>\n");
+    page_put(page, "<section id=verdict>\n<h2>%s</h2>\n",
+             pack->history != NULL ? "Verdict: may it run?" : "Verdict");
     if (pack->verdicts_count == 0)
         page_put(page,
                  "<p class=lead>This pack does not prove whether any version may run.</p>\n");
@@ -759,6 +794,7 @@ void page_opening(struct page *page)
     }
     page_recoveries(page);
     page_put(page, "</header>\n");
+    page_history(page);
     page_account(page);
     /* An environment can have so many verdicts that they would fill the first page. */
     if (event_subject_kind(page->pack->question.subject, NULL) == SUBJECT_VERSION) {

@@ -318,6 +318,25 @@ void pack_choose_answers(struct pack_work *work)
 
 /* ---- the proofs -------------------------------------------------------------------------- */
 
+enum { JUDGED_MAX = 64 };
+
+/* Lists the newest approvals in a version's pack, because an answer judges only the one that is
+ * in force. Returns their number. */
+static uint32_t list_approvals(const struct pack_work *work, const char *environment,
+                               uint64_t to[JUDGED_MAX])
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = work->uses.count; i-- > 0 && count < JUDGED_MAX;) {
+        const struct pack_use_record *item = &work->uses.items[i];
+
+        if (pack_in_use_is_approval(&work->uses, item) && pack_is_chosen(work, item->index) &&
+            text_same(item->environment, environment))
+            to[count++] = item->index;
+    }
+    return count;
+}
+
 /* Without a proof, which a low feature level or a very large answer prevents, the page says
  * that the status is not proven. */
 static enum tally_err prove_answer(struct pack_work *work, const struct pack_asked *asked)
@@ -325,8 +344,11 @@ static enum tally_err prove_answer(struct pack_work *work, const struct pack_ask
     struct eligibility_question question = question_of(work, asked);
     struct report *report = work->report;
     struct proof_extra extra = {0};
+    uint64_t approvals[JUDGED_MAX];
     struct bytes file;
 
+    question.judged = approvals;
+    question.judged_count = list_approvals(work, asked->environment, approvals);
     /* The ended findings of hundreds of versions would make an environment's pack huge. */
     question.with_history = report->subject != NULL || asked->was_stopped;
     arena_reset(work->other);
@@ -335,6 +357,7 @@ static enum tally_err prove_answer(struct pack_work *work, const struct pack_ask
 
     if (err == TALLY_E_TOO_LARGE && question.with_history) {
         question.with_history = false;
+        question.judged_count = 0;
         err = replay_prove_answer(report->replay, &question, PROOF_LIMIT_FULL, work->other,
                                   &extra, &work->diag);
     }

@@ -302,6 +302,11 @@ static void choose_supporting(struct pack_work *work, uint32_t position)
                                                 : report_recipe(event, subject))
         pack_choose_subject(work, subject);
     if (event->type == EVENT_VERSION_REGISTERED) choose_retraction(work, event->subject);
+    /* Rules match an approval by the kind of its environment too. */
+    if (event->type == EVENT_STAGE_TRANSITIONED &&
+        text_same(work->report->subject, event->subject))
+        pack_choose_subject(
+            work, region_printf(work->report->region, "environment/%s", event->environment));
     choose_erasures(work, event);
     pack_complete_slot(work, &item);
     if (event->on_behalf_of[0] != '\0') pack_choose_subject(work, event->on_behalf_of);

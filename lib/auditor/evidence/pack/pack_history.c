@@ -1,0 +1,605 @@
+/* Derives the past of a pack's version from its records and its outcomes (pack_history.h). */
+#include "auditor/evidence/pack/pack_history.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "auditor/evidence/pack/pack_account.h"
+#include "auditor/evidence/pack/pack_service.h"
+#include "auditor/evidence/pack/pack_terms.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "crypto/hash.h"
+#include "formats/event/event_inputs.h"
+#include "formats/event/event_types.h"
+#include "formats/event/feature.h"
+#include "formats/event/outcome.h"
+#include "governance/state/registration.h"
+#include "governance/state/subject.h"
+#include "output/out.h"
+#include "program/allocated.h"
+
+enum { APPROVALS_LISTED = 6 }; /* more are abridged */
+
+struct known_policy {
+    struct bytes encoded;
+    struct policy *decoded; /* once it is needed */
+};
+
+/* The state of the pass over the allowed records, as of the current one. */
+struct finder {
+    const struct pack *pack;
+    const char *version;
+    struct pack_history *history;
+    MAP_OF(const struct pack_record *) events; /* by hash */
+    MAP_OF(struct known_policy) policies;      /* by digest */
+    MAP_OF(uint32_t) environment_kinds;        /* by subject */
+    json_t *keys;                              /* key id -> its owner */
+    uint32_t level, tier;                      /* the tier is that of the version's model */
+};
+
+static bool is_complete(const struct pack *pack, const char *subject)
+{
+    for (uint32_t i = 0; i < pack->subjects_count; i++)
+        if (strcmp(pack->subjects[i].name, subject) == 0) return pack->subjects[i].complete;
+    return false;
+}
+
+static const struct pack_record *record_of(const struct finder *finder,
+                                           const struct tally_hash *event)
+{
+    const struct pack_record **record = MAP_GET(&finder->events, OUT_HEX(event->bytes));
+
+    return record == NULL ? NULL : *record;
+}
+
+static const struct pack_verdict *verdict_in(const struct pack *pack, const char *environment)
+{
+    for (uint32_t i = 0; i < pack->verdicts_count; i++)
+        if (strcmp(pack->verdicts[i].environment, environment) == 0) return &pack->verdicts[i];
+    return NULL;
+}
+
+static void add(struct finder *finder, struct pack_exception exception)
+{
+    pack_exceptions_add(finder->pack, &finder->history->exceptions, exception);
+}
+
+/* ---- approvals --------------------------------------------------------------------------- */
+
+/* Returns NULL if the pack lacks the policy that decided the record. */
+static const struct policy *policy_of(struct finder *finder, const struct record *record)
+{
+    struct region *region = finder->pack->region;
+    struct known_policy *known =
+        MAP_GET(&finder->policies, OUT_HEX(record->event.decision.policy_digest.bytes));
+
+    if (known == NULL || !record->event.decision.has_policy_digest) return NULL;
+    if (known->decoded != NULL) return known->decoded;
+    struct policy *policy = region_alloc(region, sizeof *policy);
+    const enum tally_err err =
+        policy_decode(known->encoded, region_arena(region), policy, NULL);
+
+    ALLOCATED(err != TALLY_E_NO_MEMORY);
+    known->decoded = err == TALLY_OK ? policy : NULL;
+    return known->decoded;
+}
+
+/* An omitted update or correction must not select another rule, so a fact counts only if it
+ * comes from a proof or from a complete subject. */
+static struct promotion_facts facts_of(const struct finder *finder,
+                                       const struct pack_approval *approval)
+{
+    const struct pack *pack = finder->pack;
+    const struct pack_verdict *verdict = verdict_in(pack, approval->environment);
+    const struct pack_outcome *outcome = verdict == NULL ? NULL : verdict->outcome;
+    const bool is_newest = outcome != NULL && outcome->approval_index == approval->index;
+    const char *place = region_printf(pack->region, "environment/%s", approval->environment);
+    const uint32_t *place_kind = MAP_GET(&finder->environment_kinds, place);
+    const struct pack_record *registration = finder->history->registration;
+    struct promotion_facts facts = is_newest ? outcome->facts : (struct promotion_facts){0};
+
+    facts.subject = finder->version;
+    facts.environment = approval->environment;
+    facts.by_recipe = approval->recipe != NULL;
+    facts.knows_ancestors = outcome != NULL && outcome->facts.knows_ancestors;
+    if (place_kind != NULL && is_complete(pack, place) &&
+        ((is_newest && outcome->by_kind) ||
+         level_has(finder->level, FEATURE_ENVIRONMENT_KINDS)))
+        facts.environment_kind = environment_kind_word((uint8_t)*place_kind);
+    if (!facts.tier_is_exact && is_complete(pack, SUBJECT_TOP(finder->version)))
+        facts.tier = (enum policy_tier)finder->tier;
+    if (registration != NULL &&
+        registration->item->event.version_registered.kind <= POLICY_KIND_QUANTISED)
+        facts.kind = (enum policy_kind)registration->item->event.version_registered.kind;
+    if (is_newest && verdict->approval_index == approval->index)
+        facts.data_class = (enum policy_class)verdict->approved_class;
+    return facts;
+}
+
+static const char *rule_of(struct finder *finder, const struct record *record,
+                           const struct pack_approval *approval)
+{
+    const struct policy *policy = policy_of(finder, record);
+    struct policy_summary summary;
+
+    if (policy == NULL) return NULL;
+    const struct promotion_facts facts = facts_of(finder, approval);
+
+    policy_summarise(policy, &facts, &summary);
+    return summary.is_known ? region_strdup(finder->pack->region, summary.text) : NULL;
+}
+
+static void add_person(const struct pack *pack, struct pack_people *people, const char *person)
+{
+    if (!text_among(person, people->items, people->count))
+        REGION_APPEND(pack->region, people->items, people->count, person);
+}
+
+/* Takes the voters and the recipe from a proof. Returns false if none is about the approval. */
+static bool take_proven_voters(const struct pack *pack, struct pack_approval *approval)
+{
+    const struct pack_verdict *verdict = verdict_in(pack, approval->environment);
+    const struct pack_terms *terms = verdict == NULL ? NULL : verdict->terms;
+
+    if (terms == NULL || terms->index != approval->index) return false;
+    for (uint32_t i = 0; i < terms->votes_count; i++)
+        add_person(pack, &approval->voters, terms->votes[i].principal);
+    if (approval->recipe == NULL) approval->recipe = text_or_null(verdict->answer->recipe);
+    approval->votes_counted = terms->votes_counted || approval->recipe != NULL;
+    return true;
+}
+
+static void take_named_voters(const struct finder *finder, const struct event *promotion,
+                              struct pack_approval *approval)
+{
+    for (uint32_t i = 0; i < promotion->transition.named_count; i++) {
+        const struct pack_record *vote = record_of(finder, &promotion->transition.named[i]);
+
+        if (vote == NULL)
+            approval->missing_count++;
+        else
+            add_person(finder->pack, &approval->voters, vote->item->event.actor);
+    }
+}
+
+static void add_approval(struct finder *finder, const struct replay_item *item)
+{
+    const struct pack *pack = finder->pack;
+    const struct record *record = &item->record;
+    const char *recipe = event_recipe(&item->event);
+    struct pack_approval approval = {
+        .environment = item->event.environment,
+        .index = record->index,
+        .time_ms = record->time_ms,
+        .promoter = item->event.actor,
+        .recipe = recipe == NULL ? NULL : region_printf(pack->region, "recipe/%s", recipe),
+        .policy_version = record->event.decision.policy_version};
+
+    if (!take_proven_voters(pack, &approval))
+        take_named_voters(finder, &item->event, &approval);
+    for (uint32_t i = 0; i < record->event.signers_count; i++) {
+        const char *whose =
+            out_text_or_null(finder->keys, OUT_HEX(record->event.signers[i].key_id.bytes));
+
+        if (whose != NULL && strcmp(whose, approval.promoter) != 0)
+            add_person(pack, &approval.cosigners, region_strdup(pack->region, whose));
+    }
+    approval.rule = rule_of(finder, record, &approval);
+    REGION_APPEND(pack->region, finder->history->approvals, finder->history->approvals_count,
+                  approval);
+}
+
+static int compare_approvals(const void *a, const void *b)
+{
+    return pack_compare_numbers(&((const struct pack_approval *)a)->index,
+                                &((const struct pack_approval *)b)->index);
+}
+
+/* Adds the approvals that only a proof shows, and chooses the ones to list. */
+static void complete_approvals(const struct pack *pack, struct pack_history *history)
+{
+    MAP_OF(struct pack_approval *) newest = {0};
+
+    for (uint32_t i = 0; i < pack->verdicts_count; i++) {
+        const struct pack_outcome *outcome = pack->verdicts[i].outcome;
+
+        if (outcome == NULL || outcome->approval_index == 0 ||
+            pack_record_at(pack, outcome->approval_index) != NULL)
+            continue;
+        struct pack_approval approval = {.environment = pack->verdicts[i].environment,
+                                         .index = outcome->approval_index,
+                                         .time_ms = outcome->approval_ms};
+
+        (void)take_proven_voters(pack, &approval);
+        REGION_APPEND(pack->region, history->approvals, history->approvals_count, approval);
+    }
+    if (history->approvals_count > 1)
+        qsort(history->approvals, history->approvals_count, sizeof *history->approvals,
+              compare_approvals);
+    for (uint32_t i = 0; i < history->approvals_count; i++) {
+        struct pack_approval *approval = &history->approvals[i];
+        struct pack_approval **last =
+            REGION_MAP_PUT(pack->region, &newest, approval->environment);
+
+        approval->is_listed = *last == NULL || history->approvals_count <= APPROVALS_LISTED;
+        *last = approval;
+    }
+    MAP_EACH (&newest, last) (*last)->is_listed = true;
+}
+
+/* ---- the records ------------------------------------------------------------------------- */
+
+static void learn_policy(struct finder *finder, struct bytes encoded)
+{
+    struct tally_hash digest;
+
+    hash_sha256(encoded.data, encoded.size, &digest);
+    REGION_MAP_PUT(finder->pack->region, &finder->policies, OUT_HEX(digest.bytes))->encoded =
+        encoded;
+}
+
+/* Learns what later approvals were decided by. */
+static void learn_context(struct finder *finder, const struct pack_record *record)
+{
+    struct region *region = finder->pack->region;
+    const struct event *event = &record->item->event;
+
+    *REGION_MAP_PUT(region, &finder->events, OUT_HEX(event->hash.bytes)) = record;
+    ALLOCATED(event_each_key(event, out_put_owner, finder->keys) != TALLY_E_NO_MEMORY);
+    if (event->type == EVENT_LEDGER_GENESIS) {
+        finder->level = event->genesis.feature_level;
+        if (event->genesis.policy.size > 0) learn_policy(finder, event->genesis.policy);
+    }
+    if (event->type == EVENT_LEDGER_UPGRADED) finder->level = event->upgraded.level;
+    if (event->type == EVENT_POLICY_PUBLISHED)
+        learn_policy(finder, event->policy_published.policy);
+    if ((event->type == EVENT_MODEL_CREATED || event->type == EVENT_MODEL_UPDATED) &&
+        event->model.tier != 0 && subject_same_top(event->subject, finder->version))
+        finder->tier = event->model.tier;
+    if (event->type == EVENT_ENVIRONMENT_REGISTERED)
+        *REGION_MAP_PUT(region, &finder->environment_kinds, event->subject) =
+            event->environment_registered.kind;
+    if (event->type == EVENT_CORRECTION_RECORDED && event->correction_recorded.kind != 0)
+        *REGION_MAP_PUT(region, &finder->environment_kinds, event->subject) =
+            event->correction_recorded.kind;
+}
+
+/* Adds an exception if the record cites an emergency, or a record that the pack lacks. */
+static void add_emergency(struct finder *finder, uint64_t index)
+{
+    const struct pack_record *record = index == 0 ? NULL : pack_record_at(finder->pack, index);
+    const struct event_ref *ref =
+        record == NULL ? NULL : event_ref(&record->item->event, REL_CAUSED_BY);
+    const struct pack_record *cause = ref == NULL ? NULL : record_of(finder, &ref->event_hash);
+
+    if (ref != NULL && cause == NULL)
+        add(finder, (struct pack_exception){
+                        "unproven", "this pack lacks the cause that a change of it cites",
+                        .index = index});
+    else if (cause != NULL && cause->item->event.type == EVENT_BREAKGLASS_OPENED)
+        add(finder, (struct pack_exception){"emergency", "it was subject to an emergency",
+                                            .index = index});
+    else if (cause != NULL && record->item->event.type == EVENT_DEPLOYMENT_RETIRED &&
+             event_subject_kind(cause->item->event.subject, NULL) == SUBJECT_INCIDENT)
+        add(finder,
+            (struct pack_exception){"incident", "it was taken out of service for an incident",
+                                    .index = index});
+}
+
+/* A stop that still applies was added from its proof, so these are the ones that have ended. */
+static void add_former_stop(struct finder *finder, const struct pack_record *record)
+{
+    const struct event *event = &record->item->event;
+    const struct pack_record *withdrawn = event->type == EVENT_APPROVAL_WITHDRAWN
+                                              ? record_of(finder, &event->transition.request)
+                                              : NULL;
+
+    if (event->type == EVENT_VERSION_QUARANTINED) {
+        add(finder, (struct pack_exception){"quarantined", "it was put in quarantine",
+                                            .index = record->index});
+        add_emergency(finder, record->index);
+    }
+    if (withdrawn != NULL && withdrawn->item->event.type == EVENT_STAGE_TRANSITIONED)
+        add(finder, (struct pack_exception){"approval_withdrawn",
+                                            region_printf(finder->pack->region,
+                                                          "an approval for %s was withdrawn",
+                                                          withdrawn->item->event.environment),
+                                            .index = record->index});
+    if (event->type == EVENT_EVALUATION_RECORDED && finder->history->approvals_count > 0 &&
+        (event->judged.verdict == RESULT_FAILED || record->use >= PACK_ENDED_FAILURE))
+        add(finder,
+            (struct pack_exception){"evaluation_failed", "it failed a test after an approval",
+                                    .index = record->index});
+}
+
+static void learn_own(struct finder *finder, const struct pack_record *record)
+{
+    const struct pack_retirement retirement = pack_retirement_of(finder->pack, record);
+    struct pack_history *history = finder->history;
+
+    if (record->item->event.type == EVENT_VERSION_REGISTERED) history->registration = record;
+    if (record->item->event.type == EVENT_STAGE_TRANSITIONED)
+        add_approval(finder, record->item);
+    if (retirement.record != NULL && history->retirement.record == NULL)
+        history->retirement = retirement;
+    if (retirement.record != NULL && !retirement.is_ordinary)
+        add(finder, pack_retirement_exception(retirement));
+    add_former_stop(finder, record);
+}
+
+/* ---- service ----------------------------------------------------------------------------- */
+
+const char *pack_placement_words(const struct pack_placement *placement)
+{
+    if (placement->kind == pack_way_names[PACK_DEPLOYED]) return "recorded as deployed at";
+    return placement->kind == pack_way_names[PACK_ALIASED] ? "the target of the alias"
+                                                           : "observed at";
+}
+
+/* `until_index` is 0 without an end. */
+static void add_placement(struct finder *finder, struct pack_placement placement,
+                          uint64_t until_index)
+{
+    struct pack_history *history = finder->history;
+    const struct pack_record *retirement = history->retirement.record;
+    const bool is_certain =
+        !placement.is_inferred &&
+        (placement.is_proven || placement.kind != pack_way_names[PACK_DEPLOYED]);
+
+    REGION_APPEND(finder->pack->region, history->placements, history->placements_count,
+                  placement);
+    if (retirement == NULL || !is_certain) return;
+    if (until_index == 0 || until_index > retirement->index)
+        add(finder, (struct pack_exception){
+                        "served_after_end",
+                        region_printf(finder->pack->region, "it was still %s %s after its end",
+                                      pack_placement_words(&placement), placement.place),
+                        .index = 0});
+}
+
+static const char *end_of(const struct pack *pack, const struct pack_period *period)
+{
+    const struct service_period *recorded = period->recorded;
+
+    if (recorded->end == SERVICE_ROLLED_BACK)
+        return region_printf(pack->region, "rolled back (cause: %s)",
+                             pack_fault_word(recorded->cause));
+    if (recorded->end == SERVICE_RETIRED) return "taken out of service";
+    /* After a gap, an activation shows only that the period had ended by then. */
+    if (recorded->end == SERVICE_NOT_ENDED || period->has_gap) return NULL;
+    if (recorded->end == SERVICE_REDEPLOYED) return "deployed again";
+    const struct pack_record *ending = pack_record_at(pack, recorded->until.index);
+    const struct pack_artifact *successor =
+        &pack->service->changes[ending - pack->records].named;
+
+    return successor->is_stated
+               ? region_printf(pack->region, "replaced by %s", successor->version)
+               : "replaced";
+}
+
+static void add_deployment(struct finder *finder, const struct pack_endpoint *endpoint,
+                           const struct pack_period *period)
+{
+    const struct pack *pack = finder->pack;
+    const struct service_period *recorded = period->recorded;
+
+    if (!period->is_asked ||
+        (period->artifact.is_stated && !text_same(period->artifact.version, finder->version)))
+        return;
+    add_emergency(finder, recorded->from.index);
+    add_emergency(finder, recorded->until.index);
+    if (recorded->end == SERVICE_ROLLED_BACK)
+        add(finder, pack_rollback_exception(pack, recorded->until.index, recorded->cause));
+    if (!period->is_proven)
+        add(finder, (struct pack_exception){
+                        "unproven",
+                        region_printf(pack->region,
+                                      "this pack does not prove the end of a period at %s",
+                                      endpoint->name),
+                        .index = 0});
+    add_placement(finder,
+                  (struct pack_placement){.kind = pack_way_names[PACK_DEPLOYED],
+                                          .place = endpoint->name,
+                                          .environment = endpoint->environment,
+                                          .index = recorded->from.index,
+                                          .from_ms = recorded->from.time_ms,
+                                          .until_ms = recorded->until.time_ms,
+                                          .end = end_of(pack, period),
+                                          .is_proven = period->is_proven,
+                                          .is_inferred = !period->artifact.is_stated},
+                  recorded->until.index);
+}
+
+static bool is_approved_before(const struct pack_history *history, const char *environment,
+                               uint64_t index)
+{
+    for (uint32_t i = 0; i < history->approvals_count; i++)
+        if (history->approvals[i].index < index &&
+            text_same(history->approvals[i].environment, environment))
+            return true;
+    return false;
+}
+
+static void add_undeployed(struct finder *finder, const struct pack_runner *runner,
+                           const struct pack_run *run)
+{
+    if (run->way != PACK_ALIASED && run->way != PACK_OBSERVED) return;
+    if (run->way == PACK_OBSERVED && !run->is_doubtful && finder->history->is_complete &&
+        !is_approved_before(finder->history, runner->environment, run->from_index))
+        add(finder, (struct pack_exception){
+                        "no_approval",
+                        region_printf(finder->pack->region,
+                                      "it was observed at %s without an approval", run->place),
+                        .index = run->from_index});
+    add_placement(
+        finder,
+        (struct pack_placement){.kind = pack_way_names[run->way],
+                                .place = run->place,
+                                .environment = text_or_null(runner->environment),
+                                .index = run->from_index,
+                                .from_ms = run->range.from_ms,
+                                .until_ms = run->until_index == 0 ? 0 : run->range.until_ms,
+                                .is_inferred = run->is_doubtful},
+        run->until_index);
+}
+
+static int compare_placements(const void *a, const void *b)
+{
+    const struct pack_placement *one = a, *other = b;
+
+    return one->index != other->index ? pack_compare_numbers(&one->index, &other->index)
+                                      : strcmp(one->kind, other->kind);
+}
+
+static void find_placements(struct finder *finder)
+{
+    const struct pack *pack = finder->pack;
+    struct pack_history *history = finder->history;
+
+    for (uint32_t i = 0; i < pack->service->endpoints_count; i++)
+        for (uint32_t k = 0; k < pack->service->endpoints[i].periods_count; k++)
+            add_deployment(finder, &pack->service->endpoints[i],
+                           &pack->service->endpoints[i].periods[k]);
+    for (uint32_t i = 0; i < pack->account->runners_count; i++) {
+        const struct pack_runner *runner = &pack->account->runners[i];
+
+        for (uint32_t k = 0; k < runner->runs_count; k++)
+            if (text_same(runner->version, finder->version))
+                add_undeployed(finder, runner, &runner->runs[k]);
+    }
+    if (history->placements_count > 1)
+        qsort(history->placements, history->placements_count, sizeof *history->placements,
+              compare_placements);
+}
+
+/* ---- the proofs, and the summary --------------------------------------------------------- */
+
+/* Every finding counts where a version has no approval. Such an environment speaks only for a
+ * version that has none anywhere. */
+static void take_outcomes(struct finder *finder)
+{
+    const struct pack *pack = finder->pack;
+    bool is_approved = false;
+
+    for (uint32_t i = 0; i < pack->verdicts_count; i++)
+        is_approved |=
+            pack->verdicts[i].outcome != NULL && pack->verdicts[i].outcome->approval_index != 0;
+    for (uint32_t i = 0; i < pack->verdicts_count; i++) {
+        const struct pack_verdict *verdict = &pack->verdicts[i];
+        const struct pack_outcome *outcome = verdict->outcome;
+
+        if (pack_must_stop(verdict))
+            add(finder,
+                (struct pack_exception){
+                    "still_live",
+                    region_printf(pack->region, "it is still live in %s, where it may not run",
+                                  verdict->environment),
+                    .is_stop = true});
+        if (outcome == NULL || (is_approved && outcome->approval_index == 0)) continue;
+        for (uint32_t k = 0; k < outcome->exceptions.count; k++)
+            add(finder, outcome->exceptions.items[k]);
+    }
+}
+
+/* Without the outcome in the environment of an approval, any stop could apply there. */
+static bool proves_outcomes(struct finder *finder)
+{
+    const struct pack_history *history = finder->history;
+    bool proves = finder->pack->verdicts_count > 0;
+
+    for (uint32_t i = 0; i < history->approvals_count; i++) {
+        const char *environment = history->approvals[i].environment;
+        const struct pack_verdict *verdict = verdict_in(finder->pack, environment);
+
+        if (verdict != NULL && (verdict->outcome != NULL || verdict->reason[0] == '\0'))
+            continue;
+        proves = false;
+        add(finder, (struct pack_exception){
+                        verdict == NULL ? "unproven" : "unspecified",
+                        region_printf(finder->pack->region, "%s %s",
+                                      verdict == NULL ? "this pack does not prove its status in"
+                                                      : "it may not run in",
+                                      environment),
+                        .is_stop = verdict != NULL});
+    }
+    return proves;
+}
+
+/* The account of an interval also has the stops of inputs that have ended. */
+static void take_account(struct finder *finder)
+{
+    const struct pack_headcount *affected = finder->pack->account->affected;
+
+    if (pack_headcount_total(affected[EFFECT_RAN_STOPPED]) > 0)
+        add(finder,
+            (struct pack_exception){"served_while_stopped",
+                                    "it was in service while a stop applied", .index = 0});
+    else if (pack_headcount_total(affected[EFFECT_POSSIBLE]) > 0)
+        add(finder, (struct pack_exception){"served_while_stopped",
+                                            "it was in service while a stop may have applied",
+                                            .index = 0});
+}
+
+static void put_stops_first(const struct pack *pack, struct pack_exceptions *list)
+{
+    struct pack_exceptions sorted = {0};
+
+    for (uint32_t pass = 0; pass < 2; pass++)
+        for (uint32_t i = 0; i < list->count; i++)
+            if (list->items[i].is_stop == (pass == 0))
+                REGION_APPEND(pack->region, sorted.items, sorted.count, list->items[i]);
+    *list = sorted;
+}
+
+static const char *summary_of(const struct pack *pack, const struct pack_history *history)
+{
+    const char *first =
+        history->exceptions.count == 0 ? NULL : history->exceptions.items[0].text;
+    const char *past = "This version was recorded and approved";
+    const char *ended = history->retirement.record != NULL ? " It may no longer run." : "";
+
+    if (history->registration == NULL) return "This pack does not show that it was recorded.";
+    if (history->approvals_count == 0)
+        return region_printf(pack->region, "This version was recorded, but %s%s%s.",
+                             history->is_complete ? "never approved"
+                                                  : "this pack shows no approval of it",
+                             first == NULL ? "" : ", and ", first == NULL ? "" : first);
+    if (first != NULL) return region_printf(pack->region, "%s, but %s.%s", past, first, ended);
+    if (!history->is_ordinary) return region_printf(pack->region, "%s.%s", past, ended);
+    return region_printf(pack->region, "%s. Later %s, which is an ordinary end.%s", past,
+                         history->retirement.text, ended);
+}
+
+const struct pack_history *pack_history_find(const struct pack *pack)
+{
+    const char *version = pack->question.subject;
+
+    if (event_subject_kind(version, NULL) != SUBJECT_VERSION) return NULL;
+    struct pack_history *history = region_zalloc(pack->region, 1, sizeof *history);
+    struct finder finder = {
+        .pack = pack, .version = version, .history = history, .keys = json_object()};
+
+    history->is_complete = is_complete(pack, version);
+    take_account(&finder);
+    take_outcomes(&finder);
+    for (uint32_t i = 0; i < pack->count; i++) {
+        const struct pack_record *record = &pack->records[i];
+
+        if (!record->item->record.event.decision.allowed) continue;
+        learn_context(&finder, record);
+        if (strcmp(record->item->event.subject, version) == 0) learn_own(&finder, record);
+    }
+    json_decref(finder.keys);
+    complete_approvals(pack, history);
+    const bool is_proven = proves_outcomes(&finder);
+
+    find_placements(&finder);
+    put_stops_first(pack, &history->exceptions);
+    history->is_ordinary =
+        is_proven && history->retirement.is_ordinary &&
+        (history->exceptions.count == 0 || !history->exceptions.items[0].is_stop);
+    history->summary = summary_of(pack, history);
+    return history;
+}
