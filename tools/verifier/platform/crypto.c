@@ -4,15 +4,12 @@
  * ranges of a signature are checked here first, because Web Crypto accepts more than the nodes
  * do. */
 #include <sodium.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 #include "base/assert.h"
 #include "crypto/digest.h"
 #include "crypto/hash.h"
 #include "crypto/p256.h"
 #include "crypto/rs256.h"
-#include "crypto/x509/issuer.h"
 
 _Static_assert(sizeof(crypto_hash_sha256_state) <= sizeof(struct hash_state), "the state fits");
 
@@ -63,15 +60,6 @@ enum tally_err rs256_verify(const uint8_t modulus[RS256_BYTES], struct bytes mes
                                signature.size)
                ? TALLY_OK
                : TALLY_E_SIGNATURE;
-}
-
-/* A pack has a change of the readers' authorities only if one of its events refers to it. */
-bool authority_label(struct bytes certificates, size_t n, char ret_label[AUTHORITY_LABEL_SIZE])
-{
-    if (certificates.size == 0) return false;
-    (void)fputs("the pack contains X.509 certificates, which only 'tally verify' can read\n",
-                stderr);
-    exit(TALLY_E_LEVEL);
 }
 
 /* Only a registration compares files with the digests in other people's statements. */
