@@ -85,6 +85,7 @@ COMMANDS = [
     Read("report breakglass", "", "incident/outage principal/deployer"),
     Read("report compromised", "", f"{subject('doubted')} principal/mallory"),
     Read("report compute", "", "model/customer-1 model/customer-2 2e+15"),
+    Read("report statement", "", "recover mallory emergency"),
     Read("report exports", "", "principal/auditor"),
     Read("report times", "--threshold=1ms", "model/zoo"),
     Read("report bundle", "--version=zoo/prompts", f"{subject('whole')} base/large dataset/manuals"),

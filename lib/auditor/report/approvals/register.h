@@ -15,6 +15,7 @@
 
 #include "auditor/report/report.h"
 #include "auditor/report/rows/layout.h"
+#include "ledger/views/observed_periods.h"
 
 enum register_kind {
     REGISTER_APPROVAL,
@@ -64,6 +65,7 @@ struct register_row {
     uint32_t exception_set;      /* 1 << enum register_exception; it is no column */
     struct row_texts exceptions; /* their words */
     struct row_texts notes;      /* sentences about them */
+    enum register_exception *note_exceptions; /* which one each note is about; no column */
 
     struct row_texts authors, requesters;
     const char *reason;            /* the text of the request's reason, if it can be shown */
@@ -109,6 +111,7 @@ struct register_refusal {
     struct row_refusal refusal;
     bool lacks_approval;  /* it is also a row of the kind REGISTER_SERVICE */
     const char *observed; /* a sentence about what gates reported in that time; or NULL */
+    struct observed_time observed_time; /* what that sentence says */
 };
 
 struct approval_register;

@@ -130,7 +130,8 @@ static struct refused_list list_refused(const struct approval_register *collecto
                                   : undeployed_kind_words[period->undeployed->kind],
                 .refusal = parts.items[k],
                 .lacks_approval = lacks_approval(collector, period, &parts.items[k]),
-                .observed = timeline_observed(timeline, period, &parts.items[k], region)};
+                .observed = timeline_observed(timeline, period, &parts.items[k], region),
+                .observed_time = timeline_observed_time(timeline, period, &parts.items[k])};
 
             REGION_APPEND(region, list.items, list.count, (struct refused){period, found});
         }
@@ -173,6 +174,9 @@ static void add_exception(struct maker *maker, enum register_exception exception
 {
     maker->row.exception_set |= UINT32_C(1) << exception;
     if (note == NULL) return;
+    size_t count = maker->row.notes.count;
+
+    REGION_APPEND(maker->region, maker->row.note_exceptions, count, exception);
     REGION_APPEND(maker->region, maker->row.notes.items, maker->row.notes.count, note);
 }
 

@@ -238,17 +238,24 @@ struct row_refusals timeline_refusals(const struct timeline *timeline,
     return refusals_within(&timeline->refusals, period->deployed, from_ms, until_ms, region);
 }
 
+struct observed_time timeline_observed_time(const struct timeline *timeline,
+                                            const struct timeline_period *period,
+                                            const struct row_refusal *refusal)
+{
+    const uint64_t until_ms = min_u64(refusal->until_ms, timeline->report->last_ms);
+
+    return observed_periods_time(&timeline->history.observed,
+                                 text_begins(period->place, "endpoint/") ? period->place : NULL,
+                                 &period->root, min_u64(refusal->from_ms, until_ms), until_ms);
+}
+
 const char *timeline_observed(const struct timeline *timeline,
                               const struct timeline_period *period,
                               const struct row_refusal *refusal, struct region *region)
 {
-    const uint64_t until_ms = min_u64(refusal->until_ms, timeline->report->last_ms);
     char text[SERVICE_TEXT_SIZE];
 
     if (!text_begins(period->place, "endpoint/")) return NULL;
-    const struct observed_time time =
-        observed_periods_time(&timeline->history.observed, period->place, &period->root,
-                              min_u64(refusal->from_ms, until_ms), until_ms);
-
-    return region_strdup(region, observed_time_text(time, text));
+    return region_strdup(
+        region, observed_time_text(timeline_observed_time(timeline, period, refusal), text));
 }

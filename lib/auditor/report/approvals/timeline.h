@@ -71,6 +71,10 @@ void timeline_close(struct timeline *timeline);
 struct row_refusals timeline_refusals(const struct timeline *timeline,
                                       const struct timeline_period *period, uint64_t from_ms,
                                       uint64_t until_ms, struct region *region);
+/* Divides the time of one of those refusals by what was observed. */
+struct observed_time timeline_observed_time(const struct timeline *timeline,
+                                            const struct timeline_period *period,
+                                            const struct row_refusal *refusal);
 /* Says what was observed during one of those refusals; NULL for an alias. */
 const char *timeline_observed(const struct timeline *timeline,
                               const struct timeline_period *period,

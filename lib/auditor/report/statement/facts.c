@@ -9,7 +9,6 @@
 #include "auditor/report/statement/facts.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "formats/event/event_extras.h"
 #include "governance/state/registration.h"
 #include "ledger/views/service_words.h"
 
@@ -23,11 +22,10 @@ const struct kind_words exception_kinds[EXCEPTION_KINDS] = {
     [AUTHOR_APPROVED] = {"author_approved", "Approved by an author",
                          "An author was an approver, or promoted the version without a vote."},
     [APPROVED_WITH_COMPROMISED_KEY] = {"approved_with_compromised_key",
-                                       "Approval rests on a compromised key",
-                                       "The key may have been reported after the period."},
+                                       "Approval with a compromised key",
+                                       "A key behind it was reported, in the period or later."},
     [APPROVED_WITH_OVERRIDE] = {"approved_with_override", "Approval with an override",
-                                "A finding about the version was overridden, before or after "
-                                "its approval."},
+                                "A finding about the version or an input was overridden."},
     [OVERRIDE_RECORDED] = {"override", "Override",
                            "Two people overrode a finding, such as a failed test."},
     [EMERGENCY_OPENED] = {"emergency", "Emergency",
@@ -45,8 +43,11 @@ const struct kind_words unknown_kinds[UNKNOWN_KINDS] = {
     [UNKNOWN_REASON] = {"reason", "The reason for a request",
                         "Approvals whose reason is a document that was not supplied, was "
                         "erased or cannot be shown."},
+    [UNKNOWN_RUNNING] = {"running", "Whether a version really ran",
+                         "Exceptions of the first two kinds that no gate observed for all or "
+                         "part of their time."},
     [UNKNOWN_VERSION] = {"version", "Which version served",
-                         "Exceptions and go-lives whose records identify only the files."},
+                         "Exceptions and go-lives whose records identify only an artifact."},
     [UNKNOWN_LOST_RECORDS] = {"lost_records", "Whether records were lost",
                               "Disaster recoveries that may have dropped records of the "
                               "period."},
@@ -140,16 +141,19 @@ static void add_emergency(struct period_facts *facts, const struct replay_item *
 
 static void add_review(struct period_facts *facts, const struct replay_item *item)
 {
+    /* By the Finding of proto/event.proto. */
+    static const char *const findings[] = {"nothing that this release knows", "justified",
+                                           "unjustified", "partly justified"};
     const struct event *event = &item->event;
     struct emergency *emergency =
         MAP_GET(&facts->emergencies, OUT_HEX(event->breakglass.opening.bytes));
 
     if (emergency == NULL || emergency->review != NULL) return;
     emergency->review = region_printf(
-        facts->report->region, "reviewed %s by %s in record %llu, with the finding '%s'",
+        facts->report->region, "reviewed %s by %s in record %llu, and found %s",
         item->record.time_ms > emergency->review_due_ms ? "late" : "in time",
         out_actor(event->actor), (unsigned long long)item->record.index,
-        event_finding_name(event->breakglass.finding));
+        findings[event->breakglass.finding < COUNT(findings) ? event->breakglass.finding : 0]);
 }
 
 static void note_reviews(struct period_facts *facts)
@@ -251,31 +255,44 @@ static const char *artifact_text(struct region *region, const struct tally_hash 
     return region_printf(region, "artifact %s", OUT_HEX(root->bytes));
 }
 
-static const char *notes_of(struct region *region, const struct register_row *row)
+/* An approval can rely on many overrides, of which the register's row has all. */
+static const char *notes_of(struct region *region, const struct register_row *row,
+                            enum register_exception about)
 {
-    const char *text = NULL;
+    enum { NOTES_MAX = 2 };
+    const char *text = "";
+    size_t count = 0;
 
     for (size_t i = 0; i < row->notes.count; i++)
-        text = text == NULL ? row->notes.items[i]
-                            : region_printf(region, "%s; %s", text, row->notes.items[i]);
-    if (register_is_approval(row) || row->by.count == 0) return text;
-    return region_printf(region, "%s%sby %s", text == NULL ? "" : text,
-                         text == NULL ? "" : "; ", row_texts_join(&row->by, region));
+        if (row->note_exceptions[i] == about && count++ < NOTES_MAX)
+            text = region_printf(region, "%s%s%s", text, count == 1 ? "" : "; ",
+                                 row->notes.items[i]);
+    if (count > NOTES_MAX)
+        text = region_printf(region, "%s; and %zu more", text, count - NOTES_MAX);
+    for (size_t i = 0; i < row->by.count && !register_is_approval(row); i++)
+        text =
+            region_printf(region, "%s%s %s", text, i == 0 ? "; by" : " and", row->by.items[i]);
+    return text;
 }
 
 static void add_row_as(struct period_facts *facts, const struct register_row *row,
-                       enum exception_kind kind)
+                       enum exception_kind kind, const char *what)
 {
+    add_exception(facts, (struct exception){.time_ms = row->time_ms,
+                                            .kind = kind,
+                                            .subject = row->version,
+                                            .environment = row->environment,
+                                            .what = what,
+                                            .index = row->index});
+}
+
+static void add_row_if(struct period_facts *facts, const struct register_row *row,
+                       enum register_exception about, enum exception_kind kind)
+{
+    if ((row->exception_set >> about & 1) == 0) return;
     struct region *scratch = region_open();
 
-    add_exception(facts,
-                  (struct exception){.time_ms = row->time_ms,
-                                     .kind = kind,
-                                     .subject = row->version,
-                                     .environment = row->environment,
-                                     .what = kind == AUTHOR_APPROVED ? row->separation_why
-                                                                     : notes_of(scratch, row),
-                                     .index = row->index});
+    add_row_as(facts, row, kind, notes_of(scratch, row, about));
     region_close(scratch);
 }
 
@@ -284,16 +301,19 @@ static enum tally_err take_row(void *context, const struct register_row *row)
 {
     struct period_facts *facts = context;
 
-    if (row->kind == REGISTER_EMERGENCY) add_row_as(facts, row, EMERGENCY_USED);
-    if (row->kind == REGISTER_OVERRIDE) add_row_as(facts, row, OVERRIDE_RECORDED);
+    if (row->kind == REGISTER_EMERGENCY)
+        add_row_if(facts, row, EXCEPTION_EMERGENCY, EMERGENCY_USED);
+    if (row->kind == REGISTER_OVERRIDE)
+        add_row_if(facts, row, EXCEPTION_OVERRIDE, OVERRIDE_RECORDED);
     if (!register_is_approval(row)) return TALLY_OK;
     count_approval(&facts->totals, row);
+    if (row->rule != NULL)
+        ++*REGION_MAP_PUT(facts->report->region, &facts->rules_applied, row->rule);
     count_approval(totals_of(facts, row->environment), row);
-    if (row->separation == SEPARATION_NO) add_row_as(facts, row, AUTHOR_APPROVED);
-    if ((row->exception_set >> EXCEPTION_COMPROMISED_KEY & 1) != 0)
-        add_row_as(facts, row, APPROVED_WITH_COMPROMISED_KEY);
-    if ((row->exception_set >> EXCEPTION_OVERRIDE & 1) != 0)
-        add_row_as(facts, row, APPROVED_WITH_OVERRIDE);
+    if (row->separation == SEPARATION_NO)
+        add_row_as(facts, row, AUTHOR_APPROVED, row->separation_why);
+    add_row_if(facts, row, EXCEPTION_COMPROMISED_KEY, APPROVED_WITH_COMPROMISED_KEY);
+    add_row_if(facts, row, EXCEPTION_OVERRIDE, APPROVED_WITH_OVERRIDE);
     facts->unknown_counts[UNKNOWN_SEPARATION] += row->separation == SEPARATION_NOT_KNOWN;
     facts->unknown_counts[UNKNOWN_REASON] += row->reason_state != NULL && row->reason == NULL;
     return TALLY_OK;
@@ -309,6 +329,9 @@ static enum tally_err take_refusal(void *context, const struct register_refusal 
 
     if (facts->covers_nothing || refusal->from_ms > until_ms) return TALLY_OK;
     facts->unknown_counts[UNKNOWN_VERSION] += one->version == NULL;
+    facts->unknown_counts[UNKNOWN_RUNNING] +=
+        one->observed_time.unobserved_ms > 0 ||
+        one->observed_time.running_ms + one->observed_time.stopped_ms == 0;
     add_exception(
         facts, (struct exception){
                    .time_ms = refusal->from_ms,
@@ -327,6 +350,7 @@ static enum tally_err take_refusal(void *context, const struct register_refusal 
                    .reason = refusal->reason,
                    .what = refusal->why,
                    .observed = one->observed,
+                   .observed_time = one->observed_time,
                    .index = {refusal->cause.record != 0, refusal->cause.record}});
     return TALLY_OK;
 }

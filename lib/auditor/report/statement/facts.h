@@ -32,6 +32,7 @@ enum exception_kind {
 enum unknown_kind {
     UNKNOWN_SEPARATION,
     UNKNOWN_REASON,
+    UNKNOWN_RUNNING,
     UNKNOWN_VERSION,
     UNKNOWN_LOST_RECORDS,
     UNKNOWN_KINDS,
@@ -50,9 +51,15 @@ struct exception {
     const char *lasting; /* says why `until_ms` need not be its end */
     const char *reason;  /* as in struct tally_answer */
     const char *what, *observed;
-    struct optional_number index; /* of its record, or of the record that caused the no */
-    size_t position;              /* in which it was found; it is no column */
+    struct observed_time observed_time; /* likewise; it is no column */
+    struct optional_number index;       /* of its record, or of the record that caused the no */
+    size_t position;                    /* in which it was found; it is no column */
 };
+
+static inline bool exception_is_service(const struct exception *one)
+{
+    return one->kind == SERVED_WHILE_STOPPED || one->kind == SERVED_WITHOUT_APPROVAL;
+}
 
 /* A version went live at an endpoint, or became the target of an environment's alias. */
 struct go_live {
@@ -118,6 +125,7 @@ struct period_facts {
     struct go_live *go_lives;     /* likewise */
     uint64_t exception_counts[EXCEPTION_KINDS], unknown_counts[UNKNOWN_KINDS];
     struct role_times roles;
+    MAP_OF(uint64_t) rules_applied; /* the number of approvals, by the register's rule */
 };
 
 /* Select the records that facts_add() needs from outside the period. */

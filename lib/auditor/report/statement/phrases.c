@@ -38,7 +38,7 @@ const char *phrase_number(struct writer *writer, uint64_t number)
 
 const char *phrase_count(struct writer *writer, uint64_t number, const char *noun)
 {
-    return PHRASE(writer, "%s %s%s", phrase_number(writer, number), noun,
+    return PHRASE(writer, "%s %s%s", number == 0 ? "no" : phrase_number(writer, number), noun,
                   number == 1 ? "" : "s");
 }
 

@@ -18,7 +18,7 @@ struct writer {
 /* "2026-03-01 12:00:30", and "1 March 2026". */
 const char *phrase_time(struct writer *writer, uint64_t time_ms);
 const char *phrase_date(struct writer *writer, uint64_t time_ms);
-/* "12,345", and "12,345 records" or "1 record". */
+/* "12,345", and "12,345 records", "1 record" or "no records". */
 const char *phrase_number(struct writer *writer, uint64_t number);
 const char *phrase_count(struct writer *writer, uint64_t number, const char *noun);
 /* Shortens the people, versions and times in a text of Tally's, on one line. NULL gives "". */

@@ -88,6 +88,7 @@ static json_t *approvals_json(const struct approval_totals *totals)
 static json_t *totals_json(const struct period_facts *facts)
 {
     json_t *totals = approvals_json(&facts->totals), *environments = json_object();
+    json_t *rules = json_object();
     json_t *ledger = json_pack("{s:o, s:o}", "records", out_json_number(facts->report->inside),
                                "denied", out_json_number(facts->denied));
 
@@ -95,6 +96,9 @@ static json_t *totals_json(const struct period_facts *facts)
         out_put(environments, map_key(each), approvals_json(each));
     for (size_t i = 0; i < EVENT_TOTALS; i++)
         out_put(ledger, event_totals[i].key, out_json_number(facts->events[i]));
+    MAP_EACH (&facts->rules_applied, count)
+        out_put(rules, map_key(count), out_json_number(*count));
+    out_put(totals, "rules", rules);
     return out_extended(totals,
                         json_pack("{s:o, s:o, s:o, s:o}", "exceptions",
                                   out_json_number(facts->exceptions_count), "role_changes",

@@ -6,6 +6,7 @@
 #include "auditor/report/statement/tables.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "ledger/views/service_words.h"
 
 enum { DAY_MS = 24 * 60 * 60 * 1000 };
 enum { ROWS_MAX = 6, CONSENT_MAX = 12, NAMES_MAX = 10, ANSWERS_MAX = 3 };
@@ -62,6 +63,15 @@ static const char *period_text(struct writer *writer)
                   report->has_to ? exact_time(writer, report->to_ms) : "the end of the log");
 }
 
+static bool follows_open_recovery(const struct period_facts *facts)
+{
+    const struct recoveries *all = &facts->report->recoveries;
+
+    for (size_t i = 0; i < all->count; i++)
+        if (all->items[i].time_ms < facts->start_ms && !all->items[i].acknowledged) return true;
+    return false;
+}
+
 static void put_coverage(struct writer *writer)
 {
     const struct period_facts *facts = writer->facts;
@@ -81,10 +91,9 @@ static void put_coverage(struct writer *writer)
     if (facts->unknown_counts[UNKNOWN_LOST_RECORDS] > 0)
         SAY(ALERT, "The ledger was recovered from a snapshot, so records of this period may "
                    "have been lost.");
-    else if (report->recoveries.count > 0 &&
-             report->recoveries.items[0].time_ms < facts->start_ms)
-        SAY(ALERT, "The ledger was recovered from a snapshot before this period, so earlier "
-                   "stops may have been lost.");
+    else if (follows_open_recovery(facts))
+        SAY(ALERT, "The ledger was recovered from a snapshot before this period, and nobody "
+                   "has acknowledged that. Earlier stops may have been lost.");
     if (!facts->covers_nothing && report->has_from && report->from_ms < facts->genesis_ms)
         SAY(TEXT, "The ledger began at %s UTC, and says nothing about the time before that.",
             phrase_time(writer, facts->genesis_ms));
@@ -138,7 +147,12 @@ static const char *changes_answer(struct writer *writer)
     if (names.count > ANSWERS_MAX)
         text = PHRASE(writer, "%sChanges also reached %s. ", text,
                       phrase_count(writer, names.count - ANSWERS_MAX, "other environment"));
-    return PHRASE(writer, "%sSee section 3.", text);
+    return PHRASE(writer, "%s" APPENDIX_GO_LIVES " and " APPENDIX_REGISTER " list them.", text);
+}
+
+static const char *times_text(struct writer *writer, uint64_t count)
+{
+    return count == 1 ? "once" : phrase_count(writer, count, "time");
 }
 
 static const char *separation_answer(struct writer *writer)
@@ -147,8 +161,8 @@ static const char *separation_answer(struct writer *writer)
     const uint64_t no = totals->separation[SEPARATION_NO];
     const uint64_t unknown = totals->separation[SEPARATION_NOT_KNOWN];
     const char *all = phrase_count(writer, totals->approvals, "approval");
-    const char *text = totals->approvals == 1 ? "Yes, in the only approval."
-                                              : PHRASE(writer, "Yes, in all %s.", all);
+    const char *text = PHRASE(writer, "Yes, in every approval (%s).",
+                              phrase_number(writer, totals->approvals));
 
     if (totals->approvals == 0) return "There was no approval.";
     if (no + unknown > 0)
@@ -166,17 +180,21 @@ static const char *separation_answer(struct writer *writer)
 
 static const char *rules_answer(struct writer *writer)
 {
-    const struct policy_times *policies = &writer->facts->policies;
+    const struct period_facts *facts = writer->facts;
+    const struct policy_times *policies = &facts->policies;
+    const char *first = tables_policy_name(writer, &policies->times[0]), *applied = "";
+    const char *text = PHRASE(writer, "Throughout, %s was in force.", first);
 
-    if (policies->times_count == 1)
-        return PHRASE(writer, "Throughout, %s was in force. See section 6.",
-                      tables_policy_name(writer, &policies->times[0]));
-    return PHRASE(writer, "They changed %s: first %s was in force, and last %s. See section 6.",
-                  policies->times_count == 2
-                      ? "once"
-                      : phrase_count(writer, policies->times_count - 1, "time"),
-                  tables_policy_name(writer, &policies->times[0]),
-                  tables_policy_name(writer, &policies->times[policies->times_count - 1]));
+    if (policies->times_count > 1)
+        text = PHRASE(writer, "The policy changed %s, from %s to %s.",
+                      times_text(writer, policies->times_count - 1), first,
+                      tables_policy_name(writer, &policies->times[policies->times_count - 1]));
+    if (facts->rules_applied.map.count == 0 || facts->rules_applied.map.count > ANSWERS_MAX)
+        return PHRASE(writer, "%s See section 6.", text);
+    MAP_EACH (&facts->rules_applied, count)
+        applied = PHRASE(writer, "%s For %s, the rule was \"%s\".", applied,
+                         phrase_count(writer, *count, "approval"), map_key(count));
+    return PHRASE(writer, "%s%s See section 6.", text, applied);
 }
 
 static const char *approvers_answer(struct writer *writer)
@@ -184,38 +202,115 @@ static const char *approvers_answer(struct writer *writer)
     const struct period_facts *facts = writer->facts;
     struct region *region = writer->sheet.region;
     struct row_texts roles = {.count = 0};
-    text_set holders = {0};
+    text_set people = {0}, others = {0};
 
-    for (size_t i = 0; i < facts->roles.times_count; i++)
-        (void)text_set_add(region, &holders, facts->roles.times[i].principal);
+    for (size_t i = 0; i < facts->roles.times_count; i++) {
+        const struct role_time *one = &facts->roles.times[i];
+
+        (void)text_set_add(region, text_same(one->kind, "human") ? &people : &others,
+                           one->principal);
+    }
     MAP_EACH (&facts->policies.roles, role)
         REGION_APPEND(region, roles.items, roles.count, map_key(role));
     if (roles.count == 0) return "No rule required a vote. See section 6.";
-    return PHRASE(writer, "%s held a role whose votes counted (%s). See section 7.",
-                  phrase_count(writer, holders.map.count, "principal"),
-                  phrase_list(writer, roles, ROWS_MAX));
+    return PHRASE(
+        writer, "%s %s%s held an approving role (%s). See section 7.",
+        phrase_number(writer, people.map.count), people.map.count == 1 ? "person" : "people",
+        others.map.count == 0
+            ? ""
+            : PHRASE(writer, " and %s", phrase_count(writer, others.map.count, "service")),
+        phrase_list(writer, roles, ROWS_MAX));
+}
+
+/* The exceptions of service, by what was observed. One can count as running and as stopped. */
+struct observed_counts {
+    uint64_t all, running, stopped, unobserved;
+    uint64_t longest_ms; /* that one was observed running */
+};
+
+static struct observed_counts count_observed(const struct period_facts *facts)
+{
+    struct observed_counts counts = {0};
+
+    for (size_t i = 0; i < facts->exceptions_count; i++) {
+        const struct observed_time *time = &facts->exceptions[i].observed_time;
+
+        if (!exception_is_service(&facts->exceptions[i])) continue;
+        counts.all++;
+        counts.running += time->running_ms > 0;
+        counts.stopped += time->stopped_ms > 0;
+        counts.unobserved += time->running_ms + time->stopped_ms == 0;
+        counts.longest_ms = max_u64(counts.longest_ms, time->running_ms);
+    }
+    return counts;
+}
+
+/* A gate needs a moment to stop a model, so the answer has the longest time that one ran. */
+static const char *observed_answer(struct writer *writer, struct observed_counts counts)
+{
+    char duration[SERVICE_TEXT_SIZE];
+    const struct {
+        uint64_t count;
+        const char *words;
+    } parts[] = {{counts.running, PHRASE(writer, "observed running for %s%s",
+                                         counts.running == 1 ? "" : "up to ",
+                                         service_duration_text(counts.longest_ms, duration))},
+                 {counts.stopped, "observed stopped at some time"},
+                 {counts.unobserved, "not observed"}};
+    const char *text = "";
+
+    for (size_t i = 0; i < COUNT(parts); i++) {
+        const char *cases =
+            counts.all == 1 ? NULL : phrase_count(writer, parts[i].count, "case");
+
+        if (parts[i].count > 0)
+            text = phrase_add(writer, text, ", and ",
+                              phrase_add(writer, parts[i].words, " in ", cases));
+    }
+    return text;
 }
 
 static const char *service_answer(struct writer *writer)
 {
-    const uint64_t *counts = writer->facts->exception_counts;
-    const uint64_t stopped = counts[SERVED_WHILE_STOPPED];
-    const uint64_t unapproved = counts[SERVED_WITHOUT_APPROVAL];
+    const struct observed_counts counts = count_observed(writer->facts);
+    const uint64_t stopped = writer->facts->exception_counts[SERVED_WHILE_STOPPED];
     const char *text = "";
 
-    if (stopped + unapproved == 0)
+    if (counts.all == 0)
         return "No. Whatever was recorded or observed as serving was allowed to run at the "
                "time.";
     if (stopped > 0)
-        text = PHRASE(writer, "%s while a stop applied", phrase_count(writer, stopped, "time"));
-    if (unapproved > 0)
+        text = PHRASE(writer, "%s while a stop applied", times_text(writer, stopped));
+    if (counts.all > stopped)
         text = phrase_add(writer, text, ", and ",
                           PHRASE(writer, "%s without an approval in force",
-                                 phrase_count(writer, unapproved, "time")));
-    return PHRASE(writer,
-                  "By the records, yes: something was recorded as serving %s. Each exception "
-                  "says whether gates observed it running or stopped. See section 4.",
-                  text);
+                                 times_text(writer, counts.all - stopped)));
+    return PHRASE(writer, "%s model was recorded as serving %s. It was %s. See section 4.",
+                  counts.running > 0 ? "Yes. A" : "Nobody observed that, but a", text,
+                  observed_answer(writer, counts));
+}
+
+static const char *others_answer(struct writer *writer)
+{
+    static const struct {
+        enum exception_kind kind;
+        const char *noun, *rest;
+    } kinds[] = {{EMERGENCY_OPENED, "opening", " of an emergency"},
+                 {EMERGENCY_USED, "action", " under an emergency"},
+                 {OVERRIDE_RECORDED, "override", ""},
+                 {APPROVED_WITH_OVERRIDE, "approval", " with an override"},
+                 {KEY_COMPROMISED, "compromised key", ""},
+                 {APPROVED_WITH_COMPROMISED_KEY, "approval", " with a compromised key"}};
+    const char *text = "";
+
+    for (size_t i = 0; i < COUNT(kinds); i++) {
+        const uint64_t count = writer->facts->exception_counts[kinds[i].kind];
+        const char *part =
+            PHRASE(writer, "%s%s", phrase_count(writer, count, kinds[i].noun), kinds[i].rest);
+
+        if (count > 0) text = phrase_add(writer, text, ", ", part);
+    }
+    return text[0] == '\0' ? "No." : PHRASE(writer, "Yes: %s. See section 4.", text);
 }
 
 static void put_answers(struct writer *writer)
@@ -227,7 +322,8 @@ static void put_answers(struct writer *writer)
     const uint64_t others =
         facts->exceptions_count - served - facts->exception_counts[AUTHOR_APPROVED];
 
-    SAY(SECTION, "1. Summary");
+    SAY(SECTION, "1. Summary%s",
+        facts->report->has_to && !facts->covers_end ? " of the covered part" : "");
     sheet_table(&writer->sheet, columns);
     FACT("Which changes were made?", changes_answer(writer));
     SHEET_ROW(&writer->sheet,
@@ -238,10 +334,7 @@ static void put_answers(struct writer *writer)
     SHEET_ROW(&writer->sheet, served > 0 ? SHEET_MARKED : SHEET_PLAIN,
               "Did anything serve while stopped or unapproved?", service_answer(writer));
     SHEET_ROW(&writer->sheet, others > 0 ? SHEET_MARKED : SHEET_PLAIN,
-              "Any emergency, override or compromised key?",
-              others == 0 ? "No."
-                          : PHRASE(writer, "Yes: %s. See section 4.",
-                                   phrase_count(writer, others, "such exception")));
+              "Any emergency, override or compromised key?", others_answer(writer));
     sheet_table_end(&writer->sheet);
 }
 
@@ -333,9 +426,9 @@ static void put_total(struct writer *writer, enum sheet_emphasis emphasis, const
 static void put_totals(struct writer *writer)
 {
     static const struct sheet_column columns[] = {
-        {"Environment", 25, false},   {"Approvals", 12, true},
-        {"by votes", 11, true},       {"by a recipe", 12, true},
-        {"without a vote", 14, true}, {"Versions that went live", 14, true},
+        {"Environment", 20, false},   {"Approvals", 13, true},
+        {"by votes", 12, true},       {"by recipe", 13, true},
+        {"without a vote", 12, true}, {"Versions that went live", 18, true},
         {"Go-lives", 12, true},       {0}};
     const struct period_facts *facts = writer->facts;
     const struct row_texts names = environments_of(writer, facts->report->region);
@@ -359,8 +452,8 @@ static void put_totals(struct writer *writer)
     for (size_t i = 0; i < EVENT_TOTALS; i++)
         text = phrase_add(writer, text, ", ",
                           phrase_count(writer, facts->events[i], event_totals[i].noun));
-    SAY(TEXT, "In all environments together, the ledger recorded %s and %s.", text,
-        phrase_count(writer, facts->denied, "denied event"));
+    SAY(TEXT, "In all environments together, the period has %s and %s.", text,
+        phrase_count(writer, facts->denied, "recorded denial"));
 }
 
 /* ---- exceptions and unknowns ---- */
@@ -369,7 +462,7 @@ static void put_kinds(struct writer *writer, const struct kind_words *kinds,
                       const uint64_t *counts, size_t count, enum sheet_emphasis emphasis)
 {
     static const struct sheet_column columns[] = {
-        {"Kind", 35, false}, {"Number", 9, true}, {"Meaning", 56, false}, {0}};
+        {"Kind", 33, false}, {"Number", 11, true}, {"Meaning", 56, false}, {0}};
 
     sheet_table(&writer->sheet, columns);
     for (size_t i = 0; i < count; i++)
@@ -384,9 +477,11 @@ static void put_findings(struct writer *writer)
 
     SAY(SECTION, "4. Exceptions");
     put_kinds(writer, exception_kinds, facts->exception_counts, EXCEPTION_KINDS, SHEET_MARKED);
-    SAY(NOTE, "An exception need not break the policy. A version served if it was recorded as "
-              "deployed, was the target of an alias, or was observed. A gate's report that it "
-              "stopped the version is noted, but removes no exception.");
+    SAY(NOTE,
+        "An exception need not break the policy. A version served if it was recorded as "
+        "deployed, was the target of an alias, or was observed. Observations are the claims of "
+        "gates, the programs that enforce checks at a model server. An observed stop removes "
+        "no exception, and a server that ended without a report still counts as running.");
     if (facts->exceptions_count > ROWS_MAX)
         SAY(CAPTION, "The longest or first of each kind; " APPENDIX_EXCEPTIONS " has all %s",
             phrase_number(writer, facts->exceptions_count));
@@ -455,8 +550,8 @@ static void put_role(struct writer *writer, const char *role)
 
 static void put_approvers(struct writer *writer)
 {
-    static const struct sheet_column columns[] = {{"Role", 13, false},
-                                                  {"Holders", 9, true},
+    static const struct sheet_column columns[] = {{"Role", 11, false},
+                                                  {"Holders", 11, true},
                                                   {"Throughout", 39, false},
                                                   {"For part of the time", 39, false},
                                                   {0}};
@@ -500,8 +595,7 @@ static void put_changes(struct writer *writer)
     if (roles->changes_count == 0)
         SAY(TEXT, "No role changed, and nobody was suspended or reinstated.");
     else
-        SAY(TEXT, "Roles and their holders had %s: %s.%s",
-            phrase_count(writer, roles->changes_count, "change"), text,
+        SAY(TEXT, "Roles changed %s: %s.%s", times_text(writer, roles->changes_count), text,
             roles->changes_count <= ROWS_MAX ? "" : " " APPENDIX_CHANGES " lists them.");
     if (roles->changes_count > 0 && roles->changes_count <= ROWS_MAX)
         tables_role_changes(writer);

@@ -43,40 +43,39 @@ static void note_rest(struct writer *writer, size_t count, size_t max, const cha
 
 /* ---- exceptions ---- */
 
-static bool is_service(const struct exception *one)
-{
-    return one->kind == SERVED_WHILE_STOPPED || one->kind == SERVED_WITHOUT_APPROVAL;
-}
-
 static void put_exception(struct writer *writer, const struct exception *one)
 {
     char duration[SERVICE_TEXT_SIZE];
     const char *what = phrase_short(writer, one->what);
     const char *time = when(writer, one->time_ms, one->index);
 
-    if (is_service(one)) {
-        time = lines(writer, phrase_time(writer, one->time_ms),
-                     phrase_add(writer,
-                                labelled(writer, "for ",
-                                         service_duration_text(one->duration_ms, duration)),
-                                ", ", one->lasting));
+    if (exception_is_service(one)) {
+        time = lines(
+            writer,
+            phrase_add(writer, phrase_time(writer, one->time_ms), " ",
+                       one->time_ms == writer->facts->report->from_ms ? "or earlier" : NULL),
+            phrase_add(
+                writer,
+                labelled(writer, "for ", service_duration_text(one->duration_ms, duration)),
+                ", ", one->lasting));
         what = lines(writer, what,
                      one->observed == NULL ? "Gates report nothing about an alias."
                                            : PHRASE(writer, "In this time it was %s.",
                                                     phrase_short(writer, one->observed)));
     }
     SHEET_ROW(&writer->sheet, SHEET_PLAIN, exception_kinds[one->kind].title, time,
-              lines(writer, phrase_short(writer, one->subject),
+              lines(writer,
+                    one->subject == NULL ? "an input" : phrase_short(writer, one->subject),
                     phrase_add(writer, one->environment, ", ", one->place)),
               what);
 }
 
 void tables_exceptions(struct writer *writer, size_t max)
 {
-    static const struct sheet_column columns[] = {{"Exception", 17, false},
-                                                  {"When", 21, false},
-                                                  {"About", 21, false},
-                                                  {"What the log says", 41, false},
+    static const struct sheet_column columns[] = {{"Exception", 16, false},
+                                                  {"When", 22, false},
+                                                  {"About", 19, false},
+                                                  {"What the log says", 43, false},
                                                   {0}};
     const struct period_facts *facts = writer->facts;
     const struct exception *examples[EXCEPTION_KINDS] = {NULL};
@@ -114,8 +113,8 @@ static const char *approvers_cell(struct writer *writer, const struct register_r
 {
     const char *text = phrase_list(writer, row->approvers, LIST_MAX);
 
-    text =
-        lines(writer, text[0] == '\0' ? "no vote" : text, labelled(writer, "by ", row->recipe));
+    text = lines(writer, text[0] == '\0' ? "no vote" : text,
+                 labelled(writer, "through ", row->recipe));
     return lines(writer, text,
                  labelled(writer, "promoted by ", phrase_list(writer, row->by, LIST_MAX)));
 }
@@ -148,15 +147,26 @@ static const char *end_cell(struct writer *writer, const struct register_row *ro
                            ? "not ended"
                            : phrase_short(writer, row->why != NULL ? row->why : row->ended);
 
-    if (row->ended_ms != 0) text = lines(writer, text, phrase_time(writer, row->ended_ms));
-    for (size_t i = 0; i < row->notes.count && i < NAMES_MAX; i++)
-        text =
-            lines(writer, text,
-                  labelled(writer, "Exception: ", phrase_short(writer, row->notes.items[i])));
-    if (row->notes.count <= NAMES_MAX) return text;
-    return lines(
-        writer, text,
-        PHRASE(writer, "%zu more in " STATEMENT_APPROVALS, row->notes.count - NAMES_MAX));
+    return lines(writer, text, row->ended_ms == 0 ? NULL : phrase_time(writer, row->ended_ms));
+}
+
+static const char *version_cell(struct writer *writer, const struct register_row *row)
+{
+    static const char *const words[REGISTER_EXCEPTIONS] = {
+        [EXCEPTION_EMERGENCY] = "emergency",
+        [EXCEPTION_OVERRIDE] = "override",
+        [EXCEPTION_NO_APPROVAL] = "served unapproved",
+        [EXCEPTION_COMPROMISED_KEY] = "compromised key",
+        [EXCEPTION_NOT_ALLOWED] = "served while stopped"};
+    const char *exceptions = "";
+
+    for (int i = 0; i < REGISTER_EXCEPTIONS; i++)
+        if ((row->exception_set >> i & 1) != 0)
+            exceptions = phrase_add(writer, exceptions, ", ", words[i]);
+    return lines(writer,
+                 PHRASE(writer, "%s\n%s%s", phrase_short(writer, row->version),
+                        row->environment, row->kind == REGISTER_RENEWAL ? ", renewal" : ""),
+                 labelled(writer, "Exceptions: ", exceptions));
 }
 
 static enum tally_err put_approval(void *context, const struct register_row *row)
@@ -165,10 +175,7 @@ static enum tally_err put_approval(void *context, const struct register_row *row
     const bool is_marked = row->exception_set != 0 || row->separation == SEPARATION_NO;
 
     if (!register_is_approval(row)) return TALLY_OK;
-    SHEET_ROW(&writer->sheet, is_marked ? SHEET_MARKED : SHEET_PLAIN,
-              lines(writer, phrase_short(writer, row->version),
-                    phrase_add(writer, row->environment, ", ",
-                               row->kind == REGISTER_RENEWAL ? "renewal" : NULL)),
+    SHEET_ROW(&writer->sheet, is_marked ? SHEET_MARKED : SHEET_PLAIN, version_cell(writer, row),
               when(writer, row->time_ms, row->index), people_cell(writer, row),
               approvers_cell(writer, row),
               lines(writer, separation_words[row->separation],
@@ -180,15 +187,15 @@ static enum tally_err put_approval(void *context, const struct register_row *row
 static enum tally_err put_register(struct writer *writer)
 {
     static const struct sheet_column columns[] = {
-        {"Version", 12, false},   {"Approved", 12, false},      {"Authors", 13, false},
-        {"Approvers", 13, false}, {"They differed", 11, false}, {"Rule", 13, false},
-        {"Service", 13, false},   {"End", 13, false},           {0}};
+        {"Version", 12, false},   {"Approved", 9, false},      {"Authors", 14, false},
+        {"Approvers", 13, false}, {"They differed", 9, false}, {"Rule", 13, false},
+        {"Service", 15, false},   {"End", 15, false},          {0}};
 
     sheet_put(&writer->sheet, SHEET_NOTE,
               "Each approval is followed to the end of the log, so its service, end and "
               "exceptions can lie after the period. A version in bold has an exception. The "
               "file " STATEMENT_APPROVALS " also has each result that counted, each rule that "
-              "applied, each period of service and the whole reason.");
+              "applied, each period of service, each exception and the whole reason.");
     sheet_table(&writer->sheet, columns);
     const enum tally_err err =
         register_each_row(writer->facts->collector, put_approval, writer);
@@ -202,8 +209,8 @@ static enum tally_err put_register(struct writer *writer)
 void tables_go_lives(struct writer *writer)
 {
     static const struct sheet_column columns[] = {{"Version", 20, false},
-                                                  {"Went live", 21, false},
-                                                  {"Where", 29, false},
+                                                  {"Went live", 22, false},
+                                                  {"Where", 28, false},
                                                   {"Until", 30, false},
                                                   {0}};
     const struct period_facts *facts = writer->facts;
@@ -283,7 +290,7 @@ size_t tables_count_consent_rules(const struct period_facts *facts)
 void tables_consent_rules(struct writer *writer, size_t max)
 {
     static const struct sheet_column columns[] = {
-        {"A promotion for", 30, false}, {"Needed", 56, false}, {"In force", 14, false}, {0}};
+        {"A promotion for", 38, false}, {"Needed", 48, false}, {"In force", 14, false}, {0}};
     const struct policy_times *policies = &writer->facts->policies;
     size_t count = 0;
 
@@ -292,7 +299,8 @@ void tables_consent_rules(struct writer *writer, size_t max)
         const struct promotion_rule *rule = &policies->rules[i];
 
         if (!rule->asks_consent || count++ >= max) continue;
-        SHEET_ROW(&writer->sheet, SHEET_PLAIN, lines(writer, rule->applies_to, rule->name),
+        SHEET_ROW(&writer->sheet, SHEET_PLAIN,
+                  PHRASE(writer, "%s\n(%s)", rule->applies_to, rule->name),
                   lines(writer, rule->consent,
                         rule->effect == POLICY_EFFECT_PERMIT
                             ? "This is one way to be permitted; another rule may offer another."
@@ -373,9 +381,9 @@ size_t tables_count_publications(const struct period_facts *facts)
 void tables_publications(struct writer *writer, size_t max)
 {
     static const struct sheet_column columns[] = {{"Policy", 17, false},
-                                                  {"Published", 21, false},
+                                                  {"Published", 22, false},
                                                   {"Signed by", 21, false},
-                                                  {"What changed", 41, false},
+                                                  {"What changed", 40, false},
                                                   {0}};
     const struct policy_times *policies = &writer->facts->policies;
     size_t count = 0;
@@ -425,7 +433,7 @@ static void put_approvers(struct writer *writer)
 void tables_role_changes(struct writer *writer)
 {
     static const struct sheet_column columns[] = {
-        {"When", 21, false}, {"Who", 24, false}, {"Change", 34, false}, {"By", 21, false}, {0}};
+        {"When", 22, false}, {"Who", 23, false}, {"Change", 34, false}, {"By", 21, false}, {0}};
     const struct role_times *roles = &writer->facts->roles;
 
     sheet_table(&writer->sheet, columns);
