@@ -111,6 +111,8 @@ def other_ends(person):
         visit(person, f"model/scorer/version/{name}", title, "Now it may not run anywhere.")
         check(title in texts(person, ".callout.danger .callout-title"), f"the end of {name} is not red")
         person.browser.shows(label, within="#states [data-environment=production] .badge.danger")
+    visit(person, "model/scorer/version/forged")
+    person.browser.shows("This approval rests on a compromised key.", within="#approved .no")
     visit(person, "model/scorer")
     person.browser.shows("Retired for replacement", within="#versions tr:has(th a[href$='/replaced']) .badge.neutral")
     person.browser.shows("key compromised", within="#versions tr:has(th a[href$='/forged']) .badge.danger")

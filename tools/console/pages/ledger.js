@@ -174,7 +174,7 @@ async function nameOf(code) {
   if (input) return subjectLink(input.subject);
   if (!code.parentElement.matches('a')) return null;
   const row = rowOf(await askJson('record', { event: code.textContent }));
-  return [eventTitle(row.type), ' ', subjectLink(row.subject), ' by ', personLink(row.actor)];
+  return [eventTitle(row.type), ': ', subjectLink(row.subject), ' by ', personLink(row.actor)];
 }
 
 // Puts its name above each hash that has one. The hash stays, because it is what was signed.

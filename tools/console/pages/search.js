@@ -9,7 +9,7 @@ import { actionsOf } from './person.js';
 import { reasonsCard } from './search-reasons.js';
 import { recordList, rowMark } from '../ui/records.js';
 import { badge, callout, capitalised, card, dataRow, dataTable, h, pageHeader } from '../ui/ui.js';
-import { warningList } from '../ui/state.js';
+import { stateBadge, warningList } from '../ui/state.js';
 import { hash, moment } from '../ui/words.js';
 
 const ABSENT = 23; // the exit status for an artifact that was never registered
@@ -134,10 +134,10 @@ async function amongVersions(text) {
 
 async function byHash(text) {
   const [{ answers, rows }, record] = await Promise.all([byRoot(text), newestOf({ event: text }).then(recordCard)]);
-  const line = ({ approved, environment, why, warnings }) => [
-    environment,
-    approved ? badge('success', 'May run') : badge('danger', 'Must not run'),
-    h.div(prose(why), warningList(warnings)),
+  const line = (answer) => [
+    answer.environment,
+    answer.approved ? badge('success', 'May run') : [h.b('Must not run'), ' ', stateBadge(answer)],
+    h.div(prose(answer.why), warningList(answer.warnings)),
   ];
   return [
     answers.length > 0 &&

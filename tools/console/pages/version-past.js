@@ -55,18 +55,26 @@ function consent({ payload: { recipe }, actor }, { policy, policy_version: numbe
 function approval(version, promotion) {
   const { index, time, payload } = promotion;
   const review = `${reviewAddress({ version: version.subject, environment: payload.environment })}/${index}`;
+  const read = () => Promise.all([askJson('approval-rule', { index }), readStops(version.subject, [])]);
+  /** @param {[any, import('../ui/state.js').Stops]} responses */
+  const view = ([told, { compromised }]) => [
+    compromised.includes(index) && h.p({ class: 'no' }, 'This approval rests on a compromised key.'),
+    consent(promotion, told),
+  ];
   return h.section(
     { class: 'past-approval', 'data-record': index },
     h.p(h.b(`It was approved for ${payload.environment} on `, moment(time)), '. ', rowMark(promotion), ' ', h.a({ href: review }, 'Show the review')),
-    mirrored('The approvers and the rule', () => askJson('approval-rule', { index }), (told) => consent(promotion, told)),
+    mirrored('The approvers and the rule', read, view),
   );
 }
 
 /** @param {State[]} states */
 function presentLine(states) {
-  const allowed = states.filter(({ answer }) => answer.approved).map(({ environment }) => environment);
-  const now = allowed.length > 0 ? ['Now it may run only in ', listed(allowed), '.'] : 'Now it may not run anywhere.';
-  return h.footer('A past approval is no permission to run. ', h.b(now));
+  const allowed = states.filter(({ answer }) => answer.approved);
+  const warned = allowed.some(({ answer }) => answer.warnings.length > 0);
+  const where = [listed(allowed.map(({ environment }) => environment)), warned && ', and it has warnings'];
+  const now = allowed.length > 0 ? ['Now it may run only in ', where, '.'] : 'Now it may not run anywhere.';
+  return h.footer('A past approval alone is not a permission to run. ', h.b(now));
 }
 
 /** @param {Version} version @param {State[]} states */
@@ -170,7 +178,7 @@ export async function pastStops(version, { rollbacks }) {
     const release = ownRecords(version, 'version.released').find(({ payload, undone }) => payload.quarantine === row.hash && !undone);
     return h.p(
       [SETBACKS[row.type](row), onAndBy(row), row.payload.cause && ` (cause: ${valueWord(row.payload.cause)})`],
-      [emergency && [', citing the ', h.b('emergency'), ' ', subjectLink(emergency.subject)], '. ', rowMark(row)],
+      [emergency && [', citing an ', h.b('emergency'), ' of the incident ', subjectLink(emergency.subject)], '. ', rowMark(row)],
       release && [' It was released', onAndBy(release), '.'],
     );
   }

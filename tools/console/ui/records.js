@@ -55,7 +55,7 @@ const line = (row) =>
   h.tr(
     { class: row.allowed === false ? 'denied' : null },
     h.td({ class: 'when' }, h.a({ class: 'plain quiet', href: `#/record/${row.index}` }, moment(row.time))),
-    h.td(eventTitle(row.type), ' ', row.subject && subjectLink(row.subject)),
+    h.td(eventTitle(row.type), row.subject && [': ', subjectLink(row.subject)]),
     h.td(versionsLine(row), detail(row), undoneNote(row)),
     h.td(row.event && personLink(row.actor), row.cosigned && h.div({ class: 'note' }, 'Cosigned by this person')),
     h.td({ class: 'proof' }, rowMark(row)),
