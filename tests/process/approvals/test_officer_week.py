@@ -77,7 +77,7 @@ def assess_approve_and_promote(person):
     record("approve --key=bob --version=scorer/1")
     decide(person, REVIEW, "approve", "approve scorer 1 for production")
     check(not answer()["approved"], "the version may run before its promotion")
-    decide(person, REVIEW, "promote", "You, officer, promote scorer 1 for production.", "2 approvals")
+    decide(person, REVIEW, "promote", "You, officer, promote scorer 1 for production.", "2 votes")
     check(answer()["approved"], answer())
 
 
