@@ -44,7 +44,7 @@ static const struct cli_section sections[] = {
      "witness run, witness status, witness accept"},
     {"reports", "Write reports",
      "report inventory, report pack, report bundle, report mlbom, report live, "
-     "report changes, "
+     "report approvals, report changes, "
      "report denied, report derived, report overdue, report access, report breakglass, "
      "report compromised, report compute, report exports, report times, "
      "report statement"},

@@ -105,7 +105,8 @@ struct replay_observer {
 /* Set the observer, between batches. It is not told about the genesis. */
 void replay_observe(struct ledger_replay *replay, const struct replay_observer *observer);
 /* Receives an allowed event directly after it has taken effect, with the facts on which it was
- * decided. It may read the state only through facts->entries. replay_push() returns its error. */
+ * decided. It may read the state only through facts->entries. replay_push() returns its
+ * error. */
 typedef enum tally_err replay_facts_fn(void *context, const struct replay_item *item,
                                        const struct facts *facts);
 /* Set that function, between batches. It is not told about the genesis or a recovery. */

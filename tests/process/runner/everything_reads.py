@@ -76,6 +76,7 @@ COMMANDS = [
     Read("snapshot drill", "{form}.snapshot"),
     Read("report inventory", "", "model/zoo model/customer-1 model/closed", answers=30),
     Read("report live", "", SERVING + " differs stray", answers=30),
+    Read("report approvals", "", f"{subject('expired')} {subject('doubted')} compromised_key recipe/automatic"),
     Read("report changes", "", ALL),
     Read("report denied", "", f"{subject('waiting')} principal/deployer"),
     Read("report derived", "--base=mini", ON_MINI),

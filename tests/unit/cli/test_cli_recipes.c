@@ -503,6 +503,23 @@ START_TEST(a_pack_shows_the_recipe_and_the_delegation)
 }
 END_TEST
 
+START_TEST(the_register_names_the_recipe_and_its_approvers)
+{
+    run_pipeline(&(struct pipeline){
+        .start = _i == 0 ? NULL : "ci: " START INPUTS " --authors=everyone"});
+    team_do("ci", PROMOTE);
+    cli_fleet_export();
+    ck_assert_int_eq(cli_run("report approvals --from-log=log --trust=trust"), 0);
+    cli_must_print(_i == 0 ? "separation    not known\n" : "separation    yes\n");
+    cli_must_print("authors       principal/ann principal/ci");
+    cli_must_print("requesters    principal/ann\n");
+    cli_must_print("approvers     principal/bo principal/cem\n");
+    cli_must_print("recipe        recipe/r\n");
+    cli_must_print(":quality:holdout\n");
+    cli_must_print("promoted_by   principal/ci principal/ann\n");
+}
+END_TEST
+
 /* An export of the folder `more`, with a copy of the file of another folder. */
 static const struct {
     const char *copied, *options, *cause;
@@ -672,6 +689,7 @@ static Suite *make_suite(void)
     tcase_add_test(tests, only_the_approvers_are_told_of_uninspected_versions);
     tcase_add_loop_test(tests, the_promotion_of_an_uninspected_version_warns, 0, 2);
     tcase_add_loop_test(tests, a_pack_shows_the_recipe_and_the_delegation, 0, 2);
+    tcase_add_loop_test(tests, the_register_names_the_recipe_and_its_approvers, 0, 2);
     suite_add_tcase(suite, tests);
     tcase_add_loop_test(newest, an_export_has_only_permitted_data, 0,
                         sizeof exports / sizeof exports[0]);

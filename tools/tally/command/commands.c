@@ -29,9 +29,9 @@
     X(documents_restore) X(documents_purge) X(trust) X(trust_update) X(trust_require) \
     X(trust_documents) X(trust_witness) X(serve_init) X(reader_init) X(reader_issue) X(login) \
     X(reader_renew) X(reader_revoke) X(reader_list) X(reader_restrict) X(reader_open) \
-    X(report_access) X(report_approvals) X(report_breakglass) X(report_bundle) X(report_changes) \
-    X(report_compromised) X(report_compute) X(report_denied) X(report_derived) \
-    X(report_exports) X(report_inventory) X(report_live) X(report_mlbom) \
+    X(report_access) X(report_approvals) X(report_breakglass) X(report_bundle) \
+    X(report_changes) X(report_compromised) X(report_compute) X(report_denied) \
+    X(report_derived) X(report_exports) X(report_inventory) X(report_live) X(report_mlbom) \
     X(report_overdue) X(report_pack) X(report_statement) \
     X(report_times) X(policy_check) X(policy_compile) X(policy_explain) X(policy_test) \
     X(bench) X(cluster_add) X(cluster_promote) X(cluster_recover) X(cluster_remove) \

@@ -214,7 +214,7 @@ static void put_separation(struct work *work)
 {
     struct register_row *row = work->row;
     const bool has_votes = row->approvers.count > 0;
-    const char *both = find_author(row, has_votes ? &row->approvers : &row->by);
+    const char *both = find_author(row, has_votes ? &row->approvers : &row->promoters);
 
     if (both != NULL) {
         row->separation = SEPARATION_NO;
@@ -339,7 +339,7 @@ enum tally_err promotion_describe(const struct event *event, const struct facts 
     if (!keep_ok(&work, terms_get(facts->entries, event->subject,
                                   text_bytes(event->environment), &terms)))
         return work.err;
-    row->by = promotion_parties(facts, region);
+    row->promoters = promotion_parties(facts, region);
     row->expires_ms = terms.expires_ms;
     put_authors(&work);
     put_request(&work, &terms, ret_request);

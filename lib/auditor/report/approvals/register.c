@@ -151,9 +151,12 @@ static enum tally_err ask(const struct approval_register *collector,
 static bool is_concerned(const struct eligibility *found, const char *version,
                          const struct register_override *override)
 {
+    const bool compares_inputs =
+        found->records_count == 0 || !text_begins(override->subject, "model/");
+
     for (uint32_t i = 0; i < found->records_count; i++)
         if (found->records[i] == override->index) return true;
-    for (size_t i = 0; i < found->answer.inputs_count; i++)
+    for (size_t i = 0; i < found->answer.inputs_count && compares_inputs; i++)
         if (text_same(found->answer.inputs[i].subject, override->subject)) return true;
     return text_same(version, override->subject);
 }
@@ -466,6 +469,9 @@ static enum tally_err finish_approval(struct approval_register *collector,
                                       struct register_entry *entry, uint64_t time_ms)
 {
     struct report *report = collector->report;
+    const char *word = reason_word(REASON_KEY_COMPROMISED);
+    const char *note = "the approval rests on a signature by a key that was later declared "
+                       "compromised; see 'tally report compromised'";
     bool is_compromised = false;
     enum tally_err err = report_continues(report);
 
@@ -473,12 +479,10 @@ static enum tally_err finish_approval(struct approval_register *collector,
     if (err == TALLY_OK)
         err = replay_compromised(report->replay, entry->row.index.value, &is_compromised,
                                  &report->refusal);
-    if (is_compromised || text_same(entry->stop.word, reason_word(REASON_KEY_COMPROMISED)))
-        add_mark(report->region, entry,
-                 (struct register_mark){
-                     .exception = EXCEPTION_COMPROMISED_KEY,
-                     .note = "the approval rests on a signature by a key that was later "
-                             "declared compromised; see 'tally report compromised'"});
+    if (!is_compromised && !text_same(entry->stop.word, word)) return err;
+    add_mark(report->region, entry,
+             (struct register_mark){.exception = EXCEPTION_COMPROMISED_KEY, .note = note});
+    if (entry->stop.word == NULL) entry->stop = (struct register_ending){word, note, 0, false};
     return err;
 }
 

@@ -45,7 +45,7 @@ enum register_exception {
 
 enum register_end {
     REGISTER_NOT_ENDED,
-    REGISTER_END_ORDINARY, /* a replacement, a renewal, or a retirement for replacement or age */
+    REGISTER_END_ORDINARY, /* replaced, renewed, or retired for replacement or age */
     REGISTER_END_OTHER,
 };
 
@@ -76,7 +76,8 @@ struct register_row {
     struct row_texts rules;        /* the names of the policy's rules that applied */
     struct optional_number policy; /* its version */
     struct row_texts results;      /* that counted, as "<record>:<kind>:<suite>" */
-    struct row_texts by;           /* the parties of the promotion, action or override */
+    struct row_texts promoters;    /* the parties of the promotion */
+    struct row_texts by;           /* of an action under an emergency, or of an override */
     uint64_t expires_ms;           /* 0: never */
 
     struct row_texts served_at;               /* endpoint/<name> or model/<name>@<alias> */
@@ -107,7 +108,7 @@ struct register_refusal {
     const char *version;     /* NULL for an unregistered artifact */
     struct tally_hash manifest_root;
     const char *undeployed; /* "alias" or "observed"; NULL: it was recorded as deployed */
-    /* It is cut to the interval. An `until_ms` of UINT64_MAX: it lasts at the end of the log. */
+    /* It is cut to the interval. `until_ms` is UINT64_MAX if it lasts at the log's end. */
     struct row_refusal refusal;
     bool lacks_approval;  /* it is also a row of the kind REGISTER_SERVICE */
     const char *observed; /* a sentence about what gates reported in that time; or NULL */

@@ -51,7 +51,7 @@ static const struct row_column columns[] = {
     {"rules", TEXTS_AT(struct register_row, rules)},
     {"policy", OPTIONAL_NUMBER_AT(struct register_row, policy)},
     {"results", TEXTS_AT(struct register_row, results)},
-    {"by", TEXTS_AT(struct register_row, by)},
+    {"promoted_by", TEXTS_AT(struct register_row, promoters)},
     {"expires", TIME_AT(struct register_row, expires_ms)},
     {"served_at", TEXTS_AT(struct register_row, served_at)},
     {"served_from", TIME_AT(struct register_row, served_from_ms)},
@@ -63,6 +63,7 @@ static const struct row_column columns[] = {
     {"ended_at", TIME_AT(struct register_row, ended_ms)},
     {"why", TEXT_AT(struct register_row, why)},
     {"notes", TEXTS_AT(struct register_row, notes), .has_lines = true},
+    {"acted_by", TEXTS_AT(struct register_row, by)},
     {"manifest_root", HASH_AT(struct register_row, manifest_root)},
     {"index", OPTIONAL_NUMBER_AT(struct register_row, index)},
     {"request_index", OPTIONAL_NUMBER_AT(struct register_row, request_index)},
@@ -191,9 +192,9 @@ static void add_refusal(struct maker *maker, const struct timeline_period *perio
     add_exception(maker,
                   lacks_approval(maker->collector, period, refusal) ? EXCEPTION_NO_APPROVAL
                                                                     : EXCEPTION_NOT_ALLOWED,
-                  region_printf(maker->region, "%s while a check said no, from %s%s%s",
+                  region_printf(maker->region, "at %s, a check said no from %s%s%s",
                                 period->place, OUT_TIME_MS(refusal->from_ms),
-                                observed == NULL ? "" : ": ",
+                                observed == NULL ? "" : "; in that time it was ",
                                 observed == NULL ? "" : observed));
 }
 
@@ -254,7 +255,9 @@ static const struct timeline_period *put_service(struct maker *maker,
 
         add_service(maker, period, from_ms, until_ms, has_ended ? period->why : later);
         for (size_t k = 0; k < parts.count; k++) add_refusal(maker, period, &parts.items[k]);
-        if (!has_ended) lasts = true;
+        /* A replica that has not reported its stop does not undo a replacement. */
+        if (!has_ended && (period->undeployed == NULL || period->undeployed->alias != NULL))
+            lasts = true;
         if (has_ended && period->end != TIMELINE_NO_END &&
             (last == NULL || period->until.index > last->until.index))
             last = period;

@@ -1,5 +1,5 @@
-/* timeline - Follows a report's replay from the start of its interval to the end of the log, and
- * lists everything that served, with the times in which a check said no to it.
+/* timeline - Follows a report's replay from the start of its interval to the end of the log,
+ * and lists everything that served, with the times in which a check said no to it.
  *
  * Deployments, aliases and observations are one list here. It begins with the replay's state,
  * so the start of a period that precedes the interval can be too late. --model and
@@ -13,7 +13,7 @@
 
 /* What the end of a period says about the use of its version. */
 enum timeline_end {
-    TIMELINE_NO_END, /* the period lasts or continues in another, or only a gate claims an end */
+    TIMELINE_NO_END, /* it lasts or continues in another, or only a gate claims an end */
     TIMELINE_REPLACED,
     TIMELINE_ROLLED_BACK,
     TIMELINE_TAKEN_DOWN, /* without a successor */

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <tally/eligibility.h>
 
+#include "auditor/report/approvals/register.h"
 #include "auditor/report/report.h"
 #include "auditor/report/rows/row.h"
 #include "base/assert.h"
@@ -195,6 +196,26 @@ static void add_bundled(struct summary *summary, const struct row *row)
         note_event(summary, row, "a result misses the policy's threshold");
 }
 
+static void add_approval(struct summary *summary, const struct row *row)
+{
+    const struct row_texts *exceptions = value_of(row, "exceptions");
+    const char *version = cell(row, "version"), *separation = cell(row, "separation");
+    const uint64_t *time_ms = value_of(row, "time");
+    struct summary_note note = {
+        .subject = either(version, either(cell(row, "served_at"), "a base or a data set")),
+        .example = region_printf(row->region, "%s%s%s at %s", cell(row, "kind"),
+                                 version[0] == '\0' ? "" : ", version ",
+                                 text_last_segment(version), minute_text(row, *time_ms))};
+
+    for (size_t i = 0; i < exceptions->count; i++) {
+        note.cause = exceptions->items[i];
+        summary_note(summary, note);
+    }
+    if (separation[0] == '\0' || text_same(separation, "yes")) return;
+    note.cause = region_printf(row->region, "separation: %s", separation);
+    summary_note(summary, note);
+}
+
 static const struct summarised_kind {
     const struct report_kind *kind;
     const char *noun, *question; /* as in struct summary */
@@ -203,6 +224,8 @@ static const struct summarised_kind {
 } kinds[] = {
     {&report_live, "rows", "whose artifact may not run", NULL, add_live},
     {&report_periods, "service periods", "in which a check said no", NULL, add_period},
+    {&report_approvals, "rows", "with an exception, or without known separation", "kind",
+     add_approval},
     {&report_derived, "versions", "that serve but may not run", NULL, add_derived},
     {&report_overdue, "overdue tasks", NULL, NULL, add_duty},
     {&report_denied, "denied events", NULL, NULL, add_denial},
