@@ -178,6 +178,7 @@ foreach(part cases console)
 endforeach()
 
 tally_test(conformance/verifiers_wording 60 ONCE COMMAND node ${here}/unit/verifier/test_wording.mjs)
+tally_test(conformance/verifiers_host 60 ONCE COMMAND node ${here}/unit/verifier/test_host.mjs)
 
 # ---- generated inputs ----
 

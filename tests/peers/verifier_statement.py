@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Goal: tally-verify.html gives the statement that `tally` writes, byte for byte, and none for a log with a fault.
-Method: Chromium gets the logs of a released ledger, of a running one, and of members that sign dishonestly.
+Method: Chromium gets the logs of a released, an aged and a running ledger, and of members that sign dishonestly.
 
 Run cluster/verifier first. With a folder as its argument, the test saves screenshots there."""
 
@@ -23,7 +23,8 @@ from runner.soft_passkey import SoftPasskey, sha256
 from runner.verifier_page import Inputs, Page, Shown, built, opened
 from support import SOURCE, Cluster, check, good, run, until
 
-sys.path.append(SOURCE + "/tests/conformance/verifiers")
+sys.path += [SOURCE + "/tests/ageing", SOURCE + "/tests/conformance/verifiers"]
+from aged_node import AgedNode, play
 from generator import paper
 
 PICTURES = Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else None
@@ -80,7 +81,8 @@ def downloaded(page: Page) -> dict[str, bytes]:
 def check_equal(page: Page, shown: Shown, trust: Path, log: Path) -> dict[str, bytes]:
     """The page has the statement that `tally` writes for the folder `log`."""
     check(shown.status == 0 and shown.statement, f"{log}: {shown}")
-    expected, files = natively(trust, log, form(page)), downloaded(page)
+    expected = natively(trust, log, form(page))
+    files = {name: base64.b64decode(text) for name, text in page.probe("offered").items()}
     check(files.keys() == expected.keys(), f"{log}: the page offers {list(files)}, and tally wrote {list(expected)}")
     for name, content in files.items():
         check(content == expected[name], f"{log}: {name} differs from that of tally")
@@ -93,7 +95,7 @@ def check_none(shown: Shown, tone: str, *texts: str) -> None:
 
 
 def folders_and_archives(page: Page) -> None:
-    """A rich history gives the same statement in every form, with and without its documents."""
+    """A history gives the same statement in every form, with and without its documents."""
     page.give(Inputs(RELEASED_TRUST, RELEASED))
     check(page.probe("asksForPeriod"), "the page does not ask for a period")
     page.browser.shows("191 records", "no documents", within="#log")
@@ -102,12 +104,13 @@ def folders_and_archives(page: Page) -> None:
     shown = page.shown()
     plain = check_equal(page, shown, RELEASED_TRUST, RELEASED)
     check(shown.tone == "warn" and "ends before the period does" in shown.text, f"a quarter in progress: {shown}")
-    check(plain["approvals.csv"].count(b"\n") > 10, "the register is too short to compare")
+    check(b"model/scorer/version/3" in plain["approvals.csv"], "the register lacks an approval")
 
     shutil.copytree("released/documents", RELEASED / "documents")
     files = read_folder(RELEASED)
     full = check_equal(page, page.audit(RELEASED_TRUST, RELEASED), RELEASED_TRUST, RELEASED)
     check(full != plain, "the documents are not used")
+    check(downloaded(page) == full, "the saved files differ")
     picture(page, "statement")
     for archive in (
         zip_of("stored.zip", files, zipfile.ZIP_STORED),
@@ -131,18 +134,32 @@ def inert_and_printable(page: Page) -> None:
     check(browser.ask("window.printed"), "the button does not print the frame")
 
 
-def cancelling(page: Page) -> None:
-    """Cancelling leaves no result, and the audit can start again."""
+def a_year(page: Page) -> None:
+    """A year has several windows of records and many exceptions. Its audit shows progress, and can be cancelled."""
+    browser, log = page.browser, Path("year").resolve()
+    check(play(Path("history").resolve(), 1, ["--train-every=30", "--test-every=13"]), "the history has a fault")
+    with contextlib.ExitStack() as stack:
+        node = AgedNode(Path("history").resolve(), Path("node").resolve(), stack)
+        node.tally(f"export {log}")
+    trust = Path(node.trust)
+    page.give(Inputs(trust, log))
+    check(page.probe("asksForPeriod"), "the log of a year is refused")
     state = "['progress', 'result', 'statement'].filter((id) => !document.getElementById(id).hidden)"
-    during = page.browser.ask(f"""(() => {{
+    text, during = browser.ask(f"""new Promise((done) => {{
+        const doing = document.getElementById('doing');
         window.probe.audit({{}});
-        const during = {state};
-        document.getElementById('cancel').click();
-        return during;
-    }})()""")
-    check(during == ["progress"] and page.browser.ask(state) == [], f"during the audit, the page shows {during}")
-    page.probe("audit", {})
-    check(page.shown().statement, "no statement after a cancelled audit")
+        new MutationObserver((_, observer) => {{
+            observer.disconnect();
+            done([doing.textContent, {state}]);
+            document.getElementById('cancel').click();
+        }}).observe(doing, {{childList: true}});
+    }})""")
+    check(re.fullmatch(r"Replayed 256 of [\d,]+ records", text) and during == ["progress"], f"{text}: {during}")
+    check(browser.ask(state) == [], "the page shows something after the audit was cancelled")
+    whole = browser.ask("[...document.forms.period.elements.offer].find(({ text }) => text === 'The whole log').value")
+    page.probe("audit", {"offer": whole})
+    files = check_equal(page, page.shown(), trust, log)
+    check(all(files[name].count(b"\r\n") > 20 for name in ("approvals.csv", "exceptions.csv")), "too few rows")
 
 
 def resigned(log: Path, trust: Path, name: str, old: bytes = b"", new: bytes = b"", size: int = 0) -> tuple[Path, Path]:
@@ -312,7 +329,7 @@ def main() -> None:
         with opened("chromium", DOWNLOADS) as page:
             folders_and_archives(page)
             inert_and_printable(page)
-            cancelling(page)
+            a_year(page)
             foreign_trust(page)
             periods(page, logs)
             bad_logs(page, logs)

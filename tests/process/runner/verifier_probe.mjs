@@ -92,6 +92,27 @@
       byId('period').requestSubmit();
     },
 
+    /** What each download of a statement would save, in base64. Chromium saves at most ten files a second. */
+    async offered() {
+      const addresses = new Map();
+      const blobs = {};
+      const { createObjectURL } = URL;
+      URL.createObjectURL = (blob) => {
+        const address = createObjectURL(blob);
+        addresses.set(address, blob);
+        return address;
+      };
+      HTMLAnchorElement.prototype.click = function () {
+        blobs[this.download] = addresses.get(this.href);
+      };
+      for (const button of byId('downloads').children) button.click();
+      delete HTMLAnchorElement.prototype.click;
+      URL.createObjectURL = createObjectURL;
+      for (const [name, blob] of Object.entries(blobs))
+        blobs[name] = btoa(Array.from(new Uint8Array(await blob.arrayBuffer()), (b) => String.fromCharCode(b)).join(''));
+      return blobs;
+    },
+
     async verdict() {
       await until(verdict);
       return {

@@ -101,7 +101,7 @@ function showPeriodForm(description) {
   const trustFiles = others.filter((path) => /(^|\/)[^./][^/]*\.trust$/i.test(path));
   const sentences = [
     `The log has ${grouped(records)} records. This page replays all of them, whichever period you choose.`,
-    records > SLOW_RECORDS ? 'That takes minutes, and can need 2 GB of memory.' : '',
+    records > SLOW_RECORDS ? 'That can take minutes.' : '',
     hasDocuments ? '' : 'The export has no documents, so the statement lacks people’s full names and their reasons.',
     trustFiles.length > 0 ? `Your own trust file is used, not ${listOf(trustFiles.slice(0, 3).map(visible))}.` : '',
   ];
