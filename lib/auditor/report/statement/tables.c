@@ -115,8 +115,9 @@ static const char *approvers_cell(struct writer *writer, const struct register_r
 
     text = lines(writer, text[0] == '\0' ? "no vote" : text,
                  labelled(writer, "through ", row->recipe));
-    return lines(writer, text,
-                 labelled(writer, "promoted by ", phrase_list(writer, row->by, LIST_MAX)));
+    return lines(
+        writer, text,
+        labelled(writer, "promoted by ", phrase_list(writer, row->promoters, LIST_MAX)));
 }
 
 static const char *rule_cell(struct writer *writer, const struct register_row *row)
