@@ -256,7 +256,7 @@ def web_crypto(page):
         const rows = {json.dumps([parts for _, parts, _ in vectors])}.map((parts) => parts.map(bytes));
         const signatures = new Signatures();
         for (const parts of rows) signatures.answer(parts, true);
-        await signatures.settle();
+        await signatures.confirm();
         return rows.map((parts) => signatures.answer(parts, false));
     }})()""")
     wrong = [name for (name, _, valid), verdict in zip(vectors, found, strict=True) if verdict is not valid]
