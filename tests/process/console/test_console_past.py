@@ -34,14 +34,16 @@ def records(subject):
 def register(name, weights=None):
     folder = f"v{name}"
     shutil.copytree(f"v{weights}" if weights else "adapter", folder)
-    if not weights:
+    if weights:
+        Path(folder, "NOTICE").write_text("A copy.\n", encoding="utf-8")
+    else:
         file = next(Path(folder).glob("*.safetensors"))
         file.write_bytes(file.read_bytes()[:-4] + bytes([0, len(list(Path().glob("v*"))), 0, 60]))
     record(f"register --key=alice --model=scorer --version={name} --base=base/tiny-llama {folder}")
 
 
-def approve(name, voter="bob"):
-    register(name)
+def approve(name, voter="bob", weights=None):
+    register(name, weights)
     for command in "request --key=alice", f"approve --key={voter}", "promote --key=carol":
         record(f"{command} scorer/{name} {PRODUCTION}")
 
@@ -56,6 +58,7 @@ def make_history():
     record(f"endpoint register --kind=online --key=alice --endpoint=north {PRODUCTION}")
     for name in "replaced", "live", "unsafe", "withdrawn", "spare", "urgent":
         approve(name)
+    approve("twin", weights="live")  # a stop of those weights reaches it
     deploy("replaced")
     deploy("live")
     record(f"withdraw --key=bob scorer/withdrawn --approval {PRODUCTION}")
