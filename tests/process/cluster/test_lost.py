@@ -155,6 +155,18 @@ def check_documents(machines: Machines, recoveries: list[dict]) -> None:
     check(json.loads(machines.type("n9", "tally report live --json" + trust))["covers"]["recoveries"] == recoveries, "JSON")
     page = machines.type("n9", "cat recovered-pack/evidence.html")
     check(page.count("Records may have been lost") == 2 * len(recoveries), "the page omits a recovery")
+    check_statement(machines, recoveries, trust)
+
+
+def check_statement(machines: Machines, recoveries: list[dict], trust: str) -> None:
+    """A statement lists every recovery, and its heading warns of those that can have lost records of its period."""
+    command = "tally report statement --from-log=twice" + trust
+    text = " ".join(machines.type("n9", command).split())
+    check("records of this period may have been lost" in text.partition("1. Summary")[0], text)
+    check(all(f"see record {one['record']}" in text for one in recoveries), text)
+    for options, concerned in (("", [True, True]), (f" --to={recoveries[0]['time']} --state=audited", [True, False])):
+        found = json.loads(machines.type("n9", command + " --json" + options))["recoveries"]
+        check([one["concerns_period"] for one in found] == concerned, found)
 
 
 def recover_again(machines: Machines) -> None:
