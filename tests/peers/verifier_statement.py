@@ -16,6 +16,7 @@ import zipfile
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "process"))
+from runner.downloads import fetch
 from runner.evidence import read_folder, write
 from runner.http_api import Client, serve, token
 from runner.signed_logs import Logs, tree_root
@@ -299,8 +300,10 @@ def passkeys_and_readers(page: Page) -> None:
         good("tally", "reader", "issue", "auditor", "--access=full")
         good("tally", "reader", "restrict", "--key=keys/admin", "--cert=auditor.pem", *nodes)
         good("tally", "export", "--cert=auditor.pem", *nodes, log)
+        with serve("--cert=auditor.pem", *nodes, command="console") as address:
+            log.with_suffix(".zip").write_bytes(fetch(Client(address), "log")[1])
     files = check_equal(page, page.audit(trust, log), trust, log)
-    check(check_equal(page, page.audit(trust, zip_of("live.zip", read_folder(log))), trust, log) == files, "live.zip")
+    check(check_equal(page, page.audit(trust, log.with_suffix(".zip")), trust, log) == files, "the console's zip")
     check(page.audit(*resigned(log, trust, "unchanged")).statement, "signing again is enough to spoil the log")
     end_of_r = der[4 + der[3] - 16 : 4 + der[3]]
     shown = page.audit(*resigned(log, trust, "bad-passkey", end_of_r, paper.flip(end_of_r)))

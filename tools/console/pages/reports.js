@@ -48,12 +48,21 @@ const statementView = ({ totals, exceptions, unknowns }) =>
 /** Zeros would say that nothing happened in a period about which the log is silent. */
 const uncovered = () => h.p('The ledger has no records that cover this period, so there are no totals.');
 
+/** What the counts leave open. @param {any} statement @param {import('../ui/download.js').Prepared} result */
+function countNotes({ exceptions, unknowns }, { documents, out_of_scope: refused }) {
+  const counted = [...exceptions, ...unknowns].filter(({ count }) => count > 0).map(({ kind }) => kind);
+  const hidesReasons = counted.includes('reason') && (!documents || refused > 0);
+  return [
+    counted.some((kind) => kind.startsWith('served_')) &&
+      '“Served” means recorded as deployed. The download “Service periods” says whether a gate reported a stop.',
+    hidesReasons && 'A reason also counts as not known if this console does not let you read it.',
+  ].map((text) => text && h.p({ class: 'note' }, text));
+}
+
 /** @param {import('../ui/download.js').Prepared} result */
-const claimNote = ({ covers, documents, out_of_scope: refused }) =>
+const claimNote = ({ covers }) =>
   unverifiedNote(
     `These numbers are the server’s claim, from the first ${grouped(covers.to_size)} records. `,
-    !documents && 'Reasons count as not known, because this console does not serve documents. ',
-    refused > 0 && 'Reasons outside your scope count as not known. ',
     'To verify the numbers, download the exported log below, drop it and your own trust file on ',
     h.a({ href: '#/verifier' }, 'the verifier'),
     ', and choose the same period and environment there.',
@@ -78,7 +87,12 @@ function totalsView(period) {
       const statement = await askJson('download/file', { id: result.id });
       content.replaceChildren(
         statement.period.covered_until
-          ? h.div(coverageWarnings(result, 'These numbers are'), statementView(statement), claimNote(result))
+          ? h.div(
+              coverageWarnings(result, 'These numbers are'),
+              statementView(statement),
+              countNotes(statement, result),
+              claimNote(result),
+            )
           : uncovered(),
       );
     } catch (error) {
