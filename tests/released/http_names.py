@@ -13,7 +13,8 @@ from support import SOURCE, check, run, until
 API = """/v1/health /v1/ledger /v1/openapi.json /v1/status?environment=production /v1/live?environment=production
     /v1/pending /v1/subjects?name=model/fine /v1/records?from=1&limit=2 /v1/records/{index} /v1/receipts/{index}
     /v1/inventory /v1/inventory.csv /v1/decided-review?version=fine/1 /v1/service-periods /v1/signature-requests
-    /v1/documents/{hash} /v1/diff?from=fine/1&to=fine/1 /v1/impact?subject=dataset/sound-data /v1/stops"""
+    /v1/documents/{hash} /v1/diff?from=fine/1&to=fine/1 /v1/impact?subject=dataset/sound-data /v1/stops
+    /v1/decisions/{request}"""
 GET = {
     "node": "/livez /readyz /metrics",
     "notifier": "/metrics",
@@ -28,7 +29,10 @@ GET = {
     /api/live-then?endpoint=endpoint/e&to={index}&time_ms=1 /api/undone-releases /api/verifier
     /api/inputs?to={version} /api/overview /api/receipts?indexes={index} /api/serving
     /api/approval-rule?index={promotion} /api/version-stops?version={version}&environments=production
-    /api/mirror /api/search /api/search-names?text=fine
+    /api/mirror /api/search /api/search-names?text=fine /api/input-evidence?subject=dataset/sound-data /api/roles
+    /api/policies /api/policy-outlook /api/policy-record?index=0 /api/policy-version?version=1 /api/position?time_ms=1
+    /api/download/state?id={report} /api/download/file?id={report} /api/download/cancel?id={report}
+    /api/download/start?report=approvals
     /api/pack/state?id={pack} /api/pack/file?id={pack} /api/pack/start?subject=fine/1""",
     "tiles": """/checkpoint /latest /metrics /tile/0/000.p/{size} /tile/entries/000.p/{size} /chain/1.tlog-proof
     /status?environment=production&root={root}""",
@@ -64,6 +68,7 @@ def posts(services, facts, note):
         yield server, "/v1/drafts/model-create", named
         yield server, "/v1/dry-runs/drafts/model-create", named
         yield server, "/v1/dry-runs/batches", facts["batch"]
+    yield "gateway", "/v1/rpc", b"\x00\x00\x00\x02\x2a\x00"  # one frame with the request `status`
     yield "gateway", "/v1/dry-runs/documents", b"a document"
     yield "gateway", "/v1/dry-runs/commands/model-create", facts["command"]
     yield "gateway", "/v1/documents", b"a document"
@@ -88,7 +93,7 @@ def resources(services):
 def check_complete(services, lines):
     """A new route needs a request here, or else the next release's list would lack it."""
     tried = "\n".join(lines).replace("/model-create", "/{name}")
-    tried = tried.replace("{upload}", "{hash}").replace("{nothing}", "{hash}")
+    tried = tried.replace("{upload}", "{hash}").replace("{nothing}", "{hash}").replace("{request}", "{index}")
     wanted = [
         f"gateway {method.upper()} {path}"
         for path, methods in services.request("gateway", "/v1/openapi.json").json()["paths"].items()
@@ -103,19 +108,24 @@ def check_complete(services, lines):
         check(re.search(re.escape(route) + "[?:]", tried), f"{route} has no request in tests/released/http_names.py")
 
 
-def start_pack(services, server):
-    pack = services.request(server, "/api/pack/start?subject=fine/1").json()["id"]
-    until(lambda: services.request(server, "/api/pack/state?id=" + pack).json()["ready"], "the evidence pack")
-    return pack
+def prepare(services, server, kind, query):
+    """Return the id of a pack or another download, once it is ready."""
+    job = services.request(server, f"/api/{kind}/start?{query}").json()["id"]
+    until(lambda: services.request(server, f"/api/{kind}/state?id={job}").json()["ready"], f"the {kind}")
+    return job
 
 
 def routes(services, facts):
     note = services.request("tiles", "/latest").text
     origin, size = note.splitlines()[:2]
-    packs = {name: start_pack(services, name) for name in running(services, "console", "server")}
-    promotions = services.request(next(iter(packs)), "/api/records?subject=model/fine&type=stage.transitioned")
+    consoles = running(services, "console", "server")
+    packs = {name: prepare(services, name, "pack", "subject=fine/1") for name in consoles}
+    reports = {name: prepare(services, name, "download", "report=approvals") for name in consoles}
+    asked = services.request(consoles[0], "/api/records?subject=model/fine&type=approval.requested")
+    promotions = services.request(consoles[0], "/api/records?subject=model/fine&type=stage.transitioned")
     values = facts | {
         "promotion": promotions.json()["records"][-1]["record"]["index"],
+        "request": asked.json()["records"][-1]["record"]["index"],
         "origin": hashlib.sha256(origin.encode()).hexdigest(),
         "size": size,
         "upload": hashlib.sha256(b"a document").hexdigest(),
@@ -128,7 +138,8 @@ def routes(services, facts):
     for server, path, body in requests:
         method = "GET" if body is None else "PUT" if "{upload}" in path else "POST"
         route = f"{server} {method} {path}"
-        response = services.request(server, path.format(pack=packs.get(server), **values), body, method)
+        target = path.format(pack=packs.get(server), report=reports.get(server), **values)
+        response = services.request(server, target, body, method)
         check(response.status == http.HTTPStatus.OK, f"{route}: status {response.status}\n{response.text}")
         lines.append(f"{route}: {response.status} {response.media_type}")
     check_complete(services, lines)
