@@ -75,7 +75,7 @@ static bool says_little(enum tally_err err, const char *text)
 {
     if (err == TALLY_E_MALFORMED) return text_begins(text, "--");
     if (err == TALLY_E_FAULT) return text_begins(text, "event "); /* a trial gives its cause */
-    if (err == TALLY_E_ACCESS) return text_begins(text, "the server "); /* and not a node */
+    if (err == TALLY_E_ACCESS) return text_begins(text, "the server ");
     return err == TALLY_E_INVALID || err == TALLY_E_NOT_FOUND || err == TALLY_E_IO ||
            err == TALLY_E_CONFLICT || err == TALLY_E_SIGNERS;
 }

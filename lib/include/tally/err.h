@@ -59,7 +59,7 @@ extern "C" {
     X(E_IN_DOUBT, 29, false, "the approval was signed with a compromised key")                 \
     X(E_WARNING, 30, false, "approved with a warning, which a strict check refuses")           \
     X(E_LOST, 31, false, "the record was lost in a disaster recovery")                         \
-    X(E_ACCESS, 32, false, "the node refused access to this client")                           \
+    X(E_ACCESS, 32, false, "the ledger refused access to this client")                         \
     X(E_FAULT, 33, false, "the rules failed on the request, or exceeded their work budget")
 
 /* The error codes. Each row of TALLY_ERR_TABLE defines one, with the prefix `TALLY_`.
