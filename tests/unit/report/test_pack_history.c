@@ -298,9 +298,16 @@ END_TEST
 
 START_TEST(a_retirement_hides_no_earlier_expiry)
 {
+    if (_i == 0) cli_fleet_deploy("a/1", "");
     cli_fleet_wait(100);
+    if (_i == 0) (void)record("deploy retire --endpoint=e");
     (void)record(RETIRE);
     make("--version=a/1");
+    if (_i == 1) { /* it had been replaced by then */
+        has(opening, "\"answer\">This version was recorded and approved. Later it was "
+                     "replaced, " ORDINARY ", and then its approval for production expired.");
+        return;
+    }
     leads_with("approval_expired", "its approval for production expired", true);
 }
 END_TEST
@@ -317,6 +324,18 @@ START_TEST(an_emergency_is_told_after_its_stop_has_ended)
     leads_with("quarantined", "it was put in quarantine", false);
     has(text, "it was retired as replaced\n");
     has(text, "exception  it was subject to an emergency");
+}
+END_TEST
+
+START_TEST(only_a_later_observation_is_service_after_the_end)
+{
+    if (_i == 1) (void)record(RETIRE);
+    (void)record("observe --endpoint=e --root=a1 --method=files --replica=r");
+    if (_i == 0) (void)record(RETIRE);
+    cli_fleet_wait(1);
+    (void)record("observe --endpoint=e --root=a2 --method=files --replica=r");
+    make("--version=a/1");
+    has(text, _i == 0 ? ORDINARY : "but it was still observed at endpoint/e after its end");
 }
 END_TEST
 
@@ -398,8 +417,9 @@ static Suite *make_suite(void)
     tcase_add_loop_test(all, a_version_without_an_approval_is_not_called_approved, 0, 2);
     tcase_add_test(all, each_approval_has_its_environment_and_rule);
     tcase_add_loop_test(all, another_end_is_in_the_headline, 0, COUNT(endings));
-    tcase_add_test(all, a_retirement_hides_no_earlier_expiry);
+    tcase_add_loop_test(all, a_retirement_hides_no_earlier_expiry, 0, 2);
     tcase_add_test(all, an_emergency_is_told_after_its_stop_has_ended);
+    tcase_add_loop_test(all, only_a_later_observation_is_service_after_the_end, 0, 2);
     tcase_add_test(all, a_stop_in_the_interval_is_in_the_headline);
     tcase_add_loop_test(all, a_retirement_hides_no_compromised_key, 0, 3);
     tcase_add_test(all, an_end_without_its_record_is_not_ordinary);

@@ -259,6 +259,10 @@ test('an exception is in the headline, and only a yes is green', async () => {
   }
   const live = await ofPack([entry({ reason: 'retired', outcome: ORDINARY, must_stop: true })], past(ORDINARY));
   assert.deepEqual([live.tone, live.label], ['bad', 'Still live without permission']);
+  const expired = end({ exceptions: [exception('approval_expired', true)] });
+  const unused = await ofPack([entry({ reason: 'approval_expired' })], past(expired, { expired_after_replacement: true }));
+  assert.equal(unused.tone, 'plain');
+  assert.match(unused.label, /later replaced; then it is approval_expired; may not run$/);
   assert.equal((await ofPack([], past(end()))).tone, 'plain');
 });
 

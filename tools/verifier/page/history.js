@@ -13,7 +13,7 @@ import { capital, counted, listOf, nameOf, personOf, timeOf } from './words.js';
  * @typedef {{kind: string, place: string, environment: string | null, from: string, until: string | null,
  *   end: string | null, proven: boolean, version_inferred: boolean}} Placement
  * @typedef {import('./answers.js').Outcome & {summary: string, registration: {time: string, actor: string} | null,
- *   approvals: Approval[], served: Placement[]}} History
+ *   approvals: Approval[], served: Placement[], expired_after_replacement: boolean}} History
  */
 
 const LISTED = 4;
@@ -136,6 +136,8 @@ export function gradeOfPast(history, answers, present) {
     const past = `${registration ? 'Recorded, but' : 'No registration, and'} ${isProven ? 'not approved' : 'no approval shown'}`;
     return { tone: isProven ? 'bad' : present.tone, label: `${past}; ${first ? `${first.text}; ` : ''}${now}` };
   }
+  if (history.expired_after_replacement && !answers.some(({ yes }) => yes))
+    return { tone: 'plain', label: `Approved, and later replaced; then ${first.text}; ${now}` };
   if (first) {
     const isGrave = exceptions.some(({ kind, stops }) => stops || kind === 'key_compromised');
     const tone = isGrave && !answers.some(({ yes }) => yes) ? 'bad' : 'warn';

@@ -35,8 +35,9 @@ struct finder {
     MAP_OF(const struct pack_record *) events; /* by hash */
     MAP_OF(struct known_policy) policies;      /* by digest */
     MAP_OF(uint32_t) environment_kinds;        /* by subject */
-    json_t *keys;                              /* key id -> its owner */
-    uint32_t level, tier;                      /* the tier is that of the version's model */
+    MAP_OF(bool) observed_late; /* the endpoints that reported it after its retirement */
+    json_t *keys;               /* key id -> its owner */
+    uint32_t level, tier;       /* the tier is that of the version's model */
 };
 
 static bool is_complete(const struct pack *pack, const char *subject)
@@ -314,6 +315,18 @@ static void add_former_stop(struct finder *finder, const struct pack_record *rec
                                     .index = record->index});
 }
 
+static void learn_observation(struct finder *finder, const struct event *event)
+{
+    const struct pack_history *history = finder->history;
+
+    if (event->type != EVENT_DEPLOYMENT_OBSERVED || event->deployment.stopped ||
+        history->retirement.record == NULL || history->registration == NULL ||
+        !hash_equal(&event->deployment.manifest_root,
+                    &event_own_artifact(&history->registration->item->event)->manifest_root))
+        return;
+    *REGION_MAP_PUT(finder->pack->region, &finder->observed_late, event->subject) = true;
+}
+
 static void learn_own(struct finder *finder, const struct pack_record *record)
 {
     const struct pack_retirement retirement = pack_retirement_of(finder->pack, record);
@@ -351,7 +364,17 @@ static void add_placement(struct finder *finder, struct pack_placement placement
     REGION_APPEND(finder->pack->region, history->placements, history->placements_count,
                   placement);
     if (retirement == NULL || !is_certain) return;
-    if (until_index == 0 || until_index > retirement->index)
+    /* A replica that never reports its stop leaves an observation in effect. */
+    if (placement.kind == pack_way_names[PACK_OBSERVED] &&
+        MAP_GET(&finder->observed_late, placement.place) == NULL) {
+        if (until_index == 0)
+            add(finder,
+                (struct pack_exception){
+                    "served_after_end",
+                    region_printf(finder->pack->region,
+                                  "an observation of it at %s has not ended", placement.place),
+                    .index = 0});
+    } else if (until_index == 0 || until_index > retirement->index)
         add(finder, (struct pack_exception){
                         "served_after_end",
                         region_printf(finder->pack->region, "it was still %s %s after its end",
@@ -407,6 +430,7 @@ static void add_deployment(struct finder *finder, const struct pack_endpoint *en
                                           .from_ms = recorded->from.time_ms,
                                           .until_ms = recorded->until.time_ms,
                                           .end = end_of(pack, period),
+                                          .is_replaced = recorded->end == SERVICE_REPLACED,
                                           .is_proven = period->is_proven,
                                           .is_inferred = !period->artifact.is_stated},
                   recorded->until.index);
@@ -553,6 +577,28 @@ static void put_stops_first(const struct pack *pack, struct pack_exceptions *lis
     *list = sorted;
 }
 
+/* Is nothing wrong but that approvals expired, after a replacement had ended its service? */
+static bool expired_after_replacement(const struct pack *pack,
+                                      const struct pack_history *history)
+{
+    uint64_t expiry_ms = UINT64_MAX;
+    bool is_replaced = false;
+
+    if (pack_has_account(pack) || history->exceptions.count == 0) return false;
+    for (uint32_t i = 0; i < history->exceptions.count; i++) {
+        if (!text_same(history->exceptions.items[i].kind, "approval_expired")) return false;
+        expiry_ms = min_u64(expiry_ms, history->exceptions.items[i].time_ms);
+    }
+    for (uint32_t i = 0; i < history->placements_count; i++) {
+        const struct pack_placement *placement = &history->placements[i];
+
+        if (placement->until_ms == 0 || placement->until_ms >= expiry_ms) return false;
+        if (placement->kind == pack_way_names[PACK_DEPLOYED])
+            is_replaced = placement->is_replaced;
+    }
+    return is_replaced;
+}
+
 static const char *summary_of(const struct pack *pack, const struct pack_history *history)
 {
     const char *first =
@@ -566,6 +612,10 @@ static const char *summary_of(const struct pack *pack, const struct pack_history
                              history->is_complete ? "never approved"
                                                   : "this pack shows no approval of it",
                              first == NULL ? "" : ", and ", first == NULL ? "" : first);
+    if (history->expired_unused)
+        return region_printf(
+            pack->region, "%s. Later it was replaced, which is an ordinary end, and then %s.%s",
+            past, first, ended);
     if (first != NULL) return region_printf(pack->region, "%s, but %s.%s", past, first, ended);
     if (!history->is_ordinary) return region_printf(pack->region, "%s.%s", past, ended);
     return region_printf(pack->region, "%s. Later %s, which is an ordinary end.%s", past,
@@ -589,6 +639,7 @@ const struct pack_history *pack_history_find(const struct pack *pack)
 
         if (!record->item->record.event.decision.allowed) continue;
         learn_context(&finder, record);
+        learn_observation(&finder, &record->item->event);
         if (strcmp(record->item->event.subject, version) == 0) learn_own(&finder, record);
     }
     json_decref(finder.keys);
@@ -600,6 +651,7 @@ const struct pack_history *pack_history_find(const struct pack *pack)
     history->is_ordinary =
         is_proven && history->retirement.is_ordinary &&
         (history->exceptions.count == 0 || !history->exceptions.items[0].is_stop);
+    history->expired_unused = expired_after_replacement(pack, history);
     history->summary = summary_of(pack, history);
     return history;
 }

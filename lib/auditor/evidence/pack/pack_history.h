@@ -40,6 +40,7 @@ struct pack_placement {
     uint64_t from_ms, until_ms; /* `until_ms` is 0 if the pack shows no end */
     const char *end;            /* such as "replaced by model/m/version/2"; NULL: not shown */
     bool is_proven;   /* no deployment is missing, so without an end it is still live */
+    bool is_replaced; /* an activation of another version ended it */
     bool is_inferred; /* the records name only the version's files */
 };
 
@@ -50,7 +51,8 @@ struct pack_history {
     struct pack_placement *placements;      /* likewise; those in the pack's interval */
     uint32_t approvals_count, placements_count;
     struct pack_retirement retirement;
-    bool is_ordinary; /* proofs show that only an ordinary retirement stops it */
+    bool is_ordinary;    /* proofs show that only an ordinary retirement stops it */
+    bool expired_unused; /* the only exceptions are expiries that followed its replacement */
     struct pack_exceptions exceptions; /* the stops come first */
     const char *summary;               /* one or two sentences, with the first exception */
 };

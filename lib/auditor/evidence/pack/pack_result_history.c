@@ -191,6 +191,7 @@ json_t *pack_result_history_json(const struct pack_history *history)
     for (uint32_t i = 0; i < history->placements_count; i++)
         out_push(placements, placement_json(&history->placements[i]));
     out_put(object, "summary", json_string(history->summary));
+    out_put(object, "expired_after_replacement", json_boolean(history->expired_unused));
     out_put(object, "registration", act_json(history->registration));
     out_put(object, "approvals", approvals);
     out_put(object, "served", placements);

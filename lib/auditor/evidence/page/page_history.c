@@ -152,7 +152,8 @@ void page_history(struct page *page)
 
     if (history == NULL) return;
     page_put(page, "<section id=history>\n<h2>Was it recorded and approved?</h2>\n");
-    page_put(page, "<p class=\"answer%s\">", history->exceptions.count > 0 ? " stopped" : "");
+    page_put(page, "<p class=\"answer%s\">",
+             history->exceptions.count > 0 && !history->expired_unused ? " stopped" : "");
     html_text(page->to, history->summary);
     page_put(page, "</p>\n<dl class=facts>\n");
     if (history->registration != NULL) {
