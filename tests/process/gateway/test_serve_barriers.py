@@ -17,6 +17,8 @@ from runner.mock_node import FRESH, encode, forward, responder
 from support import check, good, run
 
 TRIES = 5
+BATCH = 256
+POLL = {5: b"", FRESH: 1}  # the linearizable `status` that the server sends twice a second
 requests, earlier = [], {}
 lagging = threading.Event()
 
@@ -34,14 +36,22 @@ def respond(request):
     return earlier[key]
 
 
-def cost(client, path, body=None):
+def cost(client, path, body=None, ignored=None):
     """Return the linearizable reads and all reads of one request."""
     costs = []
     for _ in range(TRIES):
         requests.clear()
         client.ask(path, body)
-        costs.append((sum(FRESH in request for request in requests), len(requests)))
+        own = [request for request in requests if request != ignored]
+        costs.append((sum(FRESH in request for request in own), len(own)))
     return min(costs)
+
+
+def batch_cost(client, path, body=None):
+    """Likewise without the polls, because a batch can take longer than their interval."""
+    found = cost(client, path, body, ignored=POLL)
+    check(len(requests) < BATCH, "each document costs a read")
+    return found
 
 
 def credential(name, address):
@@ -77,7 +87,7 @@ def main():
             for caller in bearer, key:
                 client = Client(address, caller)
                 single = cost(client, f"/v1/documents/{hashes[0]}")
-                batch = cost(client, "/v1/documents/batch", {"hashes": (hashes * 256)[:256]})
+                batch = batch_cost(client, "/v1/documents/batch", {"hashes": (hashes * BATCH)[:BATCH]})
                 check(single[0] == 1 and batch == single, f"a download costs {single}, and a batch {batch}")
             for path in "status", "pending", "live?environment=production", "models", "inventory", "diff?to=scorer/1":
                 found = cost(Client(address, bearer), f"/v1/{path}")
