@@ -109,7 +109,7 @@ tally_area(console
 tally_area(approvals
   PROGRAMS parity)
 tally_area(verifier
-  TESTS "conformance/verifiers_.*"
+  TESTS unit/verifier/ "conformance/verifiers_.*"
   PROGRAMS parity chain_vectors client_data_forms)
 tally_area(notify
   TESTS unit/delivery/ unit/notify/

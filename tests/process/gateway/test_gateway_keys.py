@@ -21,12 +21,14 @@ PRINTERS = {
 }
 # The console's own queries have no schema, so their keys must be strings in the files that build them.
 BUILDERS = """tools/server/console/*.c tools/server/sign_in/sign_in.c lib/auditor/cluster/*.c lib/auditor/explain/*.c
-    lib/auditor/status/deadlines.c lib/client/read/catalog_json.c"""
+    lib/auditor/status/deadlines.c lib/client/read/catalog_json.c lib/auditor/report/report_access.c
+    lib/auditor/report/report_print.c lib/auditor/report/statement/statement_json.c
+    lib/auditor/report/approvals/rows.c"""
 # These files read decoded protocol buffers, or the tokens of the Markdown parser.
 OTHER_DATA = ("verify/", "ui/markdown.js")
 # Properties of the browser's objects and of the OpenAPI description, and the end of an event type in a template.
-NOT_KEYS = """aborted children clipboard credentials del hostname iterator ok pathname port raw response span style
-    validity paths rolled_back"""
+NOT_KEYS = """aborted children clipboard credentials del hostname ins iterator ok pathname port raw response span
+    style validity paths rolled_back"""
 
 ARGUMENT = r'(?:[^(),"]|\((?:[^()]|\([^()]*\))*\))+'
 C_READ = re.compile(rf'\b(?:out_(?:\w+_in|text_or_null|is)|json_object_get)\({ARGUMENT},\s*"(\w+)"')
