@@ -287,8 +287,11 @@ static void choose_server(const struct cli *cli)
 
     if (!server_is_address(address)) return;
     if (text_same(cli->command->name, "export")) {
-        for (size_t i = 0; i < COUNT(owners); i++)
-            if (getenv(owners[i]) != NULL && strstr(getenv(owners[i]), "://") != NULL) return;
+        for (size_t i = 0; i < COUNT(owners); i++) {
+            const char *value = getenv(owners[i]);
+
+            if (value != NULL && strstr(value, "://") != NULL) return;
+        }
         if (!server_address_of_trust(trust_path(cli, path), named) ||
             !is_same_server(address, named))
             return;

@@ -73,7 +73,7 @@ START_TEST(another_form_ends_the_module)
     ck_assert_int_eq(fflush(NULL), 0);
     const pid_t child = fork();
 
-    if (child == 0) _exit(module_label(text_bytes(texts[_i]), 0, label));
+    if (child == 0) _exit(module_label(text_bytes(texts[_i]), 0, label) ? 0 : 1);
     ck_assert_int_eq(waitpid(child, &status, 0), child);
     ck_assert(WIFEXITED(status) && WEXITSTATUS(status) == TALLY_E_LEVEL);
 }
