@@ -121,7 +121,7 @@ tally_objects(shared
   lib/auditor/{compare,evidence/pack,evidence/page,evidence/page/legacy,verify}/*.c
   tools/verifier/{platform}/*.c)
 include(${top}/tools/embed.cmake)
-embed_texts(auditor/evidence/page styles.h edition1.css edition2.css edition3.css edition5.css edition6.css)
+embed_texts(auditor/evidence/page styles.h edition1.css edition2.css edition3.css edition5.css edition6.css edition7.css)
 tally_module(tally-verify tools/verifier/{.}/*.c)
 
 # What `tally report statement` needs besides. Only the page has this module.

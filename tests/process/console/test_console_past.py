@@ -31,7 +31,7 @@ def records(subject):
     return [json.loads(line) for line in good("tally", "log", "--json", f"--subject={subject}").out.splitlines()]
 
 
-def register(name, weights=None):
+def register(name, weights=None, model="scorer"):
     folder = f"v{name}"
     shutil.copytree(f"v{weights}" if weights else "adapter", folder)
     if weights:
@@ -39,7 +39,7 @@ def register(name, weights=None):
     else:
         file = next(Path(folder).glob("*.safetensors"))
         file.write_bytes(file.read_bytes()[:-4] + bytes([0, len(list(Path().glob("v*"))), 0, 60]))
-    record(f"register --key=alice --model=scorer --version={name} --base=base/tiny-llama {folder}")
+    record(f"register --key=alice --model={model} --version={name} --base=base/tiny-llama {folder}")
 
 
 def approve(name, voter="bob", weights=None):
@@ -59,6 +59,17 @@ def make_history():
     for name in "replaced", "live", "unsafe", "withdrawn", "spare", "urgent":
         approve(name)
     approve("twin", weights="live")  # a stop of those weights reaches it
+    for name in "late", "retested", "rejected":
+        approve(name)
+    deploy("late")
+    record("retire --key=alice scorer/late --cause=replaced")
+    deploy("retested")
+    record("role grant --key=alice --with=bob --principal=carol --role=evaluator")
+    test = "scorer/retested --category=quality --suite=s --tests=vlate/adapter_config.json --tool=x"
+    record(f"evaluate --key=carol {test} --result=failed")
+    record(f"evaluate --key=carol {test} --result=passed")
+    record(f"request --key=alice scorer/rejected {PRODUCTION}")
+    record(f"reject --key=bob scorer/rejected {PRODUCTION} --cause=evidence")
     deploy("replaced")
     deploy("live")
     record(f"withdraw --key=bob scorer/withdrawn --approval {PRODUCTION}")
@@ -76,6 +87,7 @@ def make_history():
     approve("forged", "dave")
     vote = records("model/scorer/version/forged")[-2]["index"]
     ends = {"replaced": "replaced", "unsafe": "safety", "withdrawn": "age", "forged": "replaced", "abandoned": "age"}
+    ends |= {"retested": "replaced", "rejected": "age"}
     for name, cause in ends.items():
         record(f"retire --key=alice scorer/{name} --cause={cause}")
     record(f"key revoke --key=alice --with=bob --principal=dave --public-key=dave.pub --compromised-since={vote}")
@@ -123,6 +135,29 @@ def other_ends(person):
     visit(person, "model/scorer/version/forged", "The stops of this version could not be read")
     check(not texts(person, "#states .badge.neutral"), "a retirement is ordinary although its stops are unknown")
     person.browser.call("Network.setBlockedURLs", urls=[])
+
+
+def past_exceptions(person):
+    """The page has the exceptions of the version's pack, even if they have ended."""
+    for name, words in (
+        ("retested", "It failed a test after an approval"),
+        ("rejected", "A request for its approval was rejected"),
+    ):
+        visit(person, f"model/scorer/version/{name}")
+        person.browser.shows(words, within="main .callout.warning")
+    visit(person, "model/scorer/version/late")
+    person.browser.shows("It was still in service at north after its retirement", within="main .callout.danger")
+
+
+def archived_model(person):
+    record("model create --key=alice --model=old --owner=alice --risk-tier=low")
+    register("old", model="old")
+    for command in "request --key=alice", "approve --key=bob", "promote --key=carol":
+        record(f"{command} old/old {PRODUCTION}")
+    record("retire --key=alice old/old --cause=age")
+    record("model archive --key=alice old --cause=unused")
+    visit(person, "model/old/version/old", "Retired for age")
+    check(not texts(person, RED), "archiving a model turns an ordinary retirement red")
 
 
 def stop_dialog(person):
@@ -217,8 +252,9 @@ def main():
         browser.choose("trust", os.environ["TALLY_TRUST"])
         browser.wait("document.getElementById('marks')")
         browser.ask("loaded('sign/identity.js').then(({remember}) => remember('officer'))")
-        for part in ordinary_end, other_ends, event_names, stop_dialog, tasks, wrong_clock:
+        for part in ordinary_end, other_ends, past_exceptions, event_names, stop_dialog, tasks, wrong_clock:
             part(person)
+        archived_model(person)
 
 
 main()

@@ -22,6 +22,8 @@
 #define PRODUCTION "--environment=production"
 #define A1         "model/a/version/1"
 #define RETIRE     "retire a/1 --cause=replaced"
+#define OBSERVE    "observe --endpoint=e --root=a1 --method=files --replica=r"
+#define WORKED     "the control worked"
 #define ORDINARY   "which is an ordinary end"
 
 static struct region *region;
@@ -132,19 +134,29 @@ static bool is_ordinary(const json_t *end)
     return json_is_true(json_object_get(end, "ordinary_end"));
 }
 
+static bool is_grave(void)
+{
+    const json_t *exceptions = json_object_get(history, "exceptions");
+
+    for (size_t i = 0; i < json_array_size(exceptions); i++)
+        if (json_is_true(json_object_get(json_array_get(exceptions, i), "grave"))) return true;
+    return false;
+}
+
 /* The page, the text and the JSON all begin with this exception. */
 static void leads_with(const char *kind, const char *words, bool stops)
 {
     const json_t *first = json_array_get(json_object_get(history, "exceptions"), 0);
 
-    has(text, region_printf(region, "approved, but %s", words));
+    has(text, region_printf(region, "approved for production, but %s", words));
     has(opening, region_printf(region,
-                               "\"answer stopped\">This version was recorded and approved, "
-                               "but %s",
-                               words));
+                               "\"answer %s\">This version was recorded and approved "
+                               "for production, but %s",
+                               is_grave() ? "stopped" : "warned", words));
     ck_assert_str_eq(out_text_in(first, "kind"), kind);
     ck_assert_int_eq(json_is_true(json_object_get(first, "stops")), stops);
     if (stops) ck_assert(!is_ordinary(history));
+    if (stops || text_begins(kind, "served_")) ck_assert(is_grave());
     lacks(text, ORDINARY);
     lacks(opening, ORDINARY);
 }
@@ -228,7 +240,8 @@ START_TEST(each_approval_has_its_environment_and_rule)
     AS("everyone", 0, "approve --version=a/1 " PRODUCTION);
     (void)record("promote --version=a/1 " PRODUCTION);
     make("--version=a/1");
-    has(text, "history    This version was recorded and approved.\n");
+    has(text,
+        "history    This version was recorded and approved for production and staging.\n");
     has(text, "after voting by approver; rule: one approver\napproved   for staging");
     has(text, "without a vote that counted; rule: no vote required\n");
     has(text, "by approver and everyone; rule: two approvers, neither an author\n");
@@ -285,6 +298,16 @@ static const struct {
      "incident",
      "an incident about it is open",
      false},
+    {{"incident open --incident=i --severity=low --kind=harm --about=" A1, RETIRE,
+      "incident close --incident=i --resolution=fixed --report=report"},
+     "incident",
+     "it had an incident, which is closed",
+     false},
+    {{"deploy start --endpoint=e --version=a/1", "deploy fail --endpoint=e --cause=safety",
+      RETIRE},
+     "deployment_failed",
+     "a deployment of its files at endpoint/e failed (cause: safety)",
+     false},
 };
 
 START_TEST(another_end_is_in_the_headline)
@@ -304,8 +327,11 @@ START_TEST(a_retirement_hides_no_earlier_expiry)
     (void)record(RETIRE);
     make("--version=a/1");
     if (_i == 1) { /* it had been replaced by then */
-        has(opening, "\"answer\">This version was recorded and approved. Later it was "
-                     "replaced, " ORDINARY ", and then its approval for production expired.");
+        has(opening, "\"answer\">This version was recorded and approved for production. "
+                     "Later it was replaced, " ORDINARY ", and then its approval for "
+                     "production expired.");
+        lacks(opening, "class=stopped");
+        lacks(opening, "class=incident");
         return;
     }
     leads_with("approval_expired", "its approval for production expired", true);
@@ -335,18 +361,118 @@ START_TEST(only_a_later_observation_is_service_after_the_end)
     cli_fleet_wait(1);
     (void)record("observe --endpoint=e --root=a2 --method=files --replica=r");
     make("--version=a/1");
-    has(text, _i == 0 ? ORDINARY : "but it was still observed at endpoint/e after its end");
+    has(text, _i == 0 ? "but its stop at endpoint/e was reported only after its retirement"
+                      : "but it was still observed at endpoint/e after its retirement");
+    ck_assert_int_eq(strstr(text, "exception  it was still") != NULL, _i);
 }
 END_TEST
 
-START_TEST(a_stop_in_the_interval_is_in_the_headline)
+START_TEST(an_ended_stop_of_an_input_is_in_the_headline)
 {
     cli_fleet_deploy("a/1", "");
     (void)record("dataset quarantine --dataset=d --cause=privacy");
     cli_fleet_wait(1);
     AS("admin", 0, "dataset release --dataset=d --with=approver --report=report");
-    make("--version=a/1 --from=2023-11-20");
+    cli_fleet_deploy("a/2", "");
+    (void)record(RETIRE);
+    make(_i == 0 ? "--version=a/1 --from=2023-11-20" : "--version=a/1");
     leads_with("served_while_stopped", "it was in service while a stop applied", false);
+    lacks(text, WORKED);
+}
+END_TEST
+
+/* The replica stops at once, or after a day, or at once and then starts again. */
+START_TEST(a_prompt_stop_annotates_its_exception)
+{
+    static const char *const packs[] = {"--version=a/1", PRODUCTION " --from=2023-11-20"};
+    const int story = _i / 2;
+
+    cli_fleet_deploy("a/1", "");
+    (void)record(OBSERVE);
+    (void)record("dataset quarantine --dataset=d --cause=privacy");
+    if (story == 1) cli_fleet_wait(1);
+    (void)record(OBSERVE " --stopped");
+    cli_fleet_wait(1);
+    if (story == 2) (void)record(OBSERVE);
+    cli_fleet_wait(1);
+    AS("admin", 0, "dataset release --dataset=d --with=approver --report=report");
+    make(packs[_i % 2]);
+    has(text, "while a stop applied");
+    ck_assert_int_eq(strstr(text, WORKED) != NULL, story == 0);
+    ck_assert_int_eq(strstr(opening, "answer stopped") == NULL, story == 0);
+}
+END_TEST
+
+START_TEST(an_interval_calls_no_end_ordinary)
+{
+    if (_i == 0) (void)record(RETIRE);
+    cli_fleet_wait(100); /* the approval expires */
+    make("--version=a/1 --from=2023-11-20");
+    lacks(text, ORDINARY);
+    lacks(opening, ORDINARY);
+    lacks(opening, "class=\"answer stopped");
+    has(text, "covers only an interval");
+    has(opening, "outside its interval");
+    ck_assert(!is_ordinary(history));
+}
+END_TEST
+
+START_TEST(an_emergency_that_restored_a_version_is_not_its_exception)
+{
+    (void)record("incident open --incident=i --severity=low --kind=harm --about=endpoint/e");
+    (void)record("breakglass open --incident=i " PRODUCTION " --actions=roll-back "
+                 "--uses-max=1 --expires=2023-11-26T10:00Z --review-due=2023-11-30");
+    (void)record("deploy rollback --endpoint=e --cause=safety --emergency=i");
+    (void)record("incident close --incident=i --resolution=fixed --report=report");
+    (void)record("deploy retire --endpoint=e");
+    (void)record(RETIRE);
+    make("--version=a/1");
+    has(text, ORDINARY);
+    has(text, "it was restored at endpoint/e by a rollback under an emergency");
+    has(opening, "It was restored at endpoint/e");
+}
+END_TEST
+
+START_TEST(only_a_risk_makes_a_later_archiving_an_exception)
+{
+    AS("author", 0, "request --version=a/1 --environment=staging");
+    AS("approver", 0, "approve --version=a/1 --environment=staging");
+    (void)record("promote --version=a/1 --environment=staging");
+    (void)record(RETIRE);
+    (void)record("deploy retire --endpoint=e");
+    (void)record(_i == 0 ? "model archive a --cause=unused" : "model archive a --cause=risk");
+    make("--version=a/1");
+    has(text, _i == 0 ? ORDINARY : "but its model is archived");
+    ck_assert_int_eq(strstr(opening, "stopped") != NULL, _i);
+}
+END_TEST
+
+START_TEST(an_override_for_an_input_is_told)
+{
+    (void)record("dataset quarantine --dataset=d --cause=privacy");
+    (void)record("override --subject=dataset/d --file=report --with=approver");
+    (void)record(RETIRE);
+    make("--version=a/1");
+    leads_with("override", "a finding against an input of it was overridden", false);
+    ck_assert(!is_grave());
+}
+END_TEST
+
+/* A rejection is only a note if an approval in its environment followed it. */
+START_TEST(a_rejection_is_told)
+{
+    AS("author", 0, "request --version=a/1 --environment=staging");
+    AS("approver", 0, "reject --version=a/1 --environment=staging --cause=evidence");
+    if (_i == 1) {
+        AS("author", 0, "request --version=a/1 --environment=staging");
+        AS("approver", 0, "approve --version=a/1 --environment=staging");
+        (void)record("promote --version=a/1 --environment=staging");
+    }
+    (void)record(RETIRE);
+    make("--version=a/1");
+    if (_i == 0) leads_with("rejected", "a request for staging was rejected", false);
+    if (_i == 1) has(text, ORDINARY);
+    has(text, "a request for staging was rejected (cause: evidence)");
 }
 END_TEST
 
@@ -402,7 +528,7 @@ START_TEST(an_approval_without_its_record_has_no_rule)
     make("--version=a/1");
     omit(PACK_PATH(approval));
     has(text, "by approver; rule: not known");
-    has(opening, "This pack may lack other approvals");
+    has(opening, "Other approvals of the version");
 }
 END_TEST
 
@@ -420,7 +546,13 @@ static Suite *make_suite(void)
     tcase_add_loop_test(all, a_retirement_hides_no_earlier_expiry, 0, 2);
     tcase_add_test(all, an_emergency_is_told_after_its_stop_has_ended);
     tcase_add_loop_test(all, only_a_later_observation_is_service_after_the_end, 0, 2);
-    tcase_add_test(all, a_stop_in_the_interval_is_in_the_headline);
+    tcase_add_loop_test(all, an_ended_stop_of_an_input_is_in_the_headline, 0, 2);
+    tcase_add_loop_test(all, a_prompt_stop_annotates_its_exception, 0, 6);
+    tcase_add_loop_test(all, an_interval_calls_no_end_ordinary, 0, 2);
+    tcase_add_test(all, an_emergency_that_restored_a_version_is_not_its_exception);
+    tcase_add_loop_test(all, only_a_risk_makes_a_later_archiving_an_exception, 0, 2);
+    tcase_add_test(all, an_override_for_an_input_is_told);
+    tcase_add_loop_test(all, a_rejection_is_told, 0, 2);
     tcase_add_loop_test(all, a_retirement_hides_no_compromised_key, 0, 3);
     tcase_add_test(all, an_end_without_its_record_is_not_ordinary);
     tcase_add_test(all, an_end_without_its_proof_is_not_ordinary);

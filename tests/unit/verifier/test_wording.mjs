@@ -182,15 +182,17 @@ test('a live version that may not run is in the headline, whatever the other ans
 });
 
 test('a yes at the checkpoint does not hide a stop in the interval', async () => {
-  for (const [effect, missing, tone, label, observed = null] of [
+  for (const [effect, missing, tone, label, observed = null, worked = false] of [
     ['ran', 0, 'bad', /^Recorded as in service while stopped/],
     ['ran', 0, 'bad', /^Recorded as in service while stopped/, { running_ms: 0, stopped_ms: 5 }],
     ['ran', 0, 'bad', /^Observed running while stopped/, { running_ms: 1, stopped_ms: 5 }],
+    ['ran', 0, 'warn', /^Recorded as in service while stopped; .* the control worked/, { running_ms: 9 }, true],
     ['possible', 0, 'warn', /^May have run/],
     ['not_in_service', 1, 'warn', /^May have run/],
     ['not_in_service', 0, 'good', /^Yes/],
   ]) {
     const interval = { summary: 'The answer.', missing_stops: missing, stops: [{ versions: [{ effect }] }], observed };
+    interval.control_worked = worked;
     const verdict = await ofPack([entry()], { interval });
     assert.equal(verdict.tone, tone);
     assert.match(verdict.label, label);
@@ -227,16 +229,18 @@ const past = (outcome, more) => ({
     registration: { time: TIME, actor: 'principal/cy' },
     approvals: [APPROVAL],
     served: [SERVED],
+    notes: [],
+    limits: ['Anything outside its interval.'],
     ...more,
   },
 });
-const exception = (kind, stops) => ({ kind, stops, text: `it is ${kind}`, time: null, count: 1 });
+const exception = (kind, stops, grave = false) => ({ kind, stops, grave, text: `it is ${kind}`, time: null, count: 1 });
 
 test('a retired version is first said to have been approved, and is neither red nor green', async () => {
   const more = { ...past(ORDINARY), matches: [ANSWER.version] };
   for (const dir of [undefined, 'model']) {
     const verdict = await shown(async () => result(pack([entry({ reason: 'retired', outcome: ORDINARY })], more)), {}, dir);
-    assert.deepEqual([verdict.tone, verdict.label], ['plain', 'Approved, and later retired; may no longer run']);
+    assert.deepEqual([verdict.tone, verdict.label], ['plain', 'Approved for production, and later retired; may no longer run']);
     const terms = verdict.statements.map(({ term }) => term);
     assert.deepEqual(terms.slice(0, 5), ['Recorded', 'Approved', 'Served', 'Ended', 'May not run']);
     assert.match(verdict.statements[1].text, /by ann and bo\. The rule: two approvers, neither an author\.$/);
@@ -246,12 +250,12 @@ test('a retired version is first said to have been approved, and is neither red 
 
 test('an exception is in the headline, and only a yes is green', async () => {
   for (const [reason, exceptions, tone, label] of [
-    ['', [], 'good', 'Approved; may run in production'],
-    ['', [exception('rolled_back', false)], 'warn', 'Approved, but it is rolled_back; may run in production'],
-    ['verdict_expired', [], 'warn', 'Approved; its permission to run is out of date'],
-    ['revoked', [exception('revoked', true)], 'bad', 'Approved, but it is revoked; may not run'],
-    ['retired', [exception('emergency', false)], 'warn', 'Approved, but it is emergency; may not run'],
-    ['retired', [exception('key_compromised', false)], 'bad', 'Approved, but it is key_compromised; may not run'],
+    ['', [], 'good', 'Approved for production; may run in production'],
+    ['', [exception('rolled_back', false)], 'warn', 'Approved for production, but it is rolled_back; may run in production'],
+    ['verdict_expired', [], 'warn', 'Approved for production; its permission to run is out of date'],
+    ['revoked', [exception('revoked', true, true)], 'bad', 'Approved for production, but it is revoked; may not run'],
+    ['retired', [exception('served_after_end', false, true)], 'bad', 'Approved for production, but it is served_after_end; may not run'],
+    ['retired', [exception('key_compromised', false, true)], 'bad', 'Approved for production, but it is key_compromised; may not run'],
   ]) {
     const outcome = end({ exceptions });
     const verdict = await ofPack([entry({ reason, outcome })], past(outcome));
@@ -260,10 +264,39 @@ test('an exception is in the headline, and only a yes is green', async () => {
   const live = await ofPack([entry({ reason: 'retired', outcome: ORDINARY, must_stop: true })], past(ORDINARY));
   assert.deepEqual([live.tone, live.label], ['bad', 'Still live without permission']);
   const expired = end({ exceptions: [exception('approval_expired', true)] });
-  const unused = await ofPack([entry({ reason: 'approval_expired' })], past(expired, { expired_after_replacement: true }));
+  const unused = await ofPack([entry({ reason: 'approval_expired' })], past(expired, { expired_after_replacement: true, only_expired: true }));
   assert.equal(unused.tone, 'plain');
   assert.match(unused.label, /later replaced; then it is approval_expired; may not run$/);
   assert.equal((await ofPack([], past(end()))).tone, 'plain');
+});
+
+test('an expiry alone is red nowhere', async () => {
+  const expired = end({ exceptions: [exception('approval_expired', true)] });
+  const verdicts = ['production', 'staging'].map((environment) => entry({ environment, reason: 'approval_expired', outcome: expired }));
+  for (const more of [past(expired, { only_expired: true }), { subject: 'environment/production' }]) {
+    const { tone, lines } = await ofPack(verdicts, more);
+    assert.deepEqual([tone, ...lines.map((line) => line.tone)], ['plain', 'plain', 'plain']);
+  }
+});
+
+test('a stop in the past keeps the answer to both questions, and a prompt reaction is not red', async () => {
+  const interval = { summary: '', missing_stops: 0, stops: [{ versions: [{ effect: 'ran' }] }] };
+  for (const worked of [false, true])
+    for (const more of [{}, { interval: { ...interval, control_worked: worked } }]) {
+      const exceptions = [exception('served_while_stopped', false, !worked)];
+      const { tone, label } = await ofPack([entry()], { ...past(end({ exceptions })), ...more });
+      assert.equal(tone, worked ? 'warn' : 'bad');
+      assert.equal(label, 'Approved for production, but it is served_while_stopped; may run in production');
+    }
+});
+
+test('a retirement that a pack cannot call ordinary is not red, and the verdict says what is not covered', async () => {
+  const verdict = await ofPack([entry({ reason: 'retired', outcome: ORDINARY })], past(end({ retirement: RETIREMENT })));
+  assert.equal(verdict.tone, 'plain');
+  assert.doesNotMatch(JSON.stringify(verdict), /ordinary end/);
+  assert.ok(verdict.unverified.includes('Anything outside its interval.'));
+  const place = await ofPack([entry({ reason: 'retired', outcome: ORDINARY })], { subject: 'environment/production' });
+  assert.match(place.unverified.join(), /Stops that have ended/);
 });
 
 test('a version without an approval is not called approved, even after an ordinary end', async () => {

@@ -6,7 +6,7 @@ import { button, h } from '../ui/ui.js';
 /** What a reader must know about a downloaded pack. @param {import('../ui/download.js').Prepared} pack @param {string} name */
 export const packNotes = (pack, name) => [
   h.p(
-    'Extract it, and open evidence.html. ',
+    'Give it to the verifier, which verifies it and shows its page, evidence.html. ',
     pack.documents
       ? 'The pack includes documents, comments and names, so share it with care.'
       : 'The pack has no documents, because this console does not serve them.',

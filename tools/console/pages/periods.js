@@ -146,7 +146,7 @@ export function periodsCard(scope, title = 'Service periods') {
     results,
     unverifiedNote(
       'The server derived these periods from deployments, aliases and observations. They do not say whether a version ',
-      ['was allowed to run; ', h.code('tally report live --periods'), ' does.'],
+      ['was allowed to run; the download “Service periods” among the ', h.a({ href: '#/reports' }, 'reports'), ' does.'],
     ),
   );
 }

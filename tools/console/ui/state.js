@@ -16,7 +16,8 @@ import { counted, said, word } from './words.js';
  *   warnings?: {type: string}[], version?: string, environment?: string}} Answer
  */
 /** @typedef {{environment: string, reason: string, kind: string, record: number, why: string}} Stop */
-/** @typedef {{stops: Stop[], compromised: number[], retired_for?: string}} Stops As in tools/server/console/version_past.h. */
+/** @typedef {{stops: Stop[], expiries: {environment: string, time: string}[], compromised: number[], retired_for?: string}} Stops
+ * As in tools/server/console/version_past.h. */
 /**
  * @typedef {object} Context
  * @property {boolean} [serving] The version is serving in this environment.

@@ -13,6 +13,7 @@
 #include "governance/eligibility/verdict.h"
 #include "governance/policy/policy_summary.h"
 #include "governance/rules/decide.h"
+#include "governance/state/subject.h"
 #include "ledger/replay/replay.h"
 #include "ledger/views/ordinary_end.h"
 #include "output/out.h"
@@ -125,7 +126,7 @@ struct stops {
     struct ledger_replay *replay; /* at present */
     uint64_t now_ms;
     uint64_t retired_index; /* 0: it has no retirement */
-    bool retired_ordinarily;
+    bool retired_ordinarily, archived_ordinarily;
     json_t *object;
 };
 
@@ -157,6 +158,26 @@ static enum tally_err put_retirement(struct stops *stops)
     return TALLY_OK;
 }
 
+static enum tally_err find_archiving(struct stops *stops)
+{
+    struct call *call = stops->call;
+    const struct mirror_query query = {.index = MIRROR_SUBJECT,
+                                       .text = SUBJECT_TOP(stops->version),
+                                       .type = EVENT_MODEL_ARCHIVED,
+                                       .allowed = true};
+    struct mirror_matches found = {0};
+    struct replay_item item;
+    enum tally_err err =
+        mirror_find(call->reader, &query, region_arena(call->region), &found, &call->diag);
+
+    if (err != TALLY_OK || found.count == 0) return err;
+    err = mirror_record(call->reader, found.items[0].index, call->arena, &item, &call->diag);
+    stops->archived_ordinarily =
+        err == TALLY_OK &&
+        archiving_is_ordinary(event_value_text(item.event.bytes, "cause", call->arena));
+    return err;
+}
+
 static enum tally_err put_compromised(const struct stops *stops)
 {
     struct mirror_matches found = {0};
@@ -179,6 +200,8 @@ static bool is_stop(const struct stops *stops, const struct verdict *verdict,
     switch (reason) {
     case REASON_APPROVAL_EXPIRED:
         return false;
+    case REASON_MODEL_ARCHIVED:
+        return !stops->retired_ordinarily || !stops->archived_ordinarily;
     case REASON_NOT_APPROVED:
         return !text_same(verdict_cause(verdict, reason).kind, CAUSE_NEVER_APPROVED);
     case REASON_RETIRED: /* a revocation and a retraction also end a version */
@@ -203,6 +226,10 @@ static enum tally_err put_stops(const struct stops *stops, const char *environme
 
     if (err == TALLY_OK)
         err = verdict_find(&inquiry, stops->version, text_bytes(environment), &verdict);
+    if (err == TALLY_OK && (verdict.reasons & REASON(APPROVAL_EXPIRED)) != 0)
+        out_append(stops->object, "expiries",
+                   json_pack("{s:s, s:o}", "environment", environment, "time",
+                             out_json_time(verdict.terms.expires_ms)));
     for (enum reason reason = 0; err == TALLY_OK && reason < REASON_NONE; reason++) {
         if (!is_stop(stops, &verdict, reason)) continue;
         const struct tally_cause cause = verdict_cause(&verdict, reason);
@@ -247,8 +274,9 @@ enum tally_err version_past_stops(struct call *call)
     arena_remove_limit(call->arena); /* the lineage of a version has no limit */
     enum tally_err err = open_present(&stops);
 
-    stops.object = json_pack("{s:[], s:[]}", "stops", "compromised");
+    stops.object = json_pack("{s:[], s:[], s:[]}", "stops", "expiries", "compromised");
     if (err == TALLY_OK) err = put_retirement(&stops);
+    if (err == TALLY_OK && stops.retired_ordinarily) err = find_archiving(&stops);
     if (err == TALLY_OK) err = put_compromised(&stops);
     while (err == TALLY_OK && text_part(&names, name, sizeof name))
         err = put_stops(&stops, name);

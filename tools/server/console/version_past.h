@@ -16,10 +16,12 @@
  * `cosigners` has the promotion's signers other than its actor. */
 enum tally_err version_past_rule(struct call *call);
 
-/* {stops, compromised, retired_for} for `version` at present.
+/* {stops, expiries, compromised, retired_for} for `version` at present.
  *   stops        {environment, reason, kind, record, why} for each reason of a no in one of the
  *                `environments`, which are separated by commas. It omits the ordinary reasons:
- *                no approval yet, an expiry, and a retirement for replacement or age.
+ *                no approval yet, an expiry, a retirement for replacement or age, and an
+ *                ordinary archiving of the model of a version that was so retired.
+ *   expiries     {environment, time} for each of those in which its newest approval has expired
  *   compromised  the records of its promotions that depend on a compromised key
  *   retired_for  the cause of its retirement, such as "age"; absent without a retirement */
 enum tally_err version_past_stops(struct call *call);

@@ -7,7 +7,8 @@ import { capital, counted, listOf, nameOf, personOf, timeOf } from './words.js';
  * @typedef {{version: string, environment: string, yes: boolean, reason: string, why: string, recipe: string,
  *   approvers: string[], votes_counted?: boolean, warnings: string[], incident: boolean, until: string | null,
  *   must_stop?: boolean, outcome?: Outcome | null}} Answer
- * @typedef {{kind: string, text: string, stops: boolean, time: string | null, count: number}} Exception
+ * @typedef {{kind: string, text: string, stops: boolean, time: string | null, count: number,
+ *   grave?: boolean}} Exception
  * @typedef {{retirement: {time: string, text: string} | null, ordinary_end: boolean, exceptions: Exception[],
  *   ever_approved?: boolean}} Outcome All that a pack proves against a version, from edition 7 on.
  */
@@ -79,13 +80,15 @@ export function predicateOf(answer) {
 }
 
 /**
- * A no is red, unless the pack proves that nothing but an ordinary retirement stops the version.
+ * A no is red, unless the pack proves that nothing but an ordinary retirement or an expiry stops the version.
  * @type {(answer: Answer) => Pick<Line, 'tone' | 'label' | 'notes'>}
  */
 function gradeOfNo({ reason, why, outcome, must_stop: mustStop }) {
   const isTold = reason === 'retired' && outcome; // by reasonOf()
   const untold = (outcome?.exceptions ?? []).filter(({ kind, stops }) => !stops || (!isTold && kind !== reason));
   const notes = untold.map(({ text }) => text);
+  const kinds = new Set(outcome?.exceptions.map(({ kind }) => kind));
+  if (kinds.size === 1 && kinds.has('approval_expired') && !mustStop) return { tone: 'plain', label: 'No; expired', notes: [] };
   if (!outcome?.ordinary_end || mustStop) return { tone: 'bad', label: 'No', notes: isTold ? notes : [why, ...notes] };
   return notes.length > 0 ? { tone: 'warn', label: 'Retired, but', notes } : { tone: 'plain', label: 'Retired', notes };
 }

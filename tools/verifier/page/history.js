@@ -13,7 +13,8 @@ import { capital, counted, listOf, nameOf, personOf, timeOf } from './words.js';
  * @typedef {{kind: string, place: string, environment: string | null, from: string, until: string | null,
  *   end: string | null, proven: boolean, version_inferred: boolean}} Placement
  * @typedef {import('./answers.js').Outcome & {summary: string, registration: {time: string, actor: string} | null,
- *   approvals: Approval[], served: Placement[], expired_after_replacement: boolean}} History
+ *   approvals: Approval[], served: Placement[], expired_after_replacement: boolean, only_expired: boolean,
+ *   notes: Exception[], limits: string[]}} History
  */
 
 const LISTED = 4;
@@ -90,7 +91,7 @@ const termed = (term, texts) => texts.map((text, at) => ({ term: at === 0 ? term
 
 /** @type {(json: any) => Statement[]} */
 export function pastOf({ subject, history, complete, interval }) {
-  const { registration, retirement, ordinary_end: isOrdinary, exceptions } = /** @type {History} */ (history);
+  const { registration, retirement, ordinary_end: isOrdinary, exceptions, notes } = /** @type {History} */ (history);
   const name = nameOf(subject);
   const recorded = registration
     ? `${capital(name)} was registered on ${timeOf(registration.time)} by ${personOf(registration.actor)}.`
@@ -103,11 +104,18 @@ export function pastOf({ subject, history, complete, interval }) {
     ...approvalsOf(history, complete.includes(subject)),
     ...serviceOf(history, Boolean(interval)),
     ...termed('Ended', retirement && !isListed ? [`On ${timeOf(retirement.time)}, ${retirement.text}.${ordinary}`] : []),
-    ...termed('Exception', exceptions.map(exceptionOf)).map((each) => ({ ...each, isAlarm: true })),
+    ...termed('Exception', exceptions.map(exceptionOf)).map((each, at) => ({
+      ...each,
+      isAlarm: exceptions[at].grave,
+    })),
+    ...termed('Also', notes.map(exceptionOf)),
   ];
 }
 
 // ---- the label ----
+
+/** @type {(places: string[]) => string} */
+const placesOf = (places) => (places.length > 3 ? counted(places.length, 'environment') : listOf(places));
 
 /**
  * The words for what the answers permit.
@@ -116,7 +124,7 @@ export function pastOf({ subject, history, complete, interval }) {
 function presentOf({ retirement }, answers) {
   const places = answers.filter(({ yes }) => yes).map(({ environment }) => environment);
   const warned = answers.some(({ warnings }) => warnings.length > 0) ? ', with a warning' : '';
-  if (places.length > 0) return `may run in ${places.length > 3 ? counted(places.length, 'environment') : listOf(places)}${warned}`;
+  if (places.length > 0) return `may run in ${placesOf(places)}${warned}`;
   if (answers.some(({ reason }) => reason === 'verdict_expired')) return 'its permission to run is out of date';
   if (retirement) return 'may no longer run';
   return answers.length > 0 ? 'may not run' : 'no proof that it may run';
@@ -128,7 +136,7 @@ function presentOf({ retirement }, answers) {
  */
 export function gradeOfPast(history, answers, present) {
   if (answers.some((answer) => answer.must_stop)) return present;
-  const { approvals, registration, exceptions, ordinary_end: isOrdinary } = history;
+  const { approvals, registration, exceptions, retirement } = history;
   const now = presentOf(history, answers);
   const [first] = exceptions;
   if (approvals.length === 0) {
@@ -136,14 +144,17 @@ export function gradeOfPast(history, answers, present) {
     const past = `${registration ? 'Recorded, but' : 'No registration, and'} ${isProven ? 'not approved' : 'no approval shown'}`;
     return { tone: isProven ? 'bad' : present.tone, label: `${past}; ${first ? `${first.text}; ` : ''}${now}` };
   }
-  if (history.expired_after_replacement && !answers.some(({ yes }) => yes))
-    return { tone: 'plain', label: `Approved, and later replaced; then ${first.text}; ${now}` };
-  if (first) {
-    const isGrave = exceptions.some(({ kind, stops }) => stops || kind === 'key_compromised');
-    const tone = isGrave && !answers.some(({ yes }) => yes) ? 'bad' : 'warn';
-    return { tone, label: `Approved, but ${first.text}; ${now}` };
+  const places = [...new Set(approvals.map(({ environment }) => environment))];
+  const approved = `Approved for ${placesOf(places)}`;
+  const mayRun = answers.some(({ yes }) => yes);
+  if (history.only_expired && !mayRun) {
+    const sequel = history.expired_after_replacement ? 'and later replaced; then' : 'and later';
+    return { tone: 'plain', label: `${approved}, ${sequel} ${first.text}; ${now}` };
   }
-  if (isOrdinary) return { tone: 'plain', label: `Approved, and later retired; ${now}` };
+  if (first)
+    return { tone: exceptions.some(({ grave }) => grave) ? 'bad' : 'warn', label: `${approved}, but ${first.text}; ${now}` };
+  // Any other retirement is an exception.
+  if (retirement) return { tone: 'plain', label: `${approved}, and later retired; ${now}` };
   const isOld = answers.some(({ reason }) => reason === 'verdict_expired');
-  return { tone: isOld ? 'warn' : present.tone, label: `Approved; ${now}` };
+  return { tone: isOld ? 'warn' : present.tone, label: `${approved}; ${now}` };
 }

@@ -126,9 +126,11 @@ function withInterval(interval, grade) {
   const effects = new Set(stops.flatMap(({ versions }) => versions.map(({ effect }) => effect)));
   // The effect "ran" also covers a version that was only recorded as deployed.
   const how = interval.observed?.running_ms > 0 ? 'Observed running' : 'Recorded as in service';
-  if (effects.has('ran')) return { tone: 'bad', label: `${how} while stopped` };
+  if (effects.has('ran') && !interval.control_worked) return { tone: 'bad', label: `${how} while stopped` };
   if (effects.has('possible') || interval.missing_stops > 0)
     return { tone: 'warn', label: 'May have run while stopped' };
+  if (effects.has('ran'))
+    return { tone: 'warn', label: 'Recorded as in service while stopped; by the replicas’ reports the control worked' };
   return grade;
 }
 
@@ -162,7 +164,7 @@ function lineBesidePast(answer) {
 
 /** @type {(answers: Answer[], history: any) => Pick<Verdict, 'notes' | 'lines'>} */
 function detailsOf(answers, history) {
-  if (history?.ordinary_end && answers.every(({ outcome }) => outcome?.ordinary_end)) return { notes: [] };
+  if (history?.retirement && answers.every(({ outcome }) => outcome?.ordinary_end)) return { notes: [] };
   if (answers.length > 1 && history?.approvals.length > 0) return { notes: [], lines: answers.map(lineBesidePast) };
   if (answers.length !== 1) return { notes: [], lines: answers.map(lineOf) };
   const [answer] = answers;
@@ -171,13 +173,17 @@ function detailsOf(answers, history) {
 }
 
 /** @type {(json: any) => string[]} */
-function packLimits({ subject, history, documents, recoveries, omitted, service, interval }) {
+function packLimits({ subject, complete, history, verdicts, documents, recoveries, omitted, service, interval }) {
   const count = (/** @type {string} */ wanted) =>
     documents.filter((/** @type {any} */ { state }) => state === wanted).length;
   const [absent, erased] = [count('absent'), count('erased')];
   const left = omitted.reduce((/** @type {number} */ sum, /** @type {any} */ { records }) => sum + records, 0);
   return [
     'Any version or environment that this verdict does not name.',
+    ...(history?.limits ?? []),
+    ...(!history && verdicts.some((/** @type {any} */ { outcome }) => outcome)
+      ? [`Stops that have ended, and service after a retirement${interval ? ', outside its interval' : ''}. A version’s own pack has them.`]
+      : []),
     ...(history || !subject.startsWith('model/')
       ? []
       : ['Whether an end was an ordinary one. A pack of this edition does not say; its page lists the approvals.']),
@@ -186,7 +192,7 @@ function packLimits({ subject, history, documents, recoveries, omitted, service,
       : 'Where and when a version was in service. A pack of this edition has no service periods; ask for a new one.',
     ...(interval ? ['That the pack has every stop that applied in its interval, or every end of one.'] : []),
     'The files of the base model and of the training data, and any weights that a provider hosts.',
-    ...(left > 0 ? [`At least ${counted(left, 'record')} about the pack’s subjects that it omits.`] : []),
+    ...(left > 0 ? [`At least ${counted(left, 'record')} that the pack omits, about ${complete.includes(subject) ? 'other ' : ''}things that it names.`] : []),
     ...(absent > 0 ? [`${capital(counted(absent, 'document'))} that the records name and the pack lacks.`] : []),
     ...(erased > 0 ? [`${capital(counted(erased, 'document'))} that the ledger has erased.`] : []),
     ...recoveries.map(
@@ -210,7 +216,8 @@ export function ofPack(findings) {
     }));
   const { history } = json;
   const present = gradeOf(json.subject, answers);
-  const { tone, label } = withInterval(json.interval, history ? gradeOfPast(history, answers, present) : present);
+  // The exceptions of a history include the stops of the interval, and a stop without its record still applies.
+  const { tone, label } = history ? gradeOfPast(history, answers, present) : withInterval(json.interval, present);
   const account = json.interval ? [{ term: 'In the interval', text: json.interval.summary }] : [];
   const unaltered = { term: 'Unaltered', text: `The pack matches the signed records; ${filesClause(findings)}.` };
   const integrity = [unaltered, completenessOf(json)];

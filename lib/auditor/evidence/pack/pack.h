@@ -63,7 +63,7 @@ struct pack_record {
     struct bytes leaf;
     const struct replay_item *item; /* decoded, once all receipts are verified */
     enum pack_use use;              /* the highest one, from edition 3 and feature level 4 on */
-    /* What the status proofs tell, if pack_has_account() holds. */
+    /* What the status proofs tell, if pack_finds_stops() holds. */
     bool misses_limit;   /* a result misses a limit of its version's newest approval */
     const char *only_in; /* the environment to which an emergency limits a quarantine */
 };
@@ -101,7 +101,7 @@ struct pack_verdict {
     uint8_t approved_class;
     bool approved_as_unknown;
     const struct pack_terms *terms; /* from edition 5 on; NULL: the proof does not tell */
-    const struct pack_eligibility *eligibility; /* likewise, if pack_has_account() holds */
+    const struct pack_eligibility *eligibility; /* likewise, if pack_finds_stops() holds */
     const struct pack_outcome *outcome;         /* likewise, from edition 7 on */
 };
 
@@ -143,6 +143,14 @@ static inline bool pack_has_account(const struct pack *pack)
 {
     return pack_has(pack, EDITION_ACCOUNT) &&
            (pack->question.has_from || pack->question.has_to);
+}
+
+/* From edition 7 on, a version's pack without an interval has the stops of its whole life. */
+static inline bool pack_finds_stops(const struct pack *pack)
+{
+    return pack_has_account(pack) ||
+           (pack_has(pack, EDITION_PAST_APPROVAL) &&
+            event_subject_kind(pack->question.subject, NULL) == SUBJECT_VERSION);
 }
 
 /* The content of PACK_GUIDE. It is verified, so changing it needs a new edition. */

@@ -117,7 +117,7 @@ const struct pack_account *pack_account_find(const struct pack *pack)
     account->range.until_ms =
         min_u64(question->has_to ? question->to_ms : PACK_NEVER, pack->time_ms + 1);
     pack_find_runs(pack, account);
-    if (pack_has_account(pack)) pack_find_stops(pack, account);
+    if (pack_finds_stops(pack)) pack_find_stops(pack, account);
     sort_stops(account);
     if (account->observations != NULL) pack_find_observed(pack, account);
     for (uint32_t i = 0; i < account->runners_count; i++)
@@ -172,6 +172,8 @@ static void put_predicate(struct text *text, const struct pack_account *account,
              times[effect]);
     if (effect == EFFECT_RAN_STOPPED && pack_tells_observed(account))
         text_put(text, " %s", pack_observed_sentence(observed, count, sentence));
+    if (effect == EFFECT_RAN_STOPPED && account->control_worked)
+        text_put(text, " The exception stands, but " PACK_CONTROL_WORKED ".");
 }
 
 const char *pack_account_text(const struct pack_account *account,

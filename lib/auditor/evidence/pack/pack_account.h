@@ -105,6 +105,7 @@ struct pack_case {
     uint64_t grace_until_ms;   /* or 0 */
     uint64_t ended_by;         /* the record that ends `range`, or 0 */
     struct pack_observed observed; /* in pack_case_range(), from edition 7 on */
+    bool control_worked;           /* it ran, and every replica was reported stopped in time */
 };
 
 struct pack_stop {
@@ -135,6 +136,7 @@ struct pack_account {
     /* From edition 7 on; otherwise NULL and zeros. */
     const struct observed_periods *observations; /* of the pack's records */
     struct pack_observed observed[EFFECTS];      /* a time under several stops counts once */
+    bool control_worked; /* there are cases with EFFECT_RAN_STOPPED, and it holds for each */
 };
 
 /* Returns the part of the interval to which the effect of a case refers. */
@@ -152,7 +154,7 @@ extern const char *const pack_way_names[PACK_WAYS];
 extern const char *const pack_stop_names[STOP_KINDS];
 extern const char *const pack_effect_names[EFFECTS];
 
-/* Compute it after the verdicts are read. It has stops only if pack_has_account() holds. */
+/* Compute it after the verdicts are read. It has stops only if pack_finds_stops() holds. */
 const struct pack_account *pack_account_find(const struct pack *pack);
 /* Count the versions for which one of these stops has this effect, and none a graver one. */
 struct pack_headcount pack_account_count(struct region *region, struct pack_stop *const *stops,
@@ -175,6 +177,13 @@ static inline bool pack_tells_observed(const struct pack_account *account)
 {
     return account != NULL && account->observations != NULL && !account->selects_observations;
 }
+/* A gate needs some time to learn of a stop, to end its server, and to report that. */
+enum { PACK_REACTION_MS = 60 * 1000 };
+#define PACK_CONTROL_WORKED "by the replicas' reports the control worked within a minute"
+/* Was the run reported stopped within PACK_REACTION_MS of `stop.from_ms`, and for the rest of
+ * that range, as far as the pack's interval reaches? */
+bool pack_stopped_promptly(const struct pack_account *account, const struct pack_runner *runner,
+                           const struct pack_run *run, struct pack_range stop);
 /* Divide the part of a deployed period that is in the interval. */
 struct observed_time pack_observed_period(const struct pack_account *account,
                                           const struct service_period *period);

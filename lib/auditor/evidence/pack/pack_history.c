@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include "auditor/evidence/pack/pack_account.h"
+#include "auditor/evidence/pack/pack_eligibility.h"
 #include "auditor/evidence/pack/pack_service.h"
 #include "auditor/evidence/pack/pack_terms.h"
+#include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -20,7 +22,8 @@
 #include "output/out.h"
 #include "program/allocated.h"
 
-enum { APPROVALS_LISTED = 6 }; /* more are abridged */
+enum { APPROVALS_LISTED = 6, ENVIRONMENTS_NAMED = 3 };     /* more are abridged */
+enum { FAULT_OF_CAPACITY = 3, FAULT_OF_CANCELLATION = 4 }; /* DeploymentFault */
 
 struct known_policy {
     struct bytes encoded;
@@ -36,6 +39,7 @@ struct finder {
     MAP_OF(struct known_policy) policies;      /* by digest */
     MAP_OF(uint32_t) environment_kinds;        /* by subject */
     MAP_OF(bool) observed_late; /* the endpoints that reported it after its retirement */
+    MAP_OF(uint64_t) incidents; /* about the version: subject -> the record that opened it */
     json_t *keys;               /* key id -> its owner */
     uint32_t level, tier;       /* the tier is that of the version's model */
 };
@@ -65,6 +69,11 @@ static const struct pack_verdict *verdict_in(const struct pack *pack, const char
 static void add(struct finder *finder, struct pack_exception exception)
 {
     pack_exceptions_add(finder->pack, &finder->history->exceptions, exception);
+}
+
+static void add_note(struct finder *finder, struct pack_exception note)
+{
+    pack_exceptions_add(finder->pack, &finder->history->notes, note);
 }
 
 /* ---- approvals --------------------------------------------------------------------------- */
@@ -315,16 +324,128 @@ static void add_former_stop(struct finder *finder, const struct pack_record *rec
                                     .index = record->index});
 }
 
-static void learn_observation(struct finder *finder, const struct event *event)
+static bool has_own_files(const struct finder *finder, const struct event *deployment)
 {
-    const struct pack_history *history = finder->history;
+    const struct pack_record *registration = finder->history->registration;
 
-    if (event->type != EVENT_DEPLOYMENT_OBSERVED || event->deployment.stopped ||
-        history->retirement.record == NULL || history->registration == NULL ||
-        !hash_equal(&event->deployment.manifest_root,
-                    &event_own_artifact(&history->registration->item->event)->manifest_root))
-        return;
-    *REGION_MAP_PUT(finder->pack->region, &finder->observed_late, event->subject) = true;
+    return registration != NULL &&
+           hash_equal(&deployment->deployment.manifest_root,
+                      &event_own_artifact(&registration->item->event)->manifest_root);
+}
+
+static void add_failed_deployment(struct finder *finder, const struct pack_record *record)
+{
+    const struct event *event = &record->item->event;
+    const uint32_t cause = event->deployment.cause;
+    const struct pack_exception failure = {
+        "deployment_failed",
+        region_printf(finder->pack->region,
+                      "a deployment of its files at %s failed (cause: %s)", event->subject,
+                      pack_fault_word(cause)),
+        .index = record->index};
+
+    if (cause == FAULT_OF_CAPACITY || cause == FAULT_OF_CANCELLATION)
+        add_note(finder, failure);
+    else
+        add(finder, failure);
+}
+
+/* Learns from the records whose subject is an endpoint or an incident. */
+static void learn_related(struct finder *finder, const struct pack_record *record)
+{
+    struct region *region = finder->pack->region;
+    const struct event *event = &record->item->event;
+
+    if (event->type == EVENT_DEPLOYMENT_OBSERVED && !event->deployment.stopped &&
+        finder->history->retirement.record != NULL && has_own_files(finder, event))
+        *REGION_MAP_PUT(region, &finder->observed_late, event->subject) = true;
+    if (event->type == EVENT_DEPLOYMENT_FAILED && has_own_files(finder, event))
+        add_failed_deployment(finder, record);
+    if (event->type == EVENT_INCIDENT_OPENED &&
+        text_same(event->incident.about, finder->version))
+        *REGION_MAP_PUT(region, &finder->incidents, event->subject) = record->index;
+    if (event->type != EVENT_INCIDENT_CLOSED) return;
+    const uint64_t *opened = MAP_GET(&finder->incidents, event->subject);
+
+    if (opened != NULL)
+        add(finder, (struct pack_exception){"incident", "it had an incident, which is closed",
+                                            .index = *opened});
+}
+
+/* Is it the version, or an input that a proof shows? */
+static bool is_input(const struct finder *finder, const char *subject)
+{
+    for (uint32_t i = 0; i < finder->pack->verdicts_count; i++) {
+        const struct pack_eligibility *eligibility = finder->pack->verdicts[i].eligibility;
+
+        if (eligibility != NULL &&
+            text_among(subject, eligibility->inputs, eligibility->inputs_count))
+            return true;
+    }
+    return text_same(subject, finder->version);
+}
+
+/* Below feature level 4, the same records can be ordinary corrections. */
+static void add_override(struct finder *finder, const struct pack_record *record)
+{
+    const struct event *event = &record->item->event;
+
+    if (event->type != EVENT_CORRECTION_RECORDED) return;
+    const char *field = event->correction_recorded.field;
+    const struct event_ref *ref = event_ref(event, REL_APPROVES);
+    const struct pack_record *exempt = ref == NULL ? NULL : record_of(finder, &ref->event_hash);
+    const bool exempts = text_same(field, EVENT_OVERRIDE_FOR_VERSION) && exempt != NULL &&
+                         is_input(finder, exempt->item->event.subject);
+    const bool overrides = text_same(field, EVENT_OVERRIDE)
+                               ? level_has(finder->level, FEATURE_OVERRIDES)
+                               : level_has(finder->level, FEATURE_FINDING_AUTHORITY) &&
+                                     (exempts || text_same(field, EVENT_OVERRIDE_ENTIRELY));
+
+    if (overrides && is_input(finder, event->subject))
+        add(finder,
+            (struct pack_exception){"override",
+                                    text_same(event->subject, finder->version)
+                                        ? "a finding against it was overridden"
+                                        : "a finding against an input of it was overridden",
+                                    .index = record->index});
+}
+
+/* A later approval in its environment answers a rejection. */
+static void add_rejections(struct finder *finder)
+{
+    static const char *const causes[] = {"unspecified", "quality", "fairness", "safety",
+                                         "security",    "privacy", "evidence", "authority"};
+    const struct pack *pack = finder->pack;
+    MAP_OF(uint64_t) newest = {0};
+
+    for (uint32_t i = 0; i < finder->history->approvals_count; i++) {
+        const struct pack_approval *approval = &finder->history->approvals[i];
+
+        *REGION_MAP_PUT(pack->region, &newest, approval->environment) = approval->index;
+    }
+    for (uint32_t i = 0; i < pack->count; i++) {
+        const struct replay_item *item = pack->records[i].item;
+        const struct event *event = &item->event;
+
+        if (event->type != EVENT_APPROVAL_REJECTED || !item->record.event.decision.allowed ||
+            !text_same(event->subject, finder->version))
+            continue;
+        const uint32_t cause = event->transition.cause;
+        const struct pack_record *request = record_of(finder, &event->transition.request);
+        const char *environment =
+            request == NULL ? "an unknown environment" : request->item->event.environment;
+        const uint64_t *approval = MAP_GET(&newest, environment);
+        const struct pack_exception rejection = {
+            "rejected",
+            region_printf(pack->region, "a request for %s was rejected (cause: %s)",
+                          environment, causes[cause < COUNT(causes) ? cause : 0]),
+            .index = item->record.index};
+
+        if (approval != NULL && *approval > item->record.index)
+            add_note(finder, rejection);
+        else
+            add(finder, rejection);
+    }
 }
 
 static void learn_own(struct finder *finder, const struct pack_record *record)
@@ -351,6 +472,39 @@ const char *pack_placement_words(const struct pack_placement *placement)
                                                            : "observed at";
 }
 
+/* Did the replicas stop promptly after the retirement? */
+static bool ended_promptly(const struct finder *finder, const struct pack_placement *placement)
+{
+    const struct pack_account *account = finder->pack->account;
+    const struct pack_range stop = {finder->history->retirement.record->item->record.time_ms,
+                                    PACK_NEVER};
+
+    for (uint32_t i = 0; i < account->runners_count; i++) {
+        const struct pack_runner *runner = &account->runners[i];
+
+        for (uint32_t k = 0; k < runner->runs_count; k++)
+            if (runner->runs[k].from_index == placement->index &&
+                pack_way_names[runner->runs[k].way] == placement->kind)
+                return pack_stopped_promptly(account, runner, &runner->runs[k], stop);
+    }
+    return false;
+}
+
+/* A replica that never reports its stop leaves an observation in effect, so one that merely
+ * outlasts the retirement does not prove service after it. */
+static void add_unreported(struct finder *finder, const char *place, uint64_t until_index,
+                           bool is_prompt)
+{
+    struct region *region = finder->pack->region;
+    const char *text =
+        until_index == 0
+            ? region_printf(region, "an observation of it at %s has not ended", place)
+            : region_printf(region, "its stop at %s was reported only after its retirement%s",
+                            place, is_prompt ? " (" PACK_CONTROL_WORKED ")" : "");
+
+    add(finder, (struct pack_exception){"unproven", text, .control_worked = is_prompt});
+}
+
 /* `until_index` is 0 without an end. */
 static void add_placement(struct finder *finder, struct pack_placement placement,
                           uint64_t until_index)
@@ -363,23 +517,43 @@ static void add_placement(struct finder *finder, struct pack_placement placement
 
     REGION_APPEND(finder->pack->region, history->placements, history->placements_count,
                   placement);
-    if (retirement == NULL || !is_certain) return;
-    /* A replica that never reports its stop leaves an observation in effect. */
+    if (retirement == NULL || !is_certain ||
+        (until_index != 0 && until_index < retirement->index))
+        return;
+    const bool is_prompt = ended_promptly(finder, &placement);
+
     if (placement.kind == pack_way_names[PACK_OBSERVED] &&
-        MAP_GET(&finder->observed_late, placement.place) == NULL) {
-        if (until_index == 0)
-            add(finder,
-                (struct pack_exception){
-                    "served_after_end",
-                    region_printf(finder->pack->region,
-                                  "an observation of it at %s has not ended", placement.place),
-                    .index = 0});
-    } else if (until_index == 0 || until_index > retirement->index)
-        add(finder, (struct pack_exception){
-                        "served_after_end",
-                        region_printf(finder->pack->region, "it was still %s %s after its end",
-                                      pack_placement_words(&placement), placement.place),
-                        .index = 0});
+        MAP_GET(&finder->observed_late, placement.place) == NULL)
+        add_unreported(finder, placement.place, until_index, is_prompt);
+    else
+        add(finder,
+            (struct pack_exception){
+                "served_after_end",
+                region_printf(finder->pack->region, "it was still %s %s after its retirement%s",
+                              pack_placement_words(&placement), placement.place,
+                              is_prompt ? " (" PACK_CONTROL_WORKED ")" : ""),
+                .control_worked = is_prompt});
+}
+
+/* An emergency that restored the version was about another one. */
+static void add_restoration(struct finder *finder, const char *endpoint, uint64_t index)
+{
+    const struct pack_record *record = pack_record_at(finder->pack, index);
+
+    if (record == NULL || record->item->event.type != EVENT_DEPLOYMENT_ROLLED_BACK) {
+        add_emergency(finder, index);
+        return;
+    }
+    const struct event_ref *ref = event_ref(&record->item->event, REL_CAUSED_BY);
+    const struct pack_record *cause = ref == NULL ? NULL : record_of(finder, &ref->event_hash);
+    const bool is_urgent = cause != NULL && cause->item->event.type == EVENT_BREAKGLASS_OPENED;
+
+    add_note(finder,
+             (struct pack_exception){
+                 "restored",
+                 region_printf(finder->pack->region, "it was restored at %s by a rollback%s",
+                               endpoint, is_urgent ? " under an emergency" : ""),
+                 .index = index});
 }
 
 static const char *end_of(const struct pack *pack, const struct pack_period *period)
@@ -411,7 +585,7 @@ static void add_deployment(struct finder *finder, const struct pack_endpoint *en
     if (!period->is_asked ||
         (period->artifact.is_stated && !text_same(period->artifact.version, finder->version)))
         return;
-    add_emergency(finder, recorded->from.index);
+    add_restoration(finder, endpoint->name, recorded->from.index);
     add_emergency(finder, recorded->until.index);
     if (recorded->end == SERVICE_ROLLED_BACK)
         add(finder, pack_rollback_exception(pack, recorded->until.index, recorded->cause));
@@ -551,19 +725,78 @@ static bool proves_outcomes(struct finder *finder)
     return proves;
 }
 
-/* The account of an interval also has the stops of inputs that have ended. */
+static void take_case(struct finder *finder, const struct pack_stop *stop,
+                      const struct pack_case *found)
+{
+    static const char *const names[STOP_KINDS] = {
+        [STOP_REVOCATION] = "a revocation",
+        [STOP_QUARANTINE] = "a quarantine",
+        [STOP_DATA_WITHDRAWAL] = "a withdrawal of data",
+        [STOP_FAILURE] = "a failed test",
+        [STOP_COMPROMISE] = "a compromised key",
+        [STOP_LOST_RESULT] = "a retracted result",
+        [STOP_APPROVAL_WITHDRAWAL] = "a withdrawn approval",
+        [STOP_EXPIRY] = "an expired approval",
+        [STOP_NO_APPROVAL] = "no approval",
+        [STOP_RETIREMENT] = "its retirement",
+    };
+    const bool is_sure = found->effect == EFFECT_RAN_STOPPED;
+    const bool is_of_input = !text_same(found->through, finder->version);
+
+    add(finder,
+        (struct pack_exception){
+            is_sure ? "served_while_stopped" : "possible_stop",
+            region_printf(finder->pack->region, "it was in service while a stop %s (%s%s%s%s)",
+                          is_sure ? "applied" : "may have applied", names[stop->kind],
+                          is_of_input ? " of " : "", is_of_input ? found->through : "",
+                          found->control_worked ? "; " PACK_CONTROL_WORKED : ""),
+            .index = stop->record->index, .time_ms = stop->from_ms,
+            .control_worked = found->control_worked});
+}
+
+/* The account also has the stops that have ended, and those of inputs. The gravest come first,
+ * because an exception for a record hides later ones. Without an interval, find_placements()
+ * tells of service before the first approval and after the retirement. */
 static void take_account(struct finder *finder)
 {
-    const struct pack_headcount *affected = finder->pack->account->affected;
+    const struct pack_account *account = finder->pack->account;
 
-    if (pack_headcount_total(affected[EFFECT_RAN_STOPPED]) > 0)
-        add(finder,
-            (struct pack_exception){"served_while_stopped",
-                                    "it was in service while a stop applied", .index = 0});
-    else if (pack_headcount_total(affected[EFFECT_POSSIBLE]) > 0)
-        add(finder, (struct pack_exception){"served_while_stopped",
-                                            "it was in service while a stop may have applied",
-                                            .index = 0});
+    for (uint32_t rank = 0; rank < 3; rank++) {
+        for (uint32_t i = 0; i < account->stops_count; i++) {
+            const struct pack_stop *stop = account->stops[i];
+
+            if (stop->kind >= STOP_NO_APPROVAL && !pack_has_account(finder->pack)) continue;
+            for (uint32_t k = 0; k < stop->cases_count; k++) {
+                const struct pack_case *found = &stop->cases[k];
+                const uint32_t own =
+                    found->control_worked ? 2 : found->effect == EFFECT_POSSIBLE;
+
+                if (found->effect >= EFFECT_POSSIBLE && own == rank)
+                    take_case(finder, stop, found);
+            }
+        }
+    }
+}
+
+static void add_limits(const struct pack *pack, struct pack_history *history)
+{
+    const char *const limits[] = {
+        pack_has_account(pack) ? "Service, rollbacks, emergencies, incidents and observations "
+                                 "outside its interval."
+                               : NULL,
+        history->is_complete ? NULL
+                             : "Other approvals of the version, and stops that have ended, "
+                               "because the pack lacks records about it.",
+        pack_tells_observed(pack->account)
+            ? NULL
+            : "What the observations that the pack omits would show.",
+        "Records that the sender omitted about endpoints, incidents and inputs, such as an "
+        "emergency or a stop that has ended. Only an exported log proves that none is missing.",
+    };
+
+    for (size_t i = 0; i < COUNT(limits); i++)
+        if (limits[i] != NULL)
+            REGION_APPEND(pack->region, history->limits, history->limits_count, limits[i]);
 }
 
 static void put_stops_first(const struct pack *pack, struct pack_exceptions *list)
@@ -578,17 +811,14 @@ static void put_stops_first(const struct pack *pack, struct pack_exceptions *lis
 }
 
 /* Is nothing wrong but that approvals expired, after a replacement had ended its service? */
-static bool expired_after_replacement(const struct pack *pack,
-                                      const struct pack_history *history)
+static bool expired_after_replacement(const struct pack_history *history)
 {
     uint64_t expiry_ms = UINT64_MAX;
     bool is_replaced = false;
 
-    if (pack_has_account(pack) || history->exceptions.count == 0) return false;
-    for (uint32_t i = 0; i < history->exceptions.count; i++) {
-        if (!text_same(history->exceptions.items[i].kind, "approval_expired")) return false;
+    if (!history->covers_life || !history->only_expired) return false;
+    for (uint32_t i = 0; i < history->exceptions.count; i++)
         expiry_ms = min_u64(expiry_ms, history->exceptions.items[i].time_ms);
-    }
     for (uint32_t i = 0; i < history->placements_count; i++) {
         const struct pack_placement *placement = &history->placements[i];
 
@@ -599,27 +829,66 @@ static bool expired_after_replacement(const struct pack *pack,
     return is_replaced;
 }
 
+/* Returns "production and staging", or "4 environments". There must be an approval. */
+static const char *environments_of(const struct pack *pack, const struct pack_history *history)
+{
+    MAP_OF(bool) seen = {0};
+    const char *names[ENVIRONMENTS_NAMED] = {""};
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < history->approvals_count; i++) {
+        bool *is_seen = REGION_MAP_PUT(pack->region, &seen, history->approvals[i].environment);
+
+        if (*is_seen) continue;
+        *is_seen = true;
+        if (count < ENVIRONMENTS_NAMED) names[count] = history->approvals[i].environment;
+        count++;
+    }
+    if (count > ENVIRONMENTS_NAMED)
+        return region_printf(pack->region, "%u environments", count);
+    const char *list = names[0];
+
+    for (uint32_t i = 1; i < count; i++)
+        list = region_printf(pack->region, "%s%s%s", list, i + 1 == count ? " and " : ", ",
+                             names[i]);
+    return list;
+}
+
+/* Returns what follows "This version was recorded and approved for production". */
+static const char *sequel_of(const struct pack *pack, const struct pack_history *history)
+{
+    const char *first =
+        history->exceptions.count == 0 ? NULL : history->exceptions.items[0].text;
+
+    if (history->expired_unused)
+        return region_printf(pack->region,
+                             ". Later it was replaced, which is an ordinary end, and then %s.",
+                             first);
+    if (first != NULL) return region_printf(pack->region, ", but %s.", first);
+    if (!history->retirement.is_ordinary) return ".";
+    return region_printf(pack->region, ". Later %s%s.", history->retirement.text,
+                         history->is_ordinary ? ", which is an ordinary end" : "");
+}
+
 static const char *summary_of(const struct pack *pack, const struct pack_history *history)
 {
     const char *first =
         history->exceptions.count == 0 ? NULL : history->exceptions.items[0].text;
-    const char *past = "This version was recorded and approved";
-    const char *ended = history->retirement.record != NULL ? " It may no longer run." : "";
+    const char *cover = pack_has_account(pack)
+                            ? " This pack covers only an interval, so it may lack exceptions."
+                            : " This pack lacks records, so it may lack exceptions.";
 
+    if (history->covers_life) cover = "";
     if (history->registration == NULL) return "This pack does not show that it was recorded.";
     if (history->approvals_count == 0)
-        return region_printf(pack->region, "This version was recorded, but %s%s%s.",
+        return region_printf(pack->region, "This version was recorded, but %s%s%s.%s",
                              history->is_complete ? "never approved"
                                                   : "this pack shows no approval of it",
-                             first == NULL ? "" : ", and ", first == NULL ? "" : first);
-    if (history->expired_unused)
-        return region_printf(
-            pack->region, "%s. Later it was replaced, which is an ordinary end, and then %s.%s",
-            past, first, ended);
-    if (first != NULL) return region_printf(pack->region, "%s, but %s.%s", past, first, ended);
-    if (!history->is_ordinary) return region_printf(pack->region, "%s.%s", past, ended);
-    return region_printf(pack->region, "%s. Later %s, which is an ordinary end.%s", past,
-                         history->retirement.text, ended);
+                             first == NULL ? "" : ", and ", first == NULL ? "" : first, cover);
+    return region_printf(pack->region, "This version was recorded and approved for %s%s%s%s",
+                         environments_of(pack, history), sequel_of(pack, history),
+                         history->retirement.record != NULL ? " It may no longer run." : "",
+                         cover);
 }
 
 const struct pack_history *pack_history_find(const struct pack *pack)
@@ -632,6 +901,8 @@ const struct pack_history *pack_history_find(const struct pack *pack)
         .pack = pack, .version = version, .history = history, .keys = json_object()};
 
     history->is_complete = is_complete(pack, version);
+    history->covers_life =
+        history->is_complete && !pack_has_account(pack) && pack_tells_observed(pack->account);
     take_account(&finder);
     take_outcomes(&finder);
     for (uint32_t i = 0; i < pack->count; i++) {
@@ -639,7 +910,8 @@ const struct pack_history *pack_history_find(const struct pack *pack)
 
         if (!record->item->record.event.decision.allowed) continue;
         learn_context(&finder, record);
-        learn_observation(&finder, &record->item->event);
+        learn_related(&finder, record);
+        add_override(&finder, record);
         if (strcmp(record->item->event.subject, version) == 0) learn_own(&finder, record);
     }
     json_decref(finder.keys);
@@ -647,11 +919,14 @@ const struct pack_history *pack_history_find(const struct pack *pack)
     const bool is_proven = proves_outcomes(&finder);
 
     find_placements(&finder);
+    add_rejections(&finder);
+    add_limits(pack, history);
     put_stops_first(pack, &history->exceptions);
     history->is_ordinary =
-        is_proven && history->retirement.is_ordinary &&
+        history->covers_life && is_proven && history->retirement.is_ordinary &&
         (history->exceptions.count == 0 || !history->exceptions.items[0].is_stop);
-    history->expired_unused = expired_after_replacement(pack, history);
+    history->only_expired = pack_only_expiries(&history->exceptions);
+    history->expired_unused = expired_after_replacement(history);
     history->summary = summary_of(pack, history);
     return history;
 }

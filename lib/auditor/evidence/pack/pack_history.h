@@ -51,10 +51,17 @@ struct pack_history {
     struct pack_placement *placements;      /* likewise; those in the pack's interval */
     uint32_t approvals_count, placements_count;
     struct pack_retirement retirement;
-    bool is_ordinary;    /* proofs show that only an ordinary retirement stops it */
-    bool expired_unused; /* the only exceptions are expiries that followed its replacement */
+    /* The pack has no interval, has every record about the version, and tells what was
+     * observed. Otherwise the history calls nothing ordinary. */
+    bool covers_life;
+    bool is_ordinary;  /* it does, and proofs show that only an ordinary retirement stops it */
+    bool only_expired; /* the only exceptions are expiries */
+    bool expired_unused; /* it covers the life, and those followed the version's replacement */
+    struct pack_exceptions notes; /* facts that are no exceptions */
+    const char **limits;          /* what the history does not show, as sentences */
+    uint32_t limits_count;
     struct pack_exceptions exceptions; /* the stops come first */
-    const char *summary;               /* one or two sentences, with the first exception */
+    const char *summary;               /* a few sentences, with the first exception */
 };
 
 enum { PACK_PLACEMENTS_LISTED = 5 }; /* the page and the text list the newest ones */

@@ -85,8 +85,57 @@ static struct pack_observed add_union(const struct pack_account *account,
     return sum.observed;
 }
 
+bool pack_stopped_promptly(const struct pack_account *account, const struct pack_runner *runner,
+                           const struct pack_run *run, struct pack_range stop)
+{
+    if (!pack_tells_observed(account) || run->way == PACK_ALIASED || run->is_doubtful)
+        return false;
+    const uint64_t due_ms = stop.from_ms + PACK_REACTION_MS;
+    const struct pack_range whole = pack_range_common(run->range, stop);
+    const struct pack_range late =
+        pack_range_common(whole, (struct pack_range){due_ms, PACK_NEVER});
+    /* The reaction can precede the interval. */
+    const struct observed_time reaction =
+        observed_periods_time(account->observations, run->place, runner->root, whole.from_ms,
+                              min_u64(due_ms, account->range.until_ms));
+
+    return reaction.stopped_ms > 0 &&
+           time_in(account, run->place, runner->root, whole).unobserved_ms == 0 &&
+           time_in(account, run->place, runner->root, late).running_ms == 0;
+}
+
+static bool has_worked(const struct pack_account *account, const struct pack_case *found)
+{
+    for (uint32_t i = 0; i < found->runner->runs_count; i++) {
+        const struct pack_run *run = &found->runner->runs[i];
+
+        if (pack_ranges_overlap(run->range, pack_case_range(account, found)) &&
+            !pack_stopped_promptly(account, found->runner, run, found->certain))
+            return false;
+    }
+    return true;
+}
+
+static void judge_controls(struct pack_account *account)
+{
+    uint32_t ran = 0, worked = 0;
+
+    for (uint32_t i = 0; i < account->stops_count; i++) {
+        for (uint32_t k = 0; k < account->stops[i]->cases_count; k++) {
+            struct pack_case *found = &account->stops[i]->cases[k];
+
+            if (found->effect != EFFECT_RAN_STOPPED) continue;
+            found->control_worked = has_worked(account, found);
+            ran++;
+            worked += found->control_worked;
+        }
+    }
+    account->control_worked = ran > 0 && worked == ran;
+}
+
 void pack_find_observed(const struct pack *pack, struct pack_account *account)
 {
+    judge_controls(account);
     for (enum pack_effect effect = EFFECT_IN_GRACE; effect < EFFECTS; effect++) {
         struct stretch *stretches = NULL;
         uint32_t count = 0;
@@ -114,7 +163,8 @@ const char *pack_ways_text(uint8_t ways)
     return ways == 1U << PACK_OBSERVED ? "observed running" : "recorded as in service";
 }
 
-/* Writes the largest unit and the next one, rounded down. */
+/* Writes the largest unit and the next one, rounded down. service_words.c has similar words,
+ * but those can change, whereas a released edition freezes these. */
 static void put_duration(struct text *text, const char *before, uint64_t ms)
 {
     static const struct {

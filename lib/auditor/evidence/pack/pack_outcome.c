@@ -11,6 +11,7 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
+#include "formats/event/event_values.h"
 #include "governance/authority/compromise.h"
 #include "governance/eligibility/verdict.h"
 #include "ledger/views/ordinary_end.h"
@@ -46,6 +47,22 @@ void pack_exceptions_add(const struct pack *pack, struct pack_exceptions *list,
     if (exception.index < same->index) return;
     same->index = exception.index;
     same->time_ms = exception.time_ms;
+}
+
+bool pack_is_grave(const struct pack_exception *exception)
+{
+    static const char *const kinds[] = {"key_compromised", "emergency", "no_approval",
+                                        "served_after_end", "served_while_stopped"};
+
+    if (exception->is_stop) return !text_same(exception->kind, "approval_expired");
+    return !exception->control_worked && text_among(exception->kind, kinds, COUNT(kinds));
+}
+
+bool pack_only_expiries(const struct pack_exceptions *list)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        if (!text_same(list->items[i].kind, "approval_expired")) return false;
+    return list->count > 0;
 }
 
 const char *pack_fault_word(uint32_t fault)
@@ -155,8 +172,24 @@ static const char *about_approval(const struct finder *finder, const char *befor
     return region_printf(finder->pack->region, "%s%s%s", before, finder->environment, after);
 }
 
-/* Does the reason tell nothing? A version need not be approved everywhere, and an approval
- * cannot expire after a retirement has ended it. */
+/* It is not if the pack lacks the record. A model is archived only once. */
+static bool is_archived_ordinarily(const struct finder *finder)
+{
+    const struct pack *pack = finder->pack;
+
+    for (uint32_t i = 0; i < pack->count; i++) {
+        const struct replay_item *item = pack->records[i].item;
+
+        if (item->event.type == EVENT_MODEL_ARCHIVED && item->record.event.decision.allowed &&
+            text_is_below(finder->verdict->version, item->event.subject))
+            return archiving_is_ordinary(
+                event_value_text(item->event.bytes, "cause", region_arena(pack->region)));
+    }
+    return false;
+}
+
+/* Does the reason tell nothing? A version need not be approved everywhere, and neither an
+ * expiry nor an ordinary archiving adds anything to a retirement that has ended it. */
 static bool is_void(const struct finder *finder, enum reason reason)
 {
     const struct verdict *verdict = finder->verdict;
@@ -164,6 +197,8 @@ static bool is_void(const struct finder *finder, enum reason reason)
 
     if (reason == REASON_NOT_APPROVED)
         return verdict->stage.index == 0 || verdict->stage.approved;
+    if (reason == REASON_MODEL_ARCHIVED)
+        return finder->outcome->retirement.is_ordinary && is_archived_ordinarily(finder);
     return reason == REASON_APPROVAL_EXPIRED && retirement != NULL &&
            verdict->terms.expires_ms > retirement->item->record.time_ms;
 }

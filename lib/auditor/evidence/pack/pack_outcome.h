@@ -23,6 +23,7 @@ struct pack_exception {
     uint64_t index;   /* of the newest record with this text, which the pack may lack; or 0 */
     uint64_t time_ms; /* of that record, or of an expiry; 0: not known */
     uint32_t count;   /* of the records with this text */
+    bool control_worked; /* it is service under a stop, which the replicas ended in time */
 };
 
 /* In the order in which they were added. Zero it to begin. */
@@ -61,6 +62,10 @@ TALLY_NODISCARD enum tally_err pack_outcome_find(const struct pack *pack,
  * record, unless it is set. */
 void pack_exceptions_add(const struct pack *pack, struct pack_exceptions *list,
                          struct pack_exception exception);
+/* Is it red on the page and in the verifier? Other exceptions are amber. */
+bool pack_is_grave(const struct pack_exception *exception);
+/* Is the list not empty, and has it only expiries? Those alone need no attention. */
+bool pack_only_expiries(const struct pack_exceptions *list);
 /* The exception for a rollback with this DeploymentFault. */
 struct pack_exception pack_rollback_exception(const struct pack *pack, uint64_t index,
                                               uint32_t fault);

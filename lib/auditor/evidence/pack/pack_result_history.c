@@ -60,7 +60,8 @@ static void print_placement(struct output *output, const struct pack_placement *
              pack_placement_words(placement), placement->place, line);
 }
 
-static void print_exception(struct output *output, const struct pack_exception *exception)
+static void print_exception(struct output *output, const char *label,
+                            const struct pack_exception *exception)
 {
     char line[LINE_SIZE];
     struct text text = text_begin(line, sizeof line);
@@ -69,7 +70,7 @@ static void print_exception(struct output *output, const struct pack_exception *
     if (exception->time_ms != 0) text_put(&text, "; %s", OUT_TIME_MS(exception->time_ms));
     if (exception->index != 0)
         text_put(&text, " (record %llu)", (unsigned long long)exception->index);
-    out_line(output, "exception", "%s%s", exception->text, line);
+    out_line(output, label, "%s%s", exception->text, line);
 }
 
 void pack_result_print_history(struct output *output, const struct pack_history *history)
@@ -100,7 +101,11 @@ void pack_result_print_history(struct output *output, const struct pack_history 
                  OUT_TIME_MS(history->retirement.record->item->record.time_ms),
                  history->retirement.text);
     for (uint32_t i = 0; i < history->exceptions.count; i++)
-        print_exception(output, &history->exceptions.items[i]);
+        print_exception(output, "exception", &history->exceptions.items[i]);
+    for (uint32_t i = 0; i < history->notes.count; i++)
+        print_exception(output, "also", &history->notes.items[i]);
+    for (uint32_t i = 0; i < history->limits_count; i++)
+        out_line(output, "not shown", "%s", history->limits[i]);
 }
 
 /* ---- JSON -------------------------------------------------------------------------------- */
@@ -143,11 +148,12 @@ static json_t *exceptions_json(const struct pack_exceptions *exceptions)
     for (uint32_t i = 0; i < exceptions->count; i++) {
         const struct pack_exception *item = &exceptions->items[i];
 
-        out_push_pack(list, "{s:s, s:s, s:b, s:o, s:o, s:o}", "kind", item->kind, "text",
-                      item->text, "stops", item->is_stop, "record",
+        out_push_pack(list, "{s:s, s:s, s:b, s:o, s:o, s:o, s:b, s:b}", "kind", item->kind,
+                      "text", item->text, "stops", item->is_stop, "record",
                       item->index == 0 ? json_null() : out_json_number(item->index), "time",
                       out_json_time_or_null(item->time_ms), "count",
-                      out_json_number(item->count));
+                      out_json_number(item->count), "control_worked", item->control_worked,
+                      "grave", pack_is_grave(item));
     }
     return list;
 }
@@ -184,12 +190,17 @@ json_t *pack_result_history_json(const struct pack_history *history)
 {
     if (history == NULL) return json_null();
     json_t *object = end_json(history->retirement, history->is_ordinary, &history->exceptions);
-    json_t *approvals = json_array(), *placements = json_array();
+    json_t *approvals = json_array(), *placements = json_array(), *limits = json_array();
 
     for (uint32_t i = 0; i < history->approvals_count; i++)
         out_push(approvals, approval_json(&history->approvals[i]));
     for (uint32_t i = 0; i < history->placements_count; i++)
         out_push(placements, placement_json(&history->placements[i]));
+    for (uint32_t i = 0; i < history->limits_count; i++)
+        out_push(limits, json_string(history->limits[i]));
+    out_put(object, "limits", limits);
+    out_put(object, "notes", exceptions_json(&history->notes));
+    out_put(object, "only_expired", json_boolean(history->only_expired));
     out_put(object, "summary", json_string(history->summary));
     out_put(object, "expired_after_replacement", json_boolean(history->expired_unused));
     out_put(object, "registration", act_json(history->registration));

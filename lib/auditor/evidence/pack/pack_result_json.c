@@ -227,6 +227,7 @@ static json_t *interval_json(const struct pack *pack)
     out_put(object, "summary", json_string(pack_account_text(account, text)));
     out_put(object, "missing_stops", out_json_number(account->missing_count));
     out_put(object, "stops", stops);
+    out_put(object, "control_worked", json_boolean(account->control_worked));
     out_put(object, "observed",
             pack_tells_observed(account)
                 ? observed_json(account->observed[EFFECT_RAN_STOPPED].time)

@@ -85,7 +85,7 @@ static void take_ended(const struct pack *pack, const struct verdict *verdict,
 
 static void take_emergencies(const struct pack *pack, const struct findings *findings)
 {
-    for (uint32_t i = 0; pack_has_account(pack) && i < findings->count; i++) {
+    for (uint32_t i = 0; pack_finds_stops(pack) && i < findings->count; i++) {
         const struct finding *finding = &findings->items[i];
         struct pack_record *record = pack_record_at(pack, finding->index);
 
@@ -242,7 +242,7 @@ static enum tally_err take_results(struct tally_status *status, const struct pac
         verdict->terms = pack_terms_copy(&found, pack->region);
     if (err == TALLY_OK && pack_has(pack, EDITION_PAST_APPROVAL))
         err = pack_outcome_find(pack, &inquiry, &found, &verdict->outcome);
-    if (err == TALLY_OK && pack_has_account(pack)) {
+    if (err == TALLY_OK && pack_finds_stops(pack)) {
         verdict->eligibility = pack_eligibility_copy(&found, pack->region);
         err = take_misses(&inquiry, pack, &found);
     }
@@ -250,7 +250,7 @@ static enum tally_err take_results(struct tally_status *status, const struct pac
         err = take_class(&inquiry, &found, verdict);
     if (err == TALLY_OK) err = take_ancestors(&inquiry, &found, pack->region, verdict);
     if (err == TALLY_OK) err = take_older(&entries, pack, &found);
-    if (err == TALLY_OK && pack_has_account(pack))
+    if (err == TALLY_OK && pack_finds_stops(pack))
         err = take_clearings(&inquiry, pack, verdict);
     /* A proof has only the entries that its answer needed. */
     return err == TALLY_E_PROOF ? TALLY_OK : err;

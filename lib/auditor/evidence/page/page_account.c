@@ -426,7 +426,10 @@ void page_account(struct page *page)
     if (!pack_has_account(page->pack)) return;
     put_heading(page);
     page_put(page, "<p class=\"answer%s\">%s</p>\n",
-             pack_headcount_total(account->affected[EFFECT_RAN_STOPPED]) > 0 ? " stopped" : "",
+             pack_headcount_total(account->affected[EFFECT_RAN_STOPPED]) > 0 &&
+                     !account->control_worked
+                 ? " stopped"
+                 : "",
              pack_account_text(account, text));
     put_service_totals(page);
     put_causes(page);

@@ -146,14 +146,45 @@ static void put_act(struct page *page, const char *label, const struct pack_reco
     page_mark(page, record->index);
 }
 
+/* Returns what follows the class of the headline. */
+static const char *tone_of(const struct pack_history *history)
+{
+    for (uint32_t i = 0; i < history->exceptions.count; i++)
+        if (pack_is_grave(&history->exceptions.items[i])) return " stopped";
+    return history->exceptions.count == 0 || history->only_expired ? "" : " warned";
+}
+
+static void put_exceptions(struct page *page, const struct pack_history *history)
+{
+    if (history->exceptions.count > 0) page_put(page, "<dt>Exceptions</dt>\n");
+    for (uint32_t i = 0; i < history->exceptions.count; i++) {
+        const struct pack_exception *exception = &history->exceptions.items[i];
+
+        page_put(page, "<dd%s>",
+                 pack_is_grave(exception) ? " class=incident"
+                 : history->only_expired  ? ""
+                                          : " class=warned");
+        put_exception(page, exception);
+        page_put(page, "</dd>\n");
+    }
+    if (history->notes.count > 0) page_put(page, "<dt>Also</dt>\n");
+    for (uint32_t i = 0; i < history->notes.count; i++) {
+        page_put(page, "<dd>");
+        put_exception(page, &history->notes.items[i]);
+        page_put(page, "</dd>\n");
+    }
+    page_put(page, "<dt>Not shown</dt>\n");
+    for (uint32_t i = 0; i < history->limits_count; i++)
+        page_put(page, "<dd class=hint>%s</dd>\n", history->limits[i]);
+}
+
 void page_history(struct page *page)
 {
     const struct pack_history *history = page->pack->history;
 
     if (history == NULL) return;
     page_put(page, "<section id=history>\n<h2>Was it recorded and approved?</h2>\n");
-    page_put(page, "<p class=\"answer%s\">",
-             history->exceptions.count > 0 && !history->expired_unused ? " stopped" : "");
+    page_put(page, "<p class=\"answer%s\">", tone_of(history));
     html_text(page->to, history->summary);
     page_put(page, "</p>\n<dl class=facts>\n");
     if (history->registration != NULL) {
@@ -168,16 +199,7 @@ void page_history(struct page *page)
         page_clause(page, history->retirement.text);
         page_put(page, "</dd>\n");
     }
-    if (history->exceptions.count > 0) page_put(page, "<dt>Exceptions</dt>\n");
-    for (uint32_t i = 0; i < history->exceptions.count; i++) {
-        page_put(page, "<dd class=incident>");
-        put_exception(page, &history->exceptions.items[i]);
-        page_put(page, "</dd>\n");
-    }
-    page_put(page,
-             "</dl>\n<p class=hint>A past approval is no permission to run; only "
-             "<a href=\"#verdict\">the verdict</a> answers that.%s</p>\n</section>\n",
-             history->is_complete ? ""
-                                  : " This pack may lack other approvals of the version, and "
-                                    "stops that have ended.");
+    put_exceptions(page, history);
+    page_put(page, "</dl>\n<p class=hint>A past approval is no permission to run; only "
+                   "<a href=\"#verdict\">the verdict</a> answers that.</p>\n</section>\n");
 }

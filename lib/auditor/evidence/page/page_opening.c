@@ -189,7 +189,9 @@ static bool is_merely_unapproved(const struct pack_verdict *verdict)
 static bool is_routine(const struct pack_verdict *verdict)
 {
     if (verdict->outcome == NULL) return is_merely_unapproved(verdict);
-    if (verdict->outcome->exceptions.count > 0 || pack_must_stop(verdict)) return false;
+    if (pack_must_stop(verdict)) return false;
+    if (verdict->outcome->exceptions.count > 0)
+        return pack_only_expiries(&verdict->outcome->exceptions);
     return verdict->outcome->is_ordinary || is_merely_unapproved(verdict);
 }
 
@@ -213,7 +215,7 @@ static void put_reasons(struct page *page, const struct pack_verdict *verdict)
     }
     for (uint32_t i = 0; i < outcome->exceptions.count; i++) {
         if (pack_answer_tells(verdict, &outcome->exceptions.items[i])) continue;
-        page_put(page, "%s<b class=incident>", space);
+        page_put(page, "%s<b%s>", space, is_routine(verdict) ? "" : " class=incident");
         page_clause(page, outcome->exceptions.items[i].text);
         page_put(page, "</b>");
         space = " ";
@@ -328,6 +330,11 @@ static void page_verdict(struct page *page)
                  "<p class=lead>This pack does not prove whether any version may run.</p>\n");
     else if (event_subject_kind(pack->question.subject, NULL) != SUBJECT_VERSION)
         put_totals(page);
+    if (page_has(page, EDITION_PAST_APPROVAL) && pack->history == NULL &&
+        pack->verdicts_count > 0)
+        page_put(page, "<p class=hint>A verdict shows only what applies at the checkpoint. For "
+                       "stops that have ended, and for service after a retirement, read the "
+                       "version's own pack.</p>\n");
     page_put(page, "<ul class=verdicts>\n");
     PAGE_EACH (page, event) {
         if (!lacks_proof(page, event)) continue;
@@ -709,6 +716,7 @@ static void put_head(struct page *page)
     if (page_has(page, EDITION_CHANGES)) put_style(page, edition3_css);
     if (page_has(page, EDITION_SERVICE_PERIODS)) put_style(page, edition5_css);
     if (page_has(page, EDITION_ACCOUNT)) put_style(page, edition6_css);
+    if (page_has(page, EDITION_PAST_APPROVAL)) put_style(page, edition7_css);
     page_put(page, "</head>\n<body>\n");
 }
 
