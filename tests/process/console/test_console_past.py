@@ -61,6 +61,12 @@ def make_history():
     approve("twin", weights="live")  # a stop of those weights reaches it
     for name in "late", "retested", "rejected":
         approve(name)
+    approve("gated")
+    deploy("gated")
+    report = "observe --key=carol --endpoint=north --root=vgated --method=files --replica=pod"
+    record(report)
+    record("retire --key=alice scorer/gated --cause=age")
+    record(f"{report} --stopped")
     deploy("late")
     record("retire --key=alice scorer/late --cause=replaced")
     deploy("retested")
@@ -70,6 +76,7 @@ def make_history():
     record(f"evaluate --key=carol {test} --result=passed")
     record(f"request --key=alice scorer/rejected {PRODUCTION}")
     record(f"reject --key=bob scorer/rejected {PRODUCTION} --cause=evidence")
+    record("override --key=bob --with=carol --subject=model/scorer/version/rejected --file=vlate/adapter_config.json")
     deploy("replaced")
     deploy("live")
     record(f"withdraw --key=bob scorer/withdrawn --approval {PRODUCTION}")
@@ -140,11 +147,13 @@ def other_ends(person):
 def past_exceptions(person):
     """The page has the exceptions of the version's pack, even if they have ended."""
     for name, words in (
+        ("gated", "the control worked within a minute"),
+        ("rejected", "A finding against scorer rejected was overridden"),
         ("retested", "It failed a test after an approval"),
         ("rejected", "A request for its approval was rejected"),
     ):
         visit(person, f"model/scorer/version/{name}")
-        person.browser.shows(words, within="main .callout.warning")
+        check(any(words in text for text in texts(person, "main .callout.warning")), f"{name} lacks '{words}'")
     visit(person, "model/scorer/version/late")
     person.browser.shows("It was still in service at north after its retirement", within="main .callout.danger")
 
