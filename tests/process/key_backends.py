@@ -124,6 +124,8 @@ def backends(folder: pathlib.Path) -> Iterator[Backends]:
         "STAND_IN_KEYS": str(folder),
         "SSH_AUTH_SOCK": str(folder / "agent"),
         "SOFTHSM2_CONF": str(private(folder / "softhsm2.conf", f"directories.tokendir = {folder}/tokens\n")),
+        # SoftHSM2 leaks the name of the curve, which libcrypto has parsed, with each Ed25519 signature.
+        "LSAN_OPTIONS": "print_suppressions=0:suppressions=" + str(private(folder / "leaks", "leak:libcrypto.so\n")),
         "TALLY_PKCS11_PIN_FILE": str(private(folder / "pin", PIN + "\n")),
         "TALLY_PASSPHRASE_FILE": str(private(folder / "passphrase", PASSPHRASE + "\n")),
     }
