@@ -223,6 +223,9 @@ def periods(page: Page, logs: Logs) -> None:
         page.probe("audit", fields)
         check_equal(page, page.shown(), logs.trust, log)
         check((page.browser.ask(chosen), form(page)["last"]) == (label, last), f"{fields}: {form(page)}")
+    page.probe("audit", {"first": "2001-01-01", "last": "2001-03-31"})
+    shown = page.shown()
+    check(shown.tone == "warn" and "does not cover this period" in shown.text, f"before the ledger began: {shown}")
 
 
 def bad_logs(page: Page, logs: Logs) -> None:

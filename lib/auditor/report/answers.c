@@ -283,7 +283,8 @@ static enum tally_err evaluate(struct answers *answers, uint32_t number,
         .record = record,
         .size = replay_size(answers->replay),
         .basis = followed->basis,
-        .time_ms = record != NULL ? record->record.time_ms : answers->clock_ms};
+        .time_ms = record != NULL ? record->record.time_ms : answers->clock_ms,
+        .entries = &entries};
 
     return options->visit(options->context, &change);
 }

@@ -38,11 +38,14 @@ struct answer_change {
     uint64_t size;    /* the number of records that had taken effect */
     uint64_t basis;   /* the same, when a record last concerned the answer */
     uint64_t time_ms; /* of `record`, or at which the answer changed */
+    /* The state that gave the answer. A write of what the visitor reads causes an
+     * evaluation. */
+    const struct entries *entries;
 };
 
 struct answers;
 struct answers_options {
-    /* The change is valid during the call. The visitor must not read the replay's state. */
+    /* The change is valid during the call. The visitor may read the state only through it. */
     enum tally_err (*visit)(void *context, const struct answer_change *change);
     /* Is called like `before` of a struct replay_observer. May be NULL. */
     enum tally_err (*before)(void *context, const struct replay_item *item);

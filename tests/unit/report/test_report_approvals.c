@@ -231,6 +231,36 @@ START_TEST(separation_is_yes_only_if_every_author_is_known)
 }
 END_TEST
 
+START_TEST(a_name_on_a_copy_does_not_say_who_started_a_service)
+{
+    team_do("nobody", "delegation grant --principal=stranger --scope=model --events=train "
+                      "--expires=2023-12-01");
+    register_as("stranger", 4, "");
+    team_do("author", "register --model=a --version=5 --base=base/b --authors=evaluator a4");
+    promote("a/5", "approver");
+    cli_fleet_export();
+    expect(rows_of("approvals"), 0,
+           "separation=not known|separation_why=principal/stranger is not a person*");
+}
+END_TEST
+
+START_TEST(an_expiry_behind_a_stop_has_a_row)
+{
+    promote("a/1", "approver");
+    cli_fleet_deploy("a/1", "");
+    DO("quarantine --version=a/1 --cause=safety");
+    cli_fleet_wait(110);
+    DO("deploy retire --endpoint=e");
+    cli_fleet_export();
+    const json_t *rows = rows_of("approvals");
+
+    expect(rows, 0, "kind=approval|exceptions=no_approval not_allowed");
+    expect(rows, 1, "kind=service|time=2024-02-22*|exceptions=no_approval not_allowed");
+    ck_assert_uint_eq(json_array_size(json_object_get(json_array_get(rows, 0), "not_allowed")),
+                      1);
+}
+END_TEST
+
 START_TEST(an_ordinary_end_hides_no_other)
 {
     for (unsigned i = 4; i <= 6; i++) register_as("author", i, "");
@@ -290,7 +320,8 @@ START_TEST(service_without_an_approval_has_a_row)
     ck_assert_uint_eq(json_array_size(rows), 4);
     expect(rows, 0, "kind=approval|exceptions=no_approval|end=other|ended=withdrawn");
     expect(rows, 1,
-           "kind=service|version=model/a/version/2|exceptions=no_approval|separation=");
+           "kind=service|version=model/a/version/2|exceptions=no_approval "
+           "not_allowed|separation=");
     expect(rows, 2, "kind=service|version=|served_at=endpoint/e|time=2023-11-16*");
     expect(rows, 3,
            "version=model/a/version/1|served_from=2023-11-18*|served_until=2023-11-20*");
@@ -624,7 +655,7 @@ static struct fate scan_fate(const json_t *promotion)
         if (is(event, "version.retired")) fate.retired_for = detail(event, "cause");
         if (!is(event, "approval.withdrawn")) continue;
         fate.withdrawn = true;
-        fate.served_withdrawn = fate.is_live && !fate.revoked && fate.retired_for == NULL;
+        fate.served_withdrawn = fate.is_live;
     }
     return fate;
 }
@@ -722,6 +753,8 @@ int main(void)
     tcase_add_checked_fixture(directed, setup, teardown);
     tcase_add_test(directed, a_row_joins_the_people_the_rule_and_the_service);
     tcase_add_test(directed, separation_is_yes_only_if_every_author_is_known);
+    tcase_add_test(directed, a_name_on_a_copy_does_not_say_who_started_a_service);
+    tcase_add_test(directed, an_expiry_behind_a_stop_has_a_row);
     tcase_add_test(directed, an_ordinary_end_hides_no_other);
     tcase_add_test(directed, service_without_an_approval_has_a_row);
     tcase_add_test(directed, emergencies_and_overrides_are_marked);

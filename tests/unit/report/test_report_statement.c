@@ -30,7 +30,7 @@
 static json_t *statement;
 
 /* It lets authors vote, so that there is something to find. */
-static void publish(unsigned votes, const char *options)
+static void publish_for(const char *role, unsigned votes, const char *options)
 {
     char text[512];
 
@@ -45,10 +45,15 @@ static void publish(unsigned votes, const char *options)
                    "    events: [stage.transitioned]\n"
                    "    environments: [production]\n"
                    "    clauses:\n"
-                   "      - approvals: {role: [approver], count: %u}\n",
-                   votes);
+                   "      - approvals: {role: [%s], count: %u}\n",
+                   role, votes);
     cli_run_write_text("policy.yaml", text);
     team_do("admin+everyone", "policy publish test --file=policy.yaml %s", options);
+}
+
+static void publish(unsigned votes, const char *options)
+{
+    publish_for("approver", votes, options);
 }
 
 static void register_as(const char *who, unsigned number)
@@ -304,7 +309,8 @@ START_TEST(each_other_kind_of_exception_and_unknown_is_counted)
                                        "approved_with_override",
                                        "override",
                                        "emergency",
-                                       "emergency_action"};
+                                       "emergency_action",
+                                       "key_compromised"};
 
     state("--to=2023-11-16");
     for (size_t i = 0; i < COUNT(once); i++)
@@ -317,7 +323,7 @@ START_TEST(each_other_kind_of_exception_and_unknown_is_counted)
     expect("appendix.exceptions.author_approved.subject", "'model/a/version/5'");
     ck_assert(strstr(json_string_value(at("appendix.exceptions.approved_with_override.what")),
                      "; by ") == NULL);
-    expect("appendix.go_lives.2.how", "'rollback'");
+    ck_assert(strstr(page("--to=2023-11-16"), "tally report") == NULL);
     expect_in(page("--to=2023-11-16"),
               "No. Of 5 approvals, they differed in 3; they did not in "
               "1; the log cannot tell for 1.");
@@ -326,6 +332,193 @@ START_TEST(each_other_kind_of_exception_and_unknown_is_counted)
     EXPECT_NUMBER("exceptions.key_compromised.count", 1);
 }
 END_TEST
+
+/* ---- conditions that reach into the period ---- */
+
+#define PERIOD "--from=2023-11-18 --to=2023-11-20"
+
+static void report_key(const char *who, uint64_t since)
+{
+    ADMIN("key revoke --principal=%s --public-key=%s.pub --compromised-since=%llu", who, who,
+          (unsigned long long)since);
+}
+
+/* Lets the log cover PERIOD. */
+static void export_later(void)
+{
+    cli_fleet_wait(7);
+    DO("model create --model=later --owner=author --risk-tier=low");
+    cli_fleet_export();
+}
+
+START_TEST(a_compromise_counts_in_every_period_of_its_window)
+{
+    const uint64_t stolen = ledger_size(ledger_cluster.run.ledger);
+
+    report_key("nobody", stolen);
+    release("a/1");
+    release("a/2");
+    cli_fleet_approve("a/3");
+    cli_fleet_wait(7);
+    report_key("evaluator", ledger_size(ledger_cluster.run.ledger));
+    /* A renewal and a revocation must not hide the approval under which it served. */
+    DO("request --version=a/2 --environment=production");
+    DO("approve --version=a/2");
+    DO("promote --version=a/2 --environment=production");
+    DO("revoke --version=a/2 --cause=safety --with=admin");
+    report_key("approver", stolen);
+    export_later();
+
+    state(PERIOD);
+    EXPECT_NUMBER("exceptions.key_compromised.count", 1);
+    expect("appendix.exceptions.key_compromised.subject", "'principal/approver'");
+    expect("appendix.exceptions.approved_with_compromised_key.subject", "'model/a/version/2'");
+    EXPECT_SIZE("appendix.exceptions", 2);
+    EXPECT_SIZE("appendix.register", 0);
+    const char *html = page(PERIOD);
+
+    expect_in(html, "Yes: 1 compromised key, 1 approval with a compromised key.");
+    expect_in(html, "at the time. However, ");
+    state("--from=2024-01-01");
+    EXPECT_SIZE("appendix.exceptions", 0);
+}
+END_TEST
+
+START_TEST(an_earlier_override_counts_while_its_version_serves)
+{
+    team_do("evaluator", "evaluate --version=a/3 --category=quality --suite=s --result=failed "
+                         "--tests=report --report=report");
+    DO("override --subject=model/a/version/3 --file=report --with=admin");
+    cli_fleet_approve("a/3");
+    cli_fleet_wait(2);
+    cli_fleet_deploy("a/3", "");
+    cli_fleet_wait(4);
+    release("a/1");
+    export_later();
+
+    state(PERIOD);
+    EXPECT_SIZE("appendix.exceptions", 1);
+    expect("appendix.exceptions.approved_with_override.subject", "'model/a/version/3'");
+    state("--from=2023-11-15 --to=2023-11-16");
+    EXPECT_SIZE("appendix.exceptions", 0);
+    state("--from=2023-11-22");
+    EXPECT_SIZE("appendix.exceptions", 0);
+}
+END_TEST
+
+START_TEST(an_emergency_counts_until_it_is_closed_or_expires)
+{
+    static const char *const incidents[] = {"closed", "open"};
+
+    for (size_t i = 0; i < COUNT(incidents); i++) {
+        DO("incident open --incident=%s --severity=serious --kind=harm", incidents[i]);
+        DO("breakglass open --incident=%s --environment=production --actions=roll-back "
+           "--uses-max=1 --expires=2023-11-15T02:00:00 --review-due=2023-11-16",
+           incidents[i]);
+        if (i == 0) DO("breakglass close --incident=closed");
+    }
+    export_later();
+    state("--from=2023-11-15 --to=2023-11-15T01:00:00");
+    EXPECT_SIZE("appendix.exceptions", 1);
+    expect("appendix.exceptions.emergency.subject", "'incident/open'");
+    expect_in(page("--from=2023-11-15 --to=2023-11-15T01:00:00"), "Yes: 1 emergency.");
+    state("--from=2023-11-15T02:00:00");
+    EXPECT_SIZE("appendix.exceptions", 0);
+    state("--to=2023-11-15");
+    EXPECT_NUMBER("exceptions.emergency.count", 2);
+}
+END_TEST
+
+/* The two conditions begin in either order, or the version was never approved. */
+START_TEST(a_stop_and_a_missing_approval_do_not_hide_each_other)
+{
+    if (_i == 2)
+        DO("observe --endpoint=e --root=a1 --method=files --replica=r1");
+    else
+        release("a/1");
+    if (_i == 1) DO("quarantine --version=a/1 --cause=safety");
+    cli_fleet_wait(1);
+    if (_i != 2) DO("withdraw --version=a/1 --environment=production --approval");
+    cli_fleet_wait(1);
+    if (_i != 1) DO("quarantine --version=a/1 --cause=safety");
+    export_later();
+
+    for (size_t i = 0; i < 2; i++) {
+        state(i == 0 ? PERIOD : "");
+        EXPECT_NUMBER("exceptions.served_while_stopped.count", 1);
+        EXPECT_NUMBER("exceptions.served_without_approval.count", 1);
+        expect("appendix.exceptions.served_while_stopped.reason", "'quarantined'");
+        expect("appendix.exceptions.served_without_approval.reason", "'not_approved'");
+        expect("appendix.register.service.exceptions", "['no_approval','not_allowed']");
+    }
+}
+END_TEST
+
+/* The observation or the stop is the newest record, so it has no duration. */
+START_TEST(an_observation_at_the_end_of_the_log_counts)
+{
+    if (_i > 0) release("a/1");
+    if (_i == 2) DO("quarantine --version=a/1 --cause=safety");
+    cli_fleet_wait(1);
+    DO("observe --endpoint=e --root=a1 --method=files --replica=r1");
+    if (_i == 1) DO("quarantine --version=a/1 --cause=safety");
+    cli_fleet_export();
+    state("");
+    EXPECT_NUMBER("unknowns.running.count", _i == 2);
+    const char *html = page("");
+
+    expect_in(html, _i == 0 ? "Yes. A model was observed at an endpoint once without"
+                            : "Yes. A model was recorded as serving once while");
+    expect_in(html, "It was observed running at the end of the log.");
+    ck_assert(strstr(html, "it was not observed.") == NULL);
+}
+END_TEST
+
+START_TEST(a_continuous_case_counts_once_and_long_ones_stand_out)
+{
+    release("a/1");
+    DO("observe --endpoint=e --root=a1 --method=files --replica=r1");
+    DO("quarantine --version=a/1 --cause=safety");
+    cli_fleet_wait(2);
+    DO("revoke --version=a/1 --cause=safety --with=admin");
+    cli_fleet_wait(2);
+    release("a/2"); /* the replica goes on serving a/1 */
+    cli_fleet_wait(2);
+    DO("observe --endpoint=e --root=a2 --method=files --replica=r1");
+    DO("quarantine --version=a/2 --cause=safety");
+    cli_fleet_export();
+    state("");
+    EXPECT_NUMBER("exceptions.served_while_stopped.count", 2);
+    expect("appendix.exceptions.0.observed", "'observed running for 6 days");
+    expect_in(json_string_value(at("appendix.exceptions.0.what")), "; then ");
+    const char *html = page("");
+
+    expect_in(
+        html,
+        "for more than a day in 1 case, and observed running for at most a minute in 1 case");
+    expect_in(strstr(html, "Appendix C. "), "has an exception here");
+}
+END_TEST
+
+START_TEST(a_rollback_names_the_version_that_it_restored)
+{
+    release("a/1");
+    release("a/2");
+    cli_fleet_wait(4);
+    DO("deploy rollback --endpoint=e --cause=safety");
+    export_later();
+    state("");
+    EXPECT_NUMBER("totals.go_lives", 3);
+    EXPECT_NUMBER("totals.live_versions", 2);
+    EXPECT_NUMBER("unknowns.version.count", 0);
+    state(PERIOD);
+    EXPECT_SIZE("appendix.go_lives", 1);
+    expect("appendix.go_lives.0.how", "'rollback'");
+    expect("appendix.go_lives.0.version", "'model/a/version/1'");
+}
+END_TEST
+
+/* ---- the policy ---- */
 
 START_TEST(a_policy_counts_from_when_it_takes_effect)
 {
@@ -354,6 +547,8 @@ START_TEST(a_policy_counts_from_when_it_takes_effect)
     const char *html = page("--from=2023-11-16 --to=2024-01-01");
 
     expect_in(html, "4 votes by people with role approver");
+    expect_in(strstr(html, "Appendix F. "), "approved no longer has: 1 approval");
+    expect_in(strstr(html, "Appendix F. "), "approved now has: 2 approvals");
     ck_assert(strstr(html, "3 votes") == NULL && strstr(html, "5 votes") == NULL);
 
     /* No record falls into this period, and the policy changes in it. */
@@ -449,6 +644,31 @@ START_TEST(the_approvers_of_each_day_are_those_of_a_plain_model)
             ck_assert_msg(is_listed(holders[i], day_ms(day) + 3600000) == could[day][i],
                           "%s on day %u", holders[i], day);
     ck_assert(is_listed("approver", day_ms(7)) && !is_listed("admin", day_ms(7)));
+}
+END_TEST
+
+START_TEST(a_holder_needs_a_key_a_scope_and_a_policy_that_counts_the_role)
+{
+    ADMIN("principal register --principal=keyless --kind=human");
+    ADMIN("role grant --principal=keyless --role=approver");
+    ADMIN("role grant --principal=author --role=approver --scope=model/a");
+    ADMIN("role grant --principal=nobody --role=approver --scope=environment/production");
+    DO("request --version=a/1 --environment=production");
+    (void)cli_run("approve --version=a/1 --key=nobody --cluster=u --ack=committed");
+    ck_assert_int_eq(cli_run("promote --version=a/1 --environment=production --key=everyone "
+                             "--cluster=u --ack=committed"),
+                     TALLY_E_DENIED);
+    cli_fleet_wait(2);
+    ADMIN("key revoke --principal=author --public-key=author.pub");
+    cli_fleet_wait(2);
+    publish_for("evaluator", 1, "");
+    export_later();
+
+    state("--from=2023-11-15 --to=2023-11-22");
+    ck_assert(is_listed("approver", day_ms(4)) && !is_listed("approver", day_ms(6)));
+    ck_assert(!is_listed("evaluator", day_ms(4)) && is_listed("evaluator", day_ms(6)));
+    ck_assert(is_listed("author", day_ms(2)) && !is_listed("author", day_ms(4)));
+    ck_assert(!is_listed("keyless", day_ms(2)) && !is_listed("nobody", day_ms(2)));
 }
 END_TEST
 
@@ -617,9 +837,17 @@ int main(void)
     tcase_add_test(cases, the_heading_says_what_is_not_covered);
     tcase_add_test(cases, an_observed_stop_annotates_an_exception_of_an_earlier_approval);
     tcase_add_test(cases, each_other_kind_of_exception_and_unknown_is_counted);
+    tcase_add_test(cases, a_compromise_counts_in_every_period_of_its_window);
+    tcase_add_test(cases, an_earlier_override_counts_while_its_version_serves);
+    tcase_add_test(cases, an_emergency_counts_until_it_is_closed_or_expires);
+    tcase_add_loop_test(cases, a_stop_and_a_missing_approval_do_not_hide_each_other, 0, 3);
+    tcase_add_loop_test(cases, an_observation_at_the_end_of_the_log_counts, 0, 3);
+    tcase_add_test(cases, a_continuous_case_counts_once_and_long_ones_stand_out);
+    tcase_add_test(cases, a_rollback_names_the_version_that_it_restored);
     tcase_add_test(cases, a_policy_counts_from_when_it_takes_effect);
     tcase_add_test(cases, an_earlier_policy_returns_after_a_key_compromise);
     tcase_add_loop_test(cases, the_approvers_of_each_day_are_those_of_a_plain_model, 0, 4);
+    tcase_add_test(cases, a_holder_needs_a_key_a_scope_and_a_policy_that_counts_the_role);
     tcase_add_test(cases, changes_of_roles_are_those_of_the_period);
     tcase_add_loop_test(cases, a_falsified_log_gives_no_statement, 0, 3);
     tcase_add_test(cases, only_the_auditors_own_trust_file_counts);

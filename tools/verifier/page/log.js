@@ -121,9 +121,9 @@ function verdictOfStatement(files, records) {
   const sentence =
     `All ${grouped(records)} records are unaltered, and the replay reached the same decisions. ` +
     'The statement below says what happened, and lists the exceptions.';
-  return period.covered
-    ? { tone: 'plain', label: 'The log is verified', sentence, notes: [] }
-    : { tone: 'warn', label: 'The log is verified, but it ends before the period does', sentence, notes: [] };
+  if (period.covered) return { tone: 'plain', label: 'The log is verified', sentence, notes: [] };
+  const gap = period.covered_from ? 'it ends before the period does' : 'it does not cover this period';
+  return { tone: 'warn', label: `The log is verified, but ${gap}`, sentence, notes: [] };
 }
 
 /** @type {(files: Files) => void} */

@@ -55,11 +55,12 @@ struct approval_register {
     struct report *report;
     struct timeline timeline;
     bool has_begun;
-    uint32_t level;                                 /* the ledger's feature level */
-    struct register_entries entries;                /* in the order of their records */
-    MAP_OF(struct register_entry *) current;        /* by stage, until its next promotion */
-    MAP_OF(struct register_entries) by_model;       /* the approvals */
-    MAP_OF(struct service_record) first_approvals;  /* by stage, from genesis on */
+    uint32_t level;                           /* the ledger's feature level */
+    struct register_entries entries;          /* in the order of their records */
+    MAP_OF(struct register_entry *) current;  /* by stage, until its next promotion */
+    MAP_OF(struct register_entries) by_model; /* the approvals */
+    MAP_OF(struct register_entry *) earlier;  /* by stage, the last approval before the start */
+    struct register_entries lasting; /* those under which a version served in the interval */
     MAP_OF(struct event_document) reasons;          /* by request, in hexadecimal */
     MAP_OF(struct register_retirement) retirements; /* by version */
     size_t overrides_count, times_count, actions_count;

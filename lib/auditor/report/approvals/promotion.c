@@ -144,20 +144,25 @@ static void put_approvers(struct work *work, const struct terms *terms)
 
 /* ---- separation ---- */
 
-/* A party that completed the run is listed without the actor who named it. */
-static bool names_a_person(struct work *work, const struct registration *registration)
+/* Only a machine's own statement says who started its job. */
+static bool hides_a_person(struct work *work, const struct registration *registration,
+                           struct bytes party)
 {
+    char prefix[sizeof NAMED_AUTHOR + LIMIT_SUBJECT_SIZE + 1];
+
+    if (is_human(work, party)) return false;
+    (void)snprintf(prefix, sizeof prefix, NAMED_AUTHOR "%s/",
+                   text_last_segment(PRINCIPAL_OF(party)));
     for (uint32_t i = 0; i < registration->authors.count; i++) {
         const char *author = registration->authors.items[i];
 
-        if (author_is_named(author) && strchr(author + strlen(NAMED_AUTHOR), '/') != NULL &&
-            is_human(work, text_bytes(author)))
-            return true;
+        if (text_begins(author, prefix) && is_human(work, text_bytes(author))) return false;
     }
-    return false;
+    return true;
 }
 
-/* Returns a machine that registered or trained the item or first registered its weights. */
+/* Returns a machine that registered or trained the item or first registered its weights, and
+ * named no person as an author of the item. */
 static struct bytes find_machine(struct work *work, const struct provenance_item *item)
 {
     struct about about;
@@ -166,12 +171,13 @@ static struct bytes find_machine(struct work *work, const struct provenance_item
                  about_get(work->facts->entries, item->subject, strlen(item->subject), &about)))
         return (struct bytes){0};
     for (uint32_t i = 0; i < about.authors_count; i++)
-        if (!is_human(work, about.authors[i])) return about.authors[i];
+        if (hides_a_person(work, &item->registration, about.authors[i]))
+            return about.authors[i];
     for (uint32_t i = 0; i < item->registration.own_count; i++) {
         const struct names *makers = &item->contents[i].makers;
 
         for (uint32_t k = 0; k < makers->count; k++)
-            if (!is_human(work, text_bytes(makers->items[k])))
+            if (hides_a_person(work, &item->registration, text_bytes(makers->items[k])))
                 return text_bytes(makers->items[k]);
     }
     return (struct bytes){0};
@@ -193,7 +199,7 @@ static const char *find_unnamed(struct work *work)
         if (i > 0 && !provenance_is_ancestor(item)) continue;
         const struct bytes machine = find_machine(work, item);
 
-        if (machine.size == 0 || names_a_person(work, &item->registration)) continue;
+        if (machine.size == 0) continue;
         return region_printf(work->region,
                              "%s is not a person, and recorded %s%s without naming an author",
                              PRINCIPAL_OF(machine), i == 0 ? "the version" : "the source ",

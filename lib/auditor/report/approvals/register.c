@@ -14,7 +14,7 @@
 #include "base/text/text.h"
 #include "client/workflow/notes.h"
 #include "crypto/hash.h"
-#include "governance/eligibility/concerns.h"
+#include "governance/eligibility/verdict.h"
 #include "governance/rules/govern.h"
 #include "ledger/answers/check.h"
 #include "ledger/views/ordinary_end.h"
@@ -44,6 +44,14 @@ static struct register_entry *new_entry(struct approval_register *collector,
     entry->row = (struct register_row){
         .time_ms = item->record.time_ms, .kind = kind, .index = {true, item->record.index}};
     return entry;
+}
+
+static void name_promotion(struct region *region, struct register_row *row,
+                           const struct event *event)
+{
+    row->version = region_strdup(region, event->subject);
+    row->environment = region_strdup(region, event->environment);
+    row->manifest_root = event->transition.manifest_root;
 }
 
 static void list_entry(struct region *region, struct register_entries *list,
@@ -122,11 +130,13 @@ static enum tally_err learn(struct approval_register *collector, const struct re
         return TALLY_OK;
     if (!timeline_in_scope(report, event->subject, event->environment)) return TALLY_OK;
     if (event->type == EVENT_APPROVAL_REQUESTED) return learn_reason(collector, event);
-    struct service_record *first = REGION_MAP_PUT(report->region, &collector->first_approvals,
-                                                  STAGE_OF(event->subject, event->environment));
+    if (collector->has_begun) return TALLY_OK;
+    const char *stage = STAGE_OF(event->subject, event->environment);
+    struct register_entry *entry = new_entry(collector, REGISTER_APPROVAL, item);
 
-    if (first->index == 0)
-        *first = (struct service_record){item->record.index, item->record.time_ms};
+    name_promotion(report->region, &entry->row, event);
+    *REGION_MAP_PUT(report->region, &collector->earlier, stage) = entry;
+    *REGION_MAP_PUT(report->region, &collector->current, stage) = entry;
     return TALLY_OK;
 }
 
@@ -285,9 +295,7 @@ static enum tally_err before_promotion(struct approval_register *collector,
         entry = new_entry(collector,
                           stage.approved || is_pending ? REGISTER_RENEWAL : REGISTER_APPROVAL,
                           item);
-        entry->row.version = region_strdup(region, event->subject);
-        entry->row.environment = region_strdup(region, event->environment);
-        entry->row.manifest_root = event->transition.manifest_root;
+        name_promotion(region, &entry->row, event);
         list_entry(region, &collector->entries, entry);
         list_entry(region,
                    REGION_MAP_PUT(region, &collector->by_model, SUBJECT_TOP(event->subject)),
@@ -465,25 +473,64 @@ static void complete_action(struct approval_register *collector, struct register
         list_entry(report->region, &collector->entries, action);
 }
 
+/* A forged policy shows only in the verdict, where any other stop precedes it. */
+static enum tally_err find_compromise(struct report *report, const struct register_entry *entry,
+                                      uint64_t time_ms, bool *ret_found)
+{
+    const struct register_row *row = &entry->row;
+    struct inquiry inquiry;
+    struct verdict verdict;
+    enum tally_err err =
+        replay_compromised(report->replay, row->index.value, ret_found, &report->refusal);
+
+    if (err != TALLY_OK || *ret_found || entry->next.index != 0) return err;
+    err = inquiry_open(report_entries(report), time_ms, &inquiry);
+    if (err != TALLY_OK || !inquiry_has(&inquiry, FEATURE_FINDING_AUTHORITY)) return err;
+    err = verdict_find(&inquiry, row->version, text_bytes(row->environment), &verdict);
+    *ret_found = err == TALLY_OK && (verdict.reasons & REASON(KEY_COMPROMISED)) != 0;
+    return err;
+}
+
 static enum tally_err finish_approval(struct approval_register *collector,
                                       struct register_entry *entry, uint64_t time_ms)
 {
     struct report *report = collector->report;
     const char *word = reason_word(REASON_KEY_COMPROMISED);
     const char *note = "the approval rests on a signature by a key that was later declared "
-                       "compromised; see 'tally report compromised'";
+                       "compromised";
     bool is_compromised = false;
     enum tally_err err = report_continues(report);
 
     if (err == TALLY_OK && entry->next.index == 0) err = judge(collector, entry, time_ms);
-    if (err == TALLY_OK)
-        err = replay_compromised(report->replay, entry->row.index.value, &is_compromised,
-                                 &report->refusal);
+    if (err == TALLY_OK) err = find_compromise(report, entry, time_ms, &is_compromised);
     if (!is_compromised && !text_same(entry->stop.word, word)) return err;
     add_mark(report->region, entry,
              (struct register_mark){.exception = EXCEPTION_COMPROMISED_KEY, .note = note});
     if (entry->stop.word == NULL) entry->stop = (struct register_ending){word, note, 0, false};
     return err;
+}
+
+/* Lists the earlier approval, if any, under which a period reaches into the interval. */
+static enum tally_err finish_earlier(struct approval_register *collector,
+                                     const struct timeline_period *period, uint64_t time_ms)
+{
+    const struct report *report = collector->report;
+    struct register_entry **earlier =
+        period->version == NULL
+            ? NULL
+            : MAP_GET(&collector->earlier, STAGE_OF(period->version, period->environment));
+
+    if (earlier == NULL || *earlier == NULL) return TALLY_OK;
+    struct register_entry *entry = *earlier;
+    uint64_t until_ms = report->has_to ? report->to_ms : UINT64_MAX;
+
+    if (period->until.index != 0) until_ms = min_u64(until_ms, period->until.time_ms);
+    if (entry->next.index != 0) until_ms = min_u64(until_ms, entry->next.time_ms);
+    if (max_u64(period->from.time_ms, report->from_ms) >= min_u64(until_ms, time_ms + 1))
+        return TALLY_OK;
+    *earlier = NULL;
+    list_entry(report->region, &collector->lasting, entry);
+    return finish_approval(collector, entry, time_ms);
 }
 
 static enum tally_err finish(struct approval_register *collector, uint64_t time_ms)
@@ -493,6 +540,8 @@ static enum tally_err finish(struct approval_register *collector, uint64_t time_
     for (size_t i = 0; i < collector->entries.count && err == TALLY_OK; i++)
         if (register_is_approval(&collector->entries.items[i]->row))
             err = finish_approval(collector, collector->entries.items[i], time_ms);
+    for (size_t i = 0; i < collector->timeline.count && err == TALLY_OK; i++)
+        err = finish_earlier(collector, &collector->timeline.periods[i], time_ms);
     return err;
 }
 
@@ -531,6 +580,11 @@ struct approval_register *register_open(struct report *report)
 void register_close(struct approval_register *collector)
 {
     if (collector != NULL) timeline_close(&collector->timeline);
+}
+
+const struct timeline *register_timeline(const struct approval_register *collector)
+{
+    return &collector->timeline;
 }
 
 void register_needs(struct approval_register *collector, struct needs *needs)

@@ -13,14 +13,14 @@
 #ifndef APPROVALS_REGISTER_H
 #define APPROVALS_REGISTER_H
 
+#include "auditor/report/approvals/timeline.h"
 #include "auditor/report/report.h"
 #include "auditor/report/rows/layout.h"
-#include "ledger/views/observed_periods.h"
 
 enum register_kind {
     REGISTER_APPROVAL,
     REGISTER_RENEWAL, /* an approval of a version whose earlier one there was not withdrawn */
-    /* The other rows are no approvals, and each has one exception. */
+    /* The other rows are no approvals, and each has an exception. */
     REGISTER_SERVICE,   /* a time in which an artifact served without an approval */
     REGISTER_EMERGENCY, /* a rollback, quarantine or retirement that an emergency covered */
     REGISTER_OVERRIDE,
@@ -39,7 +39,7 @@ enum register_exception {
     EXCEPTION_OVERRIDE,        /* a finding that concerns the version was overridden */
     EXCEPTION_NO_APPROVAL,     /* it served with no approval, or a withdrawn or expired one */
     EXCEPTION_COMPROMISED_KEY, /* the approval rests on a compromised key */
-    EXCEPTION_NOT_ALLOWED,     /* it served while a check said no for another reason */
+    EXCEPTION_NOT_ALLOWED,     /* it served while another reason for a no applied */
     REGISTER_EXCEPTIONS,
 };
 
@@ -100,19 +100,20 @@ static inline bool register_is_approval(const struct register_row *row)
     return row->kind == REGISTER_APPROVAL || row->kind == REGISTER_RENEWAL;
 }
 
-/* A time in the interval in which an artifact served at one place and a check said no, whenever
- * it was approved. These are the times of `report live --periods`. */
+/* An unbroken time in the interval in which an artifact served at one place without an
+ * approval, or while a stop applied, whenever it was approved. Times of the two kinds can
+ * overlap, and together they are those of `report live --periods`. */
 struct register_refusal {
     const char *place;       /* endpoint/<name> or model/<name>@<alias> */
     const char *environment; /* its name */
     const char *version;     /* NULL for an unregistered artifact */
     struct tally_hash manifest_root;
-    const char *undeployed; /* "alias" or "observed"; NULL: it was recorded as deployed */
-    /* It is cut to the interval. `until_ms` is UINT64_MAX if it lasts at the log's end. */
+    bool is_only_observed; /* it was neither recorded as deployed nor behind an alias */
+    /* It is cut to the interval. `until_ms` is UINT64_MAX if it lasts at the log's end. `why`
+     * has every cause, and the other members have the first. */
     struct row_refusal refusal;
-    bool lacks_approval;  /* it is also a row of the kind REGISTER_SERVICE */
-    const char *observed; /* a sentence about what gates reported in that time; or NULL */
-    struct observed_time observed_time; /* what that sentence says */
+    bool lacks_approval; /* as in a row of the kind REGISTER_SERVICE; otherwise a stop */
+    struct timeline_observed observed;
 };
 
 struct approval_register;
@@ -134,6 +135,13 @@ TALLY_NODISCARD enum tally_err register_each_row(struct approval_register *colle
                                                  register_row_fn *visit, void *context);
 TALLY_NODISCARD enum tally_err register_each_refusal(struct approval_register *collector,
                                                      register_refusal_fn *visit, void *context);
+/* Visits the approvals before the interval under which a version served in it. Such a row has
+ * only its record, version and environment, and the exceptions `override` and
+ * `compromised_key`. */
+TALLY_NODISCARD enum tally_err register_each_earlier(struct approval_register *collector,
+                                                     register_row_fn *visit, void *context);
+/* Returns what served. Its periods are complete from the kind's `end` on. */
+const struct timeline *register_timeline(const struct approval_register *collector);
 
 extern const struct report_kind report_approvals;
 

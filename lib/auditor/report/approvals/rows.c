@@ -8,7 +8,6 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
-#include "governance/eligibility/concerns.h"
 #include "ledger/views/service_words.h"
 
 const char *const register_kind_words[] = {
@@ -82,74 +81,102 @@ struct refused_list {
     struct refused *items;
 };
 
-/* A check gives only its first reason, so a stop can hide that there never was an approval. */
-static bool lacks_approval(const struct approval_register *collector,
-                           const struct timeline_period *period,
-                           const struct row_refusal *refusal)
-{
-    if (period->version == NULL || text_same(refusal->reason, reason_word(REASON_UNKNOWN)) ||
-        text_same(refusal->reason, reason_word(REASON_NOT_APPROVED)) ||
-        text_same(refusal->reason, reason_word(REASON_APPROVAL_EXPIRED)))
-        return true;
-    const struct service_record *first =
-        MAP_GET(&collector->first_approvals, STAGE_OF(period->version, period->environment));
-
-    return first == NULL || first->time_ms > refusal->from_ms;
-}
-
 static int compare_refused(const void *a, const void *b)
 {
     const struct refused *one = a, *other = b;
     const uint64_t one_ms = one->found.refusal.from_ms, other_ms = other->found.refusal.from_ms;
 
     if (one_ms != other_ms) return one_ms < other_ms ? -1 : 1;
-    return (one->period > other->period) - (one->period < other->period);
+    if (one->period != other->period) return one->period < other->period ? -1 : 1;
+    return one->found.lacks_approval - other->found.lacks_approval;
 }
 
 /* The log says nothing about the time after its last record. */
+static void add_refused(const struct timeline *timeline, const struct timeline_period *period,
+                        enum timeline_no kind, struct region *region, struct refused_list *list)
+{
+    const struct report *report = timeline->report;
+    const bool is_covered = report->has_to && report->to_ms <= report->last_ms;
+    const struct row_refusals parts =
+        timeline_refusals(timeline, period, kind, report->from_ms,
+                          is_covered ? report->to_ms : UINT64_MAX, region);
+
+    for (size_t i = 0; i < parts.count && report->from_ms <= report->last_ms; i++) {
+        const struct register_refusal found = {.place = period->place,
+                                               .environment = period->environment,
+                                               .version = period->version,
+                                               .manifest_root = period->root,
+                                               .is_only_observed =
+                                                   timeline_is_only_observed(period),
+                                               .refusal = parts.items[i],
+                                               .lacks_approval = kind == TIMELINE_UNAPPROVED};
+
+        REGION_APPEND(region, list->items, list->count, (struct refused){period, found});
+    }
+}
+
 static struct refused_list list_refused(const struct approval_register *collector,
                                         struct region *region)
 {
-    const struct report *report = collector->report;
     const struct timeline *timeline = &collector->timeline;
-    const bool is_covered = report->has_to && report->to_ms <= report->last_ms;
     struct refused_list list = {.count = 0};
 
-    for (size_t i = 0; i < timeline->count && report->from_ms <= report->last_ms; i++) {
-        const struct timeline_period *period = &timeline->periods[i];
-        const struct row_refusals parts = timeline_refusals(
-            timeline, period, report->from_ms, is_covered ? report->to_ms : UINT64_MAX, region);
-
-        for (size_t k = 0; k < parts.count; k++) {
-            const struct register_refusal found = {
-                .place = period->place,
-                .environment = period->environment,
-                .version = period->version,
-                .manifest_root = period->root,
-                .undeployed = period->undeployed == NULL
-                                  ? NULL
-                                  : undeployed_kind_words[period->undeployed->kind],
-                .refusal = parts.items[k],
-                .lacks_approval = lacks_approval(collector, period, &parts.items[k]),
-                .observed = timeline_observed(timeline, period, &parts.items[k], region),
-                .observed_time = timeline_observed_time(timeline, period, &parts.items[k])};
-
-            REGION_APPEND(region, list.items, list.count, (struct refused){period, found});
-        }
+    for (size_t i = 0; i < timeline->count; i++) {
+        add_refused(timeline, &timeline->periods[i], TIMELINE_UNAPPROVED, region, &list);
+        add_refused(timeline, &timeline->periods[i], TIMELINE_STOPPED, region, &list);
     }
     if (list.count > 1) qsort(list.items, list.count, sizeof *list.items, compare_refused);
     return list;
+}
+
+/* A case goes on if its cause changes, or if a replica outlives its deployment. */
+static void join_refused(struct refused_list *list, struct region *region)
+{
+    struct open_case {
+        struct register_refusal *found;
+        const char *why; /* of its last part */
+    };
+    MAP_OF(struct open_case) newest = {0};
+    size_t count = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const struct register_refusal next = list->items[i].found;
+        struct open_case *last =
+            REGION_MAP_PUT(region, &newest,
+                           region_printf(region, "%d %s %s %s", next.lacks_approval, next.place,
+                                         next.environment, OUT_HEX(next.manifest_root.bytes)));
+
+        if (last->found == NULL || last->found->refusal.until_ms != next.refusal.from_ms) {
+            list->items[count] = list->items[i];
+            *last = (struct open_case){&list->items[count++].found, next.refusal.why};
+            continue;
+        }
+        struct row_refusal *refusal = &last->found->refusal;
+
+        refusal->until_ms = next.refusal.until_ms;
+        last->found->is_only_observed = last->found->is_only_observed && next.is_only_observed;
+        if (!text_same(last->why, next.refusal.why))
+            refusal->why = region_printf(region, "%s; then %s", refusal->why, next.refusal.why);
+        last->why = next.refusal.why;
+    }
+    list->count = count;
 }
 
 enum tally_err register_each_refusal(struct approval_register *collector,
                                      register_refusal_fn *visit, void *context)
 {
     struct region *region = region_open();
-    const struct refused_list list = list_refused(collector, region);
+    struct refused_list list = list_refused(collector, region);
     enum tally_err err = TALLY_OK;
 
-    for (size_t i = 0; i < list.count && err == TALLY_OK; i++)
-        err = visit(context, &list.items[i].found);
+    join_refused(&list, region);
+    for (size_t i = 0; i < list.count && err == TALLY_OK; i++) {
+        struct register_refusal *found = &list.items[i].found;
+
+        found->observed = timeline_observed(&collector->timeline, list.items[i].period,
+                                            &found->refusal, region);
+        err = visit(context, found);
+    }
     region_close(region);
     return err;
 }
@@ -181,21 +208,35 @@ static void add_exception(struct maker *maker, enum register_exception exception
     REGION_APPEND(maker->region, maker->row.notes.items, maker->row.notes.count, note);
 }
 
-static void add_refusal(struct maker *maker, const struct timeline_period *period,
-                        const struct row_refusal *refusal)
+static void note_refusals(struct maker *maker, const struct timeline_period *period,
+                          enum register_exception exception, struct row_refusals parts)
 {
-    struct row_refusals *all = &maker->row.not_allowed;
-    const char *observed =
-        timeline_observed(&maker->collector->timeline, period, refusal, maker->region);
+    for (size_t i = 0; i < parts.count; i++) {
+        const struct row_refusal *part = &parts.items[i];
+        const char *observed =
+            timeline_observed(&maker->collector->timeline, period, part, maker->region).text;
 
-    REGION_APPEND(maker->region, all->items, all->count, *refusal);
-    add_exception(maker,
-                  lacks_approval(maker->collector, period, refusal) ? EXCEPTION_NO_APPROVAL
-                                                                    : EXCEPTION_NOT_ALLOWED,
-                  region_printf(maker->region, "at %s, a check said no from %s%s%s",
-                                period->place, OUT_TIME_MS(refusal->from_ms),
-                                observed == NULL ? "" : "; in that time it was ",
-                                observed == NULL ? "" : observed));
+        add_exception(maker, exception,
+                      region_printf(maker->region, "at %s, from %s: %s%s%s", period->place,
+                                    OUT_TIME_MS(part->from_ms), part->why,
+                                    observed == NULL ? "" : "; in that time it was ",
+                                    observed == NULL ? "" : observed));
+    }
+}
+
+/* Adds the refusals in the part from_ms <= time < until_ms of a period. */
+static void add_refusals(struct maker *maker, const struct timeline_period *period,
+                         uint64_t from_ms, uint64_t until_ms)
+{
+    struct row_refusals *all = &maker->row.not_allowed, parts[TIMELINE_NOS];
+
+    for (enum timeline_no kind = 0; kind < TIMELINE_NOS; kind++)
+        parts[kind] = timeline_refusals(&maker->collector->timeline, period, kind, from_ms,
+                                        until_ms, maker->region);
+    for (size_t i = 0; i < parts[TIMELINE_ANY_NO].count; i++)
+        REGION_APPEND(maker->region, all->items, all->count, parts[TIMELINE_ANY_NO].items[i]);
+    note_refusals(maker, period, EXCEPTION_NO_APPROVAL, parts[TIMELINE_UNAPPROVED]);
+    note_refusals(maker, period, EXCEPTION_NOT_ALLOWED, parts[TIMELINE_STOPPED]);
 }
 
 /* Adds the part from_ms <= time < until_ms of a period; UINT64_MAX: it has not ended. */
@@ -249,15 +290,12 @@ static const struct timeline_period *put_service(struct maker *maker,
 
         if (period->from.index > next || (has_ended && period->until.index < row->index.value))
             continue;
-        const struct row_refusals parts = timeline_refusals(&maker->collector->timeline, period,
-                                                            from_ms, until_ms, maker->region);
         const char *later = next == UINT64_MAX ? NULL : "continued under the next approval";
 
         add_service(maker, period, from_ms, until_ms, has_ended ? period->why : later);
-        for (size_t k = 0; k < parts.count; k++) add_refusal(maker, period, &parts.items[k]);
+        add_refusals(maker, period, from_ms, until_ms);
         /* A replica that has not reported its stop does not undo a replacement. */
-        if (!has_ended && (period->undeployed == NULL || period->undeployed->alias != NULL))
-            lasts = true;
+        if (!has_ended && !timeline_is_only_observed(period)) lasts = true;
         if (has_ended && period->end != TIMELINE_NO_END &&
             (last == NULL || period->until.index > last->until.index))
             last = period;
@@ -373,7 +411,7 @@ static enum tally_err give_service(struct maker *maker, const struct refused *re
                                        .environment = from->environment,
                                        .manifest_root = from->manifest_root};
     add_service(maker, refused->period, from->refusal.from_ms, from->refusal.until_ms, NULL);
-    add_refusal(maker, refused->period, &from->refusal);
+    add_refusals(maker, refused->period, from->refusal.from_ms, from->refusal.until_ms);
     return give_row(maker);
 }
 
@@ -451,5 +489,30 @@ enum tally_err register_each_row(struct approval_register *collector, register_r
     }
     region_close(maker.region);
     region_close(region);
+    return err;
+}
+
+enum tally_err register_each_earlier(struct approval_register *collector,
+                                     register_row_fn *visit, void *context)
+{
+    const struct report *report = collector->report;
+    struct maker maker = {collector, .region = region_open(), .visit = visit,
+                          .context = context};
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; i < collector->lasting.count && err == TALLY_OK; i++) {
+        const struct register_entry *entry = collector->lasting.items[i];
+
+        maker.row = entry->row;
+        for (size_t k = 0; k < entry->marks_count; k++) {
+            const struct register_mark *mark = &entry->marks[k];
+
+            if (mark->exception != EXCEPTION_EMERGENCY &&
+                (!report->has_to || mark->time_ms < report->to_ms))
+                add_exception(&maker, mark->exception, mark->note);
+        }
+        err = give_row(&maker);
+    }
+    region_close(maker.region);
     return err;
 }

@@ -7,16 +7,23 @@
 
 #include "auditor/report/undeployed_mirror.h"
 #include "base/text/text.h"
+#include "formats/event/feature.h"
+#include "governance/eligibility/verdict.h"
 #include "ledger/answers/check.h"
 #include "ledger/views/service_words.h"
+
+const char *timeline_only_environment(const struct report *report)
+{
+    return text_or_null(text_last_segment(report->scopes[REPORT_ENVIRONMENT].subject));
+}
 
 bool timeline_in_scope(const struct report *report, const char *subject,
                        const char *environment)
 {
     const char *model = text_or_null(report->scopes[REPORT_MODEL].subject);
-    const char *only = text_or_null(report->scopes[REPORT_ENVIRONMENT].subject);
+    const char *only = timeline_only_environment(report);
 
-    if (only != NULL && !text_same(text_last_segment(only), environment)) return false;
+    if (only != NULL && !text_same(only, environment)) return false;
     return model == NULL || (subject != NULL && text_is_below(subject, model));
 }
 
@@ -32,11 +39,73 @@ static bool is_followed(void *context, const struct answer_item *item)
     return timeline_in_scope(report, model, item->environment);
 }
 
+#define UNAPPROVED_REASONS (REASON(UNKNOWN) | REASON(NOT_APPROVED) | REASON(APPROVAL_EXPIRED))
+
+static enum timeline_no kind_of(const struct tally_answer *no)
+{
+    for (enum reason reason = 0; reason < REASON_NONE; reason++)
+        if ((UNAPPROVED_REASONS >> reason & 1) != 0 &&
+            text_same(no->reason, reason_word(reason)))
+            return TIMELINE_UNAPPROVED;
+    return TIMELINE_STOPPED;
+}
+
+/* Turns *answer, a yes, into a no if a reason of this kind lies behind the one that was
+ * given. */
+static enum tally_err find_hidden(const struct answer_change *change, enum timeline_no kind,
+                                  struct tally_answer *answer)
+{
+    const char *version = text_or_null(change->answer->check.version);
+    struct inquiry inquiry;
+    struct verdict verdict;
+
+    if (version == NULL) {
+        if (kind != TIMELINE_UNAPPROVED) return TALLY_OK;
+        *answer = (struct tally_answer){.check = {.answer = TALLY_E_NOT_APPROVED,
+                                                  .why = "not approved for this environment"},
+                                        .reason = reason_word(REASON_NOT_APPROVED)};
+        return cause_copy(change->entries->arena, cause_of_kind(answer->reason),
+                          &answer->cause);
+    }
+    enum tally_err err = inquiry_open(change->entries, change->answer->as_of_ms, &inquiry);
+
+    if (err == TALLY_OK)
+        err = verdict_find(&inquiry, version, text_bytes(change->item->environment), &verdict);
+    if (err != TALLY_OK) return err;
+    uint32_t reasons = verdict.reasons &
+                       (kind == TIMELINE_UNAPPROVED ? UNAPPROVED_REASONS : ~UNAPPROVED_REASONS);
+
+    /* The older levels judge findings by other rules, and give them before a missing
+     * approval. */
+    if (!inquiry_has(&inquiry, FEATURE_FINDING_AUTHORITY))
+        reasons &= UNAPPROVED_REASONS | REASON(KEY_COMPROMISED);
+    if (reasons == 0) return TALLY_OK;
+    const enum reason reason = reason_first(reasons);
+
+    *answer = (struct tally_answer){.check = {.answer = TALLY_E_NOT_APPROVED,
+                                              .why = verdict_text(&inquiry, &verdict, reason)},
+                                    .reason = reason_word(reason)};
+    err = cause_copy(change->entries->arena, verdict_cause(&verdict, reason), &answer->cause);
+    return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : err;
+}
+
 static enum tally_err on_answer(void *context, const struct answer_change *change)
 {
     struct timeline *timeline = context;
+    const bool is_no = change->answer->check.answer != TALLY_OK;
 
-    refusals_note(&timeline->refusals, change);
+    for (enum timeline_no kind = 0; kind < TIMELINE_NOS; kind++) {
+        struct tally_answer hidden = {.check.answer = TALLY_OK};
+        struct answer_change of_kind = *change;
+
+        if (is_no && kind != TIMELINE_ANY_NO && kind != kind_of(change->answer)) {
+            const enum tally_err err = find_hidden(change, kind, &hidden);
+
+            if (err != TALLY_OK) return err;
+            of_kind.answer = &hidden;
+        }
+        refusals_note(&timeline->refusals[kind], &of_kind);
+    }
     return TALLY_OK;
 }
 
@@ -93,7 +162,7 @@ enum tally_err timeline_begin(struct timeline *timeline)
 
     timeline->answers = answers_open(report->replay, &options);
     timeline->service.periods.arena = timeline->undeployed.arena = report->arena;
-    timeline->refusals.region = report->region;
+    for (size_t i = 0; i < TIMELINE_NOS; i++) timeline->refusals[i].region = report->region;
     for (uint32_t i = 0; err == TALLY_OK && i < places.count; i++)
         err = resume_place(timeline, &places.items[i]);
     if (err == TALLY_OK) err = answers_advance(timeline->answers, report->from_ms);
@@ -161,14 +230,15 @@ static enum tally_err add_undeployed(struct timeline *timeline,
                                      const struct undeployed_period *from)
 {
     char why[SERVICE_TEXT_SIZE], place[SERVICE_TEXT_SIZE];
-    struct timeline_period period = {.place = undeployed_place_text(from, place),
-                                     .environment = from->environment,
-                                     .version = refusals_version(&timeline->refusals, from),
-                                     .root = from->manifest_root,
-                                     .from = from->from,
-                                     .until = from->until,
-                                     .why = undeployed_end_text(from, why),
-                                     .undeployed = from};
+    struct timeline_period period = {
+        .place = undeployed_place_text(from, place),
+        .environment = from->environment,
+        .version = refusals_version(&timeline->refusals[TIMELINE_ANY_NO], from),
+        .root = from->manifest_root,
+        .from = from->from,
+        .until = from->until,
+        .why = undeployed_end_text(from, why),
+        .undeployed = from};
 
     if (from->end == UNDEPLOYED_MOVED) period.end = TIMELINE_REPLACED;
     if (from->end == UNDEPLOYED_REMOVED) period.end = TIMELINE_TAKEN_DOWN;
@@ -198,7 +268,8 @@ static enum tally_err read_history(struct timeline *timeline)
         const struct timeline_period *period = &timeline->periods[i];
 
         if (text_begins(period->place, "endpoint/") &&
-            timeline_refusals(timeline, period, 0, UINT64_MAX, scratch).count > 0 &&
+            timeline_refusals(timeline, period, TIMELINE_ANY_NO, 0, UINT64_MAX, scratch).count >
+                0 &&
             text_set_add(scratch, &endpoints, period->place))
             undeployed_select(&needs, period->place);
     }
@@ -226,36 +297,47 @@ enum tally_err timeline_finish(struct timeline *timeline)
 /* ---- questions ---- */
 
 struct row_refusals timeline_refusals(const struct timeline *timeline,
-                                      const struct timeline_period *period, uint64_t from_ms,
+                                      const struct timeline_period *period,
+                                      enum timeline_no kind, uint64_t from_ms,
                                       uint64_t until_ms, struct region *region)
 {
     from_ms = max_u64(from_ms, period->from.time_ms);
     if (period->until.index != 0) until_ms = min_u64(until_ms, period->until.time_ms);
     if (period->undeployed != NULL)
-        return refusals_within_undeployed(&timeline->refusals, period->undeployed, from_ms,
-                                          until_ms, region);
+        return refusals_within_undeployed(&timeline->refusals[kind], period->undeployed,
+                                          from_ms, until_ms, region);
     if (period->version == NULL) return (struct row_refusals){.count = 0};
-    return refusals_within(&timeline->refusals, period->deployed, from_ms, until_ms, region);
+    return refusals_within(&timeline->refusals[kind], period->deployed, from_ms, until_ms,
+                           region);
 }
 
-struct observed_time timeline_observed_time(const struct timeline *timeline,
-                                            const struct timeline_period *period,
-                                            const struct row_refusal *refusal)
+struct timeline_observed timeline_observed(const struct timeline *timeline,
+                                           const struct timeline_period *period,
+                                           const struct row_refusal *refusal,
+                                           struct region *region)
 {
-    const uint64_t until_ms = min_u64(refusal->until_ms, timeline->report->last_ms);
-
-    return observed_periods_time(&timeline->history.observed,
-                                 text_begins(period->place, "endpoint/") ? period->place : NULL,
-                                 &period->root, min_u64(refusal->from_ms, until_ms), until_ms);
-}
-
-const char *timeline_observed(const struct timeline *timeline,
-                              const struct timeline_period *period,
-                              const struct row_refusal *refusal, struct region *region)
-{
+    const struct observed_periods *view = &timeline->history.observed;
+    const char *endpoint = text_begins(period->place, "endpoint/") ? period->place : NULL;
+    const uint64_t last_ms = timeline->report->last_ms;
+    const uint64_t until_ms = min_u64(refusal->until_ms, last_ms);
+    const struct observed_time time =
+        observed_periods_time(view, endpoint, &period->root, refusal->from_ms, until_ms);
+    /* The millisecond of the newest record, if the refusal includes it. */
+    const struct observed_time end = observed_periods_time(
+        view, endpoint, &period->root, last_ms, min_u64(refusal->until_ms, last_ms + 1));
+    struct timeline_observed found = {time, time.running_ms + end.running_ms > 0,
+                                      time.stopped_ms + end.stopped_ms > 0, NULL};
+    const char *state = NULL;
     char text[SERVICE_TEXT_SIZE];
 
-    if (!text_begins(period->place, "endpoint/")) return NULL;
-    return region_strdup(
-        region, observed_time_text(timeline_observed_time(timeline, period, refusal), text));
+    if (endpoint == NULL) return found;
+    found.text = region_strdup(region, observed_time_text(time, text));
+    if (found.was_running && time.running_ms == 0) state = "running";
+    if (found.was_stopped && time.stopped_ms == 0) state = "stopped";
+    if (state == NULL) return found;
+    const char *before =
+        refusal->from_ms < until_ms ? region_printf(region, "%s, and then ", found.text) : "";
+
+    found.text = region_printf(region, "%sobserved %s at the end of the log", before, state);
+    return found;
 }

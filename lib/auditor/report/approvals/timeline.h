@@ -32,6 +32,27 @@ struct timeline_period {
     const struct undeployed_period *undeployed;
 };
 
+static inline bool timeline_is_only_observed(const struct timeline_period *period)
+{
+    return period->undeployed != NULL && period->undeployed->kind == UNDEPLOYED_OBSERVED;
+}
+
+/* A check gives only its first reason for a no, so the timeline keeps each kind apart. */
+enum timeline_no {
+    TIMELINE_ANY_NO,     /* as a check gave it */
+    TIMELINE_UNAPPROVED, /* there was no approval, or it was withdrawn or had expired */
+    TIMELINE_STOPPED,    /* another reason applied, with or without an approval */
+    TIMELINE_NOS,
+};
+
+/* What was observed during a refusal. A state that began with the log's newest record has no
+ * duration, but sets its flag. */
+struct timeline_observed {
+    struct observed_time time;
+    bool was_running, was_stopped;
+    const char *text; /* completes "it was"; NULL for an alias */
+};
+
 /* Set the first three members, and zero the rest. */
 struct timeline {
     struct report *report;
@@ -48,9 +69,11 @@ struct timeline {
     struct answers *answers;
     struct undeployed_periods undeployed;
     struct undeployed_periods history; /* from genesis, for the observations */
-    struct refusals refusals;
+    struct refusals refusals[TIMELINE_NOS];
 };
 
+/* Returns the name that --environment gives, or NULL. */
+const char *timeline_only_environment(const struct report *report);
 /* Is a subject of a model, or NULL, in this environment inside the report's scopes? */
 bool timeline_in_scope(const struct report *report, const char *subject,
                        const char *environment);
@@ -67,17 +90,14 @@ TALLY_NODISCARD enum tally_err timeline_follow(struct timeline *timeline,
 TALLY_NODISCARD enum tally_err timeline_finish(struct timeline *timeline);
 void timeline_close(struct timeline *timeline);
 
-/* Lists the refusals in a period, cut to from_ms <= time < until_ms. */
+/* Lists the refusals of one kind in a period, cut to from_ms <= time < until_ms. */
 struct row_refusals timeline_refusals(const struct timeline *timeline,
-                                      const struct timeline_period *period, uint64_t from_ms,
+                                      const struct timeline_period *period,
+                                      enum timeline_no kind, uint64_t from_ms,
                                       uint64_t until_ms, struct region *region);
-/* Divides the time of one of those refusals by what was observed. */
-struct observed_time timeline_observed_time(const struct timeline *timeline,
-                                            const struct timeline_period *period,
-                                            const struct row_refusal *refusal);
-/* Says what was observed during one of those refusals; NULL for an alias. */
-const char *timeline_observed(const struct timeline *timeline,
-                              const struct timeline_period *period,
-                              const struct row_refusal *refusal, struct region *region);
+struct timeline_observed timeline_observed(const struct timeline *timeline,
+                                           const struct timeline_period *period,
+                                           const struct row_refusal *refusal,
+                                           struct region *region);
 
 #endif

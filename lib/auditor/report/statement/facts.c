@@ -1,21 +1,22 @@
 /* Counts the totals of a statement, and lists its exceptions and what went live.
  *
  * Whether an approval or a time of service is an exception is the register's judgement. Only
- * the opening of an emergency and the report of a compromised key come straight from events. */
+ * the opening of an emergency and the report of a compromised key come straight from events.
+ * A condition counts if it lasted into the period, whenever it began or was reported. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "auditor/report/needs.h"
-#include "auditor/report/statement/facts.h"
+#include "auditor/report/statement/phrases.h"
+#include "auditor/report/statement/statement.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "governance/state/registration.h"
-#include "ledger/views/service_words.h"
 
 const struct kind_words exception_kinds[EXCEPTION_KINDS] = {
     [SERVED_WHILE_STOPPED] = {"served_while_stopped", "Served while stopped",
-                              "A revocation, a quarantine, a failed test or another stop "
-                              "applied."},
+                              "It was forbidden to run, as by a revocation, a quarantine, a "
+                              "retirement or a failed test."},
     [SERVED_WITHOUT_APPROVAL] = {"served_without_approval", "Served without an approval",
                                  "It had none there, or only one that was withdrawn or had "
                                  "expired."},
@@ -23,17 +24,21 @@ const struct kind_words exception_kinds[EXCEPTION_KINDS] = {
                          "An author was an approver, or promoted the version without a vote."},
     [APPROVED_WITH_COMPROMISED_KEY] = {"approved_with_compromised_key",
                                        "Approval with a compromised key",
-                                       "A key behind it was reported, in the period or later."},
+                                       "It was given or in use in the period, and a key behind "
+                                       "it was reported as compromised."},
     [APPROVED_WITH_OVERRIDE] = {"approved_with_override", "Approval with an override",
-                                "A finding about the version or an input was overridden."},
+                                "It was given or in use in the period, and a finding about the "
+                                "version or an input was overridden."},
     [OVERRIDE_RECORDED] = {"override", "Override",
                            "Two people overrode a finding, such as a failed test."},
     [EMERGENCY_OPENED] = {"emergency", "Emergency",
-                          "A responder was allowed to act without the usual signers."},
+                          "A responder was allowed to act without the usual signers. An "
+                          "earlier one counts unless it was closed or had expired."},
     [EMERGENCY_USED] = {"emergency_action", "Action under an emergency",
                         "It covered a rollback, a quarantine or a retirement."},
     [KEY_COMPROMISED] = {"key_compromised", "Key reported as compromised",
-                         "Somebody other than its owner may have signed with it."},
+                         "Somebody other than its owner may have signed with it in the period. "
+                         "The report can be later."},
 };
 
 const struct kind_words unknown_kinds[UNKNOWN_KINDS] = {
@@ -43,9 +48,10 @@ const struct kind_words unknown_kinds[UNKNOWN_KINDS] = {
     [UNKNOWN_REASON] = {"reason", "The reason for a request",
                         "Approvals whose reason is a document that was not supplied, was "
                         "erased or cannot be shown."},
-    [UNKNOWN_RUNNING] = {"running", "Whether a version really ran",
-                         "Exceptions of the first two kinds that no gate observed for all or "
-                         "part of their time."},
+    [UNKNOWN_RUNNING] =
+        {"running", "Whether a version really ran",
+         "Exceptions of the first two kinds that no gate observed for all or "
+         "part of their time. A server that ended without a report is not counted here."},
     [UNKNOWN_VERSION] = {"version", "Which version served",
                          "Exceptions and go-lives whose records identify only an artifact."},
     [UNKNOWN_LOST_RECORDS] = {"lost_records", "Whether records were lost",
@@ -74,7 +80,7 @@ static const struct row_column exception_columns[] = {
     {"lasting", TEXT_AT(struct exception, lasting)},
     {"reason", TEXT_AT(struct exception, reason)},
     {"what", TEXT_AT(struct exception, what)},
-    {"observed", TEXT_AT(struct exception, observed)},
+    {"observed", TEXT_AT(struct exception, observed.text)},
     {"index", OPTIONAL_NUMBER_AT(struct exception, index)},
 };
 const struct row_layout exception_layout = {ROW_LAYOUT(struct exception, exception_columns)};
@@ -97,13 +103,6 @@ static const char *kept(const struct period_facts *facts, const char *text)
     return text == NULL ? NULL : region_strdup(facts->report->region, text);
 }
 
-static bool is_in_scope(const struct period_facts *facts, const char *environment)
-{
-    const char *only = facts->report->scopes[REPORT_ENVIRONMENT].subject;
-
-    return only[0] == '\0' || text_same(text_last_segment(only), environment);
-}
-
 /* Copies the texts. */
 static void add_exception(struct period_facts *facts, struct exception one)
 {
@@ -112,7 +111,8 @@ static void add_exception(struct period_facts *facts, struct exception one)
     one.place = kept(facts, one.place);
     one.reason = kept(facts, one.reason);
     one.what = kept(facts, one.what);
-    one.observed = kept(facts, one.observed);
+    one.brief = kept(facts, one.brief);
+    one.observed.text = kept(facts, one.observed.text);
     one.key = exception_kinds[one.kind].key;
     one.position = facts->exceptions_count;
     REGION_APPEND(facts->report->region, facts->exceptions, facts->exceptions_count, one);
@@ -121,22 +121,33 @@ static void add_exception(struct period_facts *facts, struct exception one)
 
 /* ---- from events ---- */
 
-static void add_emergency(struct period_facts *facts, const struct replay_item *item)
+static void open_emergency(struct period_facts *facts, const struct replay_item *item)
 {
     const struct event *event = &item->event;
     struct region *region = facts->report->region;
 
-    if (!is_in_scope(facts, event->environment)) return;
+    if (item->record.index >= facts->size_at_end ||
+        !timeline_in_scope(facts->report, NULL, event->environment))
+        return;
     *REGION_MAP_PUT(region, &facts->emergencies, OUT_HEX(event->hash.bytes)) =
-        (struct emergency){.position = facts->exceptions_count,
-                           .review_due_ms = event->breakglass.review_due_ms};
-    add_exception(facts, (struct exception){.time_ms = item->record.time_ms,
-                                            .kind = EMERGENCY_OPENED,
-                                            .subject = event->subject,
-                                            .environment = event->environment,
-                                            .what = region_printf(region, "opened by %s",
-                                                                  out_actor(event->actor)),
-                                            .index = {true, item->record.index}});
+        (struct emergency){
+            .opening = {.time_ms = item->record.time_ms,
+                        .kind = EMERGENCY_OPENED,
+                        .subject = kept(facts, event->subject),
+                        .environment = kept(facts, event->environment),
+                        .what = region_printf(region, "opened by %s", out_actor(event->actor)),
+                        .index = {true, item->record.index}},
+            .until_ms = event->breakglass.expires_ms,
+            .review_due_ms = event->breakglass.review_due_ms};
+}
+
+static void close_emergency(struct period_facts *facts, const struct replay_item *item)
+{
+    struct emergency *emergency =
+        MAP_GET(&facts->emergencies, OUT_HEX(item->event.breakglass.opening.bytes));
+
+    if (emergency != NULL)
+        emergency->until_ms = min_u64(emergency->until_ms, item->record.time_ms);
 }
 
 static void add_review(struct period_facts *facts, const struct replay_item *item)
@@ -156,23 +167,35 @@ static void add_review(struct period_facts *facts, const struct replay_item *ite
         findings[event->breakglass.finding < COUNT(findings) ? event->breakglass.finding : 0]);
 }
 
-static void note_reviews(struct period_facts *facts)
+static void list_emergencies(struct period_facts *facts)
 {
     MAP_EACH (&facts->emergencies, emergency) {
-        struct exception *one = &facts->exceptions[emergency->position];
+        struct exception one = emergency->opening;
+        const bool is_earlier = one.time_ms < facts->start_ms;
         const char *missing = facts->report->last_ms > emergency->review_due_ms
                                   ? "its review is overdue at the end of the log"
                                   : "not yet reviewed at the end of the log";
 
-        one->what = region_printf(facts->report->region, "%s; %s", one->what,
-                                  emergency->review == NULL ? missing : emergency->review);
+        if (facts->covers_nothing || (is_earlier && emergency->until_ms <= facts->start_ms))
+            continue;
+        one.what = region_printf(
+            facts->report->region, "%s%s; %s", one.what,
+            is_earlier ? " before the period, and neither closed nor expired at its start" : "",
+            emergency->review == NULL ? missing : emergency->review);
+        add_exception(facts, one);
     }
 }
 
+/* A compromise lasts from the record that its report names until that report. */
 static void add_compromise(struct period_facts *facts, const struct replay_item *item)
 {
     const struct event *event = &item->event;
+    const uint64_t since = event->key_revoked.compromised_since;
+    const bool is_later = item->record.index >= facts->size_at_end;
 
+    if (item->record.time_ms < facts->report->from_ms ||
+        (is_later && since >= facts->size_at_end))
+        return;
     add_exception(facts,
                   (struct exception){
                       .time_ms = item->record.time_ms,
@@ -180,53 +203,42 @@ static void add_compromise(struct period_facts *facts, const struct replay_item 
                       .subject = event->subject,
                       .what = region_printf(
                           facts->report->region,
-                          "the key %.16s is compromised from record %llu on; reported by %s",
-                          OUT_HEX(event->key_revoked.key_id.bytes),
-                          (unsigned long long)event->key_revoked.compromised_since,
-                          out_actor(event->actor)),
+                          "the key %.16s is compromised from record %llu on; reported %sby %s",
+                          OUT_HEX(event->key_revoked.key_id.bytes), (unsigned long long)since,
+                          is_later ? "after the period " : "", out_actor(event->actor)),
                       .index = {true, item->record.index}});
 }
 
 void facts_needs(struct needs *needs)
 {
-    static const enum event_type types[] = {EVENT_ENDPOINT_REGISTERED,
-                                            EVENT_BREAKGLASS_REVIEWED, 0};
+    static const enum event_type types[] = {EVENT_BREAKGLASS_OPENED, EVENT_BREAKGLASS_CLOSED,
+                                            EVENT_BREAKGLASS_REVIEWED, EVENT_KEY_REVOKED, 0};
 
     needs_types(needs, types, needs->size);
-    needs_types(needs, service_types, needs->size);
-    needs_types(needs, undeployed_alias_types, needs->size);
 }
 
-enum tally_err facts_add(struct period_facts *facts, const struct replay_item *item)
+void facts_add(struct period_facts *facts, const struct replay_item *item)
 {
     struct report *report = facts->report;
     const struct event *event = &item->event;
-    const struct service_record record = {item->record.index, item->record.time_ms};
-    const bool is_inside = report_inside(report, record.time_ms);
+    const bool is_inside = report_inside(report, item->record.time_ms);
 
     if (!report_allowed(item)) {
         facts->denied += is_inside;
-        return TALLY_OK;
+        return;
     }
     for (size_t i = 0; i < EVENT_TOTALS && is_inside; i++)
         facts->events[i] += needs_type_listed(event_totals[i].types, event->type);
-    if (is_inside && event->type == EVENT_BREAKGLASS_OPENED) add_emergency(facts, item);
-    if (is_inside && event->type == EVENT_KEY_REVOKED && event->key_revoked.compromised)
-        add_compromise(facts, item);
+    if (event->type == EVENT_BREAKGLASS_OPENED) open_emergency(facts, item);
+    if (event->type == EVENT_BREAKGLASS_CLOSED) close_emergency(facts, item);
     if (event->type == EVENT_BREAKGLASS_REVIEWED) add_review(facts, item);
+    if (event->type == EVENT_KEY_REVOKED && event->key_revoked.compromised)
+        add_compromise(facts, item);
     if (event->type == EVENT_ENVIRONMENT_REGISTERED &&
         text_same(environment_kind_word((uint8_t)event->environment_registered.kind),
                   "production"))
         (void)text_set_add(report->region, &facts->productions,
                            text_last_segment(event->subject));
-    if (event->type == EVENT_ENDPOINT_REGISTERED)
-        *REGION_MAP_PUT(report->region, &facts->environments, event->subject) =
-            kept(facts, event->environment);
-    if (needs_type_listed(undeployed_alias_types, event->type))
-        return undeployed_periods_add(&facts->aliases, record, event);
-    return needs_type_listed(service_types, event->type)
-               ? service_periods_add(&facts->deployments, record, event)
-               : TALLY_OK;
 }
 
 /* ---- from the register ---- */
@@ -255,45 +267,63 @@ static const char *artifact_text(struct region *region, const struct tally_hash 
     return region_printf(region, "artifact %s", OUT_HEX(root->bytes));
 }
 
-/* An approval can rely on many overrides, of which the register's row has all. */
-static const char *notes_of(struct region *region, const struct register_row *row,
-                            enum register_exception about)
+static const char *service_key(struct region *region, const char *place,
+                               const struct tally_hash *root)
 {
-    enum { NOTES_MAX = 2 };
-    const char *text = "";
+    return region_printf(region, "%s %s", place, OUT_HEX(root->bytes));
+}
+
+/* Joins the first `max` notes about one exception of a row. */
+static const char *notes_of(const struct period_facts *facts, const struct register_row *row,
+                            enum register_exception about, size_t max, struct region *region)
+{
+    struct row_texts notes = {.count = 0};
     size_t count = 0;
 
+    if (row->time_ms < facts->report->from_ms)
+        REGION_APPEND(region, notes.items, notes.count,
+                      "approved before the period, and served in it");
     for (size_t i = 0; i < row->notes.count; i++)
-        if (row->note_exceptions[i] == about && count++ < NOTES_MAX)
-            text = region_printf(region, "%s%s%s", text, count == 1 ? "" : "; ",
-                                 row->notes.items[i]);
-    if (count > NOTES_MAX)
-        text = region_printf(region, "%s; and %zu more", text, count - NOTES_MAX);
-    for (size_t i = 0; i < row->by.count && !register_is_approval(row); i++)
-        text =
-            region_printf(region, "%s%s %s", text, i == 0 ? "; by" : " and", row->by.items[i]);
-    return text;
+        if (row->note_exceptions[i] == about && count++ < max)
+            REGION_APPEND(region, notes.items, notes.count, row->notes.items[i]);
+    if (count > max)
+        REGION_APPEND(region, notes.items, notes.count,
+                      region_printf(region, STATEMENT_EXCEPTIONS " has %zu more", count - max));
+    return phrase_append(region, phrase_join(region, &notes, "; "), "; by ",
+                         phrase_join(region, &row->by, " and "));
 }
 
 static void add_row_as(struct period_facts *facts, const struct register_row *row,
-                       enum exception_kind kind, const char *what)
+                       enum exception_kind kind, const char *what, const char *brief)
 {
     add_exception(facts, (struct exception){.time_ms = row->time_ms,
                                             .kind = kind,
                                             .subject = row->version,
                                             .environment = row->environment,
                                             .what = what,
+                                            .brief = brief,
                                             .index = row->index});
 }
 
 static void add_row_if(struct period_facts *facts, const struct register_row *row,
                        enum register_exception about, enum exception_kind kind)
 {
+    enum { PRINTED_MAX = 2 }; /* an approval can rely on many overrides */
+
     if ((row->exception_set >> about & 1) == 0) return;
     struct region *scratch = region_open();
 
-    add_row_as(facts, row, kind, notes_of(scratch, row, about));
+    add_row_as(facts, row, kind, notes_of(facts, row, about, SIZE_MAX, scratch),
+               notes_of(facts, row, about, PRINTED_MAX, scratch));
     region_close(scratch);
+}
+
+/* These two exceptions of an approval also concern each later period in which it is in use. */
+static enum tally_err take_lasting(void *facts, const struct register_row *row)
+{
+    add_row_if(facts, row, EXCEPTION_COMPROMISED_KEY, APPROVED_WITH_COMPROMISED_KEY);
+    add_row_if(facts, row, EXCEPTION_OVERRIDE, APPROVED_WITH_OVERRIDE);
+    return TALLY_OK;
 }
 
 /* The times of service come from take_refusal(), which also has those of earlier approvals. */
@@ -311,12 +341,10 @@ static enum tally_err take_row(void *context, const struct register_row *row)
         ++*REGION_MAP_PUT(facts->report->region, &facts->rules_applied, row->rule);
     count_approval(totals_of(facts, row->environment), row);
     if (row->separation == SEPARATION_NO)
-        add_row_as(facts, row, AUTHOR_APPROVED, row->separation_why);
-    add_row_if(facts, row, EXCEPTION_COMPROMISED_KEY, APPROVED_WITH_COMPROMISED_KEY);
-    add_row_if(facts, row, EXCEPTION_OVERRIDE, APPROVED_WITH_OVERRIDE);
+        add_row_as(facts, row, AUTHOR_APPROVED, row->separation_why, NULL);
     facts->unknown_counts[UNKNOWN_SEPARATION] += row->separation == SEPARATION_NOT_KNOWN;
     facts->unknown_counts[UNKNOWN_REASON] += row->reason_state != NULL && row->reason == NULL;
-    return TALLY_OK;
+    return take_lasting(facts, row);
 }
 
 static enum tally_err take_refusal(void *context, const struct register_refusal *one)
@@ -328,10 +356,12 @@ static enum tally_err take_refusal(void *context, const struct register_refusal 
                                             : "still at the end of the log";
 
     if (facts->covers_nothing || refusal->from_ms > until_ms) return TALLY_OK;
+    (void)text_set_add(facts->report->region, &facts->refused,
+                       service_key(facts->report->region, one->place, &one->manifest_root));
     facts->unknown_counts[UNKNOWN_VERSION] += one->version == NULL;
     facts->unknown_counts[UNKNOWN_RUNNING] +=
-        one->observed_time.unobserved_ms > 0 ||
-        one->observed_time.running_ms + one->observed_time.stopped_ms == 0;
+        one->observed.time.unobserved_ms > 0 ||
+        !(one->observed.was_running || one->observed.was_stopped);
     add_exception(
         facts, (struct exception){
                    .time_ms = refusal->from_ms,
@@ -350,7 +380,7 @@ static enum tally_err take_refusal(void *context, const struct register_refusal 
                    .reason = refusal->reason,
                    .what = refusal->why,
                    .observed = one->observed,
-                   .observed_time = one->observed_time,
+                   .is_only_observed = one->is_only_observed,
                    .index = {refusal->cause.record != 0, refusal->cause.record}});
     return TALLY_OK;
 }
@@ -365,52 +395,38 @@ static void count_go_live(struct region *region, struct approval_totals *totals,
                        one->version != NULL ? one->version : OUT_HEX(one->manifest_root.bytes));
 }
 
-static void add_go_live(struct period_facts *facts, struct go_live one)
+static const char *way_of(const struct timeline_period *period)
 {
-    struct region *region = facts->report->region;
-
-    if (!report_inside(facts->report, one.time_ms) || !is_in_scope(facts, one.environment))
-        return;
-    one.place = kept(facts, one.place);
-    one.why = kept(facts, one.why);
-    REGION_APPEND(region, facts->go_lives, facts->go_lives_count, one);
-    count_go_live(region, &facts->totals, &one);
-    count_go_live(region, totals_of(facts, one.environment), &one);
-    facts->unknown_counts[UNKNOWN_VERSION] += one.version == NULL;
+    if (period->deployed == NULL) return "alias";
+    return period->deployed->start == SERVICE_RESTORED ? "rollback" : "deployment";
 }
 
 static void list_go_lives(struct period_facts *facts)
 {
-    char place[SERVICE_TEXT_SIZE], why[SERVICE_TEXT_SIZE];
+    const struct timeline *timeline = register_timeline(facts->collector);
+    struct region *region = facts->report->region;
 
-    for (uint32_t i = 0; i < facts->deployments.all.count; i++) {
-        const struct service_period *period = facts->deployments.all.items[i];
-        const char **environment = MAP_GET(&facts->environments, period->endpoint);
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct timeline_period *period = &timeline->periods[i];
+        const struct go_live one = {
+            .time_ms = period->from.time_ms,
+            .until_ms = period->until.time_ms,
+            .version = period->version,
+            .environment = period->environment,
+            .place = period->place,
+            .how = way_of(period),
+            .why = period->why,
+            .manifest_root = period->root,
+            .index = period->from.index,
+            .has_exception = MAP_GET(&facts->refused, service_key(region, period->place,
+                                                                  &period->root)) != NULL};
 
-        add_go_live(facts,
-                    (struct go_live){.time_ms = period->from.time_ms,
-                                     .until_ms = period->until.time_ms,
-                                     .version = period->is_inferred ? NULL : period->version,
-                                     .environment = environment == NULL ? NULL : *environment,
-                                     .place = period->endpoint,
-                                     .how = period->start == SERVICE_RESTORED ? "rollback"
-                                                                              : "deployment",
-                                     .why = service_end_text(period, why),
-                                     .manifest_root = period->manifest_root,
-                                     .index = period->from.index});
-    }
-    for (uint32_t i = 0; i < facts->aliases.count; i++) {
-        const struct undeployed_period *period = facts->aliases.items[i];
-
-        add_go_live(facts, (struct go_live){.time_ms = period->from.time_ms,
-                                            .until_ms = period->until.time_ms,
-                                            .version = period->version,
-                                            .environment = period->environment,
-                                            .place = undeployed_place_text(period, place),
-                                            .how = "alias",
-                                            .why = undeployed_end_text(period, why),
-                                            .manifest_root = period->manifest_root,
-                                            .index = period->from.index});
+        if (timeline_is_only_observed(period) || !report_inside(facts->report, one.time_ms))
+            continue;
+        REGION_APPEND(region, facts->go_lives, facts->go_lives_count, one);
+        count_go_live(region, &facts->totals, &one);
+        count_go_live(region, totals_of(facts, one.environment), &one);
+        facts->unknown_counts[UNKNOWN_VERSION] += one.version == NULL;
     }
 }
 
@@ -425,7 +441,7 @@ bool facts_may_have_lost(const struct period_facts *facts, size_t position)
            report->recoveries.items[position].time_ms >= report->from_ms;
 }
 
-/* The orders are total, because qsort() differs between C libraries. */
+/* The order is total, because qsort() differs between C libraries. */
 static int compare_exceptions(const void *one, const void *other)
 {
     const struct exception *a = one, *b = other;
@@ -434,18 +450,12 @@ static int compare_exceptions(const void *one, const void *other)
     return (a->position > b->position) - (a->position < b->position);
 }
 
-static int compare_go_lives(const void *one, const void *other)
-{
-    const struct go_live *a = one, *b = other;
-
-    return (a->index > b->index) - (a->index < b->index);
-}
-
 enum tally_err facts_end(struct period_facts *facts)
 {
-    note_reviews(facts);
+    list_emergencies(facts);
     enum tally_err err = register_each_row(facts->collector, take_row, facts);
 
+    if (err == TALLY_OK) err = register_each_earlier(facts->collector, take_lasting, facts);
     if (err == TALLY_OK) err = register_each_refusal(facts->collector, take_refusal, facts);
     list_go_lives(facts);
     for (size_t i = 0; i < facts->report->recoveries.count; i++)
@@ -453,8 +463,5 @@ enum tally_err facts_end(struct period_facts *facts)
     if (facts->exceptions_count > 1)
         qsort(facts->exceptions, facts->exceptions_count, sizeof *facts->exceptions,
               compare_exceptions);
-    if (facts->go_lives_count > 1)
-        qsort(facts->go_lives, facts->go_lives_count, sizeof *facts->go_lives,
-              compare_go_lives);
     return err;
 }

@@ -10,7 +10,6 @@
 #include "auditor/report/rows/row.h"
 #include "auditor/report/statement/policy_times.h"
 #include "auditor/report/statement/role_times.h"
-#include "ledger/views/undeployed_periods.h"
 
 struct kind_words {
     const char *key; /* in JSON and CSV */
@@ -50,10 +49,12 @@ struct exception {
     uint64_t until_ms, duration_ms;
     const char *lasting; /* says why `until_ms` need not be its end */
     const char *reason;  /* as in struct tally_answer */
-    const char *what, *observed;
-    struct observed_time observed_time; /* likewise; it is no column */
-    struct optional_number index;       /* of its record, or of the record that caused the no */
-    size_t position;                    /* in which it was found; it is no column */
+    struct timeline_observed observed;
+    bool is_only_observed; /* as in struct register_refusal; it is no column */
+    const char *what;
+    const char *brief;            /* a shorter `what` for the page, or NULL; it is no column */
+    struct optional_number index; /* of its record, or of the record that caused the no */
+    size_t position;              /* in which it was found; it is no column */
 };
 
 static inline bool exception_is_service(const struct exception *one)
@@ -70,6 +71,7 @@ struct go_live {
     const char *why; /* it ended; or NULL */
     struct tally_hash manifest_root;
     uint64_t index;
+    bool has_exception; /* of service, for this artifact and place; it is no column */
 };
 extern const struct row_layout exception_layout, go_live_layout;
 
@@ -90,7 +92,8 @@ enum { EVENT_TOTALS = 8 };
 extern const struct event_total event_totals[EVENT_TOTALS];
 
 struct emergency {
-    size_t position; /* in `exceptions`, until they are sorted */
+    struct exception opening;
+    uint64_t until_ms; /* at which it was closed, or else expires */
     uint64_t review_due_ms;
     const char *review; /* a phrase; NULL: there is none */
 };
@@ -100,9 +103,6 @@ struct period_facts {
     struct approval_register *collector;
     struct access access;
     struct policy_times policies;
-    struct service_periods deployments;
-    struct undeployed_periods aliases;
-    MAP_OF(const char *) environments; /* by endpoint */
     text_set productions; /* the environments that were registered as of that kind */
     MAP_OF(struct emergency) emergencies; /* by the hash of the opening */
     /* For each of report->recoveries, the time of the last record that it kept. */
@@ -110,6 +110,7 @@ struct period_facts {
     size_t snapshots_count;
 
     uint64_t genesis_ms, previous_ms; /* of the first record, and of the last that was read */
+    uint64_t size_at_end;             /* the number of records before the period's end */
     struct tally_hash ledger_id;
     /* The part of the period that the log covers. `end_ms` is the period's end if that is
      * covered, and otherwise the time of the newest record. */
@@ -124,15 +125,15 @@ struct period_facts {
     struct exception *exceptions; /* in the order of time */
     struct go_live *go_lives;     /* likewise */
     uint64_t exception_counts[EXCEPTION_KINDS], unknown_counts[UNKNOWN_KINDS];
+    text_set refused; /* the place and artifact of each exception of service */
     struct role_times roles;
     MAP_OF(uint64_t) rules_applied; /* the number of approvals, by the register's rule */
 };
 
 /* Select the records that facts_add() needs from outside the period. */
 void facts_needs(struct needs *needs);
-/* Add the next event, whether allowed or denied. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err facts_add(struct period_facts *facts,
-                                         const struct replay_item *item);
+/* Add the next event, whether allowed or denied. */
+void facts_add(struct period_facts *facts, const struct replay_item *item);
 /* Count and list after the last record. Errors: those of the register. */
 TALLY_NODISCARD enum tally_err facts_end(struct period_facts *facts);
 /* Can the recovery with this position in report->recoveries have lost records of the period? */

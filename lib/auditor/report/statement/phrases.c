@@ -97,11 +97,31 @@ const char *phrase_short(struct writer *writer, const char *text)
     return text;
 }
 
+const char *phrase_append(struct region *region, const char *text, const char *between,
+                          const char *part)
+{
+    if (text_or_null(part) == NULL) return text == NULL ? "" : text;
+    return text_or_null(text) == NULL ? part
+                                      : region_printf(region, "%s%s%s", text, between, part);
+}
+
+const char *phrase_join(struct region *region, const struct row_texts *texts,
+                        const char *between)
+{
+    size_t size = 1;
+
+    for (size_t i = 0; i < texts->count; i++) size += strlen(between) + strlen(texts->items[i]);
+    char *all = region_zalloc(region, size, 1), *end = all;
+
+    for (size_t i = 0; i < texts->count; i++)
+        end = stpcpy(stpcpy(end, i == 0 ? "" : between), texts->items[i]);
+    return all;
+}
+
 const char *phrase_add(struct writer *writer, const char *text, const char *between,
                        const char *part)
 {
-    if (text_or_null(part) == NULL) return text == NULL ? "" : text;
-    return text_or_null(text) == NULL ? part : PHRASE(writer, "%s%s%s", text, between, part);
+    return phrase_append(writer->sheet.region, text, between, part);
 }
 
 const char *phrase_list(struct writer *writer, struct row_texts texts, size_t max)

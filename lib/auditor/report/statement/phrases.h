@@ -28,6 +28,11 @@ const char *phrase_list(struct writer *writer, struct row_texts texts, size_t ma
 /* Appends `part` after `between`, unless one of the two texts is NULL or empty. */
 const char *phrase_add(struct writer *writer, const char *text, const char *between,
                        const char *part);
+/* The same with a result in `region`, and a list of texts that are joined in that way. */
+const char *phrase_append(struct region *region, const char *text, const char *between,
+                          const char *part);
+const char *phrase_join(struct region *region, const struct row_texts *texts,
+                        const char *between);
 /* Puts a person's text on one line, and cuts it after about `max` bytes. */
 const char *phrase_quote(struct writer *writer, const char *text, size_t max);
 

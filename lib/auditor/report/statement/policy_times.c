@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "auditor/report/statement/phrases.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "governance/authority/in_force.h"
@@ -11,16 +12,6 @@
 #include "governance/state/registration.h"
 
 /* ---- a rule in words ---- */
-
-static const char *joined(struct region *region, const struct row_texts *texts,
-                          const char *between)
-{
-    const char *all = "";
-
-    for (size_t i = 0; i < texts->count; i++)
-        all = region_printf(region, "%s%s%s", all, i == 0 ? "" : between, texts->items[i]);
-    return all;
-}
 
 static struct row_texts words_of(struct region *region, enum policy_word kind, uint32_t bits)
 {
@@ -66,9 +57,9 @@ static const char *applies_to(struct region *region, const struct policy *policy
         if (facts[i].words.count > 0)
             REGION_APPEND(region, parts.items, parts.count,
                           region_printf(region, "%s%s%s", facts[i].before,
-                                        joined(region, &facts[i].words, " or "),
+                                        phrase_join(region, &facts[i].words, " or "),
                                         facts[i].after));
-    return parts.count == 0 ? "every promotion" : joined(region, &parts, ", ");
+    return parts.count == 0 ? "every promotion" : phrase_join(region, &parts, ", ");
 }
 
 static struct row_texts clauses_of(struct region *region, const struct policy *policy,
@@ -102,7 +93,7 @@ static const char *consent_of(struct region *region, const struct policy *policy
             part = region_strdup(region, policy_text_clause(policy, clause, text));
         if (part != NULL) REGION_APPEND(region, parts.items, parts.count, part);
     }
-    return parts.count == 0 ? NULL : joined(region, &parts, "; and ");
+    return parts.count == 0 ? NULL : phrase_join(region, &parts, "; and ");
 }
 
 static const char *all_words(struct region *region, const struct policy *policy,
@@ -112,7 +103,7 @@ static const char *all_words(struct region *region, const struct policy *policy,
 
     return region_printf(region, "%s\n%d\n%s\n%s", rule->name, (int)rule->effect,
                          applies_to(region, policy, &rule->match),
-                         joined(region, &clauses, "\n"));
+                         phrase_join(region, &clauses, "\n"));
 }
 
 /* ---- what a publication changed ---- */
@@ -150,6 +141,38 @@ static struct bytes encode_details(struct region *region, const struct policy_ru
     return encoded;
 }
 
+static struct row_texts conditions_of(struct region *region, const struct policy *policy,
+                                      const struct policy_rule *rule)
+{
+    struct row_texts all = clauses_of(region, policy, rule);
+
+    REGION_APPEND(region, all.items, all.count,
+                  region_printf(region, "the effect to %s, for %s",
+                                policy_word_text(POLICY_WORD_EFFECT, rule->effect),
+                                applies_to(region, policy, &rule->match)));
+    return all;
+}
+
+/* A rule can have the same clause twice, so each is paired only once. */
+static void add_details(struct region *region, const char *name, struct row_texts before,
+                        struct row_texts after, struct row_texts *to)
+{
+    for (size_t i = 0; i < before.count; i++) {
+        size_t k = 0;
+
+        while (k < after.count && !text_same(before.items[i], after.items[k])) k++;
+        if (k < after.count)
+            after.items[k] = "";
+        else
+            REGION_APPEND(region, to->items, to->count,
+                          region_printf(region, "%s no longer has: %s", name, before.items[i]));
+    }
+    for (size_t k = 0; k < after.count; k++)
+        if (after.items[k][0] != '\0')
+            REGION_APPEND(region, to->items, to->count,
+                          region_printf(region, "%s now has: %s", name, after.items[k]));
+}
+
 static void compare(struct region *region, const struct policy *before, struct publication *to)
 {
     const struct policy *after = &to->policy;
@@ -160,11 +183,15 @@ static void compare(struct region *region, const struct policy *before, struct p
         const struct policy_rule *old = policy_rule_of(before, rule->id);
 
         region_reset(scratch);
-        if (old == NULL)
+        if (old == NULL) {
             REGION_APPEND(region, to->added.items, to->added.count, rule->name);
-        else if (!text_same(all_words(scratch, before, old), all_words(scratch, after, rule)) ||
-                 !bytes_equal(encode_details(scratch, old), encode_details(scratch, rule)))
+        } else if (!text_same(all_words(scratch, before, old),
+                              all_words(scratch, after, rule)) ||
+                   !bytes_equal(encode_details(scratch, old), encode_details(scratch, rule))) {
             REGION_APPEND(region, to->changed.items, to->changed.count, rule->name);
+            add_details(region, rule->name, conditions_of(scratch, before, old),
+                        conditions_of(scratch, after, rule), &to->details);
+        }
     }
     region_close(scratch);
     for (uint32_t i = 0; i < before->rules_count; i++)
@@ -318,32 +345,52 @@ bool policy_times_concerns(const struct policy_times *times, const struct public
 static bool can_apply(const struct policy_times *times, const struct policy *policy,
                       const struct policy_rule *rule)
 {
-    const char *only = times->report->scopes[REPORT_ENVIRONMENT].subject;
-    uint64_t named = policy_environment_bit(policy, text_last_segment(only));
+    const char *only = timeline_only_environment(times->report);
 
     if (!policy_names_event(&rule->match, policy_event_of(EVENT_STAGE_TRANSITIONED)))
         return false;
-    if (only[0] == '\0' || rule->match.environments == 0) return true;
+    if (only == NULL || rule->match.environments == 0) return true;
+    uint64_t named = policy_environment_bit(policy, only);
+
     for (uint8_t kind = 0; kind < 32; kind++)
         if ((times->environment_kinds >> kind & 1) != 0)
             named |= policy_environment_bit(policy, environment_kind_word(kind));
     return (rule->match.environments & named) != 0;
 }
 
-static void add_roles(struct policy_times *times, const struct policy *policy,
-                      const struct policy_rule *rule)
+static void add_role(struct policy_times *times, const struct policy_time *time,
+                     const char *role, bool is_for_people)
 {
-    uint64_t roles = 0;
+    struct region *region = times->report->region;
+    const bool is_last = time == &times->times[times->times_count - 1];
 
-    for (uint32_t i = 0; i < rule->clauses_count; i++) {
-        const struct policy_clause *clause = &rule->clauses[i];
+    (void)text_set_add(region, &times->roles, role);
+    REGION_APPEND(region, times->counted, times->counted_count,
+                  (struct counted_role){role, is_for_people, time->from_ms,
+                                        is_last ? UINT64_MAX : time->until_ms});
+}
 
-        if (clause->type == POLICY_CLAUSE_APPROVALS) roles |= clause->approvals.roles;
-        if (clause->type == POLICY_CLAUSE_RECIPE) roles |= clause->recipe.roles;
+static void add_roles(struct policy_times *times, const struct policy_time *time,
+                      const struct policy *policy)
+{
+    uint64_t of_people = 0, of_anybody = 0;
+
+    for (uint32_t i = 0; i < policy->rules_count; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+
+        if (!can_apply(times, policy, rule)) continue;
+        for (uint32_t k = 0; k < rule->clauses_count; k++) {
+            const struct policy_clause *clause = &rule->clauses[k];
+
+            if (clause->type == POLICY_CLAUSE_RECIPE) of_people |= clause->recipe.roles;
+            if (clause->type != POLICY_CLAUSE_APPROVALS) continue;
+            of_people |= clause->approvals.roles;
+            if (!clause->approvals.human_only) of_anybody |= clause->approvals.roles;
+        }
     }
     for (uint32_t i = 0; i < policy->roles_count; i++)
-        if ((roles >> i & 1) != 0)
-            (void)text_set_add(times->report->region, &times->roles, policy->roles[i]);
+        if ((of_people >> i & 1) != 0)
+            add_role(times, time, policy->roles[i], (of_anybody >> i & 1) == 0);
 }
 
 typedef MAP_OF(size_t) rule_positions; /* by all_words(); the position plus 1 */
@@ -370,7 +417,6 @@ static void add_rules(struct policy_times *times, const struct publication *one,
                                         .asks_consent = policy_asks_consent(rule),
                                         .consent = consent_of(region, policy, rule)});
             *position = times->rules_count;
-            add_roles(times, policy, rule);
         }
         struct promotion_rule *known = &times->rules[*position - 1];
 
@@ -393,13 +439,14 @@ void policy_times_end(struct policy_times *times, uint64_t from_ms, uint64_t unt
         if (i + 1 == times->times_count) time->until_ms = until_ms;
         time->name = one == NULL ? NULL : one->name;
         was_in_force[one == NULL ? 0 : time->version] = true;
+        if (one == NULL)
+            add_role(times, time, "approver", false);
+        else
+            add_roles(times, time, &one->policy);
     }
     for (size_t version = 0; version <= times->publications_count; version++) {
         if (!was_in_force[version]) continue;
         times->versions_count++;
-        if (version == 0)
-            (void)text_set_add(region, &times->roles, "approver");
-        else
-            add_rules(times, publication_of(times, version), &positions);
+        if (version != 0) add_rules(times, publication_of(times, version), &positions);
     }
 }

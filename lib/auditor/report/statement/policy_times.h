@@ -21,6 +21,7 @@ struct publication {
     uint64_t compared_with;   /* the version that it was to succeed; 0: none */
     /* The names of the rules that differ from that version's, and of the other settings. */
     struct row_texts added, removed, changed, settings;
+    struct row_texts details; /* a line for each condition that a changed rule lost or gained */
     struct policy policy;
 };
 
@@ -45,6 +46,13 @@ struct promotion_rule {
     uint64_t *versions;
 };
 
+/* A time in which a rule counted the votes of a role, or its approvals of a recipe. */
+struct counted_role {
+    const char *role;
+    bool is_for_people;         /* it counted no service or robot */
+    uint64_t from_ms, until_ms; /* the latter is UINT64_MAX for the period's last version */
+};
+
 /* Set `report`, whose region holds everything, and zero the rest. */
 struct policy_times {
     struct report *report;
@@ -55,6 +63,8 @@ struct policy_times {
     struct promotion_rule *rules;
     size_t versions_count; /* of the distinct versions in `times` */
     text_set roles;        /* whose votes, or approvals of a recipe, those rules count */
+    size_t counted_count;
+    struct counted_role *counted; /* when they did */
 
     /* Private. */
     uint64_t pending; /* the version that is not yet due; or 0 */

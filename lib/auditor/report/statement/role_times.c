@@ -1,4 +1,5 @@
-/* A repeated grant begins a new span, so adjoining times are joined after they are sorted. */
+/* Each grant, key and version of the policy gives its own times, which are sorted and
+ * joined. */
 #include "auditor/report/statement/role_times.h"
 
 #include <stdlib.h>
@@ -36,8 +37,8 @@ const struct row_layout role_change_layout = {ROW_LAYOUT(struct role_change, cha
 
 struct holder {
     const char *kind;
-    size_t suspensions_count;
-    const struct span **suspensions; /* in the order of time */
+    size_t suspensions_count, keys_count;
+    const struct span **suspensions, **keys; /* in the order of time */
 };
 
 struct work {
@@ -54,36 +55,58 @@ static const char *scope_of(const struct span *span)
 
 /* ---- the holders ---- */
 
-static void add_time(struct work *work, const struct span *span, const char *kind,
+/* Adds the parts of a time in which the holder had a key. */
+static void add_time(struct work *work, const struct span *span, const struct holder *holder,
                      uint64_t from_ms, uint64_t until_ms)
 {
-    from_ms = max_u64(from_ms, work->from_ms);
-    until_ms = min_u64(until_ms, work->until_ms);
-    if (from_ms >= until_ms) return;
-    REGION_APPEND(work->region, work->list.times, work->list.times_count,
-                  (struct role_time){span->holding.name, span->holding.principal, kind,
-                                     scope_of(span), from_ms, until_ms});
+    for (size_t i = 0; i < holder->keys_count; i++) {
+        const struct span *key = holder->keys[i];
+        const struct role_time time = {
+            span->holding.name,
+            span->holding.principal,
+            holder->kind,
+            scope_of(span),
+            max_u64(max_u64(from_ms, work->from_ms), key->from.time_ms),
+            min_u64(min_u64(until_ms, work->until_ms), span_end_ms(key))};
+
+        if (time.from_ms < time.until_ms)
+            REGION_APPEND(work->region, work->list.times, work->list.times_count, time);
+    }
 }
 
-static void add_times(struct work *work, const struct span *span)
+/* A vote counts only if the scope covers its version, which that of an environment never
+ * does. */
+static void add_times(struct work *work, const struct span *span,
+                      const struct counted_role *counted)
 {
     const struct holder *holder =
         REGION_MAP_PUT(work->region, &work->holders, span->holding.principal);
-    uint64_t from_ms = span->from.time_ms;
+    const uint64_t until_ms = min_u64(span_end_ms(span), counted->until_ms);
+    uint64_t from_ms = max_u64(span->from.time_ms, counted->from_ms);
+    const char *scope = scope_of(span);
 
+    if (!text_same(span->holding.name, counted->role)) return;
+    if (counted->is_for_people && !text_same(holder->kind, "human")) return;
+    if (scope != NULL && !text_same(scope, "model") && !text_begins(scope, "model/")) return;
     for (size_t i = 0; i < holder->suspensions_count; i++) {
         const struct span *suspension = holder->suspensions[i];
 
-        add_time(work, span, holder->kind, from_ms,
-                 min_u64(suspension->from.time_ms, span_end_ms(span)));
+        add_time(work, span, holder, from_ms, min_u64(suspension->from.time_ms, until_ms));
         from_ms = max_u64(from_ms, span_end_ms(suspension));
     }
-    add_time(work, span, holder->kind, from_ms, span_end_ms(span));
+    add_time(work, span, holder, from_ms, until_ms);
 }
 
+/* A shorter number comes first, so that approver-71 precedes approver-101. */
 static int compare_texts(const char *a, const char *b)
 {
-    return strcmp(a == NULL ? "" : a, b == NULL ? "" : b);
+    a = a == NULL ? "" : a;
+    b = b == NULL ? "" : b;
+    for (; *a != '\0' && *a == *b; a++) b++;
+    const size_t a_digits = strspn(a, "0123456789"), b_digits = strspn(b, "0123456789");
+
+    if (a_digits != b_digits) return a_digits < b_digits ? -1 : 1;
+    return strcmp(a, b);
 }
 
 static int compare_numbers(uint64_t a, uint64_t b)
@@ -116,8 +139,8 @@ static void join_times(struct work *work)
         qsort(times, work->list.times_count, sizeof *times, compare_times);
     for (size_t i = 0; i < work->list.times_count; i++) {
         if (count > 0 && compare_holdings(&times[count - 1], &times[i]) == 0 &&
-            times[count - 1].until_ms == times[i].from_ms)
-            times[count - 1].until_ms = times[i].until_ms;
+            times[count - 1].until_ms >= times[i].from_ms)
+            times[count - 1].until_ms = max_u64(times[count - 1].until_ms, times[i].until_ms);
         else
             times[count++] = times[i];
     }
@@ -173,8 +196,9 @@ static int compare_changes(const void *one, const void *other)
     return order == 0 ? compare_numbers(a->kind, b->kind) : order;
 }
 
-struct role_times role_times_list(const struct access *access, const text_set *roles,
-                                  uint64_t from_ms, uint64_t until_ms)
+struct role_times role_times_list(const struct access *access,
+                                  const struct policy_times *policies, uint64_t from_ms,
+                                  uint64_t until_ms)
 {
     struct work work = {.region = access->region, .from_ms = from_ms, .until_ms = until_ms};
 
@@ -182,18 +206,20 @@ struct role_times role_times_list(const struct access *access, const text_set *r
         const enum held what = span->holding.what;
 
         if (what == HELD_ROLE || what == HELD_SUSPENSION) add_changes(&work, span);
-        if (what != HELD_PRINCIPAL && what != HELD_SUSPENSION) continue;
+        if (what != HELD_PRINCIPAL && what != HELD_SUSPENSION && what != HELD_KEY) continue;
         struct holder *holder =
             REGION_MAP_PUT(work.region, &work.holders, span->holding.principal);
 
         if (what == HELD_PRINCIPAL)
             holder->kind = span->holding.name;
+        else if (what == HELD_KEY)
+            REGION_APPEND(work.region, holder->keys, holder->keys_count, span);
         else
             REGION_APPEND(work.region, holder->suspensions, holder->suspensions_count, span);
     }
     for (const struct span *span = access->first; span != NULL; span = span->next)
-        if (span->holding.what == HELD_ROLE && MAP_GET(roles, span->holding.name) != NULL)
-            add_times(&work, span);
+        for (size_t i = 0; span->holding.what == HELD_ROLE && i < policies->counted_count; i++)
+            add_times(&work, span, &policies->counted[i]);
     join_times(&work);
     if (work.list.changes_count > 1)
         qsort(work.list.changes, work.list.changes_count, sizeof *work.list.changes,

@@ -1,4 +1,4 @@
-/* role_times - Lists who held the approving roles in a statement's period, and every change of
+/* role_times - Lists who could approve in a statement's period, and every change of
  * a role in it, from the spans of access_spans.h.
  *
  * Times are in milliseconds since 1970, and ranges exclude their end. One thread. */
@@ -6,9 +6,11 @@
 #define STATEMENT_ROLE_TIMES_H
 
 #include "auditor/report/access_spans.h"
-#include "auditor/report/report.h"
+#include "auditor/report/statement/policy_times.h"
 
-/* An uninterrupted time in which a principal held a role, and was not suspended. */
+/* An uninterrupted time in which a principal held a role for some models, had a key, was not
+ * suspended, and the policy counted that role. The console's page of people applies the same
+ * conditions to a day (tools/console/pages/people.js). */
 struct role_time {
     const char *role, *principal;
     const char *kind;           /* "human", "service" or "robot" */
@@ -44,8 +46,9 @@ struct role_times {
 };
 extern const struct row_layout role_time_layout, role_change_layout;
 
-/* List the holders of `roles`, and the changes of all roles, in the spans' region. */
-struct role_times role_times_list(const struct access *access, const text_set *roles,
-                                  uint64_t from_ms, uint64_t until_ms);
+/* List the holders of the counted roles, and the changes of all roles, in the spans' region. */
+struct role_times role_times_list(const struct access *access,
+                                  const struct policy_times *policies, uint64_t from_ms,
+                                  uint64_t until_ms);
 
 #endif

@@ -79,7 +79,6 @@ static enum tally_err open_once(struct report *report)
     if (report->source != NULL) choose_documents(report);
     facts->report = facts->policies.report = report;
     facts->access.region = report->region;
-    facts->deployments.arena = facts->aliases.arena = report->arena;
     facts->collector = register_open(report);
     return report->source == NULL ? TALLY_OK : check_source(report);
 }
@@ -105,6 +104,7 @@ static void statement_needs(struct report *report, struct needs *needs)
         (struct mirror_query){MIRROR_TYPE, .type = EVENT_LEDGER_RECOVERED, .allowed = true},
         need_snapshot_end, needs);
     needs_range(needs, needs->from, needs->to);
+    if (needs->to > 0) needs_range(needs, needs->to - 1, needs->to); /* for `size_at_end` */
 }
 
 static enum tally_err statement_record(struct report *report, const struct replay_item *item)
@@ -120,8 +120,10 @@ static enum tally_err statement_record(struct report *report, const struct repla
         REGION_APPEND(report->region, facts->snapshots_ms, facts->snapshots_count,
                       facts->previous_ms);
     facts->previous_ms = item->record.time_ms;
+    if (!report->has_to || item->record.time_ms < report->to_ms)
+        facts->size_at_end = item->record.index + 1;
     if (err == TALLY_OK) err = register_record(facts->collector, item);
-    if (err == TALLY_OK && item->record.kind == RECORD_EVENT) err = facts_add(facts, item);
+    if (err == TALLY_OK && item->record.kind == RECORD_EVENT) facts_add(facts, item);
     if (err != TALLY_OK || !report_allowed(item)) return err;
     access_add(&facts->access, item);
     return policy_times_add(&facts->policies, item);
@@ -148,8 +150,7 @@ static enum tally_err statement_end(struct report *report)
 
     facts->covers_nothing = facts->start_ms >= until_ms;
     policy_times_end(&facts->policies, facts->start_ms, facts->end_ms);
-    facts->roles =
-        role_times_list(&facts->access, &facts->policies.roles, facts->start_ms, until_ms);
+    facts->roles = role_times_list(&facts->access, &facts->policies, facts->start_ms, until_ms);
     return facts_end(facts);
 }
 

@@ -12,13 +12,12 @@
 static json_t *period_json(const struct period_facts *facts)
 {
     const struct report *report = facts->report;
-    const char *only = report->scopes[REPORT_ENVIRONMENT].subject;
     const bool has_part = !facts->covers_nothing;
 
     return json_pack("{s:o, s:o, s:s?, s:b, s:o, s:o}", "from",
                      out_json_time_or_null(report->from_ms), "to",
                      report->has_to ? out_json_time(report->to_ms) : json_null(), "environment",
-                     text_or_null(text_last_segment(only)), "covered",
+                     timeline_only_environment(report), "covered",
                      has_part && (facts->covers_end || !report->has_to), "covered_from",
                      out_json_time_or_null(has_part ? facts->start_ms : 0), "covered_until",
                      out_json_time_or_null(has_part ? facts->end_ms : 0));

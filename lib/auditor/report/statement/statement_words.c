@@ -8,7 +8,7 @@
 #include "base/text/text.h"
 #include "ledger/views/service_words.h"
 
-enum { DAY_MS = 24 * 60 * 60 * 1000 };
+enum { MINUTE_MS = 60 * 1000, DAY_MS = 24 * 60 * MINUTE_MS };
 enum { ROWS_MAX = 6, CONSENT_MAX = 12, NAMES_MAX = 10, ANSWERS_MAX = 3 };
 
 #define SAY(style, ...)   sheet_put(&writer->sheet, SHEET_##style, __VA_ARGS__)
@@ -31,11 +31,6 @@ const char *const statement_limits[] = {
     "have "
     "ended it.",
     NULL};
-
-static const char *only_environment(const struct period_facts *facts)
-{
-    return text_or_null(text_last_segment(facts->report->scopes[REPORT_ENVIRONMENT].subject));
-}
 
 /* ---- the heading ---- */
 
@@ -103,12 +98,11 @@ static void put_heading(struct writer *writer)
 {
     const struct period_facts *facts = writer->facts;
     const struct checkpoint *checkpoint = &facts->report->checkpoint->checkpoint;
+    const char *only = timeline_only_environment(facts->report);
 
     SAY(TITLE, "Statement on changes to AI models");
     SAY(SUBTITLE, "%s (UTC), %s", period_text(writer),
-        only_environment(facts) == NULL
-            ? "all environments"
-            : PHRASE(writer, "only the environment %s", only_environment(facts)));
+        only == NULL ? "all environments" : PHRASE(writer, "only the environment %s", only));
     SAY(NOTE, "Ledger %.*s", (int)checkpoint->origin.size,
         (const char *)checkpoint->origin.data);
     put_coverage(writer);
@@ -214,7 +208,7 @@ static const char *approvers_answer(struct writer *writer)
         REGION_APPEND(region, roles.items, roles.count, map_key(role));
     if (roles.count == 0) return "No rule required a vote. See section 6.";
     return PHRASE(
-        writer, "%s %s%s held an approving role (%s). See section 7.",
+        writer, "%s %s%s could approve in all or part of the period (as %s). See section 7.",
         phrase_number(writer, people.map.count), people.map.count == 1 ? "person" : "people",
         others.map.count == 0
             ? ""
@@ -224,8 +218,9 @@ static const char *approvers_answer(struct writer *writer)
 
 /* The exceptions of service, by what was observed. One can count as running and as stopped. */
 struct observed_counts {
-    uint64_t all, running, stopped, unobserved;
-    uint64_t longest_ms; /* that one was observed running */
+    uint64_t all, running, stopped, unobserved, only_observed;
+    uint64_t over_minute, over_day; /* running that long; the former include the latter */
+    uint64_t longest_ms;            /* that one was observed running */
 };
 
 static struct observed_counts count_observed(const struct period_facts *facts)
@@ -233,28 +228,38 @@ static struct observed_counts count_observed(const struct period_facts *facts)
     struct observed_counts counts = {0};
 
     for (size_t i = 0; i < facts->exceptions_count; i++) {
-        const struct observed_time *time = &facts->exceptions[i].observed_time;
+        const struct exception *one = &facts->exceptions[i];
 
-        if (!exception_is_service(&facts->exceptions[i])) continue;
+        if (!exception_is_service(one)) continue;
         counts.all++;
-        counts.running += time->running_ms > 0;
-        counts.stopped += time->stopped_ms > 0;
-        counts.unobserved += time->running_ms + time->stopped_ms == 0;
-        counts.longest_ms = max_u64(counts.longest_ms, time->running_ms);
+        counts.running += one->observed.was_running;
+        counts.over_minute += one->observed.time.running_ms > MINUTE_MS;
+        counts.over_day += one->observed.time.running_ms > DAY_MS;
+        counts.stopped += one->observed.was_stopped;
+        counts.unobserved += !one->observed.was_running && !one->observed.was_stopped;
+        counts.only_observed += one->is_only_observed;
+        counts.longest_ms = max_u64(counts.longest_ms, one->observed.time.running_ms);
     }
     return counts;
 }
 
-/* A gate needs a moment to stop a model, so the answer has the longest time that one ran. */
+/* A gate needs a moment to stop a model, so the answer tells long cases from short ones. */
 static const char *observed_answer(struct writer *writer, struct observed_counts counts)
 {
     char duration[SERVICE_TEXT_SIZE];
+    const char *longest = service_duration_text(counts.longest_ms, duration);
+    const bool has_many = counts.running > 1;
     const struct {
         uint64_t count;
         const char *words;
-    } parts[] = {{counts.running, PHRASE(writer, "observed running for %s%s",
-                                         counts.running == 1 ? "" : "up to ",
-                                         service_duration_text(counts.longest_ms, duration))},
+    } parts[] = {{counts.running == 1,
+                  counts.longest_ms == 0 ? "observed running at the end of the log"
+                                         : PHRASE(writer, "observed running for %s", longest)},
+                 {has_many ? counts.over_day : 0, "observed running for more than a day"},
+                 {has_many ? counts.over_minute - counts.over_day : 0,
+                  "observed running for between a minute and a day"},
+                 {has_many ? counts.running - counts.over_minute : 0,
+                  "observed running for at most a minute"},
                  {counts.stopped, "observed stopped at some time"},
                  {counts.unobserved, "not observed"}};
     const char *text = "";
@@ -267,27 +272,42 @@ static const char *observed_answer(struct writer *writer, struct observed_counts
             text = phrase_add(writer, text, ", and ",
                               phrase_add(writer, parts[i].words, " in ", cases));
     }
-    return text;
+    if (has_many && counts.over_minute > 0)
+        text = PHRASE(writer, "%s. The longest that one was observed running is %s", text,
+                      longest);
+    return phrase_add(writer, text, ". ",
+                      counts.over_minute == 0
+                          ? NULL
+                          : "A server counts as running until its end is recorded");
 }
 
 static const char *service_answer(struct writer *writer)
 {
     const struct observed_counts counts = count_observed(writer->facts);
     const uint64_t stopped = writer->facts->exception_counts[SERVED_WHILE_STOPPED];
-    const char *text = "";
+    const char *text = "", *how = "recorded as serving";
 
     if (counts.all == 0)
-        return "No. Whatever was recorded or observed as serving was allowed to run at the "
-               "time.";
+        return PHRASE(writer,
+                      "No. Whatever was recorded or observed as serving was allowed to run at "
+                      "the time.%s",
+                      writer->facts->exception_counts[KEY_COMPROMISED] == 0
+                          ? ""
+                          : " However, a check could not know of a compromised key before its "
+                            "report; see the next answer.");
+    if (counts.only_observed > 0)
+        how = counts.only_observed == counts.all ? "observed at an endpoint"
+                                                 : "recorded or observed as serving";
     if (stopped > 0)
         text = PHRASE(writer, "%s while a stop applied", times_text(writer, stopped));
     if (counts.all > stopped)
         text = phrase_add(writer, text, ", and ",
                           PHRASE(writer, "%s without an approval in force",
                                  times_text(writer, counts.all - stopped)));
-    return PHRASE(writer, "%s model was recorded as serving %s. It was %s. See section 4.",
-                  counts.running > 0 ? "Yes. A" : "Nobody observed that, but a", text,
-                  observed_answer(writer, counts));
+    return PHRASE(writer, "%s model was %s %s. It was %s. See section 4.",
+                  counts.running + counts.only_observed > 0 ? "Yes. A"
+                                                            : "Nobody observed that, but a",
+                  how, text, observed_answer(writer, counts));
 }
 
 static const char *others_answer(struct writer *writer)
@@ -295,13 +315,16 @@ static const char *others_answer(struct writer *writer)
     static const struct {
         enum exception_kind kind;
         const char *noun, *rest;
-    } kinds[] = {{EMERGENCY_OPENED, "opening", " of an emergency"},
-                 {EMERGENCY_USED, "action", " under an emergency"},
+    } kinds[] = {{EMERGENCY_USED, "action", " under an emergency"},
                  {OVERRIDE_RECORDED, "override", ""},
                  {APPROVED_WITH_OVERRIDE, "approval", " with an override"},
                  {KEY_COMPROMISED, "compromised key", ""},
                  {APPROVED_WITH_COMPROMISED_KEY, "approval", " with a compromised key"}};
-    const char *text = "";
+    const uint64_t emergencies = writer->facts->exception_counts[EMERGENCY_OPENED];
+    const char *text = emergencies == 0
+                           ? ""
+                           : PHRASE(writer, "%s %s", phrase_number(writer, emergencies),
+                                    emergencies == 1 ? "emergency" : "emergencies");
 
     for (size_t i = 0; i < COUNT(kinds); i++) {
         const uint64_t count = writer->facts->exception_counts[kinds[i].kind];
@@ -392,15 +415,15 @@ static void put_basis(struct writer *writer)
          PHRASE(writer, "%s, from %s until %s", phrase_count(writer, report->inside, "record"),
                 exact_time(writer, facts->start_ms), exact_time(writer, facts->end_ms)));
     FACT("Checkpoint",
-         PHRASE(writer, "%s, the newest of %s\nroot %s\nledger %s",
+         PHRASE(writer, "%s; the newest was written at %s\nroot %s\nledger %s",
                 phrase_count(writer, checkpoint->size, "record"),
                 phrase_time(writer, report->last_ms), OUT_HEX(checkpoint->root.bytes),
                 OUT_HEX(facts->ledger_id.bytes)));
     put_signers(writer);
     FACT("Documents", report->documents.exists
                           ? "Supplied. Each name and reason that is shown matches its record."
-                          : "Not supplied, so people appear by their ids, and reasons are not "
-                            "shown.");
+                          : "Not supplied, so people appear by their ids, and if a request "
+                            "gave a reason, it is not shown.");
     if (report->recoveries.count == 0)
         FACT("Recoveries", "The log records no disaster recovery.");
     for (size_t i = 0; i < report->recoveries.count; i++)
@@ -448,6 +471,11 @@ static void put_totals(struct writer *writer)
               "deployment, a rollback or the move of an alias; its approval can precede the "
               "period. " APPENDIX_REGISTER " lists the approvals, and " APPENDIX_GO_LIVES
               " the go-lives.");
+    if (facts->totals.renewals > 0)
+        SAY(NOTE,
+            "The approvals include %s of a version's earlier approval. A renewal needs no new "
+            "go-live.",
+            phrase_count(writer, facts->totals.renewals, "renewal"));
     if (facts->go_lives_count > 0 && facts->go_lives_count <= ROWS_MAX) tables_go_lives(writer);
     for (size_t i = 0; i < EVENT_TOTALS; i++)
         text = phrase_add(writer, text, ", ",
@@ -479,11 +507,14 @@ static void put_findings(struct writer *writer)
     put_kinds(writer, exception_kinds, facts->exception_counts, EXCEPTION_KINDS, SHEET_MARKED);
     SAY(NOTE,
         "An exception need not break the policy. A version served if it was recorded as "
-        "deployed, was the target of an alias, or was observed. Observations are the claims of "
-        "gates, the programs that enforce checks at a model server. An observed stop removes "
-        "no exception, and a server that ended without a report still counts as running.");
+        "deployed, was the target of an alias, or was observed. The same time can count under "
+        "both of the first two kinds. Observations count from their records on, and are the "
+        "claims of gates, the programs that enforce checks at a model server. \"Observed "
+        "stopped\" means that a gate reported the end of the server's process; that removes no "
+        "exception. A server that ended without a report still counts as running.");
     if (facts->exceptions_count > ROWS_MAX)
-        SAY(CAPTION, "The longest or first of each kind; " APPENDIX_EXCEPTIONS " has all %s",
+        SAY(CAPTION,
+            "The longest or first of each kind and reason; " APPENDIX_EXCEPTIONS " has all %s",
             phrase_number(writer, facts->exceptions_count));
     if (facts->exceptions_count > 0) tables_exceptions(writer, ROWS_MAX);
     SAY(SECTION, "5. What is not known");
@@ -569,8 +600,9 @@ static void put_approvers(struct writer *writer)
         if (count++ < ROWS_MAX) put_role(writer, map_key(role));
     sheet_table_end(&writer->sheet);
     SAY(NOTE,
-        "A holder also needed a valid key, and a rule can exclude a holder from a "
-        "vote. " APPENDIX_APPROVERS " has every holder%s, with the times.",
+        "A holder counts while the policy counted the role, and the holder had a key and was "
+        "not suspended. A rule can still exclude a holder from a vote, for example an "
+        "author. " APPENDIX_APPROVERS " has every holder%s, with the times.",
         count <= ROWS_MAX ? "" : PHRASE(writer, " of all %zu roles", count));
 }
 

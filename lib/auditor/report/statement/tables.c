@@ -1,6 +1,7 @@
 /* The first line of a cell has what a reader looks for, and the later lines have details. */
 #include "auditor/report/statement/tables.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "auditor/report/statement/statement.h"
@@ -46,8 +47,10 @@ static void note_rest(struct writer *writer, size_t count, size_t max, const cha
 static void put_exception(struct writer *writer, const struct exception *one)
 {
     char duration[SERVICE_TEXT_SIZE];
-    const char *what = phrase_short(writer, one->what);
+    const char *what = phrase_short(writer, one->brief != NULL ? one->brief : one->what);
     const char *time = when(writer, one->time_ms, one->index);
+    const char *unnamed =
+        one->kind == OVERRIDE_RECORDED ? "a base or a data set" : "no known version";
 
     if (exception_is_service(one)) {
         time = lines(
@@ -58,16 +61,29 @@ static void put_exception(struct writer *writer, const struct exception *one)
                 writer,
                 labelled(writer, "for ", service_duration_text(one->duration_ms, duration)),
                 ", ", one->lasting));
+        if (one->is_only_observed)
+            what = lines(writer, what, "It was not recorded as deployed then.");
         what = lines(writer, what,
-                     one->observed == NULL ? "Gates report nothing about an alias."
-                                           : PHRASE(writer, "In this time it was %s.",
-                                                    phrase_short(writer, one->observed)));
+                     one->observed.text == NULL
+                         ? "Gates report nothing about an alias."
+                         : PHRASE(writer, "In this time it was %s.",
+                                  phrase_short(writer, one->observed.text)));
     }
     SHEET_ROW(&writer->sheet, SHEET_PLAIN, exception_kinds[one->kind].title, time,
-              lines(writer,
-                    one->subject == NULL ? "an input" : phrase_short(writer, one->subject),
+              lines(writer, one->subject == NULL ? unnamed : phrase_short(writer, one->subject),
                     phrase_add(writer, one->environment, ", ", one->place)),
               what);
+}
+
+/* By kind, with the longest first. The order is total. */
+static int compare_exceptions(const void *one, const void *other)
+{
+    const struct exception *a = one, *b = other;
+
+    if (a->kind != b->kind) return a->kind < b->kind ? -1 : 1;
+    if (a->duration_ms != b->duration_ms) return a->duration_ms > b->duration_ms ? -1 : 1;
+    if (a->time_ms != b->time_ms) return a->time_ms < b->time_ms ? -1 : 1;
+    return (a->position > b->position) - (a->position < b->position);
 }
 
 void tables_exceptions(struct writer *writer, size_t max)
@@ -78,20 +94,19 @@ void tables_exceptions(struct writer *writer, size_t max)
                                                   {"What the log says", 43, false},
                                                   {0}};
     const struct period_facts *facts = writer->facts;
-    const struct exception *examples[EXCEPTION_KINDS] = {NULL};
+    struct region *region = region_open();
+    struct exception *sorted = region_zalloc(region, facts->exceptions_count, sizeof *sorted);
+    text_set shown = {0};
 
+    memcpy(sorted, facts->exceptions, facts->exceptions_count * sizeof *sorted);
+    qsort(sorted, facts->exceptions_count, sizeof *sorted, compare_exceptions);
     sheet_table(&writer->sheet, columns);
-    for (size_t i = 0; i < facts->exceptions_count; i++) {
-        const struct exception *one = &facts->exceptions[i];
-
-        if (facts->exceptions_count <= max)
-            put_exception(writer, one);
-        else if (examples[one->kind] == NULL ||
-                 one->duration_ms > examples[one->kind]->duration_ms)
-            examples[one->kind] = one;
-    }
-    for (size_t kind = 0; kind < EXCEPTION_KINDS; kind++)
-        if (examples[kind] != NULL) put_exception(writer, examples[kind]);
+    for (size_t i = 0; i < facts->exceptions_count; i++)
+        if (facts->exceptions_count <= max ||
+            text_set_add(region, &shown,
+                         phrase_append(region, sorted[i].key, " ", sorted[i].reason)))
+            put_exception(writer, &sorted[i]);
+    region_close(region);
     sheet_table_end(&writer->sheet);
 }
 
@@ -194,7 +209,9 @@ static enum tally_err put_register(struct writer *writer)
 
     sheet_put(&writer->sheet, SHEET_NOTE,
               "Each approval is followed to the end of the log, so its service, end and "
-              "exceptions can lie after the period. A version in bold has an exception. The "
+              "exceptions can lie after the period. A version in bold has an exception. Its "
+              "authors include those of its source versions, and its service includes the time "
+              "in which it was only observed. The "
               "file " STATEMENT_APPROVALS " also has each result that counted, each rule that "
               "applied, each period of service, each exception and the whole reason.");
     sheet_table(&writer->sheet, columns);
@@ -212,7 +229,7 @@ void tables_go_lives(struct writer *writer)
     static const struct sheet_column columns[] = {{"Version", 20, false},
                                                   {"Went live", 22, false},
                                                   {"Where", 28, false},
-                                                  {"Until", 30, false},
+                                                  {"Recorded as live until", 30, false},
                                                   {0}};
     const struct period_facts *facts = writer->facts;
 
@@ -220,11 +237,14 @@ void tables_go_lives(struct writer *writer)
     for (size_t i = 0; i < facts->go_lives_count; i++) {
         const struct go_live *one = &facts->go_lives[i];
 
-        SHEET_ROW(&writer->sheet, SHEET_PLAIN,
+        SHEET_ROW(&writer->sheet, one->has_exception ? SHEET_MARKED : SHEET_PLAIN,
                   phrase_add(writer, artifact_name(writer, one->version, &one->manifest_root),
                              " by ", text_same(one->how, "rollback") ? "a rollback" : NULL),
                   phrase_time(writer, one->time_ms),
-                  phrase_add(writer, one->environment, ", ", one->place),
+                  lines(writer, phrase_add(writer, one->environment, ", ", one->place),
+                        one->has_exception
+                            ? "It has an exception here; see " APPENDIX_EXCEPTIONS "."
+                            : NULL),
                   one->until_ms == 0 ? "still at the end of the log"
                                      : phrase_add(writer, phrase_time(writer, one->until_ms),
                                                   ", ", phrase_short(writer, one->why)));
@@ -237,7 +257,8 @@ void tables_go_lives(struct writer *writer)
 const char *tables_policy_name(struct writer *writer, const struct policy_time *time)
 {
     if (time->version == 0) return "no policy";
-    return PHRASE(writer, "policy %llu (%s)", (unsigned long long)time->version, time->name);
+    return PHRASE(writer, "policy %llu (named %s)", (unsigned long long)time->version,
+                  time->name);
 }
 
 void tables_policy_times(struct writer *writer, size_t max)
@@ -355,6 +376,10 @@ static const char *changes_cell(struct writer *writer, const struct publication 
         text = phrase_add(
             writer, text, "; ",
             labelled(writer, parts[i].label, phrase_list(writer, parts[i].names, max)));
+    if (max == SIZE_MAX)
+        text = lines(writer, text, phrase_join(writer->sheet.region, &one->details, "\n"));
+    else if (one->details.count > 0)
+        text = PHRASE(writer, "%s (details in " APPENDIX_CHANGES ")", text);
     return lines(
         writer, text[0] == '\0' ? "nothing" : text,
         PHRASE(writer, "compared with policy %llu", (unsigned long long)one->compared_with));
@@ -415,7 +440,9 @@ static void put_approvers(struct writer *writer)
                                                   {"Until", 17, false}, {0}};
     const struct period_facts *facts = writer->facts;
 
-    sheet_put(&writer->sheet, SHEET_NOTE, "The times leave out suspensions.");
+    sheet_put(&writer->sheet, SHEET_NOTE,
+              "In these times the holder had a key and was not suspended, and the policy "
+              "counted the role.");
     sheet_table(&writer->sheet, columns);
     for (size_t i = 0; i < facts->roles.times_count; i++) {
         const struct role_time *one = &facts->roles.times[i];

@@ -12,7 +12,8 @@
 #define APPENDIX_APPROVERS  "Appendix E"
 #define APPENDIX_CHANGES    "Appendix F"
 
-/* With more than `max` exceptions, it lists the longest or the first of each kind. */
+/* There must be an exception. With more than `max`, it lists the longest or the first of each
+ * kind and reason. */
 void tables_exceptions(struct writer *writer, size_t max);
 void tables_go_lives(struct writer *writer);
 void tables_policy_times(struct writer *writer, size_t max);
