@@ -171,11 +171,11 @@ def trust_files(rng: random.Random) -> None:
 
 def verdicts() -> None:
     clean, troubled = (verify(pack).out.splitlines() for pack in ("pack", "incident.ZIP"))
-    labels = ["unaltered", "complete", "history", "recorded", "approved", "served", "verdict", "trust"]
-    check([line.split()[0] for line in clean[:8]] == labels, clean)
-    check("may run in production with no end date" in clean[6] and ", as of 2" in clean[6], clean)
-    check("incident" not in clean[6] and troubled[6].endswith("an incident is open"), troubled)
-    check(troubled[7].startswith("warning"), troubled)
+    labels = ["unaltered", "complete", "history", "recorded", "approved", "served", "unknown", "verdict", "trust"]
+    check([line.split()[0] for line in clean[:9]] == labels, clean)
+    check("may run in production with no end date" in clean[7] and ", as of 2" in clean[7], clean)
+    check("incident" not in clean[7] and troubled[7].endswith("an incident is open"), troubled)
+    check(troubled[8].startswith("warning"), troubled)
     several = verify("production").out
     check("5 of the 5 versions below may run in production" in several and several.count("\nanswer ") == 5, several)
     for zone, locale in ("EAST-14", "tr_TR.UTF-8"), ("WEST+11:30", "C.UTF-8"):

@@ -105,7 +105,7 @@ void pack_result_print_history(struct output *output, const struct pack_history 
     for (uint32_t i = 0; i < history->notes.count; i++)
         print_exception(output, "also", &history->notes.items[i]);
     for (uint32_t i = 0; i < history->limits_count; i++)
-        out_line(output, "not shown", "%s", history->limits[i]);
+        out_line(output, "unknown", "%s", history->limits[i]);
 }
 
 /* ---- JSON -------------------------------------------------------------------------------- */
