@@ -1,4 +1,4 @@
-/* The clauses have the same words as in denials and reviews (policy_text.h). */
+/* The clauses have the words of denials and reviews, in their exact form (policy_text.h). */
 #include "auditor/explain/policy_json.h"
 
 #include <jansson.h>
@@ -117,8 +117,8 @@ static void put_voters(const struct policy *policy, uint64_t roles, bool people_
 static json_t *clause_json(const struct policy *policy, const struct policy_clause *clause)
 {
     enum { CHARACTER_SIZE_MAX = 4 };
-    char text[POLICY_TEXT_SIZE];
-    const size_t size = strlen(policy_text_clause(policy, clause, text));
+    char text[POLICY_TEXT_EXACT_SIZE];
+    const size_t size = strlen(policy_text_clause_exact(policy, clause, text, sizeof text));
     json_t *object = json_object();
 
     out_set_text(object, "text", text);
@@ -242,6 +242,60 @@ static bool is_same_rule(const struct policy *before, struct policy_rule old,
            bytes_equal(encode_rule(*after, &old, region), encode_rule(*after, rule, region));
 }
 
+static bool is_same_clause(const struct policy *before, const struct policy_clause *old,
+                           const struct policy *after, const struct policy_clause *clause,
+                           struct region *region)
+{
+    const struct policy_rule first = {.name = "", .clauses_count = 1, .clauses = old},
+                             second = {.name = "", .clauses_count = 1, .clauses = clause};
+
+    return old->type == clause->type && is_same_rule(before, first, after, &second, region);
+}
+
+/* Marks a clause as changed, with the items that its counterpart, which may be NULL, lacks. */
+static void mark_clause(json_t *clause, const json_t *counterpart)
+{
+    json_t *own = json_array();
+
+    JSON_EACH (json_object_get(clause, "items"), item)
+        if (!out_has(json_object_get(counterpart, "items"), item))
+            out_push(own, json_incref(item));
+    out_put(clause, "changed", json_true());
+    out_put(clause, "changed_items", own);
+}
+
+/* Returns the next clause of a rule's JSON that is not in the set `kept`, or NULL. */
+static json_t *next_changed(const json_t *rule, uint32_t kept, uint32_t *position)
+{
+    while ((kept >> *position & 1) != 0) ++*position;
+    return json_array_get(json_object_get(rule, "clauses"), (*position)++);
+}
+
+/* A repeated clause demands more than a single one, so each is matched at most once. */
+static json_t *pair_json(const struct policy *before, const struct policy_rule *old,
+                         const struct policy *after, const struct policy_rule *rule,
+                         struct region *region)
+{
+    json_t *first = rule_json(before, old), *second = rule_json(after, rule);
+    uint32_t old_kept = 0, kept = 0;
+
+    for (uint32_t i = 0; i < old->clauses_count; i++)
+        for (uint32_t k = 0; k < rule->clauses_count && (old_kept >> i & 1) == 0; k++)
+            if ((kept >> k & 1) == 0 &&
+                is_same_clause(before, &old->clauses[i], after, &rule->clauses[k], region)) {
+                old_kept |= 1u << i;
+                kept |= 1u << k;
+            }
+    for (uint32_t i = 0, k = 0; i < old->clauses_count || k < rule->clauses_count;) {
+        json_t *removed = next_changed(first, old_kept, &i),
+               *added = next_changed(second, kept, &k);
+
+        if (removed != NULL) mark_clause(removed, added);
+        if (added != NULL) mark_clause(added, removed);
+    }
+    return json_pack("{s:o, s:o}", "before", first, "after", second);
+}
+
 static json_t *changed_settings(const struct policy *before, const struct policy *after)
 {
     json_t *old = settings_json(before), *settings = settings_json(after), *list = json_array();
@@ -271,8 +325,7 @@ json_t *policy_changes_json(const struct policy *before, const struct policy *af
         if (old == NULL)
             out_push(added, rule_json(after, rule));
         else if (!is_same_rule(before, *old, after, rule, scratch))
-            out_push_pack(changed, "{s:o, s:o}", "before", rule_json(before, old), "after",
-                          rule_json(after, rule));
+            out_push(changed, pair_json(before, old, after, rule, scratch));
         region_reset(scratch);
     }
     region_close(scratch);

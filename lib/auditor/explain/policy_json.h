@@ -26,7 +26,9 @@ struct json_t *policy_json(const struct policy *policy);
 
 /* Returns {added, removed, changed, settings}, and pairs the rules by their ids. The first two
  * list rules, `changed` lists {before, after}, and `settings` lists {setting, before, after}
- * for the other members of policy_json(). A rule can change in a detail that its words omit. */
+ * for the other members of policy_json(). In a pair, each clause that the other side lacks
+ * also has `changed` and `changed_items`. Those are the items that its counterpart lacks; the
+ * changed clauses of the two sides are paired in their order. */
 struct json_t *policy_changes_json(const struct policy *before, const struct policy *after);
 
 #endif

@@ -399,61 +399,80 @@ const char *policy_clause_kind(enum policy_clause_type type)
     return "other";
 }
 
+static void put_clause(struct text *text, const struct policy *policy,
+                       const struct policy_clause *clause)
+{
+    switch (clause->type) {
+    case POLICY_CLAUSE_ACTOR_ROLE:
+        text_put(text, "an actor with role ");
+        put_roles(text, policy, clause->actor_roles);
+        break;
+    case POLICY_CLAUSE_APPROVALS:
+        put_approvals(text, policy, &clause->approvals);
+        break;
+    case POLICY_CLAUSE_RECIPE:
+        put_recipe(text, policy, &clause->recipe);
+        break;
+    case POLICY_CLAUSE_EVIDENCE:
+        put_evidence(text, policy, &clause->evidence);
+        break;
+    case POLICY_CLAUSE_INPUT_EVIDENCE:
+        put_input_evidence(text, policy, &clause->input_evidence);
+        break;
+    case POLICY_CLAUSE_BASE_OK:
+    case POLICY_CLAUSE_DATA_OK:
+        text_put(text, "every %s to be registered, pinned and usable%s",
+                 clause->type == POLICY_CLAUSE_BASE_OK ? "base" : "data set",
+                 clause->input_needed ? ", and at least one to be named" : "");
+        break;
+    case POLICY_CLAUSE_LICENCES:
+        put_licences(text, clause);
+        break;
+    case POLICY_CLAUSE_MONITOR:
+        put_monitor(text, &clause->monitor);
+        break;
+    case POLICY_CLAUSE_FIELD:
+        put_field(text, &clause->field);
+        break;
+    case POLICY_CLAUSE_DELAY:
+        text_put(text, "a wait of %s after the request", DURATION_TEXT(clause->delay_ms));
+        break;
+    case POLICY_CLAUSE_STATE:
+        put_state(text, clause);
+        break;
+    case POLICY_CLAUSE_OPEN:
+        text_put(text, "%s ", clause->open.negated ? "no" : "an");
+        if (clause->open.severity == 0)
+            text_put(text, "unreviewed break-glass emergency");
+        else
+            text_put(text, "open incident of severity %s or higher",
+                     policy_word_text(POLICY_WORD_SEVERITY, clause->open.severity));
+        break;
+    case POLICY_CLAUSE_VALID_FOR:
+        text_put(text, "the approval to expire after %s", DURATION_TEXT(clause->valid_for_ms));
+        break;
+    }
+}
+
 const char *policy_text_clause(const struct policy *policy, const struct policy_clause *clause,
                                char to[POLICY_TEXT_SIZE])
 {
     struct text text = text_begin(to, POLICY_TEXT_SIZE);
 
-    switch (clause->type) {
-    case POLICY_CLAUSE_ACTOR_ROLE:
-        text_put(&text, "an actor with role ");
-        put_roles(&text, policy, clause->actor_roles);
-        break;
-    case POLICY_CLAUSE_APPROVALS:
-        put_approvals(&text, policy, &clause->approvals);
-        break;
-    case POLICY_CLAUSE_RECIPE:
-        put_recipe(&text, policy, &clause->recipe);
-        break;
-    case POLICY_CLAUSE_EVIDENCE:
-        put_evidence(&text, policy, &clause->evidence);
-        break;
-    case POLICY_CLAUSE_INPUT_EVIDENCE:
-        put_input_evidence(&text, policy, &clause->input_evidence);
-        break;
-    case POLICY_CLAUSE_BASE_OK:
-    case POLICY_CLAUSE_DATA_OK:
-        text_put(&text, "every %s to be registered, pinned and usable%s",
-                 clause->type == POLICY_CLAUSE_BASE_OK ? "base" : "data set",
-                 clause->input_needed ? ", and at least one to be named" : "");
-        break;
-    case POLICY_CLAUSE_LICENCES:
-        put_licences(&text, clause);
-        break;
-    case POLICY_CLAUSE_MONITOR:
-        put_monitor(&text, &clause->monitor);
-        break;
-    case POLICY_CLAUSE_FIELD:
-        put_field(&text, &clause->field);
-        break;
-    case POLICY_CLAUSE_DELAY:
-        text_put(&text, "a wait of %s after the request", DURATION_TEXT(clause->delay_ms));
-        break;
-    case POLICY_CLAUSE_STATE:
-        put_state(&text, clause);
-        break;
-    case POLICY_CLAUSE_OPEN:
-        text_put(&text, "%s ", clause->open.negated ? "no" : "an");
-        if (clause->open.severity == 0)
-            text_put(&text, "unreviewed break-glass emergency");
-        else
-            text_put(&text, "open incident of severity %s or higher",
-                     policy_word_text(POLICY_WORD_SEVERITY, clause->open.severity));
-        break;
-    case POLICY_CLAUSE_VALID_FOR:
-        text_put(&text, "the approval to expire after %s", DURATION_TEXT(clause->valid_for_ms));
-        break;
-    }
+    put_clause(&text, policy, clause);
+    return to;
+}
+
+const char *policy_text_clause_exact(const struct policy *policy,
+                                     const struct policy_clause *clause, char *to, size_t size)
+{
+    struct text text = text_begin(to, size);
+
+    put_clause(&text, policy, clause);
+    if (clause->type == POLICY_CLAUSE_EVIDENCE && clause->evidence.thresholds.count > 0 &&
+        clause->evidence.at_least != POLICY_VERDICT_PASSED)
+        text_put(&text, ", even if its verdict is %sinconclusive",
+                 clause->evidence.at_least == POLICY_VERDICT_FAILED ? "failed or " : "");
     return to;
 }
 

@@ -11,6 +11,12 @@ enum { POLICY_TEXT_SIZE = 1024 };
  * role admin". Returns `to`. */
 const char *policy_text_clause(const struct policy *policy, const struct policy_clause *clause,
                                char to[POLICY_TEXT_SIZE]);
+/* Likewise, but also state the verdicts that a clause with thresholds tolerates. Released packs
+ * and clients depend on the shorter phrase; use this one to show a policy's rules. `size` is in
+ * bytes, and POLICY_TEXT_EXACT_SIZE avoids truncation. Returns `to`. */
+enum { POLICY_TEXT_EXACT_SIZE = 32 * 1024 };
+const char *policy_text_clause_exact(const struct policy *policy,
+                                     const struct policy_clause *clause, char *to, size_t size);
 /* Explain why a clause does not hold: "1 of 2 found". Returns `to`. */
 const char *policy_text_lack(const struct policy_clause *clause, const struct policy_view *view,
                              const struct policy_miss *miss, char to[POLICY_TEXT_SIZE]);

@@ -10,6 +10,8 @@ import { policyText, word } from '../ui/words.js';
  * @property {string} text
  * @property {string[]} items
  * @property {boolean} truncated
+ * @property {boolean} [changed] The other side of a comparison lacks the clause.
+ * @property {string[]} [changed_items]
  * @property {{roles: string[], people_only: boolean}} [voters]
  */
 /** @typedef {{id: number, name: string, effect: string, match: Record<string, string[]>, clauses: Clause[]}} Rule */
@@ -46,15 +48,17 @@ export const scopeCell = ({ match }) => [
 const SEVERITIES = { minor: 'low', major: 'medium', serious: 'high', critical: 'serious' };
 
 /** @param {Clause} clause */
-export function clauseItem({ text, items, truncated }) {
+export function clauseItem({ text, items, truncated, changed_items: own = [] }) {
   const worded = policyText(text)
     .replace(/^\w+(?= evidence)/, word)
     .replace(/(?<=^(?:an|no) open incident of severity )\w+/, (name) => SEVERITIES[name]);
-  const list = h.ul(items.map((item) => h.li(h.bdi(decodedName(item)))));
+  const list = (/** @type {string[]} */ some) => h.ul(some.map((item) => h.li(h.bdi(decodedName(item)))));
+  const isAbbreviated = items.length > (truncated ? 0 : LISTED_MAX);
   return h.li(
     h.bdi(capitalised(decodedName(worded))),
     truncated && '\u2026 (the rest is too long to show)',
-    items.length > (truncated ? 0 : LISTED_MAX) && h.details(h.summary(`List all ${items.length}`), list),
+    isAbbreviated && own.length > 0 && own.length < items.length && h.div('Only on this side:', list(own)),
+    isAbbreviated && h.details(h.summary(`List all ${items.length}`), list(items)),
   );
 }
 

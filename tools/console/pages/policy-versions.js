@@ -136,11 +136,11 @@ const same = (a, b) => JSON.stringify(a) === JSON.stringify(b);
 function side(rule, other, mark) {
   const clause = (/** @type {Rule['clauses'][0]} */ one) => {
     const item = clauseItem(one);
-    if (!other.clauses.some((each) => same(each, one))) item.append(mark([...item.childNodes]));
+    if (one.changed) item.append(mark([...item.childNodes]));
     return item;
   };
   return [
-    rule.name !== other.name && h.div(mark(`Name: ${word(rule.name)}`)),
+    rule.name !== other.name && h.div(mark(`Name: ${rule.name}`)),
     rule.effect !== other.effect && h.div(mark(`Effect: ${rule.effect}`)),
     h.div(same(rule.match, other.match) ? scopeCell(rule) : mark(scopeCell(rule))),
     h.ul(rule.clauses.map(clause)),
@@ -155,9 +155,16 @@ const ruleName = (rule) => [
   h.div({ class: 'note' }, `${EFFECTS[rule.effect]}, rule ${rule.id}`),
 ];
 
+/** @param {Rule} rule */
+const withoutOrder = (rule) => ({ ...rule, clauses: rule.clauses.map((one) => JSON.stringify(one)).sort() });
+
+/** @param {Rule} before @param {Rule} after */
+const isReordered = (before, after) =>
+  !after.clauses.some((one) => one.changed) && same(withoutOrder(before), withoutOrder(after));
+
 /** @param {{before: Rule, after: Rule}} pair */
 const changedCells = ({ before, after }) => [
-  [ruleName(after), same(before, after) && h.div({ class: 'note' }, 'It differs in a detail that these words omit.')],
+  [ruleName(after), isReordered(before, after) && h.div({ class: 'note' }, 'Only the order of its clauses differs.')],
   side(before, after, h.del),
   side(after, before, h.ins),
 ];

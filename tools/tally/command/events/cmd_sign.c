@@ -145,7 +145,8 @@ static void print_rule(struct cli *cli, const struct policy *policy,
     print_words(out, "data_classes", POLICY_WORD_CLASS, match->classes);
     print_words(out, "actors", POLICY_WORD_ACTOR, match->actors);
     for (uint32_t i = 0; i < rule->clauses_count; i++) {
-        const size_t size = strlen(policy_text_clause(policy, &rule->clauses[i], text));
+        const size_t size =
+            strlen(policy_text_clause_exact(policy, &rule->clauses[i], text, sizeof text));
 
         cli_line(cli, "  clause", "%s%s", text,
                  size + 1 == sizeof text ? "... (truncated)" : "");

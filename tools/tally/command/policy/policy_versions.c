@@ -25,8 +25,9 @@ static const char *joined(struct cli *cli, const json_t *value)
     return text;
 }
 
-/* Returns the lines that describe a rule, as an array that the command keeps. */
-static json_t *rule_lines(struct cli *cli, const json_t *rule)
+/* Returns the lines that name a rule and say what it matches, as an array that the command
+ * keeps. */
+static json_t *heading_lines(struct cli *cli, const json_t *rule)
 {
     json_t *lines = cli_keep(cli, json_array()), *names;
     const char *key;
@@ -37,56 +38,67 @@ static json_t *rule_lines(struct cli *cli, const json_t *rule)
     {
         if (json_array_size(names) > 0) out_pushf(lines, "  %s: %s", key, joined(cli, names));
     }
-    JSON_EACH (json_object_get(rule, "clauses"), clause) {
-        const json_t *items = json_object_get(clause, "items");
-        const bool truncated = out_true_in(clause, "truncated");
-
-        out_pushf(lines, "  clause: %s%s", out_text_in(clause, "text"),
-                  truncated ? "... (truncated)" : "");
-        if (!truncated && json_array_size(items) <= LISTED_MAX) continue;
-        JSON_EACH (items, item) out_pushf(lines, "    %s", json_string_value(item));
-    }
     return lines;
+}
+
+/* If the text abbreviates the clause's items, this adds those of the member `list`. */
+static void print_clause(struct cli *cli, const char *sign, const json_t *clause,
+                         const char *list)
+{
+    const bool truncated = out_true_in(clause, "truncated");
+
+    cli_line(cli, "", "%s clause: %s%s", sign, out_text_in(clause, "text"),
+             truncated ? "... (truncated)" : "");
+    if (!truncated && json_array_size(json_object_get(clause, "items")) <= LISTED_MAX) return;
+    JSON_EACH (json_object_get(clause, list), item)
+        cli_line(cli, "", "%s   %s", sign, json_string_value(item));
 }
 
 static void print_rules(struct cli *cli, const char *label, const json_t *rules)
 {
     JSON_EACH (rules, rule) {
-        const json_t *lines = rule_lines(cli, rule);
+        const json_t *lines = heading_lines(cli, rule);
 
         JSON_EACH (lines, line)
             cli_line(cli, line_at == 0 ? label : "", "%s", json_string_value(line));
+        JSON_EACH (json_object_get(rule, "clauses"), clause)
+            print_clause(cli, " ", clause, "items");
     }
 }
 
-/* Prints the lines that `others` lacks after the sign, and returns their number. */
-static size_t print_own_lines(struct cli *cli, const char *sign, const json_t *lines,
-                              const json_t *others)
+/* Prints what the other side lacks after the sign, and returns whether there is anything. */
+static bool print_side(struct cli *cli, const char *sign, const json_t *rule,
+                       const json_t *other)
 {
-    size_t count = 0;
+    const json_t *lines = heading_lines(cli, rule), *others = heading_lines(cli, other);
+    bool differs = false;
 
     JSON_EACH (lines, line) {
         const char *text = json_string_value(line);
 
         if (out_has(others, line)) continue;
         cli_line(cli, "", "%s %s", sign, text + strspn(text, " "));
-        count++;
+        differs = true;
     }
-    return count;
+    JSON_EACH (json_object_get(rule, "clauses"), clause) {
+        if (!out_true_in(clause, "changed")) continue;
+        print_clause(cli, sign, clause, "changed_items");
+        differs = true;
+    }
+    return differs;
 }
 
 static void print_changed(struct cli *cli, const json_t *pair)
 {
-    const json_t *before = rule_lines(cli, json_object_get(pair, "before")),
-                 *after = rule_lines(cli, json_object_get(pair, "after"));
+    const json_t *before = json_object_get(pair, "before"),
+                 *after = json_object_get(pair, "after");
 
-    cli_line(cli, "changed", "%s", json_string_value(json_array_get(after, 0)));
-    const size_t removed = print_own_lines(cli, "-", before, after);
+    cli_line(cli, "changed", "%s",
+             json_string_value(json_array_get(heading_lines(cli, after), 0)));
+    const bool removed = print_side(cli, "-", before, after),
+               added = print_side(cli, "+", after, before);
 
-    if (removed + print_own_lines(cli, "+", after, before) == 0)
-        cli_line(cli, "",
-                 "  the rule differs in the order of its clauses, or in a detail that their "
-                 "words omit");
+    if (!removed && !added) cli_line(cli, "", "  only the order of its clauses differs");
 }
 
 static void print_changes(struct cli *cli, const json_t *changes)
