@@ -128,6 +128,20 @@ END_TEST
 
 #define COMMIT "0123456789abcdef0123456789abcdef01234567"
 
+START_TEST(a_source_may_end_with_a_slash)
+{
+    team_open(7);
+    team_do("ria",
+            "base register --base=house --revision=" COMMIT
+            " --source=https://huggingface.co/org/Tiny/ " COMMIT "000000000000000000000000");
+    team_adapter("a", 1, "");
+    team_do("ann", "register m/1 a --base=house");
+    read_document("m/1");
+    HAS(component("base/house"), "'purl':'pkg:huggingface/org/Tiny@" COMMIT "'");
+    close_all();
+}
+END_TEST
+
 START_TEST(inputs_are_named_as_at_their_source)
 {
     team_open(7);
@@ -284,6 +298,7 @@ int main(void)
 
     tcase_add_test(all, lineage_follows_corrections_and_stops);
     tcase_add_test(all, inputs_are_named_as_at_their_source);
+    tcase_add_test(all, a_source_may_end_with_a_slash);
     tcase_add_loop_test(all, no_failure_is_hidden, 4, 8);
     tcase_add_test(all, a_missed_threshold_is_a_failure);
     tcase_add_test(all, a_finding_that_is_not_binding_is_marked);

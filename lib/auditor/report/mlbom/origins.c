@@ -48,11 +48,12 @@ static json_t *purl_of(const char *source, const char *revision)
 
     if (owner_size == 0 || owner[owner_size] != '/') return NULL;
     const char *name = owner + owner_size + 1;
+    const char *end = name + strspn(name, HTTP_ALPHANUMERIC "-._");
 
-    if (name[0] == '\0' || !consists_of(name, HTTP_ALPHANUMERIC "-._") ||
-        strlen(revision) != COMMIT_DIGITS || !consists_of(revision, HEX_DIGITS))
+    if (end == name || end[strspn(end, "/")] != '\0' || strlen(revision) != COMMIT_DIGITS ||
+        !consists_of(revision, HEX_DIGITS))
         return NULL;
-    return json_sprintf("pkg:huggingface/%s@%s", owner, revision);
+    return json_sprintf("pkg:huggingface/%.*s@%s", (int)(end - owner), owner, revision);
 }
 
 /* Adds a field of the payload as a property, and returns its text or NULL. */
