@@ -23,6 +23,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "server/api/api_mirror.h"
 #include "server/api/guard.h"
 #include "server/console/log_archive.h"
@@ -157,7 +158,8 @@ static enum tally_err open_reader(struct attempt *attempt)
 
 /* ---- documents ------------------------------------------------------------------------- */
 
-/* A row does not tell why it lacks a name, so the refusals are noted here. */
+/* A row does not tell why it lacks a name, so the refusals are noted here. The documents that
+ * pass are noted too, because a later erasure can list one of them. */
 static enum tally_err admit(void *context, const struct document_id *id,
                             struct tally_diag *diag)
 {
@@ -168,7 +170,10 @@ static enum tally_err admit(void *context, const struct document_id *id,
 
     if (err == TALLY_E_ACCESS) {
         (void)text_set_add(attempt->report.region, &attempt->refused, OUT_HEX(id->hash.bytes));
-    } else if (err != TALLY_OK) {
+    } else if (err == TALLY_OK) {
+        ALLOCATED(json_object_set_new(attempt->download->documents_read,
+                                      OUT_HEX(id->hash.bytes), json_true()) == 0);
+    } else {
         attempt->guard_err = err;
         attempt->guard_diag = why;
     }
@@ -296,6 +301,9 @@ static enum tally_err write_file(struct attempt *attempt)
     struct guard *guard =
         guard_open(download->api->documents, &download->reader, report->reader);
 
+    json_decref(download->documents_read);
+    download->documents_read = json_object();
+    download->records = attempt->verified.size;
     use_store(attempt, guard_documents(guard));
     report->mirror = "the server's copy of the log";
     enum tally_err err = report->kind == &report_pack    ? write_pack(attempt)

@@ -45,6 +45,10 @@ struct download {
     size_t size;                    /* in bytes */
     uint32_t out_of_scope, missing; /* documents that the file lacks for these reasons */
     struct json_t *covers; /* as in the JSON of a report, or NULL; the caller releases it */
+    uint64_t records;      /* the file honours the erasures among so many records */
+    /* An object whose keys are the hexadecimal hashes of the documents that were read for the
+     * file, or NULL. The caller releases it. */
+    struct json_t *documents_read;
 };
 
 /* Errors, with a text in `error`: those of the command. */

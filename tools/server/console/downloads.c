@@ -16,11 +16,15 @@
 #include "base/assert.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
+#include "base/text/out_values.h"
+#include "client/read/history.h"
+#include "output/out.h"
 #include "server/console/download_content.h"
 #include "server/console/download_order.h"
 #include "server/console/log_archive.h"
 
 enum { KEPT_MAX = 32, QUEUE_MAX = 16, RUNNING_MAX = 4 }; /* jobs */
+enum { CALLER_MAX = RUNNING_MAX - 1 }; /* unfinished jobs that one named caller has started */
 enum { ID_SIZE = 17 };
 enum { KEPT_MS = 5 * 60 * 1000 };
 enum { ABANDONED_MS = 90 * 1000 }; /* a page in the background polls once a minute */
@@ -30,6 +34,7 @@ enum { ABANDONED_MS = 90 * 1000 }; /* a page in the background polls once a minu
 struct job {
     struct download download; /* first, for is_abandoned() */
     char id[ID_SIZE];
+    char starter[CALLER_NAME_SIZE];
     uint64_t number;           /* jobs begin in this order */
     _Atomic uint64_t asked_ms; /* when a request last named it (monotonic) */
     _Atomic uint64_t requests; /* that started or joined it, and were not withdrawn */
@@ -57,6 +62,7 @@ static void job_free(struct job *job)
 {
     if (job->download.fd >= 0) (void)close(job->download.fd);
     json_decref(job->download.covers);
+    json_decref(job->download.documents_read);
     (void)pthread_cond_destroy(&job->replaced);
     free(job);
 }
@@ -114,6 +120,7 @@ static struct job *launch(const struct call *call, const struct download_order *
     if (job == NULL) return NULL;
     job->download.api = call->api;
     memcpy(job->download.reader.scope, call->caller.scope, SCOPE_SIZE);
+    memcpy(job->starter, call->caller.name, CALLER_NAME_SIZE);
     job->download.order = *order;
     job->download.abandoned = is_abandoned;
     job->download.fd = -1;
@@ -141,6 +148,17 @@ static bool is_for(const struct job *job, const struct call *call)
     return job != NULL && strcmp(job->download.reader.scope, call->caller.scope) == 0;
 }
 
+/* Anonymous callers cannot be told apart, so they have only the limit of the queue. */
+static bool has_reached_limit(const struct caller *caller)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < KEPT_MAX; i++)
+        count += jobs[i] != NULL && !jobs[i]->finished &&
+                 strcmp(jobs[i]->starter, caller->name) == 0;
+    return !caller->anonymous && count >= CALLER_MAX;
+}
+
 /* A request for a download that is not finished joins that job, as after reloading the page.
  * The caller holds the lock. */
 static enum tally_err start_job(struct call *call, const struct download_order *order)
@@ -155,6 +173,11 @@ static enum tally_err start_job(struct call *call, const struct download_order *
             job = jobs[i];
     if (job == NULL && (launched - ended == QUEUE_MAX || (oldest != NULL && !oldest->finished)))
         return call_refuse(call, 409, "too many downloads are being prepared; try again later");
+    if (job == NULL && has_reached_limit(&call->caller))
+        return call_refuse(
+            call, 409,
+            "%d of your downloads are being prepared; try again when one is finished",
+            CALLER_MAX);
     if (job != NULL)
         job->requests++;
     else
@@ -297,29 +320,71 @@ static enum tally_err send_job(struct call *call, send_fn *send)
     return err;
 }
 
-static bool is_written(struct call *call)
+/* The documents that a file may contain, and whether the ledger has erased one since. */
+struct contents {
+    json_t *documents;
+    uint64_t records;
+    bool erased;
+};
+
+/* Returns false if the job has no file. Otherwise, the caller releases the documents. */
+static bool find_contents(struct call *call, struct contents *ret_contents)
 {
     (void)pthread_mutex_lock(&lock);
-    const bool written = has_file(named_job(call));
+    const struct job *job = named_job(call);
+    const bool written = has_file(job);
 
+    if (written)
+        *ret_contents =
+            (struct contents){.documents = json_incref(job->download.documents_read),
+                              .records = job->download.records};
     (void)pthread_mutex_unlock(&lock);
     return written;
+}
+
+static enum tally_err note_erasure(void *context, const struct history_event *item)
+{
+    const struct event_erasure *erasure = &item->event.erasure;
+    struct contents *contents = context;
+
+    for (uint32_t i = 0; i < erasure->commitments_count; i++)
+        if (json_object_get(contents->documents, OUT_HEX(erasure->commitments[i].bytes)) !=
+            NULL)
+            contents->erased = true;
+    return TALLY_OK;
+}
+
+static enum tally_err discard_erased(struct call *call, struct job *job)
+{
+    jobs[job->number % KEPT_MAX] = NULL;
+    (void)pthread_cond_signal(&job->replaced);
+    return call_refuse(
+        call, 410,
+        "this download has a document that the ledger has since erased; request it again, "
+        "after any outside witnesses have cosigned the erasure");
 }
 
 /* Responds with `send` if the job has a file, and otherwise with `send_early`. */
 static enum tally_err send_content(struct call *call, send_fn *send_early, send_fn *send)
 {
-    if (!is_written(call)) return send_job(call, send_early);
+    struct contents contents;
+
+    if (!find_contents(call, &contents)) return send_job(call, send_early);
 
     /* The nodes may have restricted reading since the file was written. Only a read of a record
      * tells, because they also give their status to a gate. */
-    const struct tally_log_query first = {.limit = 1};
+    const struct tally_log_query first = {.limit = 1},
+                                 erasures = {.from = contents.records,
+                                             .type = EVENT_ERASURE_EXECUTED};
     const struct tally_log_result *page = NULL;
-    const enum tally_err err = cluster_calls->log(call->client, &first, &page, &call->diag);
+    enum tally_err err = cluster_calls->log(call->client, &first, &page, &call->diag);
 
-    if (err != TALLY_OK) return err;
-    cluster_calls->free_result(page);
-    return send_job(call, send);
+    if (err == TALLY_OK) cluster_calls->free_result(page);
+    if (err == TALLY_OK && json_object_size(contents.documents) > 0)
+        err = history_scan_query(cluster_of(call->client), &erasures, note_erasure, &contents,
+                                 &call->diag);
+    json_decref(contents.documents);
+    return err == TALLY_OK ? send_job(call, contents.erased ? discard_erased : send) : err;
 }
 
 enum tally_err downloads_progress(struct call *call)

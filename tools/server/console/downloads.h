@@ -13,7 +13,8 @@
 
 #include "server/api/call.h"
 
-/* Responds with the {id} of a download, or with status 409 while 16 are unfinished.
+/* Responds with the {id} of a download, or with status 409 while 16 are unfinished, or
+ * three that this caller has started.
  * docs/reference/console.md lists the parameters. */
 TALLY_NODISCARD enum tally_err downloads_start(struct call *call);
 /* Likewise for the pack of the version `subject`. */
@@ -26,7 +27,8 @@ TALLY_NODISCARD enum tally_err downloads_progress(struct call *call);
  * downloads_file(). Its route must have `asks_nodes`. */
 TALLY_NODISCARD enum tally_err downloads_state(struct call *call);
 /* Responds with the file of the download `id`, if the nodes still let this server read the log.
- * Its route must have `asks_nodes`. */
+ * The status is 410 if they have since erased one of its documents. Its route must have
+ * `asks_nodes`. */
 TALLY_NODISCARD enum tally_err downloads_file(struct call *call);
 /* Withdraws one request for the download `id`. Its job stops when none is left. */
 TALLY_NODISCARD enum tally_err downloads_cancel(struct call *call);

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "artifact/formats/inflate.h"
-#include "base/fail.h"
 #include "base/os/file.h"
 #include "base/os/scratch.h"
 #include "base/text/text.h"
@@ -22,19 +21,11 @@ static void put_little(uint8_t *at, uint64_t value, size_t size)
     for (size_t i = 0; i < size; i++) at[i] = (uint8_t)(value >> (8 * i));
 }
 
-static enum tally_err write_failed(struct tally_diag *diag)
-{
-    return fail(diag, TALLY_E_IO,
-                "cannot write a temporary file in '%.80s': %s; set TMPDIR to a writable "
-                "directory with more free space",
-                scratch_directory(), strerror(errno));
-}
-
 void zip_writer_begin(struct zip_writer *zip, size_t size_max, struct tally_diag *diag)
 {
     *zip = (struct zip_writer){
-        .fd = scratch_file(scratch_directory()), .size_max = size_max, .diag = diag};
-    if (zip->fd < 0) zip->err = write_failed(diag);
+        .fd = scratch_file(scratch_disk_directory()), .size_max = size_max, .diag = diag};
+    if (zip->fd < 0) zip->err = scratch_failed(strerror(errno), diag);
     zip->central = open_memstream(&zip->collected, &zip->collected_size);
     if (zip->central == NULL) zip->err = TALLY_E_NO_MEMORY;
 }
@@ -63,7 +54,7 @@ static enum tally_err put_entry(struct zip_writer *zip, struct bytes name, struc
     return file_write_on(zip->fd, bytes_of(local, sizeof local)) &&
                    file_write_on(zip->fd, name) && file_write_on(zip->fd, content)
                ? TALLY_OK
-               : write_failed(zip->diag);
+               : scratch_failed(strerror(errno), zip->diag);
 }
 
 enum tally_err zip_writer_add(struct zip_writer *zip, const char *name, struct bytes content)
@@ -84,7 +75,7 @@ static enum tally_err put_end(const struct zip_writer *zip)
     put_little(end + 16, zip->size, 4);
     return file_write_on(zip->fd, central) && file_write_on(zip->fd, bytes_of(end, sizeof end))
                ? TALLY_OK
-               : write_failed(zip->diag);
+               : scratch_failed(strerror(errno), zip->diag);
 }
 
 enum tally_err zip_writer_end(struct zip_writer *zip, enum tally_err err, int *ret_fd,
