@@ -10,6 +10,7 @@ import random
 import re
 import shutil
 import sys
+from datetime import UTC, datetime
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
@@ -189,12 +190,17 @@ def stop_dialog(person):
 
 
 def tasks(person):
+    begun = datetime.fromtimestamp(records("model/scorer")[0]["time_ms"] / 1000, UTC).isoformat()
+
     def with_stuck(body):
         inbox = json.loads(body)
         (request,) = inbox["requests"]
-        request |= {"again": True, "why": "the request expired"}
+        request |= {"again": True, "why": "the request expired", "time": datetime.now(UTC).isoformat()}
         given_up = request | {"version": "model/scorer/version/old", "expires": "2020-01-01T00:00:00Z"}
-        inbox["stuck"] += [request, given_up]
+        ancient = request | {"version": "model/scorer/version/ancient", "time": "2020-01-01T00:00:00Z"}
+        # Newer versions were approved after the first version was requested, but only for production.
+        first = request | {"version": "model/scorer/version/replaced", "time": begun}
+        inbox["stuck"] += [request, given_up, ancient, first, first | {"environment": "staging"}]
         return json.dumps(inbox).encode()
 
     def with_expiry(body):
@@ -207,7 +213,8 @@ def tasks(person):
     check(not texts(person, "#stuck, #tasks"), "the overview repeats a task, or lists a retired version's request")
     with person.browser.spoilt("/api/inbox", with_stuck):
         visit(person, "", "Requests that must be made again")
-    check(texts(person, "#stuck h3") == ["scorer new for production"], "a request that was given up is a task")
+    listed = texts(person, "#stuck h3")
+    check(listed == ["scorer new for production", "scorer replaced for staging"], f"the tasks are {listed}")
     check(not texts(person, "#stuck .command"), "a request needs the command line")
     with person.browser.spoilt("/api/deadlines", with_expiry):
         visit(person, "", "Approval expires: scorer live")

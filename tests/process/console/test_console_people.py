@@ -32,6 +32,15 @@ ZEBRA = """
     clauses:
       - licences: {data: [a, b, c, d, e, f, g, h, i, %s]}
 """
+RED_TEAM = """
+  - id: 5002
+    require: red_team
+    events: [stage.transitioned]
+    clauses:
+      - evidence: {kind: safety, at_least: %s, metrics: [{name: auc, at_least: 0.8}]}
+      - delay: %s
+"""
+ONE_VOTE = "      - approvals: {role: [approver], count: 1}\n"
 NO_REVOCATION = """
   - id: 5001
     require: revoked_by_many
@@ -115,6 +124,17 @@ def test_times(ledger):
     check(later["version"] == 5 and "log ends before" in later["unproven"], "the future is stated as a fact")
 
 
+def test_statement_agrees(ledger):
+    """The statement derives the times in force in another way. It notes a compromise at the next record."""
+    versions = explain(ledger, "--history")["versions"]
+    periods = [(each["from"], one["version"]) for one in versions for each in one["periods"]]
+    stated = json.loads(ledger.tally("report statement", "--json", "--from=2020-01-01", "--to=2999-01-01"))
+    times = [one for one in stated["policy"]["in_force"] if one["version"]]
+    check([one["version"] for one in times] == [version for _, version in sorted(periods)], (times, periods))
+    for one, (start, _) in zip(times, sorted(periods), strict=True):
+        check(ms(one["from"]) >= ms(start) if one["after_compromise"] else one["from"] == start, (one, start))
+
+
 def test_changes(ledger):
     def changes(*options):
         found = explain(ledger, *options)["changes"]
@@ -128,7 +148,7 @@ def test_changes(ledger):
     check(changes("--version=4", "--against=1") == (1, [], [], ["approved_by_another"], []), "a role is not compared")
     text = ledger.tally("policy explain", version="3")
     check(
-        re.search(r"changed +5000 require: zebra\n +- j, for a data set\n +\+ k, for a data set\n", text),
+        re.search(r"changed +5000 require: zebra\n +- clause.*\n +- +j, for a data set\n +\+ clause.*\n +\+ +k,", text),
         f"an abbreviated list hides a change: {text}",
     )
     check("in force   never" in text and "permit: stages" in text, text)
@@ -224,7 +244,8 @@ def test_policy_pages(pages, records):
     pages.open(f"policy/versions/on={day_of(records[0], -1)}", "No policy was in force on")
     pages.open("policy/version/2", "Changes from version 1", "Added rules", "Zebra")
     marked = pages.browser.ask("[...document.querySelectorAll('del, ins')].map((one) => one.textContent.slice(0, 10))")
-    check(marked == ["1 approval", "2 approval"], marked)
+    check(marked == ["1 vote by ", "2 votes by"], marked)
+    pages.open("policy/version/3", "Only on this side:", "k, for a data set")
     pages.open("policy/version/9", "the policy has no version 9".capitalize())
     published = [one["index"] for one in records if one.get("event", {}).get("type") == "policy.published"]
     for is_trusting in False, True:
@@ -252,10 +273,15 @@ def test_people_pages(pages, records):
         ("stays", "approver Held now", "All subjects", "the genesis"),
     ]
     check(found == expected, found)
+    pages.open("people/roles/person=stolen", "Held, without a valid key")
     pages.open(f"people/roles/role=approver/on={day_of(records[-1], 1)}", "stays")
     check("leaves" not in [row[0] for row in pages.rows("#people")], "a revoked role is held on a later day")
 
     pages.open(f"people/approvers/on={day_of(records[-1], 2)}", "is in the future")
+    pages.open(f"people/approvers/on={day_of(records[0], -3)}/last={day_of(records[-1], 1)}", "Version 4 of the policy")
+    spans = [row[3] for row in pages.rows("#approvers .voters") if row[0] == "stays"]
+    check(spans[0].startswith(f"From {day_of(records[0])} ") and spans[-1].endswith("until now"), spans)
+    pages.open(f"people/approvers/on={day_of(records[0])}/last=2020-01-01", "The first day is after the last day")
     if day_of(records[0]) != day_of(records[-1]):
         return  # the history spans midnight
     pages.open(f"people/approvers/on={day_of(records[0])}", "Version 4 of the policy")
@@ -288,12 +314,39 @@ def test_impossible_stop(ledger, pages):
     check("All clear" not in text and "is pending" not in text, text)
 
 
+def test_weakening(ledger, pages):
+    """A stricter delay hides neither a tolerated failure nor the removal of a repeated clause."""
+    publish(ledger, policy() + RED_TEAM % ("passed", "2h") + 2 * ONE_VOTE)
+    publish(ledger, policy() + RED_TEAM % ("failed", "3h") + ONE_VOTE)
+    number = len(states(ledger))
+    text = ledger.tally("policy explain", version=str(number))
+    check(re.search(r"\+ clause: safety .* even if its verdict is failed", text), f"a weakening is hidden: {text}")
+    check(len(re.findall("- clause: 1 approval", text)) == 1 and "+ clause: 1 approval" not in text, text)
+    if pages:
+        pages.open(f"policy/version/{number}", "even if its verdict is failed")
+        removed = pages.browser.ask("[...document.querySelectorAll('del')].map((one) => one.textContent.slice(0, 6))")
+        check(removed == ["Safety", "A wait", "1 vote"], removed)
+
+
+def test_receipts(ledger, pages, records):
+    published = next(one["index"] for one in records if one.get("event", {}).get("type") == "policy.published")
+    for index in 0, published:
+        receipt = ledger.folder / f"{index}.tlog-proof"
+        ledger.tally("prove", index=str(index), out=receipt)
+        pages.browser.load(pages.url + "verify.html")
+        pages.browser.wait("document.body.dataset.ready")
+        pages.browser.choose("files", ledger.trust, receipt)
+        pages.browser.shows("Verified.", "This page does not show the rules", f"page of record {index}.")
+        check(not re.search("[0-9a-f]{500}", pages.browser.ask("document.body.innerText")), "a policy is hexadecimal")
+
+
 def main():
     with tempfile.TemporaryDirectory(prefix="tally-people.") as folder:
         ledger = Ledger(Path(folder))
         try:
             make_history(ledger)
             test_times(ledger)
+            test_statement_agrees(ledger)
             test_changes(ledger)
             test_lists(ledger)
             with ledger.console() as url:
@@ -305,6 +358,10 @@ def main():
                         for test in test_policy_pages, test_people_pages, test_days:
                             test(pages, records)
                         test_impossible_stop(ledger, pages)
+                        test_weakening(ledger, pages)
+                        test_receipts(ledger, pages, records)
+                else:
+                    test_weakening(ledger, None)
         finally:
             ledger.stop()
 

@@ -162,21 +162,38 @@ def without_trust_or_documents():
         client.ask("/api/download/start?report=totals", status=404)
 
 
-def cancelling(client, node):
+def cancelling(client, other, node):
     """The paused node keeps the jobs from finishing."""
     freeze(node)
     try:
         shared, alone = start(client, "log"), start(client, "access")
-        check(start(client, "log") == shared != start(client, "log&documents=all"), "equal orders do not share a job")
+        check(start(client, "log") == shared != start(other, "log&documents=all"), "equal orders do not share a job")
         for job in shared, alone:
             client.ask(f"/api/download/cancel?id={job}")
         again = start(client, "access")
+        refusal = client.ask("/api/download/start?report=log&to=2020-01-01", status=409)
+        check(b"3 of your downloads" in refusal.body, refusal)
+        start(other, "log&to=2020-01-01")
         check(not client.ask(f"/api/download/state?id={shared}").json()["ready"], "ready without a node")
         client.ask(f"/api/download/file?id={shared}", status=409)
     finally:
         os.kill(node, signal.SIGCONT)
     check(b"was stopped" in finish(client, alone).body, "a cancelled job goes on")
     check(finish(client, shared).status == finish(client, again).status == 200, "another request's job was stopped")
+
+
+def an_erasure_reaches_prepared_files(client):
+    Path("late").write_text("erased-later")
+    tally("annotate --key=alice --subject=model/assistant --kind=late --file=late")
+    tally("erase request --key=alice --subject=model/assistant --commitments=late --ground=no-purpose --due=1d")
+    affected, unaffected = start(client, "log&documents=all"), start(client, "log&documents=texts")
+    check(finish(client, affected).status == finish(client, unaffected).status == 200, "no downloads")
+    check(b"erased-later" in client.ask(f"/api/download/file?id={affected}").body, "the log lacks a document")
+    tally("erase execute --key=alice --with=bob,carol --subject=model/assistant --method=destroyed")
+    check(b"since erased" in client.ask(f"/api/download/file?id={affected}", status=410).body, "no cause is given")
+    client.ask(f"/api/pack/file?id={affected}", status=410)
+    check(REASON in client.ask(f"/api/download/file?id={unaffected}").body, "an erasure discards other files")
+    check(b"erased-later" not in fetch(client, "log&documents=all")[1], "a new download has an erased document")
 
 
 def save(browser, report, text, name):
@@ -211,6 +228,8 @@ def the_page(browser, url, statement):
     expected |= {"Approvals": totals["approvals"], "Author and approver differed": totals["separation"]["yes"]}
     check(shown.items() >= expected.items() and None not in shown.values(), f"the page shows {shown}")
     check(shown["Emergency"] == 1 < shown["Approvals"], f"the history is not counted: {shown}")
+    red = browser.ask("[...document.querySelectorAll('#report-totals .no dt')].map((one) => one.innerText)")
+    check(red == [kind["title"] for kind in statement["exceptions"] if kind["count"]], f"these are red: {red}")
     said, content = save(browser, "approvals", "Excel", f"approvals-{FIRST}-to-{LAST}-unproven-excel.csv")
     check(content == printed(f"report approvals --from={FIRST} --to={END} --excel"), "the page saves other rows")
     check("before the end of the interval" in said, said)
@@ -220,7 +239,8 @@ def the_page(browser, url, statement):
     choose(browser, "[name=environment]", "value = 'production'")
     browser.shows("in production", within="#report-totals")
     check(browser.ask("location.hash").endswith("/environment=production"), "the address lacks the environment")
-    save(browser, "pack", "Zip file", name := f"evidence-production-{FIRST}-to-{LAST}-unproven.zip")
+    said = save(browser, "pack", "Zip file", name := f"evidence-production-{FIRST}-to-{LAST}-unproven.zip")[0]
+    check(said.index("the verifier") < said.index("evidence.html"), f"verification comes second: {said}")
     tally(f"verify saved/{name}")
     choose(browser, "#quarter", "selectedIndex = 0")
     browser.wait(f"!location.hash.includes('from={FIRST}/until={LAST}') && location.hash.includes('-01/until=')")
@@ -232,6 +252,11 @@ def the_page(browser, url, statement):
     said = save(browser, "access", "CSV", "access-2020-01-01-to-2020-03-31.csv")[0]
     check("not proven" not in said, said)
     check(not browser.complaints, f"the page complains: {browser.complaints}")
+    ahead = "const realNow = Date.now; Date.now = () => realNow() + 10 * 86400000"
+    script = browser.call("Page.addScriptToEvaluateOnNewDocument", source=ahead)
+    browser.load(url + f"#/reports/from={FIRST}/until={LAST}")
+    browser.shows("What is overdue now", within="[data-report=overdue]")
+    browser.call("Page.removeScriptToEvaluateOnNewDocument", **script)
     browser.load(url + "#/reports/from=2026-02-30/until=2026-03-31")
     browser.shows("is not a date")
 
@@ -260,7 +285,7 @@ def nodes_down(client, node, browser, url):
 def main():
     with sandbox() as node:
         record_history()
-        full, gate = token("officer", "full"), token("gate", "gate")
+        full, second, gate = token("officer", "full"), token("auditor", "full"), token("gate", "gate")
         narrow = tally("gateway token --tokens=tokens --name=team --access=full --scope=model/assistant").out.strip()
         address = free_address()
         config = {"cluster": [os.environ["TALLY_CLUSTER"]], "trust": "ledger.trust", "state": "state"}
@@ -275,7 +300,8 @@ def main():
                 the_pack_verifies(client)
                 bad_orders_are_refused(client)
                 less_access_gets_less(address, client, (gate, narrow))
-                cancelling(client, node)
+                an_erasure_reaches_prepared_files(client)
+                cancelling(client, Client(address, second), node)
             finally:
                 server.terminate()
         without_trust_or_documents()

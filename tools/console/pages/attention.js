@@ -166,7 +166,32 @@ const STUCK_LISTED_MS = 14 * 86_400_000;
  * A request that cannot be completed is a task only if a new one can succeed, and until it has evidently been given up.
  * @param {Json} request @param {number} now
  */
-const needsNewRequest = ({ again, expires }, now) => again && !(Date.parse(expires) + STUCK_LISTED_MS < now);
+function needsNewRequest({ again, expires, time, approvals }, now) {
+  const times = expires ? [expires] : [time, ...approvals.map((/** @type {Json} */ vote) => vote.time)];
+  return again && now <= Math.max(...times.map(Date.parse)) + STUCK_LISTED_MS;
+}
+
+/**
+ * Omits each request after which a newer version of its model was approved for its environment.
+ * @param {Json[]} requests
+ */
+async function withoutSuperseded(requests) {
+  const modelOf = (/** @type {Json} */ { version }) => version.replace(/\/version\/[^/]+$/, '');
+  /** @param {string} type */
+  async function read(type) {
+    const lists = await Promise.all([...new Set(requests.map(modelOf))].map((subject) => every({ subject, type })));
+    return lists.flat().filter((row) => row.allowed);
+  }
+  const [registrations, promotions] = await Promise.all(['version.registered', 'stage.transitioned'].map(read));
+  const order = new Map(registrations.map(({ subject, index }) => [subject, index]));
+  /** @param {Json} request @param {Json} promotion */
+  const supersedes = (request, { subject, time, payload }) =>
+    subject.startsWith(`${modelOf(request)}/`) &&
+    payload.environment === request.environment &&
+    time >= Date.parse(request.time) &&
+    order.get(subject) > order.get(request.version);
+  return requests.filter((request) => !promotions.some((promotion) => supersedes(request, promotion)));
+}
 
 /** @param {string} principal The reader's id, or "". */
 export async function readAttention(principal) {
@@ -199,7 +224,8 @@ export async function readAttention(principal) {
   };
   const recovery = status?.unacknowledged_recovery;
   const allClear = !recovery && Object.values(concerns).every((list) => list.length === 0);
-  const stuck = (inbox?.stuck ?? []).filter((/** @type {Json} */ request) => needsNewRequest(request, now));
+  const recent = (inbox?.stuck ?? []).filter((/** @type {Json} */ request) => needsNewRequest(request, now));
+  const stuck = await withoutSuperseded(recent).catch(() => recent); // a failure hides no task
   /** @param {Json} task */
   const hasDeadline = ({ subject, due: time }) =>
     concerns.deadlines.some((one) => one.subject === subject && Math.abs(one.due - Date.parse(time)) < 1000);

@@ -6,7 +6,13 @@ import { button, h } from '../ui/ui.js';
 /** What a reader must know about a downloaded pack. @param {import('../ui/download.js').Prepared} pack @param {string} name */
 export const packNotes = (pack, name) => [
   h.p(
-    'Give it to the verifier, which verifies it and shows its page, evidence.html. ',
+    'Drop the zip file on ',
+    h.a({ href: '#/verifier' }, 'the verifier for browsers'),
+    ', which verifies it and shows its report, or run ',
+    h.code(`tally verify --trust=ledger.trust ${name}`),
+    '.',
+  ),
+  h.p(
     pack.documents
       ? 'The pack includes documents, comments and names, so share it with care.'
       : 'The pack has no documents, because this console does not serve them.',
@@ -16,14 +22,7 @@ export const packNotes = (pack, name) => [
       `${pack.out_of_scope} of its documents are outside your scope, so the report lists them as absent. `,
       'For a complete pack, ask for a link with a wider scope.',
     ),
-  h.p(
-    { class: 'quiet' },
-    'An auditor verifies it with ',
-    h.a({ href: '#/verifier' }, 'the verifier for browsers'),
-    ', or with ',
-    h.code(`tally verify --trust=ledger.trust ${name}`),
-    '.',
-  ),
+  h.p({ class: 'quiet' }, 'To read it without verification, extract it and open evidence.html.'),
 ];
 
 /** @param {string} subject */

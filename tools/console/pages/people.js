@@ -1,5 +1,5 @@
-// People and services with their past and present roles (tools/server/console/roles.h), and who could approve on a
-// day. The filters are kept in the address: #/people/roles/role=approver and #/people/approvers/on=2026-03-31
+// People and services with their past and present roles (tools/server/console/roles.h), and who could approve on some
+// days. The address keeps the filters: #/people/roles/role=approver and #/people/approvers/on=2026-01-01/last=2026-03-31
 import { askJson } from '../api.js';
 import { dayOf, filterControls, filtered } from '../ui/filters.js';
 import { longList } from '../ui/long-list.js';
@@ -121,7 +121,9 @@ function spanCells(principal, span, now) {
     ? badge('neutral', 'Ended')
     : principal.compromised || anyAt(principal.suspensions, now)
       ? badge('neutral', 'Held, but not usable')
-      : badge('success', 'Held now');
+      : anyAt(principal.keys, now)
+        ? badge('success', 'Held now')
+        : badge('neutral', 'Held, without a valid key');
   const title =
     row.what === 'role'
       ? [row.name, ' ', row.compromised ? compromisedBadge() : state]
@@ -195,11 +197,15 @@ function rolesView(access, parts) {
 
 const VOTER_HEADINGS = ['Name', 'Role', 'Scope', 'When (UTC)'];
 
-/** @param {Interval} part @param {Interval} day @param {number} now */
-function partText({ from, until }, day, now) {
-  if (from === day.from && until === day.until) return 'The whole day';
-  const clock = (/** @type {number} */ time) =>
-    time === day.until ? '24:00' : new Date(time).toISOString().slice(11, 16);
+/** @param {Interval} part @param {Interval} days @param {number} now */
+function partText({ from, until }, days, now) {
+  const isOneDay = days.until === dayOf(new Date(days.from).toISOString().slice(0, 10)).until;
+  if (from === days.from && until === days.until) return isOneDay ? 'The whole day' : 'The whole period';
+  /** @param {number} time */
+  function clock(time) {
+    const text = new Date(time === days.until ? time - 1 : time).toISOString();
+    return `${isOneDay ? '' : `${text.slice(0, 10)} `}${time === days.until ? '24:00' : text.slice(11, 16)}`;
+  }
   return `From ${clock(from)} until ${until > now ? 'now' : clock(until)}`;
 }
 
@@ -227,7 +233,7 @@ function votersDuring(principals, voters, interval) {
 
 /** @param {ReturnType<typeof votersDuring>} voters @param {Interval} day @param {number} now */
 function votersTable(voters, day, now) {
-  if (voters.length === 0) return h.p({ class: 'voters' }, 'Nobody could give such an approval.');
+  if (voters.length === 0) return h.p({ class: 'voters' }, 'Nobody could give such a vote.');
   const list = dataTable(VOTER_HEADINGS, []);
   const view = (/** @type {(typeof voters)[0]} */ { principal, grants, parts }) =>
     dataRow(VOTER_HEADINGS, [
@@ -287,16 +293,18 @@ function approversCard(principals, policy, part, day, now) {
   );
 }
 
-/** @param {Json} access @param {Json} history @param {string} on */
-function approversOn(access, history, on) {
+/** @param {Json} access @param {Json} history @param {Record<string, string>} filter */
+function approversOn(access, history, { on, last }) {
   if (!on) return h.p('Choose a day.');
-  const [day, now] = [dayOf(on), Date.parse(history.as_of)];
+  const [day, now] = [{ from: dayOf(on).from, until: dayOf(last || on).until }, Date.parse(history.as_of)];
+  if (day.until <= day.from) return h.p('The first day is after the last day.');
   if (day.from > now) return h.p(`${on} is in the future, so its approvers are not known.`);
   const parts = inForceDuring(history, day);
-  if (parts.length === 0) return h.p(`No policy was in force on ${on}, so nothing could be approved.`);
+  const when = last ? `from ${on} to ${last}` : `on ${on}`;
+  if (parts.length === 0) return h.p(`No policy was in force ${when}, so nothing could be approved.`);
   const principals = principalsOf(access.rows);
   return mirrored(
-    'The policy of that day',
+    'The policy of that time',
     () => Promise.all(parts.map(({ version }) => askJson('policy-version', { version }))),
     (policies) => policies.map((policy, i) => approversCard(principals, policy, parts[i], day, now)),
   );
@@ -305,8 +313,9 @@ function approversOn(access, history, on) {
 /** @param {Json[]} results @param {string[]} parts */
 function approversView([history, access], parts) {
   const form = h.form(
-    { class: 'filters', role: 'search', 'aria-label': 'Choose the day' },
+    { class: 'filters', role: 'search', 'aria-label': 'Choose the days' },
     h.label('Day (UTC)', filterControls(parts).dayInput('on', history.as_of.slice(0, 10))),
+    h.label('Last day, for a period (UTC)', filterControls(parts).dayInput('last')),
   );
   return h.div(
     { id: 'approvers' },
@@ -316,7 +325,7 @@ function approversView([history, access], parts) {
       'A promotion to which no listed rule applied needed no vote.',
     ),
     form,
-    filtered(form, '#/people/approvers', ({ on }) => approversOn(access, history, on)),
+    filtered(form, '#/people/approvers', (filter) => approversOn(access, history, filter)),
     sourceNote(access),
   );
 }

@@ -3,7 +3,7 @@ import { askJson } from '../api.js';
 import { download } from '../ui/download.js';
 import { grouped } from '../ui/mirrored.js';
 import { packNotes } from './pack.js';
-import { endOf } from './report-period.js';
+import { dateText, endOf } from './report-period.js';
 import { button, callout, capitalised, card, h } from '../ui/ui.js';
 
 /** @typedef {import('./report-period.js').Period} Period */
@@ -88,11 +88,11 @@ const rowsEntry = (offer) =>
 const stemOf = (report, { from, until, environment }) =>
   [report, environment, from, 'to', until].filter(Boolean).join('-');
 
-/** @param {Period} period @returns {Offer[]} */
-function rowOffers(period) {
+/** @param {Period} period @param {number} now @returns {Offer[]} */
+function rowOffers(period, now) {
   const { from, until, environment } = period;
   const to = endOf(period);
-  const ended = Date.parse(to) <= Date.now(); // a later moment would list tasks that are not due yet
+  const ended = Date.parse(to) <= now; // a later moment would list tasks that are not due yet
   /** @param {string} report @param {string} title @param {string} about @returns {Offer} */
   const offer = (report, title, about) => ({
     report,
@@ -121,7 +121,7 @@ function rowOffers(period) {
     {
       ...offer('overdue', 'Overdue tasks', ended ? `What was overdue at the end of ${until}.` : 'What is overdue now.'),
       query: { to: ended ? to : '', environment },
-      stem: ['overdue', environment, ended ? until : new Date().toISOString().slice(0, 10)].filter(Boolean).join('-'),
+      stem: ['overdue', environment, ended ? until : dateText(now)].filter(Boolean).join('-'),
     },
   ];
 }
@@ -156,14 +156,14 @@ const logNotes = (result) => [
   ),
 ];
 
-/** @param {Period} period @param {boolean} hasDocuments */
-function logEntry(period, hasDocuments) {
+/** @param {Period} period @param {boolean} hasDocuments @param {number} now */
+function logEntry(period, hasDocuments, now) {
   const offer = {
     report: 'log',
     title: 'Exported log',
     about: 'Every record since the ledger began, of all models and environments. The verifier makes the statement from it.',
     query: { to: endOf(period) },
-    stem: `log-${new Date().toISOString().slice(0, 10)}`,
+    stem: `log-${dateText(now)}`,
   };
   const documents = h.select(
     { 'aria-label': 'Documents in the exported log' },
@@ -175,11 +175,14 @@ function logEntry(period, hasDocuments) {
   ]);
 }
 
-/** @param {Period} period @param {boolean} hasDocuments The server has a document store. */
-export const downloadsView = (period, hasDocuments) => [
-  card({ title: 'Reports', id: 'report-rows' }, h.ul({ class: 'downloads' }, rowOffers(period).map(rowsEntry))),
+/**
+ * @param {Period} period @param {boolean} hasDocuments The server has a document store.
+ * @param {number} now The server's time.
+ */
+export const downloadsView = (period, hasDocuments, now) => [
+  card({ title: 'Reports', id: 'report-rows' }, h.ul({ class: 'downloads' }, rowOffers(period, now).map(rowsEntry))),
   card(
     { title: 'Evidence for an auditor', id: 'report-evidence' },
-    h.ul({ class: 'downloads' }, logEntry(period, hasDocuments), packEntry(period)),
+    h.ul({ class: 'downloads' }, logEntry(period, hasDocuments, now), packEntry(period)),
   ),
 ];

@@ -1,17 +1,15 @@
 // The period of the page of reports. It consists of whole days in UTC, and includes its last day.
-import { filterControls } from '../ui/filters.js';
+import { dayOf, filterControls } from '../ui/filters.js';
 import { environmentNames } from './registry.js';
 import { h } from '../ui/ui.js';
 
 /** @typedef {{from: string, until: string, environment: string}} Period */
 
-const DAY_MS = 24 * 60 * 60 * 1000;
-
 /** @param {number} time */
-const dayOf = (time) => new Date(time).toISOString().slice(0, 10);
+export const dateText = (time) => new Date(time).toISOString().slice(0, 10);
 
 /** The day after the period, which is the exclusive end that reports take. @param {Period} period */
-export const endOf = ({ until }) => dayOf(Date.parse(until) + DAY_MS);
+export const endOf = ({ until }) => dateText(dayOf(until).until);
 
 /** Says why a period is unusable, or returns ''. @param {Period} period */
 export function periodFault({ from, until }) {
@@ -20,16 +18,15 @@ export function periodFault({ from, until }) {
   return from > until ? 'The last day must not be before the first day.' : '';
 }
 
-/** The quarters from the present one back to that of a time, at least one. @param {number} since */
-function quarters(since) {
-  const now = new Date();
+/** The quarters from the present one back to that of a time, at least one. @param {number} since @param {Date} now */
+function quarters(since, now) {
   const found = [];
   for (let month = now.getUTCMonth() - (now.getUTCMonth() % 3); ; month -= 3) {
     const start = new Date(Date.UTC(now.getUTCFullYear(), month));
     found.push({
       text: `${start.getUTCFullYear()} Q${start.getUTCMonth() / 3 + 1}${found.length === 0 ? ' (not ended)' : ''}`,
-      from: dayOf(start.getTime()),
-      until: dayOf(Date.UTC(now.getUTCFullYear(), month + 3, 0)),
+      from: dateText(start.getTime()),
+      until: dateText(Date.UTC(now.getUTCFullYear(), month + 3, 0)),
     });
     if (!(start.getTime() > since)) return found;
   }
@@ -38,10 +35,11 @@ function quarters(since) {
 /**
  * The form of the period. Without days in the address, it has the last quarter that has ended, if the ledger had begun.
  * @param {string[]} parts The decoded segments of the address. @param {number} begun The time of the genesis.
+ * @param {number} now The server's time.
  */
-export function periodForm(parts, begun) {
+export function periodForm(parts, begun, now) {
   const { given, input, select } = filterControls(parts);
-  const choices = quarters(begun);
+  const choices = quarters(begun, new Date(now));
   const [from, until] = ['from', 'until'].map((name) => {
     const field = input(name, { type: 'date' });
     // The control drops an invalid date, and the page would pass off another period as that of the address.

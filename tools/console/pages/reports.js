@@ -12,13 +12,13 @@ import { button, callout, card, h, pageHeader } from '../ui/ui.js';
 /** @typedef {import('./report-period.js').Period} Period */
 /** @typedef {{title: string, count: number, meaning?: string}} Count */
 
-/** @param {string} heading @param {Count[]} counts @param {boolean} [stressed] Counts above 0 need attention. */
-const countsView = (heading, counts, stressed = false) =>
+/** @param {string} heading @param {Count[]} counts @param {string} [stress] The classes of a count above 0. */
+const countsView = (heading, counts, stress = '') =>
   h.section(
     h.h3(heading),
     h.dl(
       counts.map(({ title, count, meaning }) =>
-        h.div({ class: count === 0 ? 'quiet' : stressed && 'stressed', title: meaning }, h.dt(title), h.dd(grouped(count))),
+        h.div({ class: count === 0 ? 'quiet' : stress, title: meaning }, h.dt(title), h.dd(grouped(count))),
       ),
     ),
   );
@@ -41,8 +41,8 @@ const statementView = ({ totals, exceptions, unknowns }) =>
   h.div(
     { class: 'statement-counts' },
     countsView('Totals', totalsOf(totals)),
-    countsView('Exceptions', exceptions, true),
-    countsView('Not known', unknowns, true),
+    countsView('Exceptions', exceptions, 'stressed no'),
+    countsView('Not known', unknowns, 'stressed'),
   );
 
 /** Zeros would say that nothing happened in a period about which the log is silent. */
@@ -54,7 +54,10 @@ function countNotes({ exceptions, unknowns }, { documents, out_of_scope: refused
   const hidesReasons = counted.includes('reason') && (!documents || refused > 0);
   return [
     counted.some((kind) => kind.startsWith('served_')) &&
-      '“Served” means recorded as deployed. The download “Service periods” says whether a gate reported a stop.',
+      'A version served if it was recorded as deployed, was the target of an alias, or was observed running. ' +
+        'The download “Service periods” has these cases, and says whether a gate reported that the process had ended.',
+    exceptions.some((/** @type {Count} */ { count }) => count > 0) &&
+      'The verifier’s statement lists every exception, and offers that list as a download.',
     hidesReasons && 'A reason also counts as not known if this console does not let you read it.',
   ].map((text) => text && h.p({ class: 'note' }, text));
 }
@@ -109,15 +112,15 @@ function totalsView(period) {
 /** @param {...string} parts The decoded segments of the address after "reports". */
 export async function reportsPage(...parts) {
   const address = location.hash;
-  const [genesis, { documents }] = await Promise.all([askJson('record', { index: 0 }), ledgerSummary()]);
-  const form = periodForm(parts, genesis.time_ms);
+  const [genesis, { documents, now_ms: now }] = await Promise.all([askJson('record', { index: 0 }), ledgerSummary()]);
+  const form = periodForm(parts, genesis.time_ms, now);
   // A copied address must mean the same period in a later quarter.
   if (location.hash === address) history.replaceState(null, '', filterAddress('#/reports', filterOf(form)));
   /** @param {any} period */
   const view = (period) =>
     periodFault(period)
       ? callout('info', 'No period is chosen', h.p(periodFault(period)))
-      : h.div(totalsView(period), downloadsView(period, documents));
+      : h.div(totalsView(period), downloadsView(period, documents, now));
   return [
     pageHeader('Reports', { subtitle: 'What happened in a period, and the reports and evidence to download.' }),
     h.div({ id: 'reports' }, form, filtered(form, '#/reports', view)),

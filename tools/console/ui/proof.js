@@ -84,6 +84,14 @@ const ENVELOPE = [
   'chosen',
 ];
 
+// The encoding of a policy tells a reader nothing, and only the server can put its rules into words.
+function payloadOf({ record, event }) {
+  const payload = event[event.chosen];
+  if (!(payload?.policy instanceof Uint8Array)) return payload;
+  const place = `The console shows them on its page of record ${record.index ?? 0}.`;
+  return { ...payload, policy: `This page does not show the rules (${counted(payload.policy.length, 'byte')}). ${place}` };
+}
+
 // The result of checkReceipt() as elements. `names` shows a principal and a subject; a receipt alone has only their ids.
 export function showProof(result, names = { person, subject: versionName }) {
   const { record, event } = result;
@@ -106,7 +114,7 @@ export function showProof(result, names = { person, subject: versionName }) {
       { class: 'fields' },
       facts.map(([name, value]) => [h.dt(name), h.dd(value)]),
     ),
-    [h.h3('Details'), table({ ...event[event.chosen], ...Object.fromEntries(more) })],
+    [h.h3('Details'), table({ ...payloadOf(result), ...Object.fromEntries(more) })],
     h.h3('What the receipt proves'),
     steps(result),
   ];

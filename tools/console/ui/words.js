@@ -74,12 +74,13 @@ export const said = (text) =>
 
 /**
  * A requirement of the policy or its shortfall, with days spelled out. Nearly every policy asks
- * for the meaning `approve`, so that detail is left out.
+ * for the meaning `approve`, so that detail is left out. A node calls a vote an approval.
  * @param {string} text
  */
 export const policyText = (text) =>
   text
     .replace(' (signature meaning: approve)', '')
+    .replace(/(?<=\b\d+ )approval(?=s? (?:by |\(signature meaning))/, 'vote')
     .replace(/(?<= )(\d+)d(?=$|[ ,])/g, (_, days) => `${days} ${days === '1' ? 'day' : 'days'}`);
 
 /**
