@@ -7,7 +7,6 @@
 #include "auditor/log/mirror/mirror.h"
 #include "base/assert.h"
 #include "base/fail.h"
-#include "base/os/scratch.h"
 #include "client/documents/documents_client.h"
 #include "store/store_sqlite.h"
 
@@ -17,16 +16,6 @@ int statvfs(const char *path, struct statvfs *ret_status)
 {
     errno = ENOSYS;
     return -1;
-}
-
-const char *scratch_disk_directory(void)
-{
-    return scratch_directory();
-}
-
-enum tally_err scratch_failed(const char *cause, struct tally_diag *diag)
-{
-    return fail(diag, TALLY_E_IO, "cannot use a temporary file: %s", cause);
 }
 
 enum tally_err documents_choose(struct documents_client *client, const char *location,
