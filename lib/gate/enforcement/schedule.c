@@ -42,31 +42,43 @@ static bool copy_line(struct bytes line, char to[LINE_SIZE])
     return true;
 }
 
-/* Returns NULL, or what is wrong with the line. */
-static const char *take_line(struct bytes line, struct schedule *to, bool *has_permanent)
+const char *schedule_parse_line(struct bytes line, struct schedule_line *ret_line)
 {
     char text[LINE_SIZE], *rest = NULL;
-    enum tally_enforcement mode = TALLY_ENFORCE;
+    struct schedule_line parsed = {.has_mode = false};
 
     if (!copy_line(line, text)) return "is too long, or is not text";
     const char *name = strtok_r(text, blanks, &rest);
 
-    if (name == NULL) return NULL;
-    if (!schedule_parse_mode(name, &mode))
+    parsed.has_mode = name != NULL;
+    if (parsed.has_mode && !schedule_parse_mode(name, &parsed.mode))
         return "must begin with enforce, fail-open or report";
-    const char *word = strtok_r(NULL, blanks, &rest);
+    const char *word = parsed.has_mode ? strtok_r(NULL, blanks, &rest) : NULL;
 
-    if (word == NULL) {
+    if (word != NULL &&
+        (strcmp(word, "until") != 0 || rest == NULL ||
+         !moment_parse(rest + strspn(rest, blanks), &parsed.until_ms) || parsed.until_ms == 0))
+        return "must give its end like 'until 2030-01-31T18:00Z'";
+    *ret_line = parsed;
+    return NULL;
+}
+
+/* Returns NULL, or what is wrong with the line. */
+static const char *take_line(struct bytes text, struct schedule *to, bool *has_permanent)
+{
+    struct schedule_line line = {.has_mode = false};
+    const char *fault = schedule_parse_line(text, &line);
+
+    if (fault != NULL || !line.has_mode) return fault;
+    if (line.until_ms == 0) {
         if (*has_permanent) return "is the second one without an end; remove one of them";
         *has_permanent = true;
-        to->permanent = mode;
+        to->permanent = line.mode;
         return NULL;
     }
     if (to->until_ms != 0) return "is the second one with an end; remove one of them";
-    if (strcmp(word, "until") != 0 || rest == NULL ||
-        !moment_parse(rest + strspn(rest, blanks), &to->until_ms) || to->until_ms == 0)
-        return "must give its end like 'until 2030-01-31T18:00Z'";
-    to->temporary = mode;
+    to->temporary = line.mode;
+    to->until_ms = line.until_ms;
     return NULL;
 }
 
@@ -96,6 +108,15 @@ void schedule_lose(struct schedule *schedule, enum tally_enforcement start, uint
     schedule->temporary = stricter(start, schedule_mode(schedule, now_ms));
     schedule->permanent = stricter(schedule->permanent, schedule->temporary);
     if (schedule->temporary == schedule->permanent) schedule->until_ms = 0;
+}
+
+void schedule_fault(struct schedule *schedule, enum tally_enforcement start, uint64_t now_ms)
+{
+    if (now_ms < schedule->until_ms && schedule->temporary == TALLY_FAIL_OPEN &&
+        start == TALLY_ENFORCE)
+        schedule->permanent = start;
+    else
+        schedule_lose(schedule, start, now_ms); /* a more tolerant start keeps fail-open too */
 }
 
 enum tally_enforcement schedule_mode(const struct schedule *schedule, uint64_t now_ms)

@@ -24,7 +24,6 @@
 #include "wire/http/server_address.h"
 
 enum {
-    FILE_SIZE_MAX = 64 * 1024,
     FRESH_MS = 500,      /* between two readings */
     WAIT_MS = 1000,      /* for a reading, before callers go on with the last one */
     HUNG_MS = 10 * 1000, /* before a reading counts as failed */
@@ -62,23 +61,34 @@ static void switch_free(struct tally_switch *self)
 /* The caller holds the lock. */
 static void lose_file(struct tally_switch *self, enum tally_err err, const char *why)
 {
-    schedule_lose(&self->schedule, self->start, clock_wall_ms());
+    if (err == TALLY_E_NOT_FOUND)
+        schedule_lose(&self->schedule, self->start, clock_wall_ms());
+    else
+        schedule_fault(&self->schedule, self->start, clock_wall_ms());
     self->err = err;
     tally_diag_set(&self->why, "%s", why);
 }
 
-/* Returns false if a file that was valid is not valid now, and deserves another attempt. */
+/* Could a write in progress explain the change, which would cost the gate its mode? The repair
+ * of an invalid file empties or removes it too. */
+static bool has_worsened(enum tally_err before, enum tally_err now)
+{
+    if (now == TALLY_E_NOT_FOUND) return before != TALLY_E_NOT_FOUND;
+    return now != TALLY_OK && before == TALLY_OK;
+}
+
+/* Returns false if the file deserves another attempt. */
 static bool read_once(struct tally_switch *self, bool may_retry)
 {
     struct tally_diag why = {""};
     uint8_t *data = NULL;
     size_t size = 0;
-    enum tally_err err = file_read(self->path, FILE_SIZE_MAX, &data, &size, &why);
+    enum tally_err err = file_read(self->path, SCHEDULE_SIZE_MAX, &data, &size, &why);
 
     pthread_mutex_lock(&self->lock);
     if (err == TALLY_OK)
         err = schedule_read(&self->schedule, self->start, bytes_of(data, size), &why);
-    const bool retries = err != TALLY_OK && self->err == TALLY_OK && may_retry;
+    const bool retries = may_retry && has_worsened(self->err, err);
 
     if (err == TALLY_OK)
         self->err = TALLY_OK;
@@ -177,8 +187,11 @@ void tally_switch_read(struct tally_switch *mode_switch, struct tally_switch_sta
     if (self->through_server && ret_state->mode == TALLY_FAIL_OPEN)
         *ret_state = (struct tally_switch_state){.mode = TALLY_ENFORCE,
                                                  .file_unusable = ret_state->file_unusable};
-    /* Only a file that is valid now can make the mode more lenient than that of the start. */
-    ASSERT(IMPLIES(self->err != TALLY_OK, ret_state->mode <= self->start));
+    const bool keeps_fail_open = ret_state->file_unusable && ret_state->until_ms != 0 &&
+                                 ret_state->mode == TALLY_FAIL_OPEN;
+
+    /* Otherwise only a valid file can make the mode more lenient than that of the start. */
+    ASSERT(IMPLIES(self->err != TALLY_OK && !keeps_fail_open, ret_state->mode <= self->start));
     describe(self, ret_state, &note);
     if (strcmp(note.text, self->told.text) != 0) ret_state->note = self->told = note;
     pthread_mutex_unlock(&self->lock);

@@ -329,6 +329,17 @@ def test_a_fork_keeps_the_last_mode(switch, tmp_path, monkeypatch):
     assert os.waitpid(child, 0)[1] == 0
 
 
+def test_an_invalid_file_keeps_a_temporary_fail_open(switch, tmp_path, caplog):
+    switch("enforce\nfail-open until 2999-01-01")
+    enforcement = _enforcement.Enforcement(str(tmp_path / "cache"), 1)
+    fail_open = _enforcement.lib.TALLY_FAIL_OPEN
+    assert enforcement.mode() == fail_open
+    switch("enforce\nfail-open until tomorrow")
+    throughout(lambda: enforcement.mode() == fail_open, lambda: "is unusable: line 2" in caplog.text)
+    (tmp_path / "mode").unlink()
+    until(lambda: enforcement.mode() == _enforcement.lib.TALLY_ENFORCE, "the gate enforces")
+
+
 def test_only_a_later_confirmation_outweighs_another_ledger():
     enforcement = _enforcement.Enforcement(None, None)
     enforcement.note_other_ledger()

@@ -119,6 +119,29 @@ START_TEST(a_lost_file_is_never_more_tolerant)
 }
 END_TEST
 
+/* A gate reads the file again and again, and the file may be deleted in the end. */
+START_TEST(a_faulty_file_keeps_only_a_temporary_fail_open)
+{
+    for (unsigned modes = 0; modes < 3 * 3 * 3 * 2; modes++) {
+        const unsigned start = modes % 3, permanent = modes / 3 % 3, temporary = modes / 9 % 3;
+        const uint64_t now_ms = modes / 27 == 0 ? end_ms - 1 : end_ms;
+        const bool keeps = temporary == TALLY_FAIL_OPEN && now_ms < end_ms;
+        struct schedule faulty = {permanent, temporary, end_ms}, lost = faulty;
+
+        schedule_lose(&lost, start, now_ms);
+        for (int reading = 0; reading < 3; reading++) {
+            schedule_fault(&faulty, start, now_ms);
+            ck_assert_uint_eq(schedule_mode(&faulty, now_ms),
+                              keeps ? TALLY_FAIL_OPEN : schedule_mode(&lost, now_ms));
+            ck_assert_uint_eq(schedule_mode(&faulty, end_ms), schedule_mode(&lost, end_ms));
+        }
+        schedule_lose(&faulty, start, now_ms);
+        schedule_fault(&faulty, start, now_ms);
+        ck_assert_uint_eq(schedule_mode(&faulty, now_ms), schedule_mode(&lost, now_ms));
+    }
+}
+END_TEST
+
 /* The cache also keeps the root of a version, and an empty path would put it below "/". */
 START_TEST(a_question_about_a_version_needs_a_valid_cache)
 {
@@ -147,6 +170,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, tolerance_ends_by_itself);
     tcase_add_loop_test(all, a_file_gives_a_schedule, 0, COUNT(files));
     tcase_add_test(all, a_lost_file_is_never_more_tolerant);
+    tcase_add_test(all, a_faulty_file_keeps_only_a_temporary_fail_open);
     tcase_add_test(all, a_question_about_a_version_needs_a_valid_cache);
     suite_add_tcase(suite, all);
     return suite;
