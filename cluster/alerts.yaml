@@ -382,7 +382,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The temporary mode of {{ $labels.job }} ends in {{ $value | humanizeDuration }}, while models still run without a yes"
-          do: "Remove the cause, or extend the time in the enforcement file. See docs/guides/enforcement.md."
+          do: "Remove the cause, or extend the time with 'tally enforcement'. See docs/guides/enforcement.md."
       - alert: TallyGatesRelaxed
         expr: >
           count by (job) (tally_gate_enforcement{mode="enforce"} < max_over_time(tally_gate_enforcement[1d])
@@ -398,7 +398,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The gate {{ $labels.instance }} cannot use its enforcement file"
-          do: "Correct the file or its permissions; the gate's log has the cause. Until then, the stricter of the starting and the last mode applies."
+          do: "Correct its permissions, or repair it with 'tally enforcement'; in an outage, give it 'fail-open --for=4h'. The gate's log has the cause. Until then, a temporary fail-open lasts until its end or a restart. Otherwise the stricter of the starting and the last mode applies."
       - alert: TallyGateApprovalEnds
         expr: >
           tally_gate_approval_expiry_timestamp_seconds - time() < 7 * 86400

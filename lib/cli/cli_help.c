@@ -35,7 +35,7 @@ static const struct cli_section sections[] = {
      "dataset release, dataset withdraw, override, correct, retract"},
     {"incidents", "Handle incidents and emergencies",
      "incident open, incident update, incident close, breakglass open, breakglass close, "
-     "breakglass review, notify"},
+     "breakglass review, enforcement, notify"},
     {"documents", "Read, retain and erase documents",
      "documents get, documents check, documents add, documents upload, documents restore, "
      "documents purge, retention set, hold place, hold release, erase request, erase execute"},

@@ -33,7 +33,8 @@ static bool copy_access(const char *path, const struct stat *old, int fd)
     return fchmod(fd, old->st_mode & 0777) == 0 || file_unsupported(errno);
 }
 
-enum tally_err file_replace(const char *path, struct bytes data, struct tally_diag *diag)
+static enum tally_err replace(const char *path, struct bytes data, bool may_overwrite,
+                              struct tally_diag *diag)
 {
     char temporary[PATH_MAX + 32];
     struct stat old;
@@ -52,9 +53,21 @@ enum tally_err file_replace(const char *path, struct bytes data, struct tally_di
     if (error == 0) return file_sync_directory(path, diag);
     if (fd >= 0) unlink(temporary);
     /* A file that cannot be renamed, such as a mount point, is written in place. */
-    if (written && (error == EBUSY || error == EXDEV || file_unsupported(error)))
+    if (may_overwrite && written &&
+        (error == EBUSY || error == EXDEV || file_unsupported(error)))
         return file_write(path, data, old.st_mode & 0777, diag);
     return fail(diag, TALLY_E_IO, "%.140s: cannot replace the file: %s%s", path,
                 strerror(error),
                 error == EPERM ? "; run the command as its owner" : file_remedy(error));
+}
+
+enum tally_err file_replace(const char *path, struct bytes data, struct tally_diag *diag)
+{
+    return replace(path, data, true, diag);
+}
+
+enum tally_err file_replace_by_rename(const char *path, struct bytes data,
+                                      struct tally_diag *diag)
+{
+    return replace(path, data, false, diag);
 }

@@ -12,5 +12,9 @@
  * TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err file_replace(const char *path, struct bytes data,
                                             struct tally_diag *diag);
+/* The same, but fails where file_replace() would empty the file and write it in place, as for a
+ * mount point. */
+TALLY_NODISCARD enum tally_err file_replace_by_rename(const char *path, struct bytes data,
+                                                      struct tally_diag *diag);
 
 #endif

@@ -184,7 +184,8 @@ def test_lost_site(fleet: Fleet) -> None:
 
 def test_lost_quorum(fleet: Fleet) -> None:
     fleet.follow(SWITCH_ON)
-    fleet.approved[0].follow(SWITCH_ON)  # extends the time
+    fleet.approved[0].follow("umask 027\n" + SWITCH_ON)  # extends the time
+    check((fleet.approved[0].folder / "enforcement").stat().st_mode & 0o777 == 0o644, "the permissions changed")
     fleet.expect(fleet.hosts, mode="fail-open")
     fleet.expect(fleet.approved, answer="outage", action="tolerate")
     end = time.monotonic() + 15
@@ -202,7 +203,7 @@ def test_recovery(fleet: Fleet) -> None:
         text = (host.folder / "enforcement").read_text(encoding="utf-8")
         check(text.split() == ["enforce"], f"only the permanent line must remain: {text}")
     for host in fleet.hosts[1::2]:
-        host.follow(SWITCH_ON.replace("+4 hours", "+3 seconds"))
+        host.follow(SWITCH_ON.replace("--for=4h", "--for=3s"))
     fleet.expect(fleet.approved, mode="enforce", answer="yes", action="run")
     fleet.expect(fleet.unapproved, mode="enforce", answer="no", action="block")
 

@@ -125,6 +125,34 @@ def fail_open(status: int, *words: str) -> None:
     check(result.status == status, f"{words}: status {result.status}\n{result.text}")
 
 
+def mistakes(host: str) -> None:
+    """In an outage, a temporary fail-open outlasts an invalid or unreadable file, but not a deleted one."""
+    file = Path("switch")
+    switch_on = "tally", "enforcement", "fail-open", "--for=4h", f"--enforcement-file={file}"
+    options = f"--enforcement-file={file}", "--cache=new", "--max-age=1s", "--timeout=1", f"--monitoring={host}:{PORT}"
+
+    def tolerates(*, unusable: int) -> None:
+        until(lambda: re.search(f"_file_unusable\\S* {unusable}$", get(host, "/metrics"), re.MULTILINE), "the metric")
+        check('mode="fail-open"} 1' in get(host, "/metrics"), "the gate has left fail-open")
+        servers(True)
+
+    good(*switch_on)
+    with gate(LIVE, *options, "kept") as process:
+        logs("tolerated under fail-open")
+        with file.open("a") as text:
+            text.write("fail-open until 2999-01-01\n")
+        logs("is unusable: line 2")
+        tolerates(unusable=1)
+        good(*switch_on)
+        tolerates(unusable=0)
+        Path("loop").symlink_to(file)
+        Path("loop").replace(file)  # not even root can read it
+        logs("symbolic links")
+        tolerates(unusable=1)
+        file.unlink()
+        check(process.wait(60) == TIMEOUT, "fail-open outlasts a deleted file")
+
+
 def outage(cluster: Cluster) -> None:
     fail_open(INVALID, "kept")
     fail_open(IO, "--cache=/proc/cache", "kept")
@@ -163,3 +191,4 @@ with ledger(3) as nodes:
     waits(str(urlsplit(nodes.urls[0]).hostname))
     reports()
     outage(nodes)
+    mistakes(str(urlsplit(nodes.urls[0]).hostname))
