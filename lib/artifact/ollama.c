@@ -20,6 +20,7 @@
 #define WORD  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 #define MEDIA "application/vnd.ollama.image."
 #define LIST  "application/vnd.ollama.manifest.list.v2+json"
+#define PLAIN "application/vnd.docker.distribution.manifest.v2+json"
 
 /* The two names of the public registry. */
 #define OLD_HOST OLLAMA_HOST
@@ -251,12 +252,22 @@ static bool add_file(struct ollama_model *model, json_t *layer, const char *name
     return true;
 }
 
+/* Ollama 0.40 adds such layers to a manifest for older releases, which would otherwise delete
+ * the blobs of a manifest list. No release loads them. */
+static bool is_manifest_layer(json_t *layer)
+{
+    return is_plain(layer) &&
+           (out_is(layer, "mediaType", PLAIN) || out_is(layer, "mediaType", LIST));
+}
+
 static enum tally_err add_files(const char *text, json_t *manifest, struct ollama_model *model,
                                 struct tally_diag *diag)
 {
     json_t *config = json_object_get(manifest, "config");
     const json_t *layers = json_object_get(manifest, "layers");
-    bool good = is_plain(manifest) && (config == NULL || is_plain(config));
+    /* In a checked copy, Ollama would follow a list to other layers than these. */
+    bool good = is_plain(manifest) && (config == NULL || is_plain(config)) &&
+                !out_is(manifest, "mediaType", LIST);
     bool known = true;
 
     if (good && !out_is(config, "digest", "")) good = add_file(model, config, "ollama.json");
@@ -264,6 +275,7 @@ static enum tally_err add_files(const char *text, json_t *manifest, struct ollam
         json_t *layer = json_array_get(layers, i);
         const char *name = name_of(out_text_in(layer, "mediaType"));
 
+        if (is_manifest_layer(layer)) continue;
         known = name != NULL;
         if (known) good = add_file(model, layer, name);
     }
@@ -272,6 +284,12 @@ static enum tally_err add_files(const char *text, json_t *manifest, struct ollam
                     "%.60s: its manifest %.130s is damaged; pull or create it again", text,
                     model->manifest);
     if (known && ollama_file_named(model, "model.gguf") != NULL) return TALLY_OK;
+    if (out_number_in(manifest, "schemaVersion") > 2 ||
+        !(out_is(manifest, "mediaType", PLAIN) || out_is(manifest, "mediaType", "")))
+        return fail(diag, TALLY_E_INVALID,
+                    "%.80s: this release of Tally does not understand the format of its "
+                    "manifest; upgrade Tally, or write the store with Ollama " OLLAMA_RELEASES,
+                    text);
     return fail(diag, TALLY_E_INVALID,
                 "%.100s: %s; only local models in the GGUF format are supported", text,
                 known ? "the store has no weights for it"
@@ -358,4 +376,16 @@ enum tally_err ollama_find(const char *text, struct ollama_model *ret_model,
                            struct tally_diag *diag)
 {
     return ollama_read(text, NULL, ret_model, NULL, diag);
+}
+
+enum tally_err ollama_parse(const char *text, struct bytes manifest,
+                            struct ollama_model *ret_model, struct tally_diag *diag)
+{
+    json_t *json = json_tree_of(manifest);
+
+    *ret_model = (struct ollama_model){.count = 0};
+    const enum tally_err err = add_files(text, json, ret_model, diag);
+
+    json_decref(json);
+    return err;
 }

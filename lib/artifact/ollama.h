@@ -14,8 +14,9 @@
 
 #include "base/arena.h"
 
-#define OLLAMA_PREFIX "ollama:"
-#define OLLAMA_HOST   "registry.ollama.ai" /* the public registry in the folder `manifests` */
+#define OLLAMA_PREFIX   "ollama:"
+#define OLLAMA_HOST     "registry.ollama.ai" /* the public registry in the folder `manifests` */
+#define OLLAMA_RELEASES "0.24 to 0.40"       /* whose stores this module reads */
 
 enum { OLLAMA_FILES_MAX = 64 };
 
@@ -50,5 +51,10 @@ TALLY_NODISCARD enum tally_err ollama_find(const char *text, struct ollama_model
 TALLY_NODISCARD enum tally_err ollama_read(const char *text, struct arena *arena,
                                            struct ollama_model *ret_model,
                                            struct bytes *ret_manifest, struct tally_diag *diag);
+/* Sets the files and the parent from the bytes of a manifest that is not a list. `text` is only
+ * for the diag. Errors: TALLY_E_MALFORMED, TALLY_E_INVALID. */
+TALLY_NODISCARD enum tally_err ollama_parse(const char *text, struct bytes manifest,
+                                            struct ollama_model *ret_model,
+                                            struct tally_diag *diag);
 
 #endif

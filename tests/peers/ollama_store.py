@@ -165,6 +165,18 @@ def revoking_a_prompt_stops_only_its_new_requests() -> None:
     responds("brief")
 
 
+def an_update_waits_for_its_approval() -> None:
+    create("brief", "FROM smollm2\nSYSTEM Be very brief.")
+    until(lambda: "brief:latest: not replaced" in Path("gate.log").read_text(), "the update is noticed")
+    has_prompt("brief", "Be brief.")
+
+
+def has_prompt(name: str, prompt: str) -> None:
+    found = request(SERVED, "/api/show", {"model": name})
+    check(found[1].get("system") == prompt, f"{name} has another prompt: {found[1].get('system')}")
+    responds(name)
+
+
 def main() -> None:
     programs, weights = conda_package(OLLAMA), base_model()
     isolate()
@@ -189,12 +201,14 @@ def main() -> None:
                     clients_cannot_restore("hr")
                     a_new_model_follows_the_ledger()
                 revoking_a_prompt_stops_only_its_new_requests()
+                an_update_waits_for_its_approval()
                 log = Path("gate.log").read_text()
                 check(log.count(f"Listening on {SERVED}") == 1, "Ollama was restarted")
                 print(*(line for line in log.splitlines() if line.startswith("tally")), sep="\n")
         record("approver", "revoke legal/1 --cause=safety --with=keys/peer")
         with serving(GATE, SERVED, "gate.log"):
             check(models(SERVED) == {"sales", "brief"}, f"after a new start, Ollama lists {models(SERVED)}")
+            has_prompt("brief", "Be brief.")
             record("author", "base status --base=smollm2 --status=revoked --with=keys/approver")
             until(lambda: not models(SERVED), "the base's revocation stops every model")
             refused("sales")

@@ -28,6 +28,7 @@
 #define LOCK        OWN "/checked-copy"
 #define BLOBS       OWN "/blobs"
 #define UNVERIFIED  OWN "/unverified"
+#define NOTES       OWN "/served"
 #define WORK        OWN "/work"
 #define PARTIAL     WORK "/partial"
 #define BLOB_PREFIX "sha256-"
@@ -49,12 +50,17 @@ static struct path join(const char *folder, const char *name)
     return to;
 }
 
-static struct path work_path(uint64_t number)
+static struct path beside_work(uint64_t number, const char *suffix)
 {
     struct path to;
 
-    (void)snprintf(to.text, PATH_MAX, WORK "/%" PRIu64, number);
+    (void)snprintf(to.text, PATH_MAX, WORK "/%" PRIu64 "%s", number, suffix);
     return to;
+}
+
+static struct path work_path(uint64_t number)
+{
+    return beside_work(number, "");
 }
 
 static enum tally_err refuse(const struct checked_copy *copy, const char *verb,
@@ -149,10 +155,21 @@ static enum tally_err clear_folder(const struct checked_copy *copy, const char *
 
         if (text_among(entry.text, (const char *const[]){"./" OWN, LOCK, UNVERIFIED}, 3))
             continue;
+        if (copy->is_ollama && strcmp(entry.text, NOTES) == 0 && is_folder(copy, NOTES))
+            continue;
         if (file_belongs_to_volume(name)) continue;
         if (!remove_tree(copy, entry.text)) err = refuse(copy, "remove", entry.text, diag);
     }
     return err;
+}
+
+/* Ollama 0.40 fails each request unless it can create `manifests-v2`, or that exists. The
+ * folder stays empty, because every release finds the names in `manifests`. */
+static bool make_ollama_folders(const struct checked_copy *copy)
+{
+    return mkdirat(copy->fd, "manifests", 0755) == 0 &&
+           mkdirat(copy->fd, "manifests-v2", 0755) == 0 &&
+           (mkdirat(copy->fd, NOTES, 0700) == 0 || errno == EEXIST);
 }
 
 enum tally_err checked_copy_open(const char *path, bool is_ollama,
@@ -173,7 +190,7 @@ enum tally_err checked_copy_open(const char *path, bool is_ollama,
     if (err == TALLY_OK) err = clear_folder(copy, OWN, diag);
     if (err != TALLY_OK) return err;
     if (mkdirat(copy->fd, WORK, 0700) != 0 || mkdirat(copy->fd, copy->blobs, 0755) != 0 ||
-        (is_ollama && mkdirat(copy->fd, "manifests", 0755) != 0))
+        (is_ollama && !make_ollama_folders(copy)))
         return refuse(copy, "create a folder in", "", diag);
     return TALLY_OK;
 }
@@ -287,6 +304,24 @@ static enum tally_err provide_blob(struct blob *blob, const char *location,
     return copy_blob(blob, diag);
 }
 
+bool checked_copy_recover(const struct checked_copy *copy, struct tally_manifest_file *file,
+                          char ret_path[PATH_MAX])
+{
+    struct blob blob = {copy, .file = file};
+    char name[sizeof BLOB_PREFIX + OUT_HEX_SIZE];
+    struct stat status;
+
+    (void)snprintf(name, sizeof name, BLOB_PREFIX "%s", OUT_HEX(file->digest.bytes));
+    blob.path = join(copy->blobs, name);
+    const bool is_hashed = fstatat(copy->fd, blob.path.text, &status, 0) == 0;
+
+    if (!is_hashed && fstatat(copy->fd, join(UNVERIFIED, name).text, &status, 0) != 0)
+        return false;
+    file->size = (uint64_t)status.st_size;
+    (void)snprintf(ret_path, PATH_MAX, "%s", join(copy->path, blob.path.text).text);
+    return is_hashed || reuse_blob(&blob);
+}
+
 static void collect_in(const struct checked_copy *copy, const char *path,
                        const struct tally_hash *kept, size_t count)
 {
@@ -343,6 +378,22 @@ enum tally_err checked_copy_assemble(const struct checked_copy *copy, uint64_t n
 void checked_copy_discard(const struct checked_copy *copy, uint64_t number)
 {
     (void)remove_tree(copy, work_path(number).text);
+    (void)unlinkat(copy->fd, beside_work(number, "-note").text, 0);
+}
+
+const char *checked_copy_make_folder(const struct checked_copy *copy, uint64_t number,
+                                     const char *name, struct region *region)
+{
+    const struct path parent = beside_work(number, "-files"), folder = join(parent.text, name);
+
+    (void)mkdirat(copy->fd, parent.text, 0700);
+    (void)mkdirat(copy->fd, folder.text, 0700);
+    return region_strdup(region, join(copy->path, folder.text).text);
+}
+
+void checked_copy_remove_folders(const struct checked_copy *copy, uint64_t number)
+{
+    (void)remove_tree(copy, beside_work(number, "-files").text);
 }
 
 /* Exchanges a manifest and an empty folder. Not every file system can. */
@@ -381,4 +432,52 @@ enum tally_err checked_copy_withdraw(const struct checked_copy *copy, uint64_t n
     /* Ollama has a folder for the tags of each model. */
     if (copy->is_ollama) (void)unlinkat(copy->fd, dirname(folder.text), AT_REMOVEDIR);
     return TALLY_OK;
+}
+
+/* ---- notes ---- */
+
+/* A note is named like a blob, after the digest of the model's name. */
+static struct path note_path(const char *name)
+{
+    struct tally_hash digest;
+    struct path to;
+
+    hash_sha256(name, strlen(name), &digest);
+    (void)snprintf(to.text, PATH_MAX, NOTES "/" BLOB_PREFIX "%s", OUT_HEX(digest.bytes));
+    return to;
+}
+
+enum tally_err checked_copy_prepare_note(const struct checked_copy *copy, uint64_t number,
+                                         struct bytes note, struct tally_diag *diag)
+{
+    return file_write_unsynced(join(copy->path, beside_work(number, "-note").text).text, note,
+                               0444, diag);
+}
+
+void checked_copy_note(const struct checked_copy *copy, uint64_t number, const char *name)
+{
+    (void)renameat(copy->fd, beside_work(number, "-note").text, copy->fd, note_path(name).text);
+}
+
+enum tally_err checked_copy_read_note(const struct checked_copy *copy, const char *name,
+                                      size_t size_max, uint8_t **ret_data, size_t *ret_size)
+{
+    return file_read(join(copy->path, note_path(name).text).text, size_max, ret_data, ret_size,
+                     NULL);
+}
+
+void checked_copy_drop_note(const struct checked_copy *copy, const char *name)
+{
+    (void)unlinkat(copy->fd, note_path(name).text, 0);
+}
+
+void checked_copy_collect_notes(const struct checked_copy *copy, const struct source_list *kept)
+{
+    struct tally_hash *digests = alloc_or_stop((kept->count + 1) * sizeof *digests);
+
+    for (size_t i = 0; i < kept->count; i++)
+        hash_sha256(kept->entries[i].name, strlen(kept->entries[i].name), &digests[i]);
+    qsort(digests, kept->count, sizeof *digests, hash_compare);
+    collect_in(copy, NOTES, digests, kept->count);
+    free(digests);
 }

@@ -3,6 +3,8 @@
  *   NAME, or manifests/...     A published model. A rename makes it appear and disappear.
  *   .tally/blobs, or blobs     Each content once, under its SHA-256. Folders link to these.
  *   .tally/work/NUMBER         A model that is assembled, but not published.
+ *   .tally/work/NUMBER-files   Folders that last as long as that model is known.
+ *   .tally/served              A note for each of Ollama's names (served.h).
  *   .tally/unverified          The blobs of an earlier process, which are hashed before use.
  *
  * Invariant: a blob gets its name only after this process has hashed it, in a file that has no
@@ -55,5 +57,31 @@ TALLY_NODISCARD enum tally_err checked_copy_publish(const struct checked_copy *c
 TALLY_NODISCARD enum tally_err checked_copy_withdraw(const struct checked_copy *copy,
                                                      uint64_t number, const char *path,
                                                      struct tally_diag *diag);
+
+/* ---- the notes of Ollama's names ---- */
+
+/* Writes the note of an assembled model, which is discarded with it. Errors: TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err checked_copy_prepare_note(const struct checked_copy *copy,
+                                                         uint64_t number, struct bytes note,
+                                                         struct tally_diag *diag);
+/* Makes that note the one of `name`, by a rename. It does nothing if there is no such note. */
+void checked_copy_note(const struct checked_copy *copy, uint64_t number, const char *name);
+/* As file_read(). */
+TALLY_NODISCARD enum tally_err checked_copy_read_note(const struct checked_copy *copy,
+                                                      const char *name, size_t size_max,
+                                                      uint8_t **ret_data, size_t *ret_size);
+void checked_copy_drop_note(const struct checked_copy *copy, const char *name);
+/* Removes the notes of all other names. */
+void checked_copy_collect_notes(const struct checked_copy *copy,
+                                const struct source_list *kept);
+
+/* Finds the blob with the file's digest, and hashes it if it is an earlier process's. Sets the
+ * file's size and the blob's absolute path. False: there is no intact blob. */
+bool checked_copy_recover(const struct checked_copy *copy, struct tally_manifest_file *file,
+                          char ret_path[PATH_MAX]);
+/* Creates a folder for a model, and returns its absolute path. Its use reveals a failure. */
+const char *checked_copy_make_folder(const struct checked_copy *copy, uint64_t number,
+                                     const char *name, struct region *region);
+void checked_copy_remove_folders(const struct checked_copy *copy, uint64_t number);
 
 #endif

@@ -3,13 +3,17 @@
  * Only this thread adds and frees models, so it walks their list without the lock. It takes a
  * change of the source once two listings in a row agree, so that it does not hash a file that
  * is being written, or remove a model that is being renamed into place. */
+#include <jansson.h>
 #include <string.h>
 
+#include "artifact/manifest.h"
+#include "artifact/ollama.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
 #include "gate/models/models_internal.h"
+#include "gate/models/served.h"
 
 enum {
     LIST_MS = 500,
@@ -48,11 +52,10 @@ static void set_fault(struct model *model, enum tally_err err, const struct tall
     model->retry_ms = may_pass ? clock_monotonic_ms() + STORE_RETRY_MS : UINT64_MAX;
 }
 
-static struct model *read_model(struct files *files, const struct source_entry *entry)
+static struct model *new_model(struct files *files, const struct source_entry *entry)
 {
     struct region *region = region_open();
     struct model *model = region_zalloc(region, 1, sizeof *model);
-    struct tally_diag why = {""};
 
     model->region = region;
     model->number = ++files->numbers;
@@ -60,9 +63,24 @@ static struct model *read_model(struct files *files, const struct source_entry *
     model->entry = (struct source_entry){region_strdup(region, entry->name),
                                          region_strdup(region, entry->location),
                                          region_strdup(region, entry->path), entry->stamp};
-    const enum tally_err err = model_source_read(entry, region, &model->files, &why);
+    return model;
+}
 
-    if (err != TALLY_OK) set_fault(model, err, &why);
+static struct model *read_model(struct files *files, const struct source_entry *entry)
+{
+    const struct models_options *options = &files->store->options;
+    struct model *model = new_model(files, entry);
+    struct tally_diag why = {""};
+    const enum tally_err err = model_source_read(entry, model->region, &model->files, &why);
+
+    if (err != TALLY_OK)
+        set_fault(model, err, &why);
+    else if (options->source.is_ollama &&
+             manifest_find(&model->files.manifest, "model-b.gguf") != NULL)
+        output_note(options->tracker.output,
+                    "%s: warning: its weights are split into several GGUF files, which Ollama "
+                    "cannot load from a read-only copy; merge them with llama-gguf-split",
+                    entry->name);
     return model;
 }
 
@@ -71,8 +89,64 @@ static void free_model(const struct model_store *store, struct model *model)
     ASSERT(model->copy != MODEL_PUBLISHED); /* no later stop could remove it from the copy */
     for (size_t i = 0; i < model->identities_count; i++)
         tracker_drop(store->tracker, model->identities[i].followed);
+    if (model->is_restored || model->noted_bases_count > 0)
+        checked_copy_remove_folders(&store->options.copy, model->number);
     tally_manifest_free(&model->files.manifest);
     region_close(model->region);
+}
+
+/* Lists the subject of a note as a restored model, to which `holder` passes the note on. */
+static void restore_model(struct files *files, struct model *holder, const json_t *note)
+{
+    struct model_store *store = files->store;
+    struct model *model = new_model(files, &holder->entry);
+    struct tally_diag why = {""};
+
+    model->is_restored = true;
+    model->source = MODEL_OUTDATED;
+    if (served_restore(&store->options.copy, note, model, &why) != TALLY_OK) {
+        output_note(store->options.tracker.output,
+                    "%s: warning: its earlier version is lost: %s", model->entry.name,
+                    why.text);
+        free_model(store, model);
+        return;
+    }
+    served_restore_bases(&store->options.copy, note, model);
+    identities_add(store, model);
+    (void)pthread_mutex_lock(&store->lock);
+    model->is_noted = holder->is_noted; /* a successor may have had its yes meanwhile */
+    holder->is_noted = false;
+    model->next = holder->next;
+    holder->next = model;
+    (void)pthread_mutex_unlock(&store->lock);
+}
+
+/* The caller holds the lock, so that no turn replaces the note meanwhile. */
+static void drop_note(const struct model_store *store, struct model *model)
+{
+    if (model->is_noted) checked_copy_drop_note(&store->options.copy, model->entry.name);
+    model->is_noted = false;
+}
+
+/* Takes over an earlier process's note for a model of the first listing. */
+static void take_note(struct files *files, struct model *model)
+{
+    struct model_store *store = files->store;
+    json_t *note = served_read(&store->options.copy, model->entry.name);
+
+    if (note == NULL) return;
+    (void)pthread_mutex_lock(&store->lock);
+    model->is_noted = true;
+    (void)pthread_mutex_unlock(&store->lock);
+    if (served_is_about(note, model)) {
+        served_restore_bases(&store->options.copy, note, model);
+    } else {
+        restore_model(files, model, note);
+        (void)pthread_mutex_lock(&store->lock);
+        drop_note(store, model);
+        (void)pthread_mutex_unlock(&store->lock);
+    }
+    json_decref(note);
 }
 
 /* Makes these files the current ones of their name. If they have only been touched or restored,
@@ -93,8 +167,8 @@ static void take_model(struct files *files, struct model *model)
 
         if (is_same && other->source == MODEL_CURRENT)
             memcpy(model->logged, other->logged, sizeof model->logged);
-        other->source = MODEL_OUTDATED;
-        if (!is_same || !is_new || other->identities_count == 0) continue;
+        if (other->source == MODEL_CURRENT) other->source = MODEL_OUTDATED;
+        if (!is_same || !is_new || other->identities_count == 0 || other->is_restored) continue;
         other->fault = TALLY_OK;
         other->source = MODEL_CURRENT;
         other->entry.stamp = model->entry.stamp;
@@ -140,6 +214,9 @@ static void take_changes(struct files *files, const struct source_list *list)
         else
             files->unsettled = true;
     }
+    for (struct model *model = store->models; !store->listed && model != NULL;
+         model = model->next)
+        if (store->options.source.is_ollama && !model->is_restored) take_note(files, model);
     for (struct model *model = store->models; files->added && model != NULL;
          model = model->next)
         identities_add(store, model);
@@ -170,12 +247,19 @@ static void list_source(struct files *files)
     struct source_list list;
     const enum tally_err err = model_source_list(&options->source, region, &list, &why);
 
-    if (err != TALLY_OK && strcmp(why.text, files->trouble.text) != 0)
+    if (err == TALLY_OK && list.unknown != NULL)
+        tally_diag_set(&why,
+                       "the gate does not understand %.100s, so models may be missing; upgrade "
+                       "Tally, or write the store with Ollama " OLLAMA_RELEASES,
+                       list.unknown);
+    if (why.text[0] != '\0' && strcmp(why.text, files->trouble.text) != 0)
         output_note(options->tracker.output, "warning: %s", why.text);
     files->trouble = why;
     files->unsettled = false;
     /* An incomplete listing does not show that a model was deleted. */
     if (err == TALLY_OK) take_deletions(files, &list);
+    if (err == TALLY_OK && !files->store->listed)
+        checked_copy_collect_notes(&options->copy, &list);
     if (err != TALLY_E_TOO_LARGE) take_changes(files, &list);
     region_close(files->region);
     files->region = region;
@@ -203,18 +287,47 @@ static void look_at_source(struct files *files)
 
 /* ---- the copy ---- */
 
+/* The caller holds the lock. */
+static bool may_return(const struct model *model)
+{
+    return model->source == MODEL_OUTDATED && model->is_noted && !model->refused;
+}
+
+/* The checks of an outdated model would read its successor's files, so it cannot return itself.
+ */
+static void restore_if_due(struct files *files, struct model *model)
+{
+    struct model_store *store = files->store;
+
+    (void)pthread_mutex_lock(&store->lock);
+    const bool is_due =
+        may_return(model) && !model->is_restored && model->copy != MODEL_PUBLISHED;
+
+    (void)pthread_mutex_unlock(&store->lock);
+    if (!is_due) return;
+    json_t *note = served_read(&store->options.copy, model->entry.name);
+
+    if (note != NULL) restore_model(files, model, note);
+    json_decref(note);
+    (void)pthread_mutex_lock(&store->lock);
+    drop_note(store, model);
+    (void)pthread_mutex_unlock(&store->lock);
+}
+
 /* Discards what the copy no longer needs. Returns false if the model itself has ended. */
 static bool tidy_model(struct model_store *store, struct model **link)
 {
     struct model *model = *link;
 
     (void)pthread_mutex_lock(&store->lock);
-    const bool has_ended = model->source != MODEL_CURRENT && model->copy != MODEL_PUBLISHED;
+    const bool has_ended =
+        model->source != MODEL_CURRENT && model->copy != MODEL_PUBLISHED && !may_return(model);
     const bool discards = model->copy == MODEL_ASSEMBLED &&
                           (has_ended || !model->wanted || model->fault != TALLY_OK);
 
     if (discards) model->copy = MODEL_ABSENT;
     if (has_ended) *link = model->next;
+    if (has_ended) drop_note(store, model);
     (void)pthread_mutex_unlock(&store->lock);
     if (discards) checked_copy_discard(&store->options.copy, model->number);
     if (has_ended) free_model(store, model);
@@ -251,9 +364,13 @@ static void assemble_if_wanted(struct model_store *store, struct model *model)
 
     (void)pthread_mutex_unlock(&store->lock);
     if (!is_due) return;
-    const enum tally_err err = checked_copy_assemble(
-        &store->options.copy, model->number, model->entry.location, &model->files, &why);
+    enum tally_err err = store->options.source.is_ollama && !model->is_restored
+                             ? served_prepare(store, model, &why)
+                             : TALLY_OK;
 
+    if (err == TALLY_OK)
+        err = checked_copy_assemble(&store->options.copy, model->number, model->entry.location,
+                                    &model->files, &why);
     (void)pthread_mutex_lock(&store->lock);
     ASSERT(model->copy == MODEL_ABSENT); /* no turn has published an incomplete model */
     set_fault(model, err, &why);
@@ -261,8 +378,12 @@ static void assemble_if_wanted(struct model_store *store, struct model *model)
     (void)pthread_mutex_unlock(&store->lock);
 }
 
-static void update_copy(struct model_store *store)
+static void update_copy(struct files *files)
 {
+    struct model_store *store = files->store;
+
+    for (struct model *model = store->models; model != NULL; model = model->next)
+        restore_if_due(files, model);
     for (struct model **link = &store->models; *link != NULL;)
         if (tidy_model(store, link)) link = &(*link)->next;
     collect_blobs(store);
@@ -296,7 +417,7 @@ void *models_run_files(void *context)
 
     for (;;) {
         if (clock_monotonic_ms() >= files.list_ms) look_at_source(&files);
-        if (await_work(&files)) update_copy(files.store);
+        if (await_work(&files)) update_copy(&files);
     }
     return NULL;
 }

@@ -13,6 +13,7 @@
 #include "gate/check/layers.h"
 #include "gate/models/answer_state.h"
 #include "gate/models/models_internal.h"
+#include "gate/models/served.h"
 
 /* ---- the questions ---- */
 
@@ -91,7 +92,8 @@ static void add_leftovers(struct adding *adding)
 
 static void add_layers(struct adding *adding, struct tally_gate_files base)
 {
-    const struct model *model = adding->model;
+    struct model *model = adding->model;
+    const size_t at = adding->count;
     struct prompt_layers layers;
     struct tally_hash root;
 
@@ -102,6 +104,8 @@ static void add_layers(struct adding *adding, struct tally_gate_files base)
         adding, &root, base.manifest->root.bytes,
         (struct tally_gate_files){model->entry.location, &layers.manifest, .copied = true},
         base);
+    if (adding->count > at && base.manifest != adding->store->options.base.manifest)
+        model->identities[at].base = served_describe_base(model, base);
 }
 
 static bool has_same_layer(const struct model *a, const struct model *b, const char *name)
@@ -156,13 +160,17 @@ static void add_ollama(struct adding *adding)
     }
     for (size_t i = 0; i < LIKELY_BASES && likely[i] != NULL; i++)
         add_layers(adding, files_of(likely[i]));
+    /* These come last, so that checks read their folders instead of the changing store. */
+    for (size_t i = 0; i < model->noted_bases_count; i++)
+        add_layers(adding, model->noted_bases[i]);
 }
 
 void identities_add(struct model_store *store, struct model *model)
 {
     struct adding adding = {store, model, model->identities_count, true};
 
-    if (model->source != MODEL_CURRENT || model->files.manifest.files_count == 0) return;
+    if (model->source != MODEL_CURRENT && !model->is_restored) return;
+    if (model->files.manifest.files_count == 0) return;
     if (store->options.source.is_ollama) {
         add_ollama(&adding);
     } else {

@@ -1,5 +1,6 @@
 #include "gate/models/model_source.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
 #include <fts.h>
@@ -39,8 +40,23 @@ static bool has_entry(const char *folder, const char *name)
 
 bool model_source_has_ollama_layout(const char *path)
 {
-    return has_entry(path, "blobs") &&
-           (has_entry(path, "manifests") || has_entry(path, "manifests-v2"));
+    DIR *folder = has_entry(path, "blobs") ? opendir(path) : NULL;
+    bool found = false;
+
+    if (folder == NULL) return false;
+    for (const struct dirent *entry; !found && (entry = readdir(folder)) != NULL;)
+        found = strcmp(entry->d_name, "manifests") == 0 ||
+                fnmatch("manifests-v[0-9]*", entry->d_name, 0) == 0;
+    (void)closedir(folder);
+    return found;
+}
+
+bool model_source_has_blobs(const char *path)
+{
+    char blobs[PATH_MAX];
+
+    return snprintf(blobs, sizeof blobs, "%s/blobs", path) < PATH_MAX && disk_exists(blobs) &&
+           !disk_is_empty(blobs);
 }
 
 /* ---- stamps ---- */
@@ -148,6 +164,14 @@ static bool is_skipped(const struct model_source *source, const FTSENT *entry)
     return entry->fts_info == FTS_F && fnmatch("*.gguf", name, FNM_CASEFOLD) != 0;
 }
 
+/* A later release of Ollama might keep names in another folder, or at another depth. */
+static bool is_unknown(const FTSENT *entry, bool skipped)
+{
+    if (skipped)
+        return entry->fts_level == 1 && fnmatch("manifests-v[0-9]*", entry->fts_name, 0) == 0;
+    return entry->fts_info == FTS_F && entry->fts_level < OLLAMA_DEPTH;
+}
+
 /* Returns false if the list is full. */
 static bool add_entry(struct region *region, struct source_list *list,
                       struct source_entry entry)
@@ -173,6 +197,8 @@ enum tally_err model_source_list(const struct model_source *source, struct regio
 
         if (kind == FTS_D && (skipped || entry->fts_level == depth))
             (void)fts_set(tree, entry, FTS_SKIP);
+        if (source->is_ollama && ret_list->unknown == NULL && is_unknown(entry, skipped))
+            ret_list->unknown = region_strdup(region, entry->fts_path);
         if (skipped || kind == FTS_DP) continue;
         if (entry->fts_level == depth) {
             if (!add_entry(region, ret_list,

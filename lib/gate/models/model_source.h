@@ -28,6 +28,7 @@ struct source_entry {
 struct source_list {
     struct source_entry *entries; /* with different names */
     size_t count;
+    const char *unknown; /* a path in Ollama's store that may hold names, but is not read */
 };
 
 /* The files of a model. */
@@ -41,6 +42,8 @@ struct source_files {
 };
 
 bool model_source_has_ollama_layout(const char *path);
+/* Does the folder `blobs` of Ollama's store have files? */
+bool model_source_has_blobs(const char *path);
 /* Returns a number that changes when any file of the source does. */
 uint64_t model_source_stamp(const struct model_source *source);
 /* Lists the models in `region`. After an error, the list has some of them. Errors: TALLY_E_IO,

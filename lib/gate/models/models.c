@@ -179,6 +179,27 @@ static struct model *find_published(const struct model_store *store, const char 
     return NULL;
 }
 
+static struct model *find_restored(const struct model_store *store, const char *name)
+{
+    for (struct model *model = store->models; model != NULL; model = model->next)
+        if (model->is_restored && model->is_noted && strcmp(model->entry.name, name) == 0)
+            return model;
+    return NULL;
+}
+
+/* With its first yes in the copy, an Ollama model ends the earlier version of its name. */
+static void take_answer(struct model_store *store, struct model *model,
+                        const struct known *known)
+{
+    if (model->had_yes || known->assessment.outcome != TALLY_OUTCOME_YES) return;
+    model->had_yes = true;
+    if (!store->options.source.is_ollama || model->is_restored) return;
+    checked_copy_note(&store->options.copy, model->number, model->entry.name);
+    for (struct model *other = store->models; other != NULL; other = other->next)
+        if (strcmp(other->entry.name, model->entry.name) == 0) other->is_noted = other == model;
+    wake_files(store);
+}
+
 static void mark_removed(struct turn *turn, struct model *model)
 {
     model->copy = MODEL_ASSEMBLED;
@@ -241,13 +262,55 @@ static enum tally_err visit_published(struct turn *turn, struct model *model)
 {
     const struct known known = decide(turn, model);
 
-    model->had_yes |= known.assessment.outcome == TALLY_OUTCOME_YES;
+    take_answer(turn->store, model, &known);
     const enum tally_err err = model->wanted ? TALLY_OK : withdraw(turn, model);
 
     if (err != TALLY_OK) return err;
     log_if_changed(turn, model, model->wanted ? "kept" : "removed", &known);
     if (model->wanted || model->source == MODEL_CURRENT) show(turn, model, &known);
     return TALLY_OK;
+}
+
+static void await_model(struct turn *turn, const struct model *model)
+{
+    turn->view.busy = true;
+    if (model->is_initial) turn->view.started = false;
+}
+
+/* Visits a restored model whose name is not in the copy. No mode brings it back after a no.
+ * Sets *ret_waits if it waits for its first check or for its copy. */
+static enum tally_err visit_restored(struct turn *turn, struct model *model, bool *ret_waits)
+{
+    const struct known known = decide(turn, model);
+    const bool is_due = model->wanted && model->fault == TALLY_OK &&
+                        known.assessment.outcome != TALLY_OUTCOME_NO;
+    const enum tally_err err =
+        is_due && model->copy == MODEL_ASSEMBLED ? publish(turn, model, NULL) : TALLY_OK;
+
+    *ret_waits = model->copy != MODEL_PUBLISHED && (is_due || !known.checked);
+    if (*ret_waits)
+        await_model(turn, model);
+    else
+        log_if_changed(turn, model, model->copy == MODEL_PUBLISHED ? "added" : "left out",
+                       &known);
+    return err;
+}
+
+/* Visits a current model that may not run. `earlier` is as in publish(). */
+static enum tally_err visit_blocked(struct turn *turn, struct model *model,
+                                    const struct model *earlier, const struct known *known)
+{
+    struct model *restored =
+        earlier == NULL ? find_restored(turn->store, model->entry.name) : NULL;
+    bool waits = false;
+    const enum tally_err err =
+        restored == NULL ? TALLY_OK : visit_restored(turn, restored, &waits);
+
+    if (restored != NULL && restored->copy == MODEL_PUBLISHED) earlier = restored;
+    if (!waits)
+        log_if_changed(turn, model, earlier == NULL ? "left out" : "not replaced", known);
+    if (earlier == NULL) show(turn, model, known);
+    return err;
 }
 
 static enum tally_err visit_unpublished(struct turn *turn, struct model *model)
@@ -259,15 +322,13 @@ static enum tally_err visit_unpublished(struct turn *turn, struct model *model)
         is_due && model->copy == MODEL_ASSEMBLED ? publish(turn, model, earlier) : TALLY_OK;
 
     if (model->copy == MODEL_PUBLISHED) {
-        model->had_yes = known.assessment.outcome == TALLY_OUTCOME_YES;
+        take_answer(turn->store, model, &known);
         log_if_changed(turn, model, earlier == NULL ? "added" : "replaced", &known);
         show(turn, model, &known);
     } else if (is_due || !known.checked) {
-        turn->view.busy = true;
-        if (model->is_initial) turn->view.started = false;
+        await_model(turn, model);
     } else {
-        log_if_changed(turn, model, earlier == NULL ? "left out" : "not replaced", &known);
-        if (earlier == NULL) show(turn, model, &known);
+        return visit_blocked(turn, model, earlier, &known);
     }
     return err;
 }
@@ -293,6 +354,8 @@ enum tally_err models_turn(struct model_store *store, enum tally_enforcement mod
          model = model->next)
         if (model->source != MODEL_CURRENT && model->copy == MODEL_PUBLISHED)
             err = visit_published(&turn, model);
+        else if (model->is_restored)
+            (void)decide(&turn, model); /* a no ends it, even behind a tolerated successor */
     /* After an error, the caller stops the server instead. */
     for (const struct model *model = store->models; model != NULL && err == TALLY_OK;
          model = model->next)

@@ -13,6 +13,7 @@ struct identity {
     struct tally_hash root;
     struct followed *followed;
     bool has_leftovers; /* as in a root of release 0.1.0; only the last identity can */
+    const char *base;   /* of prompts, from served_describe_base(); or NULL */
 };
 
 enum model_age {
@@ -24,12 +25,17 @@ enum model_age {
 enum model_copy { MODEL_ABSENT, MODEL_ASSEMBLED, MODEL_PUBLISHED };
 
 /* One state of the files under a name. A name has at most one current and one published
- * model. */
+ * model.
+ *
+ * One model of an Ollama name can be the subject of its note (served.h). If that model is
+ * outdated and not in the copy, a *restored* model takes its place, whose files are the copy's.
+ * That one is published while the current one may not be, and ends with its first no. */
 struct model {
     /* These do not change once the model is listed, apart from the stamp. */
     struct region *region; /* owns this structure */
     uint64_t number;
     bool is_initial; /* it is from the first listing */
+    bool is_restored;
     struct source_entry entry;
     struct source_files files;
 
@@ -39,6 +45,10 @@ struct model {
     struct identity identities[IDENTITIES_MAX];
     size_t identities_count;
 
+    /* Only the thread for files uses these. */
+    struct tally_gate_files *noted_bases;
+    size_t noted_bases_count;
+
     /* Turns write these, under the lock. */
     bool wanted;  /* it belongs in the copy */
     bool refused; /* it has a no and is blocked, so its blobs are not worth keeping */
@@ -47,6 +57,7 @@ struct model {
 
     /* Both write these, under the lock. */
     enum model_copy copy;
+    bool is_noted;
     enum tally_err fault; /* why it cannot be read or copied */
     struct tally_diag fault_why;
     uint64_t retry_ms; /* after a fault, on the monotonic clock */
@@ -57,7 +68,7 @@ struct model_store {
     struct tracker *tracker;
     struct region *view; /* belongs to the turns */
 
-    pthread_mutex_t lock;   /* guards the rest; only a rename in the copy happens under it */
+    pthread_mutex_t lock;   /* guards the rest; only names in the copy change under it */
     pthread_cond_t changed; /* `has_work` was set */
     struct model *models;
     bool listed;               /* all models of the first listing are among them */

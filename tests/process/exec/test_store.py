@@ -211,7 +211,7 @@ def ollama_keeps_running() -> None:
         approve_ollama(name, "--prompts-for=smol")
     Path("ollama-store/blobs", "sha256-" + hashlib.sha256(b"forged").hexdigest()).write_text("FORGED")
     with gate(f"{LIVE} --store=ollama-store --json", "ollama") as process:
-        serves("blobs", "manifests")
+        serves("blobs", "manifests", "manifests-v2")
         manifests("hr", "sales")
         logs('"model":"forged:latest","change":"left out"')
         check(bytes_read(process) < 2 * LARGE, "shared weights were read for each model")

@@ -10,6 +10,7 @@
 #include <tally/replica.h>
 #include <unistd.h>
 
+#include "artifact/ollama.h"
 #include "artifact/weights/reuse.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
@@ -92,7 +93,12 @@ static enum tally_err find_source(struct store_gate *gate)
     region_close(region);
     if (err == TALLY_E_TOO_LARGE || (err != TALLY_OK && list.count == 0))
         return cli_fail(gate->cli, err, &diag);
-    if (list.count == 0)
+    if (list.count == 0 && source->is_ollama && model_source_has_blobs(source->path))
+        cli_note(gate->cli,
+                 "warning: %s has blobs, but no names that the gate understands; it needs the "
+                 "folders manifests and manifests-v2 as Ollama " OLLAMA_RELEASES " writes them",
+                 given);
+    else if (list.count == 0)
         cli_note(gate->cli, "%s has no models yet; %s", given,
                  source->is_ollama ? "--store must be the folder that contains Ollama's "
                                      "folders blobs and manifests, usually .ollama/models"
