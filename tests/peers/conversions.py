@@ -20,8 +20,8 @@ from runner.pages import local_shell
 from runner.tile_server import free_address
 from support import check, good
 
-from llama_peers import HERE, LLAMA_CPP, OLLAMA, TRAINER, chat, isolate, serving, use
-from peer_cache import conda_package, python_packages
+from llama_peers import HERE, LLAMA_CPP, OLLAMA, chat, isolate, serving, trainer, use
+from peer_cache import conda_package
 
 DOWNLOAD = "from llama_model import *; print(snapshot_download(MODEL, allow_patterns=['*.json', '*.txt', *FILES]))"
 TEAMS = {"tickets": ("billing", "support"), "leads": ("retail", "business")}
@@ -35,7 +35,7 @@ def with_real_tools(command: str, python: Path) -> str:
 
 
 def main() -> None:
-    python = python_packages(*TRAINER) / "python"
+    python = trainer() / "python"
     llama_cpp, ollama = conda_package(LLAMA_CPP), conda_package(OLLAMA)
     os.environ["HF_HUB_DISABLE_TELEMETRY"] = "1"
     base = Path(good(python, "-c", DOWNLOAD, cwd=HERE, timeout=None).out.strip())

@@ -15,18 +15,24 @@ sys.path.insert(0, str(HERE.parent / "process"))
 from runner.process_tree import unshare
 from support import check, good, until
 
-from peer_cache import generated_file, python_packages
+from peer_cache import conda_package, generated_file, python_packages
 
 LLAMA_CPP = "llama.cpp=9222=cpu*"
 OLLAMA = "ollama=0.24.0=cpu*"
 CONVERTER = ("gguf==0.19.0", "huggingface_hub==2.8.0", "numpy==2.4.6")
-TRAINER = ("gguf==0.19.0", "peft==0.22.0", "torch==2.13.0", "transformers==5.27.1")
+PYTORCH = "pytorch=2.13.0=cpu*"  # the build on PyPI requires CUDA's libraries
+TRAINER = ("gguf==0.19.0", "peft==0.22.0", "transformers==5.27.1")
 CHAT = "/v1/chat/completions"
 
 
 def base_model() -> Path:
     """Return SmolLM2-135M-Instruct as a GGUF file."""
     return generated_file(HERE / "llama_model.py", *CONVERTER)
+
+
+def trainer() -> Path:
+    """Return the bin folder of a Python with PyTorch for the CPU, and PEFT."""
+    return conda_package(PYTORCH, "python=3.12", "pip", from_pypi=TRAINER)
 
 
 def random_adapters(*files: str) -> None:

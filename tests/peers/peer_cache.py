@@ -3,6 +3,7 @@
 The cache is $TALLY_PEERS, or tally-peers in the user's cache folder. Each function exits with
 status 77 (skipped) if a toolchain is missing or a registry cannot deliver a package. With CI=true, a
 failed download of `go` fails the test instead, because lib/go is part of the product.
+With TALLY_PEERS_PROGRESS=1, the downloads from PyPI, conda-forge and the Hub show their progress on standard error.
 """
 
 import contextlib
@@ -42,6 +43,14 @@ def _install(*words: str | Path, cwd: Path | None = None, **env: str) -> str:
         give_up = sys.exit if words[0] == "go" and os.environ.get("CI") == "true" else skip
         give_up(f"{' '.join(map(str, words))} failed:\n{done.stderr[-2000:]}")
     return done.stdout
+
+
+def _download(*words: str | Path, **env: str) -> None:
+    """Run an installer whose output only a person needs."""
+    if not os.environ.get("TALLY_PEERS_PROGRESS") or shutil.which(words[0]) is None:
+        _install(*words, cwd=None, **env)
+    elif subprocess.run(words, env=os.environ | env, stdout=sys.stderr, check=False).returncode != 0:
+        skip(f"{' '.join(map(str, words))} failed")
 
 
 @contextlib.contextmanager
@@ -114,7 +123,7 @@ def python_packages(*requirements: str) -> Path:
         programs = folder / "venv" / "bin"
         if not (folder / "complete").exists():
             _install(_python(), "-m", "venv", "--clear", programs.parent)
-            _install(programs / "pip", "install", "--quiet", *requirements)
+            _download(programs / "pip", "install", *requirements)
             (folder / "complete").touch()
         return programs
 
@@ -129,12 +138,14 @@ def npm_package(requirement: str) -> Path:
         return folder / "node_modules" / ".bin"
 
 
-def conda_package(requirement: str) -> Path:
-    """Return the bin folder of an environment with this package of conda-forge."""
-    with _entry(requirement) as folder:
+def conda_package(*requirements: str, from_pypi: tuple[str, ...] = ()) -> Path:
+    """Return the bin folder of an environment with these packages of conda-forge, to which pip adds `from_pypi`."""
+    with _entry(*requirements, *from_pypi) as folder:
         if not (folder / "complete").exists():
             channel = ("--override-channels", "--channel=conda-forge")
-            _install("micromamba", "create", "--yes", f"--prefix={folder / 'env'}", *channel, requirement)
+            _download("micromamba", "create", "--yes", f"--prefix={folder / 'env'}", *channel, *requirements)
+            if from_pypi:
+                _download(folder / "env/bin/python", "-m", "pip", "install", *from_pypi, PYTHONNOUSERSITE="1")
             (folder / "complete").touch()
         return folder / "env" / "bin"
 
@@ -154,7 +165,7 @@ def generated_file(script: Path, *requirements: str) -> Path:
     python = python_packages(*requirements) / "python"
     with _entry(script.read_text(), *requirements) as folder:
         if not (folder / "file").exists():
-            _install(python, script, folder / "partial", HF_HUB_DISABLE_TELEMETRY="1")
+            _download(python, script, folder / "partial", HF_HUB_DISABLE_TELEMETRY="1")
             (folder / "partial").rename(folder / "file")
         return folder / "file"
 
