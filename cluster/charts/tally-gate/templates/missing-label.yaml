@@ -7,9 +7,12 @@ spec:
   failurePolicy: Ignore
   matchConstraints:
     namespaceSelector: {matchExpressions: [{key: tally/environment, operator: DoesNotExist}]}
-    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
+    resourceRules:
+      - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}
+      {{- include "tally-gate.workloadRules" . | nindent 6 }}
   validations:
-    - expression: "!('tally/volume' in object.metadata.?annotations.orValue({}))"
+    - expression: >-
+        !('tally/volume' in {{ include "tally-gate.podOrTemplate" . }}.?metadata.?annotations.orValue({}))
       message: the model of this Pod is not checked, because its namespace lacks the label tally/environment
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -18,20 +18,16 @@ spec:
     - patchType: JSONPatch
       jsonPatch:
         expression: >-
-          !variables.names.all(name, variables.volumes.exists(v, v.name == name)) ? [] : [
-            JSONPatch{op: 'add', path: '/spec/initContainers', value:
-              variables.others +
-              variables.own.map(own, variables.inits.filter(c, c.name == own.name)[?0].orValue(dyn(own)))},
-            JSONPatch{op: 'add', path: '/spec/volumes', value:
-              variables.volumes.filter(v, !variables.ownVolumes.exists(own, own.name == v.name)) + variables.ownVolumes}]
+          !{{ include "tally-gate.getsGates" $ }} ? [] : [
+            JSONPatch{op: 'add', path: '/spec/initContainers', value: {{ include "tally-gate.mutatedInits" $ }}},
+            JSONPatch{op: 'add', path: '/spec/volumes', value: {{ include "tally-gate.mutatedVolumes" $ }}}]
     # These variables take precedence over those of envFrom and of the image. A plugin of 0.6.0 ignores them.
     - patchType: JSONPatch
       jsonPatch:
         expression: >-
-          variables.trusting.filter(c, variables.isListed).map(c, JSONPatch{op: 'add',
+          {{ include "tally-gate.getEnv" $ }}.map(c, JSONPatch{op: 'add',
             path: '/spec/containers/' + string(variables.pod.containers.map(o, string(o.name)).indexOf(string(c.name))) + '/env',
-            value: c.?env.orValue([]) + (variables.modeEnv + variables.tileEnv).filter(wanted,
-              !c.?env.orValue([]).exists(e, e.name == wanted.name))})
+            value: {{ include "tally-gate.mutatedEnv" $ }}})
 ---
 apiVersion: {{ $version }}
 kind: MutatingAdmissionPolicyBinding
