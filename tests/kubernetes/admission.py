@@ -103,7 +103,7 @@ def unchecked():
 def no_type_warnings():
     """The API server checks the types in each policy, which `helm lint` does not."""
     path = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies"
-    for name in "gate", "gate-changes", "gate-enforcement", "gate-label", "gate-trust", "gate-volumes":
+    for name in (item["metadata"]["name"] for item in get(path)["items"]):
 
         def checked(name=name):
             policy = get(f"{path}/{name}")

@@ -56,6 +56,7 @@ def samples() -> dict[str, Document]:
     plain = pod("sample", "scorer")
     complete = dry_run(changed(plain, "/spec/automountServiceAccountToken", value=False)).json()
     complete["metadata"] = plain["metadata"]
+    complete["spec"]["volumes"].sort(key=lambda volume: volume["name"] == "tally-reader")  # the order of _pod.tpl
     most = pod("sample", "scorer", base="base")
     for number in range(2, 9):
         world.with_volume(most, f"model-{number}", "scorer")
@@ -165,7 +166,8 @@ def create_older_workloads() -> dict[str, str]:
 def the_list() -> None:
     """It begins under mode=warn, and ends under mode=deny."""
     states = create_older_workloads()
-    upgrade(f"namespaces.{OLDER}.exempt={{monitoring}}")
+    upgrade("readerSecret=", f"namespaces.{OLDER}.exempt={{monitoring}}")
+    eventually(lambda: "tally-reader" not in dry_run(pod("sample", "scorer")).out, "the policy omits the Secret")
     expect(dict.fromkeys(states, "ungated"))
     kubectl("label", "namespace", OLDER, "tally/environment=production")
     fresh = older(pod("", "scorer"), "fresh")
@@ -192,6 +194,8 @@ def the_list() -> None:
 
 def other_kinds() -> None:
     each_kind_warns()
+    upgrade("readerSecret=reader")  # admission.VIOLATIONS counts its volume
+    eventually(lambda: "tally-reader" in dry_run(pod("sample", "scorer")).out, "the policy adds the Secret")
     documents = samples()
     for mutate in "false", "true":
         upgrade("mode=warn", f"mutate={mutate}")

@@ -1,7 +1,7 @@
 {{- $name := printf "%s-volumes" .Release.Name }}
 {{- $ignored := list "datadog-auto-instrumentation" "datadog-auto-instrumentation-etc" }}
 {{- $ignored = concat $ignored (.Values.ignoredVolumes | default list) }}
-{{- $pod := "dyn(object).spec.?template.orValue(dyn(object))" }}
+{{- $pod := include "tally-gate.podOrTemplate" . }}
 # A volume that is filled as a model's volume is, but that no annotation names, may hold weights that no gate checks. It
 # may also hold anything else, so this only warns unless the namespace has the label tally/unchecked-volumes.
 apiVersion: admissionregistration.k8s.io/v1
@@ -14,8 +14,7 @@ spec:
     # No person sees the warning for a Pod that a controller creates, so its workload gets one too.
     resourceRules:
       - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}
-      - {apiGroups: [apps], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [deployments, statefulsets, daemonsets]}
-      - {apiGroups: [batch], apiVersions: [v1], operations: [CREATE], resources: [jobs]}
+      {{- include "tally-gate.workloadRules" . | nindent 6 }}
   matchConditions: [{name: gated, expression: "'tally/volume' in {{ $pod }}.?metadata.?annotations.orValue({})"}]
   variables:
     {{- include "tally-gate.variables" (dict "Values" .Values "Capabilities" .Capabilities "Pod" $pod) | nindent 4 }}
