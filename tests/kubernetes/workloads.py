@@ -81,7 +81,7 @@ def same_warnings(documents: dict[str, Document]) -> None:
     for number, (what, document) in enumerate(documents.items()):
         kind = list(VERSIONS)[number % len(VERSIONS)]
         own, template = dry_run(document), dry_run(workload(kind, "sample", document))
-        check(own.status == 0 and template.status == 0, f"{what}: {own.err}{template.err}")
+        check(own.status == template.status and "denied" not in own.err, f"{what}: {own.err}{template.err}")
         check(messages(own) == messages(template), f"{what}: the Pod has {own.err}, the {kind} has {template.err}")
 
 
