@@ -5,6 +5,10 @@
  * observations that it recorded itself, apart from its first call, which takes over the name.
  * A server that ends late therefore cannot end the observations of its successor.
  *
+ * A gate's change of mode repeats an observation that is open, or that the same batch opens for
+ * an artifact that runs. Otherwise it is recorded as a stop, so that it reopens nothing. Only
+ * `claimed_time_ms` has the time of the change: rules and service periods read `observed_ms`.
+ *
  * A default name is claimed by binding an abstract socket, which ends with the process. */
 #include "gate/replica/replica.h"
 
@@ -31,6 +35,7 @@
 #include "formats/event/feature.h"
 #include "formats/event/json/observation.h"
 #include "formats/event/observations.h"
+#include "gate/replica/mode_log.h"
 
 /* ---- names ----------------------------------------------------------------------------- */
 
@@ -147,6 +152,11 @@ struct plan {
     struct arena *arena;
     const char **events; /* JSON, in the arena */
     size_t count;
+    size_t first_start; /* the events from here on are the observations that remain */
+    struct mode_statement gate;
+    bool states_mode; /* there is a gate, and the level has its fields */
+    bool restates;    /* every observation is repeated, for a renewal or a change of mode */
+    size_t settled;   /* the number of the gate's changes that the events cover */
     bool no_memory;
     struct tally_replica_result result;
 };
@@ -186,6 +196,20 @@ static enum tally_err read_ledger(struct tally_client *client, struct plan *plan
     bytes_hex(status->ledger_id, TALLY_HASH_BYTES, plan->ledger_id);
     tally_client_result_free(status);
     return TALLY_OK;
+}
+
+/* Call it after read_ledger(), which can take long in an outage. */
+static void read_gate(struct plan *plan)
+{
+    const struct mode_statement *gate = &plan->gate;
+
+    if (plan->answers.modes == NULL) return;
+    mode_log_read(plan->answers.modes, &plan->gate);
+    plan->states_mode = level_has(plan->level, FEATURE_OBSERVED_GATE_MODE);
+    plan->restates = plan->states_mode && plan->replica->roots_count > 0 &&
+                     (gate->is_due || gate->count > 0);
+    /* Without artifacts, a change that has not ended belongs to the next call's set. */
+    plan->settled = plan->restates || !plan->states_mode ? gate->count : gate->ended_count;
 }
 
 /* Is it an observation of this replica? Below level 5, every observation may be. */
@@ -259,7 +283,8 @@ static void remember(const struct plan *plan, const struct tally_append_result *
     const struct tally_replica *replica = plan->replica;
     struct tally_replica_memory next = {.began = true, .tolerated = plan->answers.tolerated};
 
-    for (size_t i = 0; i < plan->recorded->items_count && !renews(plan); i++) {
+    for (size_t i = 0; i < plan->recorded->items_count && !renews(plan) && !plan->restates;
+         i++) {
         const struct tally_serving *item = &plan->recorded->items[i];
 
         if (is_own(plan, item) && is_remembered(plan->memory, item) &&
@@ -268,8 +293,8 @@ static void remember(const struct plan *plan, const struct tally_append_result *
             next.count < TALLY_REPLICA_ROOTS_MAX)
             next.records[next.count++] = item->index;
     }
-    for (size_t i = plan->result.stopped; appended != NULL && i < appended->outcomes_count &&
-                                          next.count < TALLY_REPLICA_ROOTS_MAX;
+    for (size_t i = plan->first_start; appended != NULL && i < appended->outcomes_count &&
+                                       next.count < TALLY_REPLICA_ROOTS_MAX;
          i++)
         next.records[next.count++] = appended->outcomes[i].index;
     *plan->memory = next;
@@ -277,59 +302,135 @@ static void remember(const struct plan *plan, const struct tally_append_result *
 
 /* ---- the differences ------------------------------------------------------------------- */
 
-static void add_event(struct plan *plan, const uint8_t *root, bool stopped)
+/* `claim` is the mode that the event states, or NULL. */
+static void add_event(struct plan *plan, const uint8_t *root, bool stopped,
+                      const struct mode_change *claim)
 {
-    const struct observation_change change = {.ledger_id = plan->ledger_id,
-                                              .manifest_root = OUT_HEX(root),
-                                              .endpoint = plan->endpoint,
-                                              .replica = plan->replica->name,
-                                              .observed_ms = clock_wall_ms(),
-                                              .stopped = stopped,
-                                              .from_files = true};
+    static const char *const modes[] = {[TALLY_ENFORCE] = "GATE_MODE_ENFORCE",
+                                        [TALLY_FAIL_OPEN] = "GATE_MODE_FAIL_OPEN",
+                                        [TALLY_REPORT] = "GATE_MODE_REPORT"};
+    const struct observation_change change = {
+        .ledger_id = plan->ledger_id,
+        .manifest_root = OUT_HEX(root),
+        .endpoint = plan->endpoint,
+        .replica = plan->replica->name,
+        .observed_ms = clock_wall_ms(),
+        .stopped = stopped,
+        .from_files = true,
+        .gate_mode = claim == NULL ? NULL : modes[claim->mode],
+        .renew_within_ms = stopped ? 0 : plan->gate.renew_within_ms,
+        .claimed_time_ms = claim == NULL ? 0 : claim->time_ms};
     const char *text = observation_event(&change, plan->level, plan->arena);
 
     plan->no_memory |= text == NULL;
     plan->events[plan->count++] = text;
-    *(stopped ? &plan->result.stopped : &plan->result.started) += 1;
 }
 
-/* Stops come first, because they make space for the starts. */
-static enum tally_err add_differences(struct plan *plan)
+static bool is_served(const struct plan *plan, const struct tally_serving *item)
+{
+    return hash_among((const void *)item->manifest_root, plan->replica->roots,
+                      plan->replica->roots_count);
+}
+
+static void add_stops(struct plan *plan)
+{
+    if (!level_has(plan->level, FEATURE_REPLICA_OBSERVATIONS)) return;
+    for (size_t i = 0; i < plan->recorded->items_count; i++) {
+        const struct tally_serving *item = &plan->recorded->items[i];
+
+        if (!is_own(plan, item) || is_served(plan, item)) continue;
+        if (plan->memory != NULL && !takes_over(plan) && !is_remembered(plan->memory, item))
+            continue;
+        add_event(plan, item->manifest_root, true, NULL);
+        plan->result.stopped++;
+    }
+}
+
+/* Returns the root of an open observation that may be repeated, or NULL. A repetition counts as
+ * service if the artifact may run by now, so the artifact must run, or have run with a yes. */
+static const uint8_t *find_repeatable(const struct plan *plan)
+{
+    const struct tally_replica_memory *memory = plan->memory;
+
+    for (size_t i = 0; i < plan->recorded->items_count; i++) {
+        const struct tally_serving *item = &plan->recorded->items[i];
+
+        if (!is_own(plan, item)) continue;
+        if (is_served(plan, item) ||
+            (memory != NULL && !memory->tolerated && is_remembered(memory, item)))
+            return item->manifest_root;
+    }
+    return NULL;
+}
+
+/* Adds the stops, and the changes of mode after which the replica has stopped. */
+static void add_endings(struct plan *plan)
+{
+    const struct mode_change *changes = plan->gate.changes;
+    const size_t count = plan->states_mode ? plan->gate.ended_count : 0;
+    const uint8_t *open = find_repeatable(plan);
+
+    for (size_t i = 0; i < count && open != NULL; i++)
+        add_event(plan, open, false, &changes[i]);
+    add_stops(plan);
+    for (size_t i = 0; i < count && open == NULL; i++)
+        add_event(plan, changes[i].root.bytes, true, &changes[i]);
+}
+
+/* The first observation carries the changes of mode that precede the present mode. */
+static void add_start(struct plan *plan, const struct tally_hash *root)
+{
+    const struct mode_statement *gate = &plan->gate;
+    struct mode_change present = {.mode = gate->mode};
+
+    if (plan->states_mode && gate->count > gate->ended_count) {
+        const bool is_first = plan->count == plan->first_start;
+
+        present = gate->changes[gate->count - 1];
+        for (size_t i = gate->ended_count; is_first && i + 1 < gate->count; i++)
+            add_event(plan, root->bytes, false, &gate->changes[i]);
+        if (is_first) plan->first_start = plan->count;
+    }
+    add_event(plan, root->bytes, false, plan->states_mode ? &present : NULL);
+}
+
+static void add_starts(struct plan *plan)
 {
     const struct tally_replica *replica = plan->replica;
 
-    if (plan->answers.tolerated && !level_has(plan->level, FEATURE_REPLICA_OBSERVATIONS))
-        return TALLY_OK;
-    plan->events = arena_zalloc(plan->arena, plan->recorded->items_count + replica->roots_count,
-                                sizeof *plan->events);
-    if (plan->events == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < plan->recorded->items_count &&
-                       level_has(plan->level, FEATURE_REPLICA_OBSERVATIONS);
-         i++) {
-        const struct tally_serving *item = &plan->recorded->items[i];
-
-        if (is_own(plan, item) &&
-            (plan->memory == NULL || takes_over(plan) || is_remembered(plan->memory, item)) &&
-            !hash_among((const void *)item->manifest_root, replica->roots,
-                        replica->roots_count))
-            add_event(plan, item->manifest_root, true);
-    }
+    plan->first_start = plan->count;
     for (size_t i = 0; i < replica->roots_count; i++) {
         const struct tally_hash *root = &replica->roots[i];
         const bool again =
             renews(plan) ||
             (level_has(plan->level, FEATURE_REPLICA_OBSERVATIONS) &&
              hash_among(root, plan->answers.approved, plan->answers.approved_count));
+        const bool recorded = is_recorded(plan, root), starts = again || !recorded;
 
         /* Below level 4 an observation replaces the others, which an old node does not list. */
         if (!level_has(plan->level, FEATURE_SEVERAL_LIVE_VERSIONS) &&
             (plan->count > 0 || plan->recorded->partial || is_recorded(plan, NULL)))
             break;
         /* Running servers would otherwise displace each other's observations without end. */
-        if (plan->memory != NULL && !again && is_displaced(plan, root)) continue;
-        if ((again || !is_recorded(plan, root)) && !hash_among(root, replica->roots, i))
-            add_event(plan, root->bytes, false);
+        if (plan->memory != NULL && !again && !recorded && is_displaced(plan, root)) continue;
+        if (hash_among(root, replica->roots, i) || !(starts || plan->restates)) continue;
+        add_start(plan, root);
+        if (starts) plan->result.started++;
     }
+}
+
+/* Stops come first, because they make space for the starts. */
+static enum tally_err add_differences(struct plan *plan)
+{
+    const size_t capacity =
+        plan->recorded->items_count + plan->replica->roots_count + plan->gate.count;
+
+    if (plan->answers.tolerated && !level_has(plan->level, FEATURE_REPLICA_OBSERVATIONS))
+        return TALLY_OK;
+    plan->events = arena_zalloc(plan->arena, capacity, sizeof *plan->events);
+    if (plan->events == NULL) return TALLY_E_NO_MEMORY;
+    add_endings(plan);
+    add_starts(plan);
     return plan->no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
@@ -396,12 +497,15 @@ static enum tally_err record(struct tally_client *client, struct plan *plan,
     *ret_result = plan->result;
     if (memory != NULL && plan->replica->roots_count > 0) memory->served = true;
     if (err == TALLY_OK) err = read_ledger(client, plan, diag);
+    if (err == TALLY_OK) read_gate(plan);
     if (err == TALLY_OK) err = arena_open(0, &plan->arena);
     if (err == TALLY_OK) err = add_differences(plan);
     if (err == TALLY_OK && plan->count > 0) err = append_plan(client, plan, &appended, diag);
     if (err == TALLY_OK) {
         if (memory != NULL && level_has(plan->level, FEATURE_REPLICA_OBSERVATIONS))
             remember(plan, appended);
+        if (plan->answers.modes != NULL)
+            mode_log_settle(plan->answers.modes, &plan->gate, plan->settled, plan->restates);
         note_level(plan);
         *ret_result = plan->result;
     }
@@ -441,6 +545,18 @@ enum tally_err tally_replica_record_tolerated(struct tally_client *client,
     struct plan plan = {.replica = replica, .memory = memory, .answers.tolerated = true};
 
     return record(client, &plan, ret_result, diag);
+}
+
+enum tally_err tally_replica_record_gated(struct tally_client *client,
+                                          const struct tally_replica *replica,
+                                          struct tally_replica_memory *memory,
+                                          struct tally_replica_modes *modes, bool tolerated,
+                                          struct tally_replica_result *ret_result,
+                                          struct tally_diag *diag)
+{
+    const struct replica_answers answers = {.tolerated = tolerated, .modes = modes};
+
+    return replica_record(client, replica, memory, answers, ret_result, diag);
 }
 
 enum tally_err tally_replica_record(struct tally_client *client,

@@ -10,9 +10,10 @@ struct replica_answers {
     /* These have gained a yes since they were observed, and are recorded again. */
     const struct tally_hash *approved;
     size_t approved_count;
+    struct tally_replica_modes *modes; /* NULL: it states no mode */
 };
 
-/* Works like tally_replica_record_own() or tally_replica_record_tolerated(). */
+/* Works like tally_replica_record_gated(). */
 TALLY_NODISCARD enum tally_err replica_record(struct tally_client *client,
                                               const struct tally_replica *replica,
                                               struct tally_replica_memory *memory,

@@ -14,6 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <tally/client.h>
+#include <tally/enforcement.h>
 #include <tally/err.h>
 #include <tally/event.h>
 #include <tally/verify.h>
@@ -121,6 +122,68 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_replica_record_tolerated(
     struct tally_client *client, const struct tally_replica *replica,
     struct tally_replica_memory *memory, struct tally_replica_result *ret_result,
     struct tally_diag *diag);
+
+/* Limits of a gate's statements about its mode. */
+enum {
+    TALLY_REPLICA_RENEW_MS = 86400000, /* The default interval of renewals, which is a day. */
+    TALLY_REPLICA_RENEW_MS_MIN = 1000, /* The shortest interval. The longest is 366 days. */
+    TALLY_REPLICA_CHANGES_MAX = 64,    /* Further unrecorded changes merge the oldest ones. */
+};
+
+/* The enforcement mode of a replica's gate, and its changes until they are recorded. */
+struct tally_replica_modes;
+
+/* The options of tally_replica_modes_open(). */
+struct tally_replica_modes_options {
+    /* The replica's endpoint, as in struct tally_replica. */
+    const char *endpoint;
+    /* The replica's name. */
+    const char *name;
+    /* The directory of the gate's cache, in which unrecorded changes outlast the process; or
+     * NULL. Without a cache, TALLY_FAIL_OPEN tolerates nothing and is stated as TALLY_ENFORCE. */
+    const char *cache;
+    /* The interval within which the observations are renewed; 0 selects the default. */
+    uint64_t renew_within_ms;
+};
+
+/* Opens the modes of a replica, with the changes that its predecessor has left in the cache.
+ *
+ * Errors:
+ *   TALLY_E_INVALID  The endpoint or the name is missing, the interval is out of range, or the
+ *                    path of the cache is too long. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_replica_modes_open(const struct tally_replica_modes_options *options,
+                         struct tally_replica_modes **ret_modes, struct tally_diag *diag);
+
+/* Takes note of the mode that applies now, as tally_switch_read() gives it. `root` is one of the
+ * replica's artifacts, or NULL if it has none. Call it whenever the mode or the set changes,
+ * and before that is recorded. It contacts no node, and may overlap with a recording.
+ *
+ * Errors:
+ *   TALLY_E_IO  The cache cannot be written, so only this process knows the change. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_replica_modes_note(struct tally_replica_modes *modes, enum tally_enforcement mode,
+                         const struct tally_hash *root, struct tally_diag *diag);
+
+/* Returns true if a change has not been recorded yet. */
+TALLY_API bool tally_replica_modes_pending(struct tally_replica_modes *modes);
+
+/* Returns the pause between two calls of tally_replica_record_gated() while nothing changes, in
+ * milliseconds. It is at most TALLY_REPLICA_REPEAT_MS. */
+TALLY_API uint32_t tally_replica_modes_repeat_ms(const struct tally_replica_modes *modes);
+
+/* Frees the modes, and leaves unrecorded changes in the cache. NULL is accepted. */
+TALLY_API void tally_replica_modes_close(struct tally_replica_modes *modes);
+
+/* Works like tally_replica_record_own(), or with `tolerated` like
+ * tally_replica_record_tolerated(). From feature level 8 on, the observations also state the
+ * gate's mode. The function then records the changes of `modes` in their order, and renews the
+ * observations when that is due; neither counts in `ret_result`. Below that level it discards
+ * the changes. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_replica_record_gated(
+    struct tally_client *client, const struct tally_replica *replica,
+    struct tally_replica_memory *memory, struct tally_replica_modes *modes, bool tolerated,
+    struct tally_replica_result *ret_result, struct tally_diag *diag);
 
 /* A default name that this process holds. */
 struct tally_replica_name {

@@ -268,6 +268,51 @@ def test_each_replica_records_its_changes(vllm, endpoint, people, cluster, tmp_p
     assert sum("deployment_observed" in event for event in events) == 6
 
 
+def test_the_gate_states_and_renews_its_mode(vllm, endpoint, people, adapter, monkeypatch, tmp_path):  # noqa: F811
+    def stated():
+        events = people.admin._history(f"endpoint/{endpoint}")
+        observed = [one["deployment_observed"] for one in events if "deployment_observed" in one]
+        return [(one.get("gate_mode"), one.get("renew_within_ms")) for one in observed]
+
+    file = tmp_path / "enforcement"
+    file.write_text("fail-open\n")  # without a cache, the gate enforces
+    monkeypatch.setenv("TALLY_ENFORCEMENT_FILE", str(file))
+    monkeypatch.setenv("TALLY_RENEW_WITHIN", "1s")
+    core = vllm.start()
+    submit(core, LoRARequest("a", 9, str(adapter.folder)))
+    until(lambda: len(stated()) > 1, "the observation is renewed")
+    assert set(stated()) == {("GATE_MODE_ENFORCE", 1000)}
+    file.write_text("report\n")
+    until(lambda: stated()[-1] == ("GATE_MODE_REPORT", 1000), "the change is recorded")
+    core.shutdown()
+    until(lambda: stated()[-1] == (None, None), "the stop is recorded")
+
+
+@pytest.mark.usefixtures("adapter")
+def test_a_successor_records_the_modes_of_an_outage(endpoint, people, monkeypatch, tmp_path):  # noqa: F811
+    def stated():
+        events = people.admin._history(f"endpoint/{endpoint}")
+        observed = [one["deployment_observed"] for one in events if "deployment_observed" in one]
+        return [(one.get("gate_mode"), one.get("stopped")) for one in observed]
+
+    def fail(*_, **__):
+        raise errors.DeadlineError("no node answered")
+
+    arguments = endpoint, os.environ["TALLY_KEY"], "one", str(tmp_path / "cache")
+    with monkeypatch.context() as patch:
+        patch.setattr(_replica.Replica, "_record", fail)
+        first = _replica.Replica(*arguments)
+        for mode in [1, 2] + [0, 1] * 50:  # the oldest changes are merged, and keep `report`
+            first.serves([digest("served")], mode=mode)
+        first.close()
+    second = _replica.Replica(*arguments)
+    second.serves([])
+    until(stated, "the changes are recorded")
+    second.close()
+    modes = ["REPORT", "FAIL_OPEN"] + ["ENFORCE", "FAIL_OPEN"] * 31
+    assert stated() == [(f"GATE_MODE_{mode}", True) for mode in modes]
+
+
 @pytest.mark.usefixtures("adapter")
 @pytest.mark.parametrize("stopped", [0, 1], ids=["predecessor", "successor"])
 def test_a_stop_hides_no_namesake(stopped, endpoint, people, cluster, monkeypatch):  # noqa: F811

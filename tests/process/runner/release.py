@@ -17,9 +17,9 @@ def record(who: str, words: str) -> None:
 
 
 @contextlib.contextmanager
-def ledger(nodes: int) -> Iterator[Cluster]:
+def ledger(nodes: int, *options: str) -> Iterator[Cluster]:
     """Start a ledger with the environment `live` and its endpoint `chat`, and enter its folder."""
-    with Cluster(nodes=nodes, options=["--policy=small", f"--people={PEOPLE}"]) as cluster:
+    with Cluster(nodes=nodes, options=["--policy=small", f"--people={PEOPLE}", *options]) as cluster:
         os.environ.update(cluster.env)
         os.environ["PATH"] = os.pathsep.join(os.path.abspath(folder) for folder in os.get_exec_path())
         with contextlib.chdir(cluster.dir):

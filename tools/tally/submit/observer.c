@@ -6,9 +6,14 @@
 #include <tally/replica.h>
 
 #include "base/buffer.h"
+#include "base/count.h"
 #include "base/os/clock.h"
+#include "base/text/duration.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
+#include "formats/event/feature.h"
+#include "formats/event/observations.h"
 #include "gate/replica/replica.h"
 #include "program/allocated.h"
 
@@ -27,6 +32,11 @@ struct observer {
     struct tally_replica_name name;
     struct tally_replica replica;
     struct tally_replica_memory memory;
+    struct tally_replica_modes *modes; /* NULL until observer_begin() */
+    uint64_t renew_within_ms;
+    enum tally_enforcement mode; /* of the calling thread */
+    bool inherits;          /* likewise: a predecessor's changes await observer_catch_up() */
+    bool states;            /* the ledger has accepted an observation */
     struct served served;   /* what the thread is recording */
     struct served approved; /* those of them that have gained a yes, until that is recorded */
     bool changes_set;       /* a running replica has or had several artifacts */
@@ -37,7 +47,7 @@ struct observer {
     pthread_mutex_t lock; /* for the following fields, and for printing */
     pthread_cond_t changed;
     struct served wanted;
-    bool outdated; /* `wanted` has changed since the thread took it */
+    bool outdated; /* `wanted` or the mode has changed since the thread took it */
     bool stopping, abandoned, recorded;
 };
 
@@ -48,7 +58,7 @@ static bool may_retry(enum tally_err err)
 }
 
 /* Is the ledger's feature level too low to record the replica? The note then says so, and
- * repeating the call would record nothing more. */
+ * the call is not repeated until the level is higher. */
 static bool is_limited_by_level(const struct tally_replica_result *result)
 {
     return result->note[0] != '\0';
@@ -71,25 +81,54 @@ static void report(const struct observer *observer, enum tally_err err,
                         "deployment.observed; see 'tally help delegation grant'%s",
                         start && !may_retry(err) ? ", and then restart this command" : "");
     } else if (is_limited_by_level(result)) {
-        if (start) output_note(observer->output, "%s", result->note);
+        if (start && !observer->recorded) output_note(observer->output, "%s", result->note);
     } else if (!observer->output->quiet && result->started + result->stopped > 0) {
         output_note(observer->output, "recorded the %s of replica %s at %s", change,
                     replica->name, replica->endpoint);
     }
 }
 
-/* Records the replica's present state. A start is repeated until the replica stops, in case
- * another server with its name has ended the observation. The attempts for a stop end when the
- * caller no longer waits. The caller holds the lock. */
+/* Waits for a change, at most for `pause_ms`. Returns true if there is none. The caller holds
+ * the lock. */
+static bool rest(struct observer *observer, uint64_t pause_ms)
+{
+    const struct timespec deadline = clock_deadline(pause_ms);
+
+    if (!observer->outdated)
+        (void)pthread_cond_timedwait(&observer->changed, &observer->lock, &deadline);
+    return !observer->outdated && !observer->abandoned;
+}
+
+/* Returns false if a change comes before the ledger has replicas. The caller holds the lock. */
+static bool await_level(struct observer *observer)
+{
+    while (rest(observer, tally_replica_modes_repeat_ms(observer->modes))) {
+        const struct tally_status_result *status = NULL;
+
+        (void)pthread_mutex_unlock(&observer->lock);
+        const bool raised = tally_client_status(observer->client, &status, NULL) == TALLY_OK &&
+                            level_has(status->feature_level, FEATURE_REPLICA_OBSERVATIONS);
+
+        tally_client_result_free(status);
+        (void)pthread_mutex_lock(&observer->lock);
+        if (raised) return !observer->outdated && !observer->abandoned;
+    }
+    return false;
+}
+
+/* Records the replica's present state. A start is repeated until the replica stops, to renew
+ * it, and in case another server with its name has ended the observation. The attempts for a
+ * stop end when the caller no longer waits. The caller holds the lock. */
 static void record(struct observer *observer)
 {
     const bool start = observer->replica.roots_count > 0;
     enum tally_err reported = TALLY_OK;
     uint64_t pause_ms = PAUSE_MS_MIN;
 
-    do {
-        const struct replica_answers answers = {
-            observer->served.tolerated > 0, observer->approved.roots, observer->approved.count};
+    for (bool again = true; again;) {
+        const struct replica_answers answers = {observer->served.tolerated > 0,
+                                                observer->approved.roots,
+                                                observer->approved.count, observer->modes};
         struct tally_replica_result result = {0};
         struct tally_diag diag = {""};
 
@@ -100,19 +139,23 @@ static void record(struct observer *observer)
         if (observer->abandoned) return;
         if (err == TALLY_OK) observer->approved.count = 0;
         if (err == TALLY_OK || err != reported) report(observer, err, &result, &diag);
-        if (err != TALLY_OK && !may_retry(err)) return;
         if (err == TALLY_OK && !start) return; /* only a start is repeated */
-        if (err == TALLY_OK && is_limited_by_level(&result)) return;
         if (observer->stopping && !tally_err_retry(err)) return;
         reported = err;
         observer->recorded |= err == TALLY_OK;
-        if (err == TALLY_OK) pause_ms = TALLY_REPLICA_REPEAT_MS;
-        const struct timespec deadline = clock_deadline(pause_ms);
-
-        if (!observer->outdated)
-            (void)pthread_cond_timedwait(&observer->changed, &observer->lock, &deadline);
-        if (pause_ms < PAUSE_MS_MAX) pause_ms *= 2;
-    } while (!observer->outdated && !observer->abandoned);
+        if (err == TALLY_OK) {
+            observer->states = true;
+            pause_ms = PAUSE_MS_MIN;
+            again = is_limited_by_level(&result)
+                        ? await_level(observer)
+                        : rest(observer, tally_replica_modes_repeat_ms(observer->modes));
+        } else if (may_retry(err)) {
+            again = rest(observer, pause_ms);
+            pause_ms = min_u64(2 * pause_ms, PAUSE_MS_MAX);
+        } else { /* an expired delegation may be granted again before the next renewal */
+            again = start && observer->states && rest(observer, observer->renew_within_ms);
+        }
+    }
 }
 
 static void find_approved(struct observer *observer)
@@ -149,6 +192,22 @@ static void *run(void *context)
     return NULL;
 }
 
+static enum tally_err read_interval(struct observer *observer)
+{
+    char buffer[32];
+    const char *text = text_variable("TALLY_RENEW_WITHIN", buffer, sizeof buffer);
+    uint64_t *ms = &observer->renew_within_ms;
+
+    *ms = TALLY_REPLICA_RENEW_MS;
+    if (text == NULL || (duration_parse(text, ms) && *ms >= TALLY_REPLICA_RENEW_MS_MIN &&
+                         *ms <= RENEWAL_MAX_MS))
+        return TALLY_OK;
+    return output_failf(observer->output, TALLY_E_INVALID,
+                        "TALLY_RENEW_WITHIN is '%s', which is not a duration from one second "
+                        "to 366 days; write it like 30m or 12h",
+                        text);
+}
+
 static enum tally_err prepare(struct observer *observer, const struct observer_options *options)
 {
     struct tally_diag diag = {""};
@@ -157,7 +216,10 @@ static enum tally_err prepare(struct observer *observer, const struct observer_o
         return output_failf(observer->output, TALLY_E_INVALID,
                             "--replica=%s: use 1 to 64 characters of [a-z0-9._-]",
                             options->replica);
-    enum tally_err err = tally_signer_open(options->key_file, &observer->signer, &diag);
+    enum tally_err err = read_interval(observer);
+
+    if (err != TALLY_OK) return err;
+    err = tally_signer_open(options->key_file, &observer->signer, &diag);
     if (err != TALLY_OK) return output_fail(observer->output, err, &diag);
     if (options->replica == NULL)
         err = tally_replica_name_claim(options->endpoint, &observer->name, &diag);
@@ -175,6 +237,7 @@ static void release(struct observer *observer)
 {
     tally_client_close(observer->client);
     tally_replica_name_release(&observer->name);
+    tally_replica_modes_close(observer->modes);
     buffer_release(observer->trust);
     tally_signer_close(&observer->signer);
     (void)pthread_cond_destroy(&observer->changed);
@@ -197,14 +260,54 @@ enum tally_err observer_open(struct output *output, const struct observer_option
     return err;
 }
 
-static void want(struct observer *observer, const struct tally_hash *roots, size_t count,
-                 size_t tolerated)
+/* The modes must know a change before the thread does. */
+static void note_mode(struct observer *observer, const struct tally_hash *root)
+{
+    struct tally_diag diag = {""};
+
+    if (tally_replica_modes_note(observer->modes, observer->mode, root, &diag) == TALLY_OK)
+        return;
+    (void)pthread_mutex_lock(&observer->lock);
+    output_note(observer->output,
+                "warning: the mode of replica %s is lost if this command ends before it is "
+                "recorded: %s",
+                observer->replica.name, diag.text);
+    (void)pthread_mutex_unlock(&observer->lock);
+}
+
+static void wake(struct observer *observer)
+{
+    (void)pthread_mutex_lock(&observer->lock);
+    observer->outdated = true;
+    (void)pthread_cond_signal(&observer->changed);
+    (void)pthread_mutex_unlock(&observer->lock);
+}
+
+void observer_set_mode(struct observer *observer, enum tally_enforcement mode)
+{
+    if (observer == NULL || mode == observer->mode) return;
+    observer->mode = mode;
+    if (observer->wanted.count == 0) return;
+    note_mode(observer, &observer->wanted.roots[0]);
+    wake(observer);
+}
+
+void observer_catch_up(struct observer *observer)
+{
+    if (observer->inherits) wake(observer);
+    observer->inherits = false;
+}
+
+void observer_serve(struct observer *observer, const struct tally_hash *roots, size_t count,
+                    size_t tolerated)
 {
     struct served *wanted = &observer->wanted; /* only the calling thread writes it */
 
+    if (!observer->started) return;
     if (count == wanted->count && tolerated == wanted->tolerated &&
         (count == 0 || memcmp(roots, wanted->roots, count * sizeof *roots) == 0))
         return;
+    note_mode(observer, count == 0 ? NULL : &roots[0]);
     (void)pthread_mutex_lock(&observer->lock);
     for (size_t i = 0; i < count; i++) wanted->roots[i] = roots[i];
     wanted->count = count;
@@ -216,24 +319,29 @@ static void want(struct observer *observer, const struct tally_hash *roots, size
 
 void observer_stop(struct observer *observer)
 {
-    if (observer != NULL) want(observer, NULL, 0, 0);
+    if (observer != NULL) observer_serve(observer, NULL, 0, 0);
 }
 
-void observer_serve(struct observer *observer, const struct tally_hash *roots, size_t count,
-                    size_t tolerated, struct bytes trust)
+void observer_begin(struct observer *observer, struct bytes trust, const char *cache)
 {
-    want(observer, roots, count, tolerated);
+    const struct tally_replica_modes_options options = {
+        observer->replica.endpoint, observer->replica.name, cache, observer->renew_within_ms};
+    struct tally_diag diag = {"out of memory or threads"};
+
     if (observer->tried) return;
     observer->tried = true;
     if (trust.size > 0) observer->trust = buffer_copy(trust);
     if (observer->trust != NULL) observer->replica.trust = buffer_bytes(observer->trust).data;
     observer->replica.trust_size = trust.size;
-    observer->started = (trust.size == 0 || observer->trust != NULL) &&
-                        pthread_create(&observer->thread, NULL, run, observer) == 0;
+    if ((trust.size == 0 || observer->trust != NULL) &&
+        tally_replica_modes_open(&options, &observer->modes, &diag) == TALLY_OK) {
+        observer->inherits = tally_replica_modes_pending(observer->modes);
+        observer->memory.served = true; /* only a start may take the name over */
+        observer->started = pthread_create(&observer->thread, NULL, run, observer) == 0;
+    }
     if (!observer->started)
-        output_note(observer->output,
-                    "warning: cannot record replica %s: out of memory or threads",
-                    observer->replica.name);
+        output_note(observer->output, "warning: cannot record replica %s: %s",
+                    observer->replica.name, diag.text);
 }
 
 /* Returns false if the thread did not end in time. */
@@ -241,6 +349,7 @@ static bool finish(struct observer *observer)
 {
     const struct timespec deadline = clock_deadline(CLOSE_MS);
 
+    note_mode(observer, NULL);
     (void)pthread_mutex_lock(&observer->lock);
     observer->stopping = true;
     observer->outdated |= observer->wanted.count > 0;

@@ -1,4 +1,4 @@
-/* observer - Records the start and the stop of one replica, on its own thread.
+/* observer - Records the start, the mode and the stop of one replica, on its own thread.
  *
  * It reports a failure as a note and tries again, so the ledger never delays its caller. One
  * thread at a time may call these functions. */
@@ -6,6 +6,7 @@
 #define SUBMIT_OBSERVER_H
 
 #include <stdbool.h>
+#include <tally/enforcement.h>
 #include <tally/verify.h>
 
 #include "auditor/log/cluster.h"
@@ -22,17 +23,25 @@ struct observer_options {
 
 struct observer;
 
-/* Reads the key, and contacts no node. Errors, reported through output_fail: TALLY_E_INVALID,
- * and those of tally_signer_open(), tally_replica_name_claim() and cluster_open(). */
+/* Reads the key and $TALLY_RENEW_WITHIN, and contacts no node. Errors, reported through
+ * output_fail: TALLY_E_INVALID, and those of tally_signer_open(), tally_replica_name_claim() and cluster_open(). */
 TALLY_NODISCARD enum tally_err observer_open(struct output *output,
                                              const struct observer_options *options,
                                              struct observer **ret_observer);
 
+/* Starts the thread. `cache` is that of the gate, or NULL. `trust` is the content of the trust file, or empty. A
+ * repeated call has no effect. */
+void observer_begin(struct observer *observer, struct bytes trust, const char *cache);
+/* Begins to record the changes of mode that a predecessor has left in the cache, although the
+ * replica may serve nothing. A repeated call has no effect. */
+void observer_catch_up(struct observer *observer);
+/* Takes note of the gate's mode. A change may write a file in the cache. NULL is accepted. */
+void observer_set_mode(struct observer *observer, enum tally_enforcement mode);
 /* Begins to record that the replica serves exactly these roots, at most
  * TALLY_REPLICA_ROOTS_MAX. The first `tolerated` have no yes. A repeated call has no effect.
- * `trust` is the content of the trust file, or empty; only that of the first call is used. */
+ * Call observer_begin() first. */
 void observer_serve(struct observer *observer, const struct tally_hash *roots, size_t count,
-                    size_t tolerated, struct bytes trust);
+                    size_t tolerated);
 /* Begins to record that the replica serves nothing. NULL is accepted. */
 void observer_stop(struct observer *observer);
 

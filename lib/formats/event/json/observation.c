@@ -7,6 +7,21 @@
 #include "base/text/text.h"
 #include "formats/event/feature.h"
 
+/* Returns false without memory. */
+static bool add_gate(json_t *event, const struct observation_change *change)
+{
+    json_t *payload = json_object_get(event, "deployment_observed");
+    int failed = json_object_set_new(payload, "gate_mode", json_string(change->gate_mode));
+
+    if (change->renew_within_ms != 0)
+        failed |= json_object_set_new(payload, "renew_within_ms",
+                                      json_integer((json_int_t)change->renew_within_ms));
+    if (change->claimed_time_ms != 0)
+        failed |= json_object_set_new(event, "claimed_time_ms",
+                                      json_integer((json_int_t)change->claimed_time_ms));
+    return failed == 0;
+}
+
 const char *observation_event(const struct observation_change *change, uint32_t level,
                               struct arena *arena)
 {
@@ -21,7 +36,10 @@ const char *observation_event(const struct observation_change *change, uint32_t 
         "subject", change->endpoint, "deployment_observed", "manifest_root",
         change->manifest_root, "observed_ms", (json_int_t)change->observed_ms, "method", method,
         "mode", mode, "replica", replica, "stopped", change->stopped ? json_true() : NULL);
-    char *text = json_tree_text(event, JSON_COMPACT);
+    const bool has_gate =
+        change->gate_mode != NULL && level_has(level, FEATURE_OBSERVED_GATE_MODE);
+    const bool complete = !has_gate || add_gate(event, change);
+    char *text = complete ? json_tree_text(event, JSON_COMPACT) : NULL;
     const char *copy = text == NULL ? NULL : arena_strdup(arena, text);
 
     free(text);

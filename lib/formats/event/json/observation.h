@@ -14,6 +14,9 @@ struct observation_change {
     uint64_t observed_ms;
     bool stopped;
     bool from_files; /* the caller has hashed the artifact's files */
+    /* These are omitted below level 8, and if they are 0 or NULL. */
+    const char *gate_mode; /* the name of a GateMode */
+    uint64_t renew_within_ms, claimed_time_ms;
 };
 
 /* Return the event for tally_batch_sign() as JSON text in the arena, or NULL without memory.

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "event.pb-c.h"
+#include "formats/event/observations.h"
 #include "formats/event/rows/rows.h"
 
 #define DEPLOYMENT                                                                             \
@@ -86,8 +87,6 @@ EVENT_TYPE(deployment_retired, "deployment.retired",
            .roles = DEPLOYER, .meaning = MEANING_EXECUTE, .head = HEAD_CLAIMED, .policy = 52,
            .facts = FACT_ENVIRONMENT | FACT_TIER | FACT_KIND);
 
-#define RENEWAL_MAX_MS (366 * UINT64_C(86400000))
-
 static const struct event_field deployment_observed[] = {
     FIELD_HASH("manifest_root",
                "the live artifact, identified by its manifest root, whether or not its "
@@ -124,8 +123,8 @@ static const char *check_observed(const Tally__Event *event)
     if (seen->method == 0 && !seen->stopped) return "deployment_observed.method is required";
     if (seen->stopped && (seen->mode != 0 || seen->claimed_version[0] != '\0'))
         return "deployment_observed.stopped excludes mode and claimed_version";
-    if (seen->stopped && (seen->gate_mode != 0 || seen->renew_within_ms != 0))
-        return "deployment_observed.stopped excludes gate_mode and renew_within_ms";
+    if (seen->stopped && seen->renew_within_ms != 0)
+        return "deployment_observed.stopped excludes renew_within_ms";
     return NULL;
 }
 EVENT_TYPE(deployment_observed, "deployment.observed",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import atexit
+import contextlib
 import logging
 import os
 import threading
@@ -12,7 +13,7 @@ from ._calls import call, chars, text
 from ._gate import Gate
 from ._ledger import connect
 from ._tally import ffi, lib
-from .errors import DeniedError, InvalidError, NotFoundError
+from .errors import DeniedError, InvalidError, NotFoundError, TallyError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -21,42 +22,61 @@ log = logging.getLogger("tally_ledger")
 TIMEOUT_S = 5.0  # of one call, and of the wait for the last one
 RETRY_S, RETRY_S_MAX = 1.0, 60.0
 REPEAT_S: float = lib.TALLY_REPLICA_REPEAT_MS / 1000
+RENEW_S: float = lib.TALLY_REPLICA_RENEW_MS / 1000
+REPLICAS_LEVEL = 5  # the first feature level with replicas
 
 
 class Replica:
-    """Records the changes of a set of artifacts in a thread of its own. Thread-safe.
+    """Records a set of artifacts and their gate's mode in a thread of its own. Thread-safe.
 
     A failure is logged, and reaches no caller. An artifact that has left the set before it was
     recorded, for example in an outage, still gets an observation, which ends at once.
     """
 
-    def __init__(self, endpoint: str, key: str, name: str | None) -> None:
+    def __init__(
+        self,
+        endpoint: str,
+        key: str,
+        name: str | None,
+        cache: str | None = None,
+        renew_within: float | None = None,
+    ) -> None:
         """Read the key. Without `name`, the replica is named after its host."""
         self._endpoint, self._name = endpoint, name
+        self._cache, self._renew_s = cache, renew_within or RENEW_S
         self._ledger = connect(key=key, timeout=TIMEOUT_S)
         self._claim = ffi.new("struct tally_replica_name *")
         self._memory = ffi.new("struct tally_replica_memory *")
+        self._modes: Any = None  # struct tally_replica_modes, once the replica has a name
         self._changed = threading.Condition()
+        self._mode = int(lib.TALLY_ENFORCE)
+        self._outdated = False  # something has changed since the thread took the set
         self._wanted: frozenset[str] | None = None
         self._tolerated: frozenset[str] = frozenset()  # a part of it
         self._missed: dict[str, bool] = {}  # the roots not yet recorded, and whether tolerated
         self._closed, self._process = False, os.getpid()
         self._thread = threading.Thread(target=self._work, name="tally-replica", daemon=True)
         self._logged = ""
+        self._limited = False  # the last call met a feature level without replicas
+        self._states = False  # a call has succeeded
 
-    def serves(self, roots: Iterable[str], tolerated: Iterable[str] = ()) -> None:
-        """State the manifest roots of what is served now with and without a yes. It never waits."""
+    def serves(
+        self, roots: Iterable[str], tolerated: Iterable[str] = (), mode: int = lib.TALLY_ENFORCE
+    ) -> None:
+        """State the mode, and the roots that are served with and without a yes. It asks no node."""
         approved = frozenset(roots)
         wanted = approved.union(tolerated)
         with self._changed:
-            if self._closed or (wanted, wanted - approved) == (self._wanted, self._tolerated):
+            stated = self._wanted, self._tolerated, self._mode
+            if self._closed or (wanted, wanted - approved, mode) == stated:
                 return
             if self._wanted is None:
                 self._thread.start()
                 atexit.register(self.close)
             started = wanted - (self._wanted or frozenset())
             self._missed |= {root: root not in approved for root in started}
-            self._wanted, self._tolerated = wanted, wanted - approved
+            self._wanted, self._tolerated, self._mode = wanted, wanted - approved, mode
+            self._note()
             self._changed.notify()
 
     def close(self) -> None:
@@ -66,27 +86,74 @@ class Replica:
         with self._changed:
             running, self._closed = self._wanted is not None and not self._closed, True
             self._wanted = frozenset()
+            if running:
+                self._note()
             self._changed.notify()
         if running:
             atexit.unregister(self.close)
             self._thread.join(TIMEOUT_S)
 
+    def _open_modes(self) -> None:
+        """Claim a name if necessary, and read what a predecessor has left. It needs the lock."""
+        if self._modes is not None:
+            return
+        keep: list[Any] = []
+        options = ffi.new("struct tally_replica_modes_options *")
+        options.endpoint, options.cache = chars(self._endpoint, keep), chars(self._cache, keep)
+        if self._name is None:
+            call(lib.tally_replica_name_claim, options.endpoint, self._claim)
+            self._name = text(self._claim.text)
+        options.name, options.renew_within_ms = chars(self._name, keep), round(self._renew_s * 1000)
+        opened = ffi.new("struct tally_replica_modes **")
+        call(lib.tally_replica_modes_open, options, opened)
+        self._modes = opened[0]
+        self._note()
+
+    def _note(self) -> None:
+        """Pass the mode to the library before the thread records it. It needs the lock."""
+        self._outdated = True
+        if self._modes is None:
+            with contextlib.suppress(TallyError):  # the thread meets the failure, and logs it
+                self._open_modes()
+            return
+        first = min(self._wanted or [""])
+        root = ffi.from_buffer("struct tally_hash[]", bytes.fromhex(first)) if first else ffi.NULL
+        try:
+            call(lib.tally_replica_modes_note, self._modes, self._mode, root)
+        except (TallyError, OSError) as problem:
+            log.warning("the mode is lost if this server ends before it is recorded: %s", problem)
+
+    def _rest_s(self, settled: frozenset[str]) -> float | None:
+        """Return the time after which an unchanged set is stated again, if it ever is.
+
+        That renews the observations, and restores those that a server with this name has ended.
+        """
+        if not settled or not self._states:
+            return None
+        if self._logged and not self._limited:  # an expired delegation may be granted again
+            return self._renew_s
+        return min(REPEAT_S, float(lib.tally_replica_modes_repeat_ms(self._modes)) / 1000)
+
+    def _has_replicas(self) -> bool:
+        """Return True once the feature level allows more than the last call could record."""
+        with contextlib.suppress(TallyError, OSError):
+            level = self._ledger._ask(lambda status: status.feature_level, lib.tally_client_status)
+            return bool(level >= REPLICAS_LEVEL)
+        return False
+
     def _work(self) -> None:
         settled: frozenset[str] | None = None  # None while the ledger's state is unknown
-        pause, tolerated = RETRY_S, self._tolerated
+        pause = RETRY_S
         while True:
             with self._changed:
-                # Another server with this name may end the observations, so they are stated again.
-                repeats = bool(settled) and not self._logged
-                while self._wanted == settled and not self._closed and not self._missed:
-                    if tolerated != self._tolerated or not self._changed.wait(
-                        REPEAT_S if repeats else None
-                    ):
-                        settled = None
+                if settled is not None:
+                    self._changed.wait_for(lambda: self._outdated, self._rest_s(settled))
+                repeats, self._outdated = settled is not None and not self._outdated, False
                 wanted, last = self._wanted or frozenset(), self._closed
                 tolerated = self._tolerated
                 missed, self._missed = self._missed, {}
-            if wanted != settled or missed:
+            is_needless = not wanted and settled == wanted and not missed
+            if not is_needless and not (repeats and self._limited and not self._has_replicas()):
                 settled = wanted if self._catch_up(wanted, wanted & tolerated, missed) else None
             if last:
                 break
@@ -94,6 +161,7 @@ class Replica:
                 with self._changed:
                     self._changed.wait_for(lambda: self._closed, pause)
             pause = min(2 * pause, RETRY_S_MAX) if settled is None else RETRY_S
+        lib.tally_replica_modes_close(self._modes or ffi.NULL)
         lib.tally_replica_name_release(self._claim)
         self._ledger.close()
 
@@ -118,7 +186,9 @@ class Replica:
     def _attempt(self, roots: frozenset[str], tolerated: frozenset[str]) -> bool:
         """Return False if the same set should be tried again."""
         try:
+            self._limited = False
             note, settled = self._record(roots, tolerates=bool(tolerated)), True
+            self._limited, self._states = bool(note), True
             if note and tolerated:  # the feature level is too low, so nothing was recorded
                 self._record(roots - tolerated, tolerates=False)
         except Exception as problem:
@@ -134,16 +204,15 @@ class Replica:
         keep: list[Any] = []
         replica = ffi.new("struct tally_replica *")
         replica.endpoint = chars(self._endpoint, keep)
-        if self._name is None:
-            call(lib.tally_replica_name_claim, replica.endpoint, self._claim)
-            self._name = text(self._claim.text)
+        with self._changed:
+            self._open_modes()
         hashes = ffi.from_buffer("struct tally_hash[]", bytes.fromhex("".join(roots)))
         gate = Gate(None)
         replica.name, replica.signer = chars(self._name, keep), self._ledger._signers.array
         replica.roots, replica.roots_count = hashes, len(roots)
         replica.trust, replica.trust_size = gate.struct.trust, gate.struct.trust_size
         result = ffi.new("struct tally_replica_result *")
-        record = lib.tally_replica_record_tolerated if tolerates else lib.tally_replica_record_own
+        record = lib.tally_replica_record_gated
         with self._ledger._client() as client:
-            call(record, client, replica, self._memory, result)
+            call(record, client, replica, self._memory, self._modes, tolerates, result)
         return text(result.note)

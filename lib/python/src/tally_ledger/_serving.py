@@ -108,13 +108,17 @@ class Settings:
     endpoint: str | None = None
     replica: str | None = None
     observe_tolerated: bool = False
+    renew_within: float | None = None
 
     @classmethod
     def read(cls, environment: str) -> Settings:
         required, observe = _flag("TALLY_REQUIRE_APPROVED_MODEL"), _flag("TALLY_OBSERVE_TOLERATED")
         stop_within = seconds("TALLY_STOP_WITHIN") or cls.stop_within
         place = setting("TALLY_ENDPOINT"), setting("TALLY_REPLICA")
-        return cls(environment, stop_within, *cache_settings(), required, *place, observe)
+        renew = seconds("TALLY_RENEW_WITHIN")
+        if renew is not None and renew > 366 * UNITS["d"]:
+            raise InvalidError("TALLY_RENEW_WITHIN is more than 366 days", "shorten it")
+        return cls(environment, stop_within, *cache_settings(), required, *place, observe, renew)
 
 
 @dataclass(frozen=True)
@@ -641,12 +645,13 @@ class Gate:
 
     def _look(self) -> None:
         """Notice the ends of watches while no request does, and state what is served."""
-        self.enforcement.mode()
         with self._looking:
+            mode = self.enforcement.mode()
             found = [seen for one in self._artifacts() if (seen := self._observation(one))]
             if self._replica is not None:
                 self._observed = {root for root, _ in found}
-                self._replica.serves((root for root, has_yes in found if has_yes), self._observed)
+                approved = (root for root, has_yes in found if has_yes)
+                self._replica.serves(approved, self._observed, mode)
 
     def _observation(self, one: Artifact) -> tuple[str, bool] | None:
         """Return the root to record for an artifact, and whether it has a yes; or None."""

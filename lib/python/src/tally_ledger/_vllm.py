@@ -126,7 +126,8 @@ def _replica(settings: Settings, parallel: Any) -> Replica | None:
     elif parallel.node_rank_within_dp:  # the executor of a further host has no engine
         return None
     name, rank = settings.replica, parallel.data_parallel_index
-    return Replica(settings.endpoint, key, f"{name}-dp{rank}" if name and rank else name)
+    name = f"{name}-dp{rank}" if name and rank else name
+    return Replica(settings.endpoint, key, name, settings.cache, settings.renew_within)
 
 
 class Engine:

@@ -83,24 +83,36 @@ struct exec {
     bool blocked; /* the gate has prevented or ended the last run */
 };
 
+/* Returns false if nothing can be recorded, or not yet. */
+static bool begin_observing(const struct exec *exec)
+{
+    const struct tally_gate *gate = &exec->follow.check.gate;
+
+    if (exec->server.observer == NULL || hash_is_zero(&exec->follow.root)) return false;
+    /* Only the trust file keeps the key from signing for another ledger. */
+    if (gate->trust == NULL && cli_flag(exec->cli, "trust")) return false;
+    observer_begin(exec->server.observer, bytes_of(gate->trust, gate->trust_size), gate->cache);
+    return true;
+}
+
 /* States what runs now. An artifact that loses its yes stays observed while it runs. */
 static void observe(const struct exec *exec)
 {
     const struct follow *follow = &exec->follow;
-    const struct tally_gate *gate = &follow->check.gate;
     const bool tolerated = follow->action == TALLY_ACTION_TOLERATE;
 
-    if (exec->server.observer == NULL || hash_is_zero(&follow->root)) return;
-    if (tolerated && !exec->server.observes_tolerated) return;
-    /* Only the trust file keeps the key from signing for another ledger. */
-    if (gate->trust == NULL && cli_flag(exec->cli, "trust")) return;
-    observer_serve(exec->server.observer, &follow->root, 1, tolerated ? 1 : 0,
-                   bytes_of(gate->trust, gate->trust_size));
+    if (!begin_observing(exec)) return;
+    observer_set_mode(exec->server.observer, follow->mode);
+    if (tolerated && !exec->server.observes_tolerated)
+        observer_catch_up(exec->server.observer);
+    else
+        observer_serve(exec->server.observer, &follow->root, 1, tolerated ? 1 : 0);
 }
 
 static enum tally_err stop_server(struct exec *exec)
 {
     exec_stop(&exec->server);
+    observer_set_mode(exec->server.observer, exec->follow.mode);
     const enum tally_err err = follow_report(&exec->follow);
 
     cli_note(exec->cli, "stopping '%s': %s", exec->cli->program[0], tally_err_text(err));
@@ -129,6 +141,7 @@ static enum tally_err check_and_run(struct exec *exec)
     enum tally_err err = follow_check(&exec->follow);
 
     exec->blocked = exec->follow.check.blocked;
+    if (exec->blocked && begin_observing(exec)) observer_catch_up(exec->server.observer);
     if (err == TALLY_OK) err = confirm_path(exec->cli, &exec->artifact);
     if (err == TALLY_OK) err = confirm_path(exec->cli, &exec->base);
     return err == TALLY_OK ? supervise(exec) : err;

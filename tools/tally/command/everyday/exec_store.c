@@ -245,6 +245,7 @@ static enum tally_err take_turn(struct store_gate *gate)
     const enum tally_err err = models_turn(gate->store, mode.mode, &gate->view, &diag);
 
     if (err != TALLY_OK) return cli_fail(gate->cli, err, &diag);
+    observer_set_mode(gate->server.observer, mode.mode);
     gate->removed |= view->removed;
     if (view->added || view->removed) gate->changed_ms = clock_monotonic_ms();
     if (view->added && gate->added_ms == 0) gate->added_ms = gate->changed_ms;
@@ -281,8 +282,11 @@ static void observe(struct store_gate *gate)
         roots[count - 1] = roots[tolerated]; /* the tolerated ones come first */
         roots[tolerated++] = model->root;
     }
-    observer_serve(gate->server.observer, roots, count, tolerated,
-                   gate->trust == NULL ? (struct bytes){0} : buffer_bytes(gate->trust));
+    observer_begin(gate->server.observer,
+                   gate->trust == NULL ? (struct bytes){0} : buffer_bytes(gate->trust),
+                   gate->options.tracker.cache);
+    observer_serve(gate->server.observer, roots, count, tolerated);
+    if (count == 0) observer_catch_up(gate->server.observer);
 }
 
 /* ---- the command ---- */

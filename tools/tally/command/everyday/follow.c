@@ -256,6 +256,7 @@ bool follow_next(struct follow *follow, uint32_t wait_ms)
         (void)poll(NULL, 0, (int)wait_ms); /* only the mode can change */
     const struct tally_switch_state mode = check_read_mode(&follow->check);
 
+    follow->mode = mode.mode;
     follow->action = tally_enforcement_decide(mode.mode, &follow->known);
     /* The last yes can expire between two checks, and is then the cause of the block. */
     if (follow->known.outcome == TALLY_OUTCOME_OUTAGE) learn(follow, follow->known);

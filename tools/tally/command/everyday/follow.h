@@ -13,8 +13,9 @@
 struct follow {
     struct check check;
     struct tally_assessment known;
-    enum tally_action action; /* as of the last turn */
-    struct tally_hash root;   /* of the artifact; zeros: it is not known */
+    enum tally_action action;    /* as of the last turn */
+    enum tally_enforcement mode; /* likewise */
+    struct tally_hash root;      /* of the artifact; zeros: it is not known */
 
     /* The other fields are private. */
     struct tally_switch *mode_switch; /* NULL: it only watches */
