@@ -120,6 +120,28 @@ def reports() -> None:
     check(run("tally", "check", LIVE, "--roots=roots").status == ABSENT, "tolerated roots are unusable")
 
 
+def with_variables(status: int, says: str, *words: str, **variables: str) -> None:
+    settings = (f"TALLY_{name}={value}" for name, value in variables.items())
+    result = run("env", *settings, "tally", "exec", LIVE, "--timeout=1", *words, "--", "true")
+    check(result.status == status and says in result.err, f"{variables}: status {result.status}\n{result.text}")
+
+
+def cache_variables() -> None:
+    """They take the values that the Python gates take. An option overrides its variable."""
+    for age in "1h", "3600", "1.5h", "1h30m":
+        with_variables(0, "", "kept", ENFORCEMENT="fail-open", CACHE=f"cache-{age}", MAX_AGE=age)
+        check(any(Path(f"cache-{age}").iterdir()), f"TALLY_MAX_AGE={age} leaves the cache empty")
+    shutil.copytree("kept", "store/kept")
+    with_variables(0, "1 of 1", "--store=store", "--copy=served", ENFORCEMENT="fail-open", CACHE="all", MAX_AGE="1h")
+    for age in "soon", "0", "-1h", "nan", "1e99", "1hh":
+        with_variables(INVALID, f"TALLY_MAX_AGE is '{age}'", "kept", CACHE="unused", MAX_AGE=age)
+    with_variables(0, "", "--cache=option", "--max-age=1h", "kept", CACHE="unused", MAX_AGE="soon")
+    with_variables(0, "TALLY_CACHE is ignored", "kept", CACHE="unused")
+    with_variables(0, "TALLY_CACHE is ignored", "kept", CACHE="unused", MAX_AGE="1h", TRUST="")
+    good("env", "TALLY_CACHE=unused", "TALLY_MAX_AGE=1h", "tally", "check", LIVE, "kept")
+    check(not Path("unused").exists(), "a command has used a variable that does not apply to it")
+
+
 def fail_open(status: int, *words: str) -> None:
     result = run("tally", "exec", LIVE, "--enforcement=fail-open", "--max-age=1s", "--timeout=1", *words, "--", "true")
     check(result.status == status, f"{words}: status {result.status}\n{result.text}")
@@ -174,6 +196,9 @@ def outage(cluster: Cluster) -> None:
     fail_open(BLOCKED, "--cache=new", "--model=assistant", "stopped")
     fail_open(BLOCKED, "--cache=new", "--base=stopped", "kept")
     fail_open(0, "--cache=newer", "stopped")
+    with_variables(0, "approved as", "kept", CACHE="cache-1h", MAX_AGE="1h")
+    with_variables(TIMEOUT, "", "kept", CACHE="cache-1h", MAX_AGE="1")
+    with_variables(0, "tolerated", "kept", ENFORCEMENT="fail-open", CACHE="cache-1h", MAX_AGE="1")
     with gate(*brief) as process:
         check(process.wait(60) == STALE, "a running gate outlasts a known expiry")
     fail_open(STALE, "--cache=new", "brief")
@@ -190,5 +215,6 @@ with ledger(3) as nodes:
     approve("kept")
     waits(str(urlsplit(nodes.urls[0]).hostname))
     reports()
+    cache_variables()
     outage(nodes)
     mistakes(str(urlsplit(nodes.urls[0]).hostname))

@@ -5,6 +5,8 @@
  * block, and each start reads the files again. gate/supervisor also stops it if this process
  * is killed or suspended. */
 #include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -12,6 +14,7 @@
 #include "artifact/ollama.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/text/duration.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "command/everyday/exec.h"
@@ -71,6 +74,57 @@ static enum tally_err confirm_path(struct cli *cli, const struct checked_path *p
         return TALLY_OK;
     return cli_failf(cli, TALLY_E_MISMATCH,
                      "%s was moved during the check; run the command again", path->source);
+}
+
+/* ---- the cache's variables ---- */
+
+/* The defaults of --cache and --max-age. They must outlive the use of the command line. */
+struct cache_variables {
+    char cache[PATH_MAX], max_age[DURATION_TEXT_SIZE];
+};
+
+/* Also accepts what the Python gates do, such as 3600 and 1.5h, because a server with such a
+ * gate shares the variable with `tally exec`. */
+static bool parse_max_age(const char *text, uint64_t *ret_ms)
+{
+    char *end = NULL, unit[DURATION_TEXT_SIZE + 1];
+    uint64_t unit_ms = 0;
+
+    if (duration_parse(text, ret_ms)) return *ret_ms > 0;
+    const double number = strtod(text, &end);
+
+    (void)snprintf(unit, sizeof unit, "1%s", *end == '\0' ? "s" : end);
+    if (strlen(end) > 1 || !duration_parse(unit, &unit_ms)) return false;
+    const double ms = number * (double)unit_ms;
+
+    if (!(ms >= 1 && ms <= (double)DURATION_MAX_MS)) return false;
+    *ret_ms = (uint64_t)ms;
+    return true;
+}
+
+/* The options do not name these variables, because `tally check` has the same options and must
+ * not answer from a cache unasked. Errors, which it reports: TALLY_E_INVALID. */
+static enum tally_err take_cache_variables(struct cli *cli, struct cache_variables *to)
+{
+    const char *cache = text_variable("TALLY_CACHE", to->cache, sizeof to->cache),
+               *max_age = text_variable("TALLY_MAX_AGE", to->max_age, sizeof to->max_age);
+    uint64_t ms = 0;
+
+    if (max_age != NULL && !cli_flag(cli, "max-age")) {
+        if (!parse_max_age(max_age, &ms))
+            return cli_invalid(
+                cli, "TALLY_MAX_AGE is '%s'; set it to a duration above zero, such as 12h",
+                max_age);
+        cli_default(cli, "max-age", duration_format(ms, to->max_age));
+    }
+    if (cache == NULL || cli_flag(cli, "cache")) return TALLY_OK;
+    /* Release 0.7.0 starts with such settings, so they are not an error. */
+    if (cli_flag(cli, "max-age") && cli_flag(cli, "trust"))
+        cli_default(cli, "cache", cache);
+    else
+        cli_note(cli, "warning: TALLY_CACHE is ignored; to use the cache, also set %s",
+                 cli_flag(cli, "trust") ? "TALLY_MAX_AGE" : "TALLY_TRUST and TALLY_MAX_AGE");
+    return TALLY_OK;
 }
 
 /* ---- running ---- */
@@ -161,8 +215,12 @@ static bool await_restart(struct exec *exec)
 static enum tally_err run_exec(struct cli *cli)
 {
     struct exec exec = {.cli = cli, .follow.check.cli = cli};
+    struct cache_variables variables;
 
     cli->output->out = cli->output->err; /* standard output belongs to the command */
+    enum tally_err err = take_cache_variables(cli, &variables);
+
+    if (err != TALLY_OK) return err;
     /* The check reads the resolved paths from `cli`. */
     cli->arguments[0] = resolve_source(cli->arguments[0], &exec.artifact);
     replace_option(cli, "base", resolve_source(cli_text(cli, "base"), &exec.base));
@@ -175,8 +233,8 @@ static enum tally_err run_exec(struct cli *cli)
         return cli_invalid(cli, "--restart-on-add requires --store");
     const struct exec_paths paths = {.artifact = exec.artifact.served,
                                      .base = exec.base.served};
-    enum tally_err err = exec_open(cli, &paths, &exec.server);
 
+    err = exec_open(cli, &paths, &exec.server);
     if (err != TALLY_OK) return err;
     if (strcmp(text_last_segment(cli->program[0]), "ollama") == 0)
         cli_note(cli, "warning: Ollama serves every model of its store, and only one is "
@@ -237,6 +295,7 @@ const struct cli_command command_exec = {
         "then restarted, unless it is Ollama. docs/reference/model-stores.md has the rules.\n\n"
         "With --enforcement=report, the command runs whatever the answer is. With fail-open, "
         "it runs during an outage unless a no is known, which requires --cache. "
+        "$TALLY_CACHE and $TALLY_MAX_AGE set the defaults of --cache and --max-age. "
         "docs/guides/enforcement.md shows how to introduce enforcement.\n\n"
         "COMMAND must load the files that were checked. The variable TALLY_CHECKED_DIR has "
         "the absolute path of --copy, or else of DIR, unless that is ollama:NAME. Symbolic "

@@ -156,6 +156,7 @@ static const char variables[] =
     "  TALLY_LOG_TOKEN_FILE   file with the token for an https:// log\n"
     "  TALLY_TILE_SERVERS     further tile servers for a gate (--tile-servers)\n"
     "  TALLY_ENFORCEMENT      a gate's mode; TALLY_ENFORCEMENT_FILE can change it\n"
+    "  TALLY_CACHE            proof cache of exec (--cache); needs TALLY_MAX_AGE (--max-age)\n"
     "  TALLY_PASSPHRASE_FILE  file with the passphrase of an encrypted key\n"
     "  TALLY_SIGNER_TOKEN     a job's token for its signer; or use TALLY_SIGNER_TOKEN_FILE\n"
     "  TALLY_SIGNER_TIMEOUT   seconds to wait for an external signer\n"
