@@ -53,6 +53,10 @@ def adapter(name, padding=0):
 
 def approve(name, padding=0):
     record("alice", f"register --model=scorer --version={name} --base=base/tiny {adapter(name, padding)}")
+    release_version(name)
+
+
+def release_version(name):
     Path("report").write_text(f"The report about {name}.", encoding="ascii")
     version = f"--version=scorer/{name}"
     record("alice", f"evaluate {version} --category=quality --suite=basic --tests=store/base --result=passed "

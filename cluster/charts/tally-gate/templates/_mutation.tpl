@@ -22,5 +22,5 @@ variables.trusting.filter(c, variables.isListed)
 {{- end }}
 
 {{- define "tally-gate.mutatedEnv" -}}
-c.?env.orValue([]) + (variables.modeEnv + variables.tileEnv).filter(wanted, !c.?env.orValue([]).exists(e, e.name == wanted.name))
+c.?env.orValue([]) + (variables.modeEnv + variables.tileEnv + [{'name': 'TALLY_DIGESTS', 'value': '/tally/trust'}].filter(digests, !('tally/volume' in variables.notes) && !variables.isExempt && {{ include "tally-gate.runsExec" . }})).filter(wanted, !c.?env.orValue([]).exists(e, e.name == wanted.name))
 {{- end }}

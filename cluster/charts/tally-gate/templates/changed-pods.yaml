@@ -15,6 +15,11 @@ spec:
       expression: >-
         ['tally/volume', 'tally/base'].map(k, variables.notes[?k].orValue('')).join(',').split(',').map(v, v.trim())
     - {name: own, expression: "'^tally-(gate|watcher)(-[2-8])?$'"}
+    # Such a container can write its checked copy, and so can a debug container that shares its processes.
+    - name: execs
+      expression: >-
+        object.spec.containers.filter(c, !('tally/volume' in variables.notes) && {{ include "tally-gate.runsExec" . }} &&
+          c.?volumeMounts.orValue([]).exists(m, m.name == 'tally-trust'))
     - name: debuggers
       expression: >-
         object.spec.?ephemeralContainers.orValue([]).filter(c,
@@ -34,6 +39,12 @@ spec:
             m.name != 'tally-state' && (!(m.name in variables.checked) || m.?readOnly.orValue(false))))
       message: >-
         a debug container may mount the model only with readOnly, and may neither mount tally-state nor target the watcher
+    - expression: >-
+        variables.debuggers.all(debugger, variables.execs.all(c, debugger.?targetContainerName.orValue('') != c.name &&
+          debugger.?volumeMounts.orValue([]).all(m, m.?readOnly.orValue(false) || c.volumeMounts.all(own, own.name != m.name))))
+      message: >-
+        a debug container could change the copy of tally exec; omit --target, and mount the volumes of that container only
+        with readOnly
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -31,6 +31,12 @@ spec:
       message: >-
         without a cache, the vLLM plugin blocks in an outage even under fail-open; set TALLY_CACHE and TALLY_MAX_AGE in
         its env
+    - expression: >-
+        variables.isExempt || variables.trusting.all(c, !{{ include "tally-gate.runsExec" . }} ||
+          c.?env.orValue([]).exists(e, e.name == 'TALLY_CACHE') ||
+          (c.command + c.?args.orValue([])).exists(word, word.matches('^--cache(=|$)')))
+      message: >-
+        without a cache, tally exec blocks in an outage even under fail-open; set TALLY_CACHE and TALLY_MAX_AGE in its env
     {{- else }}
     - {{ include "tally-gate.envFromRule" . | indent 6 | trim }}
     {{- end }}

@@ -32,6 +32,7 @@ spec:
           [['TALLY_ENVIRONMENT', variables.environment], ['TALLY_CLUSTER', '{{ .Values.cluster }}'],
            ['TALLY_TRUST', '/tally/trust/ledger.trust'], ['TALLY_REQUIRE_APPROVED_MODEL', '1']].all(wanted,
             c.?env.orValue([]).filter(e, e.name == wanted[0]).map(e, e.?value.orValue('')) == [wanted[1]]))
+    {{- include "tally-gate.execVariables" (list . $folders) | nindent 4 }}
     # The fields in which the gates and the watchers differ from the required ones. Older API servers drop
     # restartPolicyRules. Other admission plugins add variables and mounts to every container. These must not reach
     # anything that the check reads. A mount inside another one could, because the outer volume can have a symbolic link.
@@ -62,10 +63,11 @@ spec:
       messageExpression: >-
         'the namespace ' + request.namespace + ' has the label tally/environment, but no trust file; add it to the value
         "namespaces" of the Helm release {{ .Release.Name }}'
-    - expression: variables.gated || variables.hasPlugin || variables.isExempt
+    - expression: variables.gated || variables.hasPlugin || variables.isExempt || size(variables.execs) > 0
       message: >-
-        models in this namespace must be checked; name the model's volume in the Pod's annotation tally/volume, use
-        Tally's vLLM plugin, or use an exempt service account
+        models in this namespace must be checked; name the model's volume in the Pod's annotation tally/volume, begin
+        the model server's command with [tally, exec], use Tally's vLLM plugin, or use an exempt service account
+    {{- include "tally-gate.execRules" (list . $folders) | nindent 4 }}
     - expression: >-
         variables.isExempt || (variables.others + variables.pod.containers).all(c, c.?env.orValue([]).all(e,
           variables.modeEnv.all(wanted, e.name != wanted.name || e.?value.orValue('') == wanted.value) &&
@@ -95,7 +97,7 @@ spec:
       message: >-
         others could change the model after its check, so it must be in an emptyDir or in an image volume that is named
         by digest; otherwise let the server mount an emptyDir, and name the source in the annotation tally/copy-from or
-        tally/base-copy-from
+        tally/base-copy-from, or remove the annotations and start the server with tally exec --copy
     - expression: "!variables.gated || variables.isInOrder"
       messageExpression: >-
         'the init containers ' + variables.ownNames.map(name, string(name)).join(', ') + ' must follow, in this order, ' +
@@ -114,11 +116,15 @@ spec:
       message: only the gate and the watcher may mount the volume tally-state
     - expression: >-
         !variables.gated || variables.sidecars.all(c, !(c.name in variables.downloaders))
-      message: a sidecar starts before the gate and outlives it, so it may not mount the model or the base
+      message: >-
+        a sidecar starts before the gate and outlives it, so it may not mount the model or the base; download in an init
+        container that ends
     - expression: >-
         !variables.gated || variables.inputs.all(i, variables.serverMounts.all(list, list.all(m, m.name != i.volume ||
           (m.?readOnly.orValue(false) && !has(m.subPathExpr) && m.?subPath.orValue('') == i.subPath))))
-      message: containers must mount the model and the base with readOnly, and all with the same subPath
+      message: >-
+        containers must mount the model and the base with readOnly, and all with the same subPath; if the server downloads
+        its model, move the download to an init container, and for Ollama use tally exec --store in place of the annotation
     - expression: >-
         !variables.gated || variables.copied.all(i,
           variables.serverMounts.all(list, list.all(m, m.name != i.source.split('/')[0])))
