@@ -144,12 +144,26 @@ static void notice_new_file(struct members_tls *tls, struct reach *reach)
     buffer_release(content);
 }
 
+/* A server has no node's key. Its responses carry the proofs of the changes. */
+static bool can_follow(const struct members_tls *tls, const struct reach *reach)
+{
+    return tls->path != NULL && strcmp(tls->path, WIRE_ANYONE) != 0 &&
+           reach_server(reach) == NULL;
+}
+
+bool members_follow(struct members_tls *tls, struct reach *reach)
+{
+    const uint64_t version = tls->version, recovered_ms = tls->recovered_ms;
+
+    if (!can_follow(tls, reach) || !reach_rejected(reach)) return false;
+    (void)follow_selected(tls, reach, ASK_MS);
+    return tls->version != version || tls->recovered_ms != recovered_ms;
+}
+
 enum tally_err members_connect(struct members_tls *tls, struct reach *reach, uint64_t until_ms,
                                bool *ret_connected, struct tally_diag *diag)
 {
-    /* A server has no node's key. Its responses carry the proofs of the changes. */
-    if (tls->path == NULL || strcmp(tls->path, WIRE_ANYONE) == 0 || reach_server(reach) != NULL)
-        return reach_connect(reach, until_ms, ret_connected, diag);
+    if (!can_follow(tls, reach)) return reach_connect(reach, until_ms, ret_connected, diag);
     if (tls->version != 0) notice_new_file(tls, reach); /* it has followed proofs */
     for (;;) {
         uint64_t now_ms = clock_monotonic_ms();

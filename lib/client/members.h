@@ -49,6 +49,10 @@ TALLY_NODISCARD enum tally_err members_connect(struct members_tls *tls, struct r
                                                uint64_t until_ms, bool *ret_connected,
                                                struct tally_diag *diag);
 
+/* Follow the changes that the selected node proves, if its last handshake failed. Returns true
+ * if the client then trusts other keys, which closes all of its connections. */
+bool members_follow(struct members_tls *tls, struct reach *reach);
+
 /* Add the response's chain to each of its proof files, so that they verify with an older trust
  * file. A file that cannot be rewritten stays as it is. */
 void members_add_chain(struct result *result);

@@ -4,6 +4,7 @@
  * errors until the deadline. Here the first node may lag, and an error is at most an
  * objection. */
 #include "base/os/clock.h"
+#include "client/handle.h"
 #include "client/objection.h"
 #include "client/perform.h"
 #include "client/reach.h"
@@ -41,6 +42,12 @@ static struct result *ask_node(struct tally_client *client, size_t node,
     return result;
 }
 
+/* Dials all nodes, so that those which are down share one wait. */
+static void dial_all(struct reach *reach)
+{
+    for (size_t node = 0; node < reach_count(reach); node++) (void)reach_probe(reach, node);
+}
+
 bool client_poll_nodes(struct tally_client *client, const struct tally_question *question,
                        void (*take)(void *context, const struct tally_answer *answer),
                        void *context)
@@ -57,11 +64,15 @@ bool client_poll_nodes(struct tally_client *client, const struct tally_question 
         return false;
     const char *selected = reach_url(reach);
 
-    /* Dial all nodes first, so that those which are down share one wait. */
-    for (size_t node = 0; node < reach_count(reach); node++) (void)reach_probe(reach, node);
+    dial_all(reach);
     for (size_t node = 0; node < reach_count(reach); node++) {
         struct result *result = ask_node(client, node, &request, buffer_bytes(encoded));
 
+        /* A member that is newer than the trust file may be the only one that knows a no. */
+        if (result == NULL && members_follow(&client->tls, reach)) {
+            dial_all(reach);
+            result = ask_node(client, node, &request, buffer_bytes(encoded));
+        }
         responded |= result != NULL;
         if (result != NULL && result->response.code == TALLY_OK &&
             result->response.kind == RPC_CHECK)

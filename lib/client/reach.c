@@ -41,6 +41,7 @@ struct node {
     uint64_t timed;        /* the connection on which `fastest_ms` was measured */
     uint64_t fastest_ms;   /* the shortest time from a request to a response */
     bool had_start;        /* its head start has ended, or it has connected */
+    bool retired;          /* see reach_retire() */
     bool connected;        /* this field and those below are guarded by the lock */
     uint64_t connection;   /* see reach_connection() */
     unsigned losses;       /* connections that ended */
@@ -319,9 +320,12 @@ bool reach_rejected(struct reach *reach)
 
 void reach_describe_mismatch(struct reach *reach, struct tally_diag *why)
 {
-    for (size_t i = 0; i < reach->count; i++)
-        if (reach->nodes[i].dialer != NULL && dialer_mismatch(reach->nodes[i].dialer, why))
+    for (size_t i = 0; i < reach->count; i++) {
+        const struct node *node = &reach->nodes[i];
+
+        if (!node->retired && node->dialer != NULL && dialer_mismatch(node->dialer, why))
             return;
+    }
 }
 
 bool reach_connected_since(struct reach *reach, uint64_t since_ms)
@@ -509,8 +513,22 @@ void reach_learn(struct reach *reach, const char *url)
         if (reach->replaced < reach->named || is_connected(node)) continue;
         close_dialer(node);
         memcpy(node->url, url, strlen(url) + 1);
+        node->retired = false;
         return;
     }
+}
+
+bool reach_is_named(const struct reach *reach, const char *url)
+{
+    for (size_t i = 0; i < reach->named; i++)
+        if (strcmp(reach->nodes[i].url, url) == 0) return true;
+    return false;
+}
+
+void reach_retire(struct reach *reach, const char *url, bool retired)
+{
+    for (size_t i = 0; i < reach->count; i++)
+        if (strcmp(reach->nodes[i].url, url) == 0) reach->nodes[i].retired = retired;
 }
 
 void reach_interrupt(struct reach *reach)

@@ -89,6 +89,10 @@ enum reach_state reach_probe(struct reach *reach, size_t node);
 /* Adds a URL if it is new and usable. In a full list, it replaces an unconnected node that was
  * not named. */
 void reach_learn(struct reach *reach, const char *url);
+bool reach_is_named(const struct reach *reach, const char *url); /* in reach_open() */
+/* States whether the member at a known URL has left the ledger. Its node is still asked, but
+ * reach_describe_mismatch() ignores it, because its key is no longer trusted. */
+void reach_retire(struct reach *reach, const char *url, bool retired);
 
 /* Ends the current wait and all later ones at once. Any thread may call it. */
 void reach_interrupt(struct reach *reach);

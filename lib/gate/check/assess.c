@@ -16,6 +16,7 @@
 #include "formats/event/prompts.h"
 #include "gate/check/gate.h"
 #include "gate/check/gate_internal.h"
+#include "gate/check/known_members.h"
 #include "gate/check/last_answer.h"
 #include "gate/check/layers.h"
 #include "gate/enforcement/assessment.h"
@@ -311,6 +312,7 @@ static enum tally_err look_up_version(struct cluster cluster, const struct cache
 
     err = cache_store(&(struct cache){cache->gate, &result->question}, result, diag);
     gate_remember(cache->gate, result);
+    known_members_learn(cluster, cache->gate, result);
     if (!gate_is_yes(result)) {
         const struct last_answer no = last_answer_of(cache->gate, found);
 
@@ -338,6 +340,7 @@ enum tally_err gate_assess(struct cluster cluster, const struct tally_gate *gate
     struct tally_hash root;
     enum tally_err err;
 
+    known_members_recall(cluster, gate);
     if (gate->cache != NULL && asked.check.manifest_root == NULL &&
         asked.check.version != NULL) {
         err = gate_check_cache(gate, &asked.check, &why);

@@ -22,6 +22,7 @@
 #include "gate/check/cache.h"
 #include "gate/check/gate_internal.h"
 #include "gate/check/kept.h"
+#include "gate/check/known_members.h"
 #include "gate/check/known_stops.h"
 #include "gate/check/last_answer.h"
 #include "gate/check/result.h"
@@ -346,6 +347,7 @@ enum tally_err gate_check_again(struct cluster cluster, const struct tally_gate 
     if (!watching) gate_result_refuse_mismatch(result);
     if (gate_is_yes(result)) assert_yes_is_acceptable(gate, watching, result);
     if (gate->cache != NULL) gate_remember(gate, result);
+    known_members_learn(cluster, gate, result);
     result->public.max_proof_age_ms = gate_proof_age_ms(cluster);
     result->public.next_source = next_source(&nodes, gate, result->public.cached);
     *ret_result = &result->public;

@@ -6,6 +6,8 @@
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
+#include "client/perform.h"
+#include "client/reach.h"
 #include "client/terms.h"
 #include "crypto/hash.h"
 #include "gate/check/gate.h"
@@ -237,6 +239,18 @@ static enum tally_err prepare_client(struct checker *checker, uint32_t timeout_m
     return TALLY_OK;
 }
 
+/* A check also asks the members that the cache knows. If no listener has a node that responds,
+ * one starts at the node that has answered, and learns of the others from it. */
+static void share_node(const struct checker *checker)
+{
+    struct tracker *tracker = checker->tracker;
+
+    (void)pthread_mutex_lock(&tracker->lock);
+    if (tracker->silent == tracker->urls_count && client_server(checker->client) == NULL)
+        listeners_add(tracker, reach_url(client_reach(checker->client)));
+    (void)pthread_mutex_unlock(&tracker->lock);
+}
+
 static void assess(const struct checker *checker, const struct tally_gate *gate,
                    struct attempt *check)
 {
@@ -249,6 +263,7 @@ static void assess(const struct checker *checker, const struct tally_gate *gate,
                        &check->found, &check->result, NULL);
     const struct tally_gate_result *result = check->result;
 
+    if (result != NULL && !result->cached) share_node(checker);
     if (result == NULL || !result->cached || check->found.outcome != TALLY_OUTCOME_NO) return;
     if (last_answer_find_stop(&(struct cache){gate, result->question}, check->found.size,
                               &stored) &&

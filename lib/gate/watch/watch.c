@@ -32,6 +32,7 @@
 #include "formats/receipt/trust_chain.h"
 #include "gate/check/cache.h"
 #include "gate/check/gate.h"
+#include "gate/check/known_members.h"
 #include "gate/check/last_answer.h"
 #include "gate/check/layers.h"
 #include "gate/check/result.h"
@@ -378,27 +379,41 @@ static uint32_t timeout_ms(struct tally_watch *watch)
     return ms;
 }
 
+static struct cluster cluster_of_worker(const struct worker *worker)
+{
+    return (struct cluster){&cluster_client_calls, worker->client};
+}
+
+/* Only the thread that confirms may call this once the threads run. */
+static struct tally_gate gate_with_trust(const struct tally_watch *watch)
+{
+    struct tally_gate gate = watch->gate;
+
+    if (watch->trust != NULL) {
+        gate.trust = watch->trust->data;
+        gate.trust_size = watch->trust->size;
+    }
+    return gate;
+}
+
 /* Returns true if a node has confirmed the yes, or no confirmation is due. */
 static bool confirm(struct worker *worker)
 {
     struct tally_watch *watch = worker->watch;
-    struct tally_gate gate = watch->gate;
     struct tally_gate_result *result = NULL;
     struct tally_diag why = {""};
     struct gate_trace trace;
 
     if (watch->trust_file != NULL) reload_trust(worker);
     if (!is_due(watch)) return true;
-    if (watch->trust != NULL) {
-        gate.trust = watch->trust->data;
-        gate.trust_size = watch->trust->size;
-    }
+    const struct tally_gate gate = gate_with_trust(watch);
     const uint64_t sent_ms = clock_boot_ms();
 
+    known_members_recall(cluster_of_worker(worker), &gate);
     client_set_terms(worker->client, (struct client_terms){timeout_ms(watch), true});
-    const enum tally_err err = gate_check_again(
-        (struct cluster){&cluster_client_calls, worker->client}, &gate, &watch->question,
-        (struct gate_repeat){true, watch->other_root}, &trace, &result, &why);
+    const enum tally_err err =
+        gate_check_again(cluster_of_worker(worker), &gate, &watch->question,
+                         (struct gate_repeat){true, watch->other_root}, &trace, &result, &why);
 
     uncache_if_ended(watch);
     if (err != TALLY_OK) {
@@ -683,6 +698,7 @@ static enum tally_err start_workers(struct tally_watch *watch,
                                     uint32_t proof_age_ms, struct tally_diag *diag)
 {
     const size_t count = needs_witnesses(watch->trust) ? 2 : 1;
+    const struct tally_gate gate = gate_with_trust(watch);
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; i < count && err == TALLY_OK; i++) {
@@ -694,6 +710,7 @@ static enum tally_err start_workers(struct tally_watch *watch,
         /* The lease takes a smaller checkpoint than the last for a replay. */
         if (err == TALLY_OK) client_demand_newest(worker->client);
         if (err == TALLY_OK) client_set_proof_age_ms(worker->client, proof_age_ms);
+        if (err == TALLY_OK) known_members_recall(cluster_of_worker(worker), &gate);
     }
     pthread_mutex_lock(&watch->lock);
     while (watch->started < count && err == TALLY_OK) {
