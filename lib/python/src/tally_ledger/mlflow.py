@@ -26,9 +26,11 @@ from ._mlflow.gate import PROMPT_SOURCES, BannedError, Refused, Unavailable
 from ._mlflow.names import environments, segment, stages
 from ._mlflow.outbox import Outbox, is_recorded, log
 from ._mlflow.recorded_tags import demand_authors, demand_base, demand_tier
+from ._mlflow.refresher import Refresher
 from ._mlflow.resolver import Resolver
 from ._mlflow.tables import CHANGES, MODELS
 from ._mlflow.tags import AUTHORS_TAG, BASE_TAG, ERROR_TAG, RECORD_TAG, TIER_TAG
+from ._serving import cache_settings
 from .errors import TallyError
 
 if TYPE_CHECKING:
@@ -56,6 +58,14 @@ class Store(Outbox):
         self._resolver = Resolver(self._files, self._memory)
         self._create_tables()
         threading.Thread(target=self._finish_all, name="tally-mlflow", daemon=True).start()
+        cache, max_age_s = cache_settings()
+        self._refresher = Refresher(self, cache, max_age_s) if cache and max_age_s else None
+        self._keep_cache_current()
+
+    def _keep_cache_current(self) -> None:
+        """A fork leaves the thread behind, so each resolution calls this again."""
+        if self._refresher is not None:
+            self._refresher.start()
 
     def _timeout_s(self) -> float:
         return TIMEOUT_S
@@ -252,6 +262,7 @@ class Store(Outbox):
 
         `again` is for a change, which no enforcement mode relaxes.
         """
+        self._keep_cache_current()
         try:
             if again:
                 self._demand(version, environment, again=True)

@@ -174,6 +174,30 @@ class Gate:
             self._keep(subject, environment, root, verdict.refusal)
         verdict.demand(title)
 
+    def refresh(self, version: str, uri: str, environment: str | None) -> bool:
+        """Cache the answers that `demand()` needs, and return whether they let a name resolve.
+
+        `version` is the name in the ledger. The files are read only for digests that it lacks.
+        """
+        verdict = self._verdict(environment, version, None)
+        root = verdict.root
+        if not root:
+            if last := self._files.last_root(uri):
+                verdict = self._verdict(None, None, Known(last))
+            return not environment and not verdict.refusal
+        if environment and not verdict.refusal:
+            self._keep(version, environment, root, None)
+            if verdict.undigested and self._weights.get(root) != b"":
+                verdict = self._with_weights(environment, version, root, uri)
+        return not verdict.refusal
+
+    def records(self) -> int | None:
+        """Return a node's unverified number of records, or None if no node responds."""
+        try:
+            return self._ledger._ask(lambda status: int(status.records), lib.tally_client_status)
+        except TallyError:
+            return None
+
     def _keep(
         self, version: str | None, environment: str | None, root: str, refusal: str | None
     ) -> None:
