@@ -16,7 +16,7 @@ import pytest
 from runner.mock_node import CHECK, CODE, TEXT, Message, Silence, forward, responder
 from support import until
 from test_eligibility import PRODUCTION, approved_version, people  # noqa: F401
-from test_litellm import approve_hosted, proxy  # noqa: F401
+from test_litellm import approve_hosted, proxy, revoke  # noqa: F401
 from test_vllm import LoRARequest, ValidationError, endpoint, submit, vllm  # noqa: F401
 
 from tally_ledger import _enforcement, _gate, _serving, _vllm, errors, manifest_root
@@ -358,3 +358,37 @@ def test_a_pod_cannot_choose_its_mode(switch, tmp_path, monkeypatch):
     assert not enforcement.would_tolerate()
     (tmp_path / "namespace").write_text("report\n")
     until(enforcement.would_tolerate, "the namespace's mode")
+
+
+@pytest.mark.parametrize("cached", [True, False])
+def test_litellm_asks_for_a_retry_only_without_an_answer(
+    cached, link, proxy, people, cluster, monkeypatch
+):
+    monkeypatch.setenv("TALLY_ENFORCEMENT", "enforce")
+    monkeypatch.setenv("TALLY_STOP_WITHIN", "5s")
+    if not cached:
+        monkeypatch.delenv("TALLY_CACHE")
+        monkeypatch.delenv("TALLY_MAX_AGE")
+    names = [f"retry-{name}-{cached}".lower() for name in ("good", "bad")]
+    good, bad = (f"openai/ft:gpt-4o-mini:acme::{name}" for name in names)
+    for name, identifier in zip(names, (good, bad), strict=True):
+        approve_hosted(people, name, identifier)
+    revoke(cluster, f"{names[1]}/1")
+    until(lambda: not proxy.refusal(good) and "revoked" in proxy.refusal(bad), "both answers")
+    for link.state in ("down", "busy"):
+        assert until(lambda: proxy.refusal(good), "the yes ends").startswith("503")
+        assert proxy.refusal(f"openai/new-{link.state}").startswith("503")
+        assert proxy.refusal(bad).startswith("Tally refuses")
+        assert proxy.refusal("azure/unidentified").startswith("Tally refuses")
+
+
+def test_litellm_keeps_the_cache_current_for_a_model_without_calls(link, proxy, people, cluster):
+    name = "openai/ft:gpt-4o-mini:acme::uncalled"
+    approve_hosted(people, "uncalled", name)
+    proxy.deploy(name)
+    revoke(cluster, "uncalled/1")
+    proxy.refusal("openai/other")
+    cache = Path(os.environ["TALLY_CACHE"])
+    until(lambda: any(cache.glob("stop-*")), "the cache has the stop")
+    link.state = "down"
+    assert "revoked" in proxy.refusal(name)

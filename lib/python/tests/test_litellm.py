@@ -22,6 +22,11 @@ class DeniedError(Exception):
         super().__init__(message)
 
 
+class UnavailableError(DeniedError):
+    def __init__(self, message, **_):
+        super().__init__(f"503: {message}")
+
+
 def get_llm_provider(model, custom_llm_provider, api_base):
     provider, _, name = model.partition("/")
     return name, custom_llm_provider or provider, None, api_base
@@ -48,6 +53,7 @@ def proxy(monkeypatch):
     litellm = SimpleNamespace(
         get_llm_provider=get_llm_provider,
         PermissionDeniedError=DeniedError,
+        ServiceUnavailableError=UnavailableError,
         model_alias_map={"openai/renamed": "openai/other"},
         credential_list=[],
         openai_compatible_endpoints=["api.groq.com/openai/v1", "https://api.poe.com/v1"],

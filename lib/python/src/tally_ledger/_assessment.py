@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
@@ -53,6 +54,14 @@ class Assessment:
     @property
     def may_fail_open(self) -> bool:
         return bool(self.struct().may_fail_open)
+
+    @property
+    def is_temporary(self) -> bool:
+        """Whether only the ledger's answer is lacking, so that a later attempt can succeed."""
+        struct = self.struct()
+        if self.is_no or 0 < struct.valid_until_ms <= time.time() * 1000:
+            return False
+        return self.is_outage or bool(lib.tally_err_retry(struct.code))
 
     @property
     def reason(self) -> str:

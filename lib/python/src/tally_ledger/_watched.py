@@ -2,7 +2,8 @@
 
 A yes is verified once and then follows a watch, so a call costs no round trip. A no or a failure is
 repeated for a short time, after which the next call asks the ledger again. With a cache, a
-thread also asks until an outage ends, so that a model without calls misses no answer.
+thread also asks until an outage ends, so that a model without calls misses no answer. Another
+keeps the cache current for the configured models that this process has not called.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ import weakref
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import astuple, dataclass, field
 from datetime import timedelta
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ._assessment import OWN_NO, Assessment
 from ._enforcement import FAILURE, REPEAT_S, explained, first_match
@@ -36,7 +37,7 @@ from .errors import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
     from ._enforcement import Enforcement
     from ._folder import Files
@@ -46,6 +47,7 @@ if TYPE_CHECKING:
 log = logging.getLogger("tally_ledger")
 QUESTIONS_MAX = 32  # at the same time; half of them are reserved for calls
 PATIENCE_S = 0.5  # how long a call waits for a refusal to be reconsidered
+IDLE_S = 30  # the longest pause between questions about a model that has not been called
 ENTRIES_MAX = 1024  # with a wildcard, clients choose the names
 LAPSED = "no node has answered, and the cached yes has ended"
 HOW_TO_REGISTER = (
@@ -66,6 +68,11 @@ class Model:
 
     def __str__(self) -> str:
         return self.hosted or self.version or self.folder or ""
+
+
+class Refusal(NamedTuple):
+    why: str
+    is_temporary: bool = False  # the ledger has not answered, and no no is known
 
 
 @dataclass
@@ -93,22 +100,32 @@ class Answers:
     It first uses the ledger for its first question, so a process may fork until then.
     """
 
-    def __init__(self, environment: str, stop_within: float, enforcement: Enforcement) -> None:
+    def __init__(
+        self,
+        environment: str,
+        stop_within: float,
+        enforcement: Enforcement,
+        configured: Callable[[], Iterable[Model]] = tuple,
+    ) -> None:
         """A yes lasts for `stop_within` seconds while neither a node nor the cache confirms it."""
         self._environment, self._stop_within = environment, stop_within
         self._enforcement = enforcement
         self._entries: dict[Model, _Entry] = {}
+        self._configured = configured
+        self._idle: dict[Model, _Entry] = {}  # they only keep the hashes of folders
         self._ledger = connect(timeout=min(TIMEOUT_S, stop_within / RENEWALS))
         self._following = False
         self._questions = ThreadPoolExecutor(QUESTIONS_MAX, "tally-gate")
 
-    async def refusal(self, model: Model) -> str | None:
+    async def refusal(self, model: Model) -> Refusal | None:
         """Return why the model may not be called at this moment, or None."""
+        entry = self._entries.get(model) or self._add(model)
         if self._enforcement.cache and not self._following:
             own, self._following = weakref.ref(self), True
-            threading.Thread(target=_follow, args=[own], name="tally-gate", daemon=True).start()
+            idle_s = max(REPEAT_S, min(IDLE_S, (self._enforcement.max_age_s or 0) / 10))
+            for args in ((own, Answers.look, REPEAT_S / 2), (own, Answers.refresh_idle, idle_s)):
+                threading.Thread(target=_repeat, args=args, name="tally-gate", daemon=True).start()
         self._enforcement.mode()
-        entry = self._entries.get(model) or self._add(model)
         asking = self._ask_if_due(model, entry)
         if asking is not None and not entry.refused:
             await asyncio.wait([asyncio.wrap_future(asking)])
@@ -118,12 +135,14 @@ class Answers:
             await asyncio.wait([asyncio.wrap_future(asking)], timeout=patience)
         return self._judge(model, entry)
 
-    def _judge(self, model: Model, entry: _Entry) -> str | None:
+    def _judge(self, model: Model, entry: _Entry) -> Refusal | None:
         with entry.lock:
             why, known = self._objection(model, entry), entry.known
         if why is None:
             self._enforcement.settle(model)
-        return None if why is None or self._enforcement.tolerates(model, why, known) else why
+        if why is None or self._enforcement.tolerates(model, why, known):
+            return None
+        return Refusal(why, known.is_temporary)
 
     def _objection(self, model: Model, entry: _Entry) -> str | None:
         """Return why there is no yes, whatever the mode. The caller holds the entry's lock."""
@@ -173,6 +192,20 @@ class Answers:
             lacks_answer = entry.known.is_outage or (entry.was_approved and not entry.known.is_no)
             if lacks_answer and entry.asking is None and busy < QUESTIONS_MAX // 2:
                 busy += self._ask_if_due(model, entry) is not None
+
+    def refresh_idle(self) -> None:
+        """Cache the answers for the models without a call, which an earlier process may have had.
+
+        They get no watch, because each would need a thread and connections.
+        """
+        self._idle = {model: self._idle.get(model) or _Entry() for model in self._configured()}
+        for model, entry in self._idle.items():
+            try:
+                if model not in self._entries:
+                    self._ask(model, entry, lib.TALLY_CACHE_ONLINE)
+            except (TallyError, OSError) as problem:  # noqa: PERF203  # a call reports it
+                if Assessment.of(problem).may_fail_open:
+                    return
 
     def _add(self, model: Model) -> _Entry:
         if len(self._entries) >= ENTRIES_MAX:
@@ -282,11 +315,13 @@ class Answers:
         return first_match(candidates, ask, "unknown")
 
 
-def _follow(reference: weakref.ref[Answers]) -> None:
+def _repeat(
+    reference: weakref.ref[Answers], step: Callable[[Answers], None], pause_s: float
+) -> None:
     while (answers := reference()) is not None and threading.main_thread().is_alive():
         try:
-            answers.look()
+            step(answers)
         except Exception:
             log.exception("cannot renew the ledger's answers")
         del answers
-        time.sleep(REPEAT_S / 2)
+        time.sleep(pause_s)

@@ -3,7 +3,8 @@
 Name `tally_ledger.litellm.gate` last in the proxy's `litellm_settings.callbacks`, and set
 TALLY_ENVIRONMENT, TALLY_CLUSTER and TALLY_TRUST. The hook judges the deployment that LiteLLM has
 selected for each attempt, from a verified answer that a watch keeps current. It refuses with HTTP
-status 403, also if it cannot tell. TALLY_ENFORCEMENT can let such calls pass.
+status 503 while the ledger does not answer, and otherwise with 403, also if it cannot identify the
+model. TALLY_ENFORCEMENT can let such calls pass.
 """
 
 from __future__ import annotations
@@ -25,11 +26,12 @@ from ._calls import setting
 from ._enforcement import Enforcement
 from ._litellm import ANY_TYPE, models_of
 from ._serving import Settings, cache_settings, seconds
-from ._watched import Answers
+from ._watched import Answers, Refusal
 from .errors import InvalidError, TallyError
 
 if TYPE_CHECKING:
     from ._litellm_selectors import Params
+    from ._watched import Model
 
 _log = logging.getLogger("tally_ledger")
 
@@ -73,7 +75,9 @@ class _Hook(CustomLogger):  # type: ignore[misc]
         _warn_if_untested()
         stop_within = seconds("TALLY_STOP_WITHIN") or Settings.stop_within
         self._enforcement = Enforcement(*cache_settings())
-        self._answers = Answers(str(setting("TALLY_ENVIRONMENT")), stop_within, self._enforcement)
+        self._answers = Answers(
+            str(setting("TALLY_ENVIRONMENT")), stop_within, self._enforcement, _configured
+        )
         listed = (setting("TALLY_UNGATED_CALLS") or "").replace(",", " ").split()
         if judged := _JUDGED.intersection(listed):
             raise InvalidError(
@@ -120,31 +124,35 @@ class _Hook(CustomLogger):  # type: ignore[misc]
                 return
             if not kwargs.get("model"):
                 return
-        if (why := await self._refusal(kwargs, name)) is not None:
-            raise _denial(why)
+        if (refusal := await self._refusal(kwargs, name)) is not None:
+            raise _denial(refusal)
 
-    async def _refusal(self, call: Params, call_type: str) -> str | None:
+    async def _refusal(self, call: Params, call_type: str) -> Refusal | None:
+        """A no for one of the call's models outweighs the lack of an answer for another."""
+        temporary = None
         try:
             for model in models_of(call, call_type, _deployments()):
-                if (why := await self._answers.refusal(model)) is not None:
-                    return why
+                refusal = await self._answers.refusal(model)
+                if refusal is not None and not refusal.is_temporary:
+                    return refusal
+                temporary = temporary or refusal
         except TallyError as problem:
             return self._own_refusal(str(problem))
         except Exception as problem:  # its text may quote the deployment's secrets
             _log.exception("the gate has failed")
             kind = type(problem).__name__
             return self._own_refusal(f"the gate has failed with {kind}: see the proxy's log")
-        return None
+        return temporary
 
-    def _own_refusal(self, why: str) -> str | None:
-        return None if self._enforcement.tolerates(why, why) else why
+    def _own_refusal(self, why: str) -> Refusal | None:
+        return None if self._enforcement.tolerates(why, why) else Refusal(why)
 
     def _refuse_type(self, call_type: object) -> None:
-        if why := self._own_refusal(
+        if refusal := self._own_refusal(
             f"the gate cannot tell which model a call of the type {call_type} runs: use another "
             "route, or add the type to TALLY_UNGATED_CALLS"
         ):
-            raise _denial(why)
+            raise _denial(refusal)
 
 
 def _request_type(call: Params) -> str | None:
@@ -171,11 +179,29 @@ def _deployments() -> list[Params]:
     return [] if llm_router is None else llm_router.get_model_list() or []
 
 
-def _denial(why: str) -> Exception:
-    """LiteLLM tries the fallbacks after this error, and does not cool the deployment down."""
-    response = httpx.Response(403, request=httpx.Request("POST", "/"))
-    denial: Exception = litellm.PermissionDeniedError(
-        f"Tally refuses this call: {why}", llm_provider="tally", model="", response=response
+def _configured() -> list[Model]:
+    """Return the models of the deployments, other than wildcards and those that are refused."""
+    deployments, models = _deployments(), []
+    for one in deployments:
+        call = {**one["litellm_params"], "model_info": one.get("model_info")}
+        with contextlib.suppress(Exception):  # a call reports it
+            if "*" not in call["model"]:
+                models += models_of(call, ANY_TYPE, deployments)
+    return models
+
+
+def _denial(refusal: Refusal) -> Exception:
+    """Return an error after which LiteLLM tries the fallbacks. Clients retry only status 503.
+
+    After that status, LiteLLM would also cool the deployment down, unless Retry-After is zero.
+    """
+    if refusal.is_temporary:
+        kind, status, headers = litellm.ServiceUnavailableError, 503, {"Retry-After": "0"}
+    else:
+        kind, status, headers = litellm.PermissionDeniedError, 403, {}
+    response = httpx.Response(status, headers=headers, request=httpx.Request("POST", "/"))
+    denial: Exception = kind(
+        f"Tally refuses this call: {refusal.why}", llm_provider="tally", model="", response=response
     )
     return denial
 

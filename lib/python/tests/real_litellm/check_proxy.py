@@ -18,10 +18,12 @@ from types import SimpleNamespace
 from urllib.parse import unquote
 
 import httpx
+import openai
 import pytest
 from support import until
 from test_eligibility import approved_version, people  # noqa: F401
 from test_litellm import approve_hosted, revoke
+from test_modes import paused
 
 assert [name for _, name in socket.if_nameindex()] == ["lo"], "the network is not isolated"
 
@@ -161,6 +163,7 @@ def proxy(adapter, people, tmp_path):  # noqa: F811, ARG001
         env |= {f"LITELLM_LOCAL_{name}": "True" for name in LOCAL.split()}
         env |= {"LITELLM_TELEMETRY_DISABLED": "true", "AWS_EC2_METADATA_DISABLED": "true"}
         env |= {"HOME": str(tmp_path), "PATH": os.defpath, "TALLY_ENVIRONMENT": "production"}
+        env |= {"TALLY_STOP_WITHIN": "15s"}
         words = [Path(sys.executable).with_name("litellm"), "--config=config.yaml"]
         server = subprocess.Popen([*words, "--host=127.0.0.1"], env=env, cwd=tmp_path)
         stack.callback(server.wait)
@@ -229,6 +232,30 @@ def nothing_borrows_an_approval(proxy):
         assert not calls
 
 
+def clients_retry_only_an_outage(proxy, cluster):
+    def statuses(model):
+        """Return the status of each attempt of OpenAI's client."""
+        seen = []
+        hooks = {"response": [lambda response: seen.append(response.status_code)]}
+        http = openai.DefaultHttpxClient(trust_env=False, event_hooks=hooks)
+        address = str(proxy.client.base_url)
+        with (
+            openai.OpenAI(base_url=address, api_key=KEY, max_retries=1, http_client=http) as client,
+            contextlib.suppress(openai.APIStatusError),
+        ):
+            client.chat.completions.create(model=model, **MESSAGES)
+        return seen
+
+    with paused(cluster):
+        until(lambda: not send(proxy, "good")[0].is_success, "the yes ends")
+        assert statuses("good") == [503, 503]
+        assert statuses("doomed") == [403]
+        for route in (ROUTES[1], ROUTES[4], ROUTES[5], ROUTES[8], ROUTES[10]):
+            response, calls = send(proxy, "good", route)
+            assert (response.status_code, calls) == (503, []), (route, response.text)
+    until(lambda: statuses("good") == [200], "the yes is back")
+
+
 def test_the_proxy_calls_only_what_may_run(proxy, cluster, capsys):
     nothing_borrows_an_approval(proxy)
     for route in ROUTES:
@@ -281,3 +308,4 @@ def test_the_proxy_calls_only_what_may_run(proxy, cluster, capsys):
     proxy.calls.clear()
     proxy.client.get("/health", params={"model": "doomed"})
     assert not proxy.calls
+    clients_retry_only_an_outage(proxy, cluster)
