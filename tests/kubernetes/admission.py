@@ -211,6 +211,7 @@ def unchecked_volumes():
     deployment = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "app", "namespace": NAMESPACE}}
     image = {"name": "second", "image": {"reference": BUSYBOX}}
     deployment["spec"] = {"selector": {"matchLabels": labels}, "template": template}
+    exempt = changed(deployment, "/spec/template/spec/serviceAccountName", "monitoring")
     for what, document in {
         "an emptyDir": further,
         "a Deployment": deployment,
@@ -225,7 +226,7 @@ def unchecked_volumes():
         "a volume that only the server writes": changed(further, filler, None),
         "a volume that only an init container uses": unread,
         "a volume that an init container reads": changed(further, f"{filler}/volumeMounts/1/readOnly", True),
-        "a Deployment without a model": changed(deployment, "/spec/template/metadata/annotations", None),
+        "a Deployment without a model": changed(exempt, "/spec/template/metadata/annotations", None),
         "a Secret": changed(further, volume, {"name": "second", "secret": {"secretName": "reader"}}),
         "an ignored volume": with_volume(pod("further", "good"), "settings", "good", named=False),
     }.items():
