@@ -137,7 +137,8 @@ enum tally_err served_restore(const struct checked_copy *copy, const json_t *not
         files[i].path = region_strdup(region, noted.files[i].name);
         files[i].digest = noted.files[i].stated;
         if (!checked_copy_recover(copy, &files[i], blob))
-            return fail(diag, TALLY_E_MISMATCH, "its %s is missing from %.120s, or was altered",
+            return fail(diag, TALLY_E_MISMATCH,
+                        "its %s was deleted from %.120s, as after a no, or was altered",
                         files[i].path, copy->path);
         if (symlink(blob, region_printf(region, "%s/%s", folder, files[i].path)) != 0)
             return fail(diag, TALLY_E_IO, "cannot create a symbolic link in %.150s: %s", folder,
