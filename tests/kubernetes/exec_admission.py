@@ -129,6 +129,11 @@ VIOLATIONS: tuple[tuple[Change, str], ...] = (
     ),
     *((serve(model), UNUSED) for model in ("Qwen/Qwen3-0.6B", "/checked/model-2", "/checked")),
     (put(f"{SERVER}/args", ["ollama", "serve"]), UNUSED),
+    (serve("Qwen/Qwen3-0.6B", "--tokenizer=/checked/model"), "would download"),
+    *(
+        (serve("/checked/model", *words.split()), "would download")
+        for words in ("--model_id=a/b", "--model a/b", "--tokenizer=a/b", "--lora-modules name=a/b")
+    ),
     (container("downloads"), UNGATED),
     (container("downloads", "initContainers", restartPolicy="Always"), UNGATED),
     (both(claim("more"), container("more")), UNGATED),
@@ -144,6 +149,7 @@ HARMLESS: tuple[Change, ...] = (
     both(mounted("/settings", "settings"), serve("/checked/model", "--chat-template=/settings/template")),
     both(volume("logs", {"emptyDir": {}}), container("logs"), add(f"{SERVER}/volumeMounts", mount("logs", "/logs"))),
     both(mounted("/var/run/datadog"), variable("DD_TRACE_AGENT_URL", "unix:///var/run/datadog/apm.socket")),
+    serve("/checked/model", "--served-model-name", "Qwen/Qwen3-0.6B", "--tokenizer-mode=auto"),
     variable("HF_HOME", "/downloads/cache"),
     both(unset("TALLY_DIGESTS"), unset("TALLY_ENFORCEMENT"), unset("TALLY_ENFORCEMENT_FILE")),
     put(f"{SERVER}/lifecycle", {"preStop": {"exec": {"command": ["sleep", "5"]}}}),

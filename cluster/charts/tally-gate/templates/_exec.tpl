@@ -209,6 +209,13 @@ has another gate, or needs none.
   message: >-
     the model server would not load the checked copy; after "--", name the folder of --copy in place of a Hub id or
     another folder, or for Ollama use --store and run "ollama serve"
+# With a Hub id in one of these places, the common servers download a model even if another option names the copy.
+- expression: >-
+    variables.execs.all(e, !e.server.map(word, string(word)).join(' ').matches(
+      '(vllm serve| --model([-_](id|path))?| --tokenizer| --hf-repo| -hf| --lora-modules[ =][^ =]+)[ =]"?[A-Za-z0-9]'))
+  message: >-
+    the model server would download unchecked files; replace each Hub id or relative path in its command with the
+    absolute path of the copy, and download in an init container
 - expression: >-
     size(variables.execs) == 0 || (variables.sidecars + variables.pod.containers).all(c,
       variables.execs.exists(e, e.c.name == c.name) ||
