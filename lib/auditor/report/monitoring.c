@@ -3,10 +3,72 @@
  * time so far. */
 #include "auditor/report/monitoring.h"
 
+#include <stdio.h>
+
 #include "base/count.h"
+#include "base/limits.h"
+#include "base/text/out_values.h"
+#include "crypto/hash.h"
 #include "formats/event/feature.h"
 #include "governance/state/governance.h"
 #include "program/allocated.h"
+
+/* ---- renewals ---- */
+
+enum { KEY_SIZE = LIMIT_SUBJECT_SIZE + LIMIT_NAME_SIZE + 2 * TALLY_HASH_BYTES + 3 };
+
+/* `root` may be NULL. */
+static const char *key_of(const char *endpoint, const char *replica,
+                          const struct tally_hash *root, char to[KEY_SIZE])
+{
+    (void)snprintf(to, KEY_SIZE, "%s %s %s", endpoint, replica,
+                   root == NULL ? "" : OUT_HEX(root->bytes));
+    return to;
+}
+
+/* Returns the start of an open observation, or NULL. */
+static const struct monitoring *find_start(const struct monitoring_starts *starts,
+                                           const char *endpoint, const char *replica,
+                                           const struct tally_hash *root)
+{
+    char key[KEY_SIZE];
+    const uint64_t *cleared = MAP_GET(&starts->cleared, key_of(endpoint, replica, NULL, key));
+    const struct monitoring *start =
+        MAP_GET(&starts->records, key_of(endpoint, replica, root, key));
+
+    if (start == NULL || start->index == 0) return NULL;
+    return cleared != NULL && start->index < *cleared ? NULL : start;
+}
+
+enum tally_err monitoring_starts_add(struct monitoring_starts *starts, struct arena *arena,
+                                     const struct replay_item *item)
+{
+    const struct event_deployment *seen = &item->event.deployment;
+    const struct tally_hash *root = &seen->manifest_root;
+    const char *endpoint = item->event.subject;
+    struct monitoring start = {.since_ms = item->record.time_ms, .index = item->record.index};
+    char key[KEY_SIZE];
+
+    if (item->event.type != EVENT_DEPLOYMENT_OBSERVED || seen->replica[0] == '\0')
+        return TALLY_OK;
+    if (seen->stopped ? hash_is_zero(root) : seen->mode == 0) {
+        uint64_t *cleared =
+            MAP_PUT(arena, &starts->cleared, key_of(endpoint, seen->replica, NULL, key));
+
+        if (cleared == NULL) return TALLY_E_NO_MEMORY;
+        *cleared = start.index;
+    }
+    if (seen->stopped)
+        start.index = 0;
+    else if (seen->gate_mode != 0 && find_start(starts, endpoint, seen->replica, root) != NULL)
+        return TALLY_OK;
+    struct monitoring *stored =
+        MAP_PUT(arena, &starts->records, key_of(endpoint, seen->replica, root, key));
+
+    if (stored == NULL) return TALLY_E_NO_MEMORY;
+    *stored = start;
+    return TALLY_OK;
+}
 
 /* ---- the rule ---- */
 
@@ -20,8 +82,25 @@ const struct served *monitoring_item(const struct endpoint *served, const struct
     return first != NULL ? first : endpoint_find(served, SERVED_OBSERVED, root);
 }
 
-struct monitoring monitoring_begin(const struct served *item)
+struct monitoring monitoring_begin(const struct monitoring_starts *starts, const char *endpoint,
+                                   const struct endpoint *served, const struct served *item)
 {
+    struct monitoring newest = {.index = 0};
+
+    for (uint32_t i = 0; i < served->count && item->how == SERVED_OBSERVED; i++) {
+        const struct served *other = &served->items[i];
+
+        if (other->how != SERVED_OBSERVED ||
+            !hash_equal(&other->manifest_root, &item->manifest_root))
+            continue;
+        const struct monitoring own = {.since_ms = other->time_ms, .index = other->index};
+        const struct monitoring *start =
+            find_start(starts, endpoint, other->name, &other->manifest_root);
+
+        if (start == NULL) start = &own;
+        if (start->index > newest.index) newest = *start;
+    }
+    if (newest.index != 0) return newest;
     return (struct monitoring){.since_ms = item->time_ms, .index = item->index};
 }
 
@@ -103,6 +182,35 @@ static enum tally_err read_window(struct search *search, struct mirror_query que
     return err;
 }
 
+/* Finds the record from which the age of an observation without a report counts. */
+static enum tally_err read_start(struct search *search, uint64_t size, const char *endpoint,
+                                 const struct served *item)
+{
+    const struct entries *entries = search->entries;
+    const struct mirror_query query = {.index = MIRROR_SUBJECT,
+                                       .text = endpoint,
+                                       .type = EVENT_DEPLOYMENT_OBSERVED,
+                                       .allowed = true,
+                                       .to = size};
+    struct monitoring_starts starts = {0};
+    struct mirror_matches matches = {.count = 0};
+    struct endpoint served;
+    enum tally_err err = endpoint_get(entries, endpoint, &served);
+
+    if (err == TALLY_OK)
+        err = mirror_find(search->reader, &query, entries->arena, &matches, entries->diag);
+    for (size_t i = 0; i < matches.count && err == TALLY_OK; i++) {
+        struct replay_item record;
+
+        arena_reset(search->record);
+        err = mirror_record(search->reader, matches.items[i].index, search->record, &record,
+                            entries->diag);
+        if (err == TALLY_OK) err = monitoring_starts_add(&starts, entries->arena, &record);
+    }
+    if (err == TALLY_OK) *search->found = monitoring_begin(&starts, endpoint, &served, item);
+    return err;
+}
+
 enum tally_err monitoring_read(struct mirror_reader *reader, const struct entries *entries,
                                uint64_t size, const char *endpoint, const struct served *item,
                                struct monitoring *ret_monitoring)
@@ -120,13 +228,16 @@ enum tally_err monitoring_read(struct mirror_reader *reader, const struct entrie
                             .level = governance.level,
                             .found = ret_monitoring};
 
-    *ret_monitoring = monitoring_begin(item);
+    *ret_monitoring = (struct monitoring){.since_ms = item->time_ms, .index = item->index};
     for (uint64_t window = WINDOW_MIN; err == TALLY_OK && !search.complete && query.to > 0;
          window *= WINDOW_FACTOR) {
         query.from = query.to > window ? query.to - window : 0;
         err = read_window(&search, query);
         query.to = query.from;
     }
+    if (err == TALLY_OK && !ret_monitoring->reported && item->how == SERVED_OBSERVED &&
+        level_has(search.level, FEATURE_OBSERVED_GATE_MODE))
+        err = read_start(&search, size, endpoint, item);
     arena_close(search.record);
     return err;
 }

@@ -2,12 +2,14 @@
  * for `report overdue`, the inventory and the notifier.
  *
  * Monitoring is overdue once the artifact's reports at an endpoint are all older than a maximum
- * age. Without a report, the age counts from the record that made it serve. Times are in
- * milliseconds since 1970. Thread-safe if each thread has its own reader. */
+ * age. Without a report, the age counts from the record that made it serve, and not from
+ * a gate's renewal of it. Times are in milliseconds since 1970.
+ * Thread-safe if each thread has its own reader. */
 #ifndef REPORT_MONITORING_H
 #define REPORT_MONITORING_H
 
 #include "auditor/log/mirror/mirror.h"
+#include "base/map.h"
 #include "governance/state/serving.h"
 
 #define MONITORING_MAX_AGE "90d" /* the default */
@@ -20,11 +22,24 @@ struct monitoring {
     uint64_t newest;   /* the index of the report that was recorded last, or 0 */
 };
 
+/* The records that began the observations which gates have renewed since. It begins zeroed. */
+struct monitoring_starts {
+    MAP_OF(struct monitoring)
+    records;                  /* by endpoint, replica and root; index 0: it has ended */
+    MAP_OF(uint64_t) cleared; /* by endpoint and replica: the last end of all of them */
+};
+
+/* Follows an allowed record; add them in their order. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err monitoring_starts_add(struct monitoring_starts *starts,
+                                                     struct arena *arena,
+                                                     const struct replay_item *item);
+
 /* Returns the item as which this one is judged: itself if it is live, or else the first of its
  * artifact's live deployment, rollout and newest observation. NULL for an alias. */
 const struct served *monitoring_item(const struct endpoint *served, const struct served *item);
-/* Returns the state of that item before any report is added. */
-struct monitoring monitoring_begin(const struct served *item);
+/* Returns the state of that item at an endpoint before any report is added. */
+struct monitoring monitoring_begin(const struct monitoring_starts *starts, const char *endpoint,
+                                   const struct endpoint *served, const struct served *item);
 /* Returns the time from which the age of a report counts at this feature level. */
 uint64_t monitoring_report_ms(uint32_t level, const struct event *report, uint64_t recorded_ms);
 /* Adds a report with that time; add the last record first. Returns whether it now gives

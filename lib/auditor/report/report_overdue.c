@@ -80,7 +80,8 @@ struct overdue {
     MAP_OF(struct series_end) ends;
     struct history newest; /* the records in `ends` */
     bool has_evaluations;  /* they are among those */
-    uint32_t level;        /* of the ledger */
+    struct monitoring_starts starts;
+    uint32_t level; /* of the ledger */
     struct open_breach *breaches;
     uint32_t breaches_count;
     struct age_limits limits; /* of the version that is being checked */
@@ -106,6 +107,9 @@ static enum tally_err overdue_record(struct report *report, const struct replay_
     const struct event *event = &item->event;
 
     if (!report_inside(report, item->record.time_ms) || !report_allowed(item)) return TALLY_OK;
+    if (event->type == EVENT_DEPLOYMENT_OBSERVED)
+        return monitoring_starts_add(&((struct overdue *)report->state)->starts, report->arena,
+                                     item);
     const struct event_ref *corrected = event_ref(event, REL_CORRECTS);
 
     if (event->type == EVENT_EVALUATION_RETRACTED && corrected != NULL)
@@ -500,8 +504,10 @@ static enum tally_err check_monitoring(struct report *report,
                                        const struct report_target *target,
                                        const struct served *served)
 {
-    const struct history *all = &((const struct overdue *)report->state)->newest;
-    struct monitoring monitoring = monitoring_begin(served);
+    const struct overdue *overdue = report->state;
+    const struct history *all = &overdue->newest;
+    struct monitoring monitoring =
+        monitoring_begin(&overdue->starts, target->endpoint, &target->served, served);
     struct duty duty = duty_at("monitoring", target, served);
     enum tally_err err = TALLY_OK;
 
@@ -680,8 +686,8 @@ static enum tally_err overdue_state(struct report *report)
 
 static void overdue_needs(struct report *report, struct needs *needs)
 {
-    static const enum event_type types[] = {EVENT_EVALUATION_RETRACTED,
-                                            EVENT_MONITORING_REPORTED, 0};
+    static const enum event_type types[] = {
+        EVENT_EVALUATION_RETRACTED, EVENT_MONITORING_REPORTED, EVENT_DEPLOYMENT_OBSERVED, 0};
 
     (void)report;
     needs_types(needs, types, needs->to);

@@ -24,7 +24,7 @@ struct mode_statement {
 };
 
 void mode_log_read(struct tally_replica_modes *log, struct mode_statement *ret_statement);
-/* Forgets the first `count` changes of a statement. With `renewed`, the interval begins anew. */
+/* Forgets the first `count` changes of a statement. With `renewed`, a new interval begins. */
 void mode_log_settle(struct tally_replica_modes *log, const struct mode_statement *statement,
                      size_t count, bool renewed);
 

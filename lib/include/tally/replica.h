@@ -123,12 +123,15 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_replica_record_tolerated(
     struct tally_replica_memory *memory, struct tally_replica_result *ret_result,
     struct tally_diag *diag);
 
-/* Limits of a gate's statements about its mode. */
-enum {
-    TALLY_REPLICA_RENEW_MS = 86400000, /* The default interval of renewals, which is a day. */
-    TALLY_REPLICA_RENEW_MS_MIN = 1000, /* The shortest interval. The longest is 366 days. */
-    TALLY_REPLICA_CHANGES_MAX = 64,    /* Further unrecorded changes merge the oldest ones. */
-};
+/* The default interval of renewals in milliseconds, which is a day. */
+enum { TALLY_REPLICA_RENEW_MS = 86400000 };
+
+/* The shortest interval of renewals in milliseconds. The longest is 366 days. */
+enum { TALLY_REPLICA_RENEW_MS_MIN = 1000 };
+
+/* The number of unrecorded changes of mode that are kept. A further one merges the two oldest
+ * into the more tolerant one. */
+enum { TALLY_REPLICA_CHANGES_MAX = 64 };
 
 /* The enforcement mode of a replica's gate, and its changes until they are recorded. */
 struct tally_replica_modes;
@@ -140,7 +143,7 @@ struct tally_replica_modes_options {
     /* The replica's name. */
     const char *name;
     /* The directory of the gate's cache, in which unrecorded changes outlast the process; or
-     * NULL. Without a cache, TALLY_FAIL_OPEN tolerates nothing and is stated as TALLY_ENFORCE. */
+     * NULL. Without a cache, TALLY_FAIL_OPEN is stated as TALLY_ENFORCE. */
     const char *cache;
     /* The interval within which the observations are renewed; 0 selects the default. */
     uint64_t renew_within_ms;
@@ -155,8 +158,8 @@ TALLY_API TALLY_NODISCARD enum tally_err
 tally_replica_modes_open(const struct tally_replica_modes_options *options,
                          struct tally_replica_modes **ret_modes, struct tally_diag *diag);
 
-/* Takes note of the mode that applies now, as tally_switch_read() gives it. `root` is one of the
- * replica's artifacts, or NULL if it has none. Call it whenever the mode or the set changes,
+/* Takes note of the mode that applies now, as tally_switch_read() gives it. `root` is one of
+ * the replica's artifacts, or NULL if it has none. Call it whenever the mode or set changes,
  * and before that is recorded. It contacts no node, and may overlap with a recording.
  *
  * Errors:

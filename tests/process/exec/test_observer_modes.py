@@ -6,7 +6,9 @@ Method: its code runs in this process, with a real sandbox and a model of the AP
 
 import argparse
 import contextlib
+import datetime
 import io
+import json
 import os
 import runpy
 import secrets
@@ -19,7 +21,7 @@ from typing import Any
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import sandbox
 from runner.installation import tally
-from support import SOURCE, check, freeze, run
+from support import SOURCE, check, freeze, run, until
 
 CODE = runpy.run_path(f"{SOURCE}/cluster/observer")
 UNKNOWN = secrets.token_hex(32)
@@ -31,12 +33,14 @@ class Api(CODE["Kubernetes"]):
 
     def __init__(self, mode: str | int, items: tuple[Document, ...]) -> None:
         self.mode, self.items, self.deleted = mode, items, 0
+        self.written = ""  # the time of the enforcement file
 
     def request(self, path: str, method: str = "GET", _body: object = None) -> Document:
         self.deleted += method == "DELETE"
         if path.endswith("/tally-trust") and isinstance(self.mode, int):
             raise urllib.error.HTTPError(path, self.mode, "failed", None, None)
-        metadata = {"labels": {"tally/environment": "production"}}
+        writer = {"time": self.written, "fieldsV1": {"f:data": {"f:enforcement": {}}}}
+        metadata = {"labels": {"tally/environment": "production"}, "managedFields": [writer]}
         return {"metadata": metadata, "items": self.items, "data": {"enforcement": self.mode}}
 
 
@@ -93,6 +97,44 @@ def observations(approved: str) -> None:
     expect(set(), "report")
 
 
+def modes(approved: str) -> None:
+    """The observer states the mode, renews it, and finds a temporary one that no run has seen."""
+
+    def stated() -> list[tuple[str, int]]:
+        lines = run("tally", "log", "--json", "--subject=endpoint/modes", "--type=deployment.observed").out
+        events = [json.loads(line)["event"]["event"] for line in lines.splitlines()]
+        return [(one["deployment_observed"].get("gate_mode", "stop"), one["claimed_time_ms"]) for one in events]
+
+    def expect(words: str, text: str, *items: Document, written: str = "", renew_ms: int = 86400000) -> list[int]:
+        options = argparse.Namespace(key="carol", replica="kubernetes", follow_modes=True, observe_tolerated=False)
+        observer, before = CODE["Observer"](options, api := Api(text, items)), len(stated())
+        observer.renew_ms, api.written = renew_ms, written
+        observer.visit("serving", "modes")
+        found = [mode.removeprefix("GATE_MODE_").lower() for mode, _ in stated()[before:]]
+        check(found == words.split() and not observer.failed, f"{text}: expected '{words}', found {found}")
+        return [time_ms for _, time_ms in stated()[before:]]
+
+    def moment() -> str:
+        start = CODE["now_ms"]()
+        until(lambda: CODE["now_ms"]() > start + 2, "the clock advances")
+        return datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+
+    tally("endpoint register --key=alice --endpoint=modes --environment=production --kind=online --ack=committed")
+    following = {**pod(approved), "spec": {"initContainers": [{"command": ["--enforcement-file=/enforcement"]}]}}
+    expect("enforce", "report", pod(approved))
+    expect("report", "report", pod(approved), following)
+    expect("", "report", following)
+    expect("report", "report", following, renew_ms=1)
+    expect("enforce", "reprot", following)
+    for words, items in ("fail_open enforce", [following]), ("stop fail_open enforce", []):
+        written, end = moment(), moment()
+        times = expect(words, f"enforce\nfail-open until {end}", *items, written=written)
+        check(times[-2:] == [CODE["time_ms"](written), CODE["time_ms"](end)], f"{times}: {written}, {end}")
+        expect("", f"enforce\nfail-open until {end}", *items, written=written)
+    serving = run("tally", "status", "--json").json()["serving"]
+    check(all(one["endpoint"] != "endpoint/modes" for one in serving), "an observation was reopened")
+
+
 def main() -> None:
     with sandbox() as node:
         for line in (
@@ -105,6 +147,7 @@ def main() -> None:
             tally(f"{line} --ack=committed")
         approved = tally("adapter root --json adapter").json()["manifest_root"]
         deletions(approved)
+        modes(approved)
         observations(approved)
         freeze(node)
         try:

@@ -149,6 +149,27 @@ START_TEST(overdue_ages_each_suite)
 }
 END_TEST
 
+/* Only a start after a stop begins a new wait for the first monitoring report. */
+START_TEST(a_renewal_postpones_no_monitoring)
+{
+    static const char observe[] =
+        "observe --endpoint=e --method=files --root=bytes --add --gate-mode=enforce";
+
+    AS("everyone", 0, "%s --replica=x", observe);
+    AS("everyone", 0, "%s --replica=y", observe);
+    cli_fleet_wait(10);
+    if (_i == 1) AS("everyone", 0, "observe --endpoint=e --replica=x --stopped");
+    AS("everyone", 0, "%s --replica=x", observe);
+    AS("everyone", 0, "%s --replica=y", observe);
+    cli_fleet_export();
+    (void)ask("overdue --max-age=5d --on=2023-11-25");
+    ck_assert_int_eq(out_find(json_object_get(report, "rows"), "what", "monitoring") != NULL,
+                     _i == 0);
+    (void)ask("inventory --max-age=5d --on=2023-11-25");
+    cli_must_print(_i == 0 ? "\"monitoring_overdue\": true" : "\"monitoring_overdue\": false");
+}
+END_TEST
+
 START_TEST(overdue_lists_expired_approvals)
 {
     cli_fleet_register("a/1", 1, "");
@@ -478,6 +499,7 @@ int main(void)
     tcase_add_test(all, replicas_of_one_artifact_share_a_row);
     tcase_add_test(all, deadlines_pass_without_a_record);
     tcase_add_test(all, overdue_ages_each_suite);
+    tcase_add_loop_test(all, a_renewal_postpones_no_monitoring, 0, 2);
     tcase_add_test(all, overdue_lists_expired_approvals);
     tcase_add_test(all, views_agree_on_inherited_data);
     tcase_add_loop_test(all, lineage_follows_an_overlap_in_either_order, 0, 2);

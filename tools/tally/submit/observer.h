@@ -24,13 +24,14 @@ struct observer_options {
 struct observer;
 
 /* Reads the key and $TALLY_RENEW_WITHIN, and contacts no node. Errors, reported through
- * output_fail: TALLY_E_INVALID, and those of tally_signer_open(), tally_replica_name_claim() and cluster_open(). */
+ * output_fail: TALLY_E_INVALID, and those of tally_signer_open(),
+ * tally_replica_name_claim() and cluster_open(). */
 TALLY_NODISCARD enum tally_err observer_open(struct output *output,
                                              const struct observer_options *options,
                                              struct observer **ret_observer);
 
-/* Starts the thread. `cache` is that of the gate, or NULL. `trust` is the content of the trust file, or empty. A
- * repeated call has no effect. */
+/* Starts the thread. `cache` is that of the gate, or NULL. `trust` is the content of the
+ * trust file, or empty. A repeated call has no effect. */
 void observer_begin(struct observer *observer, struct bytes trust, const char *cache);
 /* Begins to record the changes of mode that a predecessor has left in the cache, although the
  * replica may serve nothing. A repeated call has no effect. */
