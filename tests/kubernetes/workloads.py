@@ -6,6 +6,7 @@ These steps need the Helm release `gate` as the rollout guide leaves it, with th
 import os
 import re
 import shutil
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
@@ -51,6 +52,16 @@ def messages(result: Result) -> set[str]:
     return {text[:60] for text in re.findall(r"with binding 'gate[^']*': (.*)", result.err)}
 
 
+def under_exec() -> Document:
+    """The Pod of the manifest for vLLM, without the variables that the mutating policy adds."""
+    text = Path(SOURCE, "cluster/workloads/vllm.yaml").read_text(encoding="utf-8").split("\n---")[-1]
+    Path("vllm.yaml").write_text(text.replace("tls+tcp://ledger.tally:7500", os.environ["TALLY_CLUSTER"]), "utf-8")
+    spec = kubectl("create", "--dry-run=client", "--filename=vllm.yaml", "-o", "json").json()["spec"]["template"]["spec"]
+    server = spec["containers"][0]
+    server["env"] = [one for one in server["env"] if not re.match("TALLY_(ENFORCEMENT|DIGESTS)", one["name"])]
+    return changed(admission.unchecked(), "/spec", spec)
+
+
 def samples() -> dict[str, Document]:
     """Pods as their authors write them, and a complete Pod with each of the violations."""
     plain = pod("sample", "scorer")
@@ -67,6 +78,8 @@ def samples() -> dict[str, Document]:
         "copying": pod("sample", "scorer", base="base", copy=True),
         "eight models": most,
         "exempt": changed(admission.unchecked(), "/spec/serviceAccountName", "frontend"),
+        "tally exec": under_exec(),
+        "tally exec without a copy": changed(under_exec(), "/spec/containers/0/command/3", None),
         "plugin": plugin,
         "plugin with envFrom": changed(plugin, "/spec/containers/0/envFrom", [{"secretRef": {"name": "settings"}}]),
         "a further volume": world.with_volume(pod("sample", "scorer"), "second", "scorer", named=False),
@@ -150,6 +163,7 @@ def create_older_workloads() -> dict[str, str]:
     create(workload("StatefulSet", "early", annotated))
     create(workload("Deployment", "paused", plain))
     create(workload("Deployment", "idle", annotated, replicas=0))
+    create(workload("Deployment", "wrapped", older(under_exec()), replicas=0))
     create(workload("CronJob", "nightly", plain))
     create(workload("Deployment", "agent", changed(plain, "/spec/serviceAccountName", "monitoring"), replicas=0))
     create(workload("Deployment", "broken", changed(annotated, "/spec/serviceAccountName", "absent"), replicas=0))
@@ -160,7 +174,8 @@ def create_older_workloads() -> dict[str, str]:
     kubectl("patch", "deployment/paused", "-n", OLDER, patch)
     states = dict.fromkeys(("Pod/bare", "Deployment/paused", "CronJob/nightly"), "refused")
     states |= dict.fromkeys(("RayCluster/ray", "StatefulSet/early"), "ungated")
-    return states | {"Deployment/idle": "gated", "Deployment/agent": "exempt", "Deployment/broken": "unknown"}
+    states |= dict.fromkeys(("Deployment/idle", "Deployment/wrapped"), "gated")
+    return states | {"Deployment/agent": "exempt", "Deployment/broken": "unknown"}
 
 
 def the_list() -> None:
@@ -204,6 +219,7 @@ def other_kinds() -> None:
             eventually(lambda d=document, m=mutate: (r := dry_run(d)).status == 0 and bool(r.err) == (m == "false"),
                        "the policies are in force")  # fmt: skip
         same_warnings(documents)
+    admission.admitted(dry_run(workload("Deployment", "sample", documents["tally exec"])), "tally exec")
     admission.no_type_warnings()
     shutil.copytree("store/scorer", "store/good")  # the webhook's model
     the_list()
