@@ -56,7 +56,8 @@ def under_exec() -> Document:
     """The Pod of the manifest for vLLM, without the variables that the mutating policy adds."""
     text = Path(SOURCE, "cluster/workloads/vllm.yaml").read_text(encoding="utf-8").split("\n---")[-1]
     Path("vllm.yaml").write_text(text.replace("tls+tcp://ledger.tally:7500", os.environ["TALLY_CLUSTER"]), "utf-8")
-    spec = kubectl("create", "--dry-run=client", "--filename=vllm.yaml", "-o", "json").json()["spec"]["template"]["spec"]
+    deployment = kubectl("create", "--dry-run=client", "--filename=vllm.yaml", "--output=json").json()
+    spec = deployment["spec"]["template"]["spec"]
     server = spec["containers"][0]
     server["env"] = [one for one in server["env"] if not re.match("TALLY_(ENFORCEMENT|DIGESTS)", one["name"])]
     return changed(admission.unchecked(), "/spec", spec)
