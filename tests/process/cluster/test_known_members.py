@@ -93,7 +93,10 @@ def main() -> None:
         next(Path(machines.path("n1", "damaged")).glob("members-*")).write_text('{"members": [1], "config"')
         check("tolerated" in gates(machines, "damaged", 0, 1), "a damaged list of members is used")
 
-        machines.type("n1", f"tally trust update && tally revoke scorer/1 --cause=safety {BOTH}")
+        machines.type("n1", "tally trust update && cp -r late running")
+        revoking = f"sh -c 'tally revoke scorer/1 --cause=safety {BOTH}; exec tail -f /dev/null'"
+        result = machines.ask("n1", f"tally exec {options('running', 60).replace('=1s', '=1h')} adapter -- {revoking}")
+        check(result.returncode == REVOKED, f"a running gate misses the revocation\n{result.stderr}")
         gates(machines, "early", REVOKED)
         machines.end("n3", signal.SIGKILL)
         gates(machines, "late", REVOKED)
