@@ -134,6 +134,7 @@ tally_module(tally-audit
   lib/auditor/report/{access_spans,answers,csv,moment,needs,refusals,report,report_pass,report_scope}.c
   lib/auditor/report/{service_mirror,spool,stopped,table,undeployed_mirror}.c
   lib/auditor/review/{document_view,people}.c
+  lib/auditor/status/{gate_json}.c
   lib/auditor/report/{approvals,rows,statement}/*.c
   tools/verifier/audit/{.,platform}/*.c)
 

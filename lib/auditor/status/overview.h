@@ -11,6 +11,7 @@
 #include "auditor/log/recoveries.h"
 #include "auditor/status/policy_outlook.h"
 #include "client/read/validity.h"
+#include "ledger/views/gate_coverage.h"
 #include "output/output.h"
 #include "program/region.h"
 
@@ -27,7 +28,9 @@ struct overview_entry {
 struct overview_serving {
     struct overview_entry *entries; /* those that may not run come first */
     uint32_t count;
-    uint32_t refused_count; /* of those that may not run */
+    uint32_t refused_count;      /* of those that may not run */
+    bool has_gates;              /* overview_read_gates() has succeeded */
+    struct gate_summaries gates; /* of the entries' endpoints, the weakest first */
 };
 
 /* A response that somebody owes, such as the review of an emergency. */
@@ -74,6 +77,15 @@ void overview_close_notices(struct overview_notices *notices);
 bool overview_may_run(const struct overview_entry *entry);
 /* Returns the static name of the duty's event type, or "" if this program does not know it. */
 const char *overview_duty_event(const struct overview_duty *duty);
+
+/* ---- overview_gates.c ---- */
+
+/* Adds the state of the gates at `now_ms`, in the region. A failure only leaves it out. */
+void overview_read_gates(struct tally_client *client, uint64_t now_ms, struct region *region,
+                         struct overview_serving *serving);
+/* Prints the `max` weakest endpoints, and counts the others. */
+void overview_print_gates(struct output *output, const struct overview_serving *serving,
+                          uint32_t max);
 
 /* ---- overview_json.c ---- */
 

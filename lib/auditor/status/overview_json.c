@@ -1,6 +1,7 @@
 /* Makes the released JSON of 'tally status', GET /v1/status and GET /v1/live. */
 #include <jansson.h>
 
+#include "auditor/status/gate_json.h"
 #include "auditor/status/overview.h"
 #include "auditor/status/serving_list.h"
 #include "client/read/delegations.h"
@@ -85,6 +86,10 @@ json_t *overview_json(const struct overview_serving *serving,
 {
     json_t *json = lists_json(serving);
 
+    if (json != NULL && serving->has_gates) {
+        out_put(json, "gates", gate_json(serving->gates, false));
+        out_put(json, "gates_caveat", json_string(GATE_COVERAGE_CAVEAT));
+    }
     if (json != NULL && notices != NULL) put_notices(json, notices);
     return json;
 }

@@ -24,6 +24,7 @@ static void print_entry(struct output *output, const struct overview_entry *entr
 void overview_print(struct output *output, const struct overview_serving *serving)
 {
     for (uint32_t i = 0; i < serving->count; i++) print_entry(output, &serving->entries[i]);
+    overview_print_gates(output, serving, UINT32_MAX);
 }
 
 /* ---- notes ---- */

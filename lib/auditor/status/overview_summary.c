@@ -14,7 +14,7 @@
 #include "governance/state/subject.h"
 #include "output/out.h"
 
-enum { CAUSES_SHOWN = 5, VERSIONS_SHOWN = 5, PLACES_SHOWN = 3 };
+enum { CAUSES_SHOWN = 5, VERSIONS_SHOWN = 5, PLACES_SHOWN = 3, GATES_SHOWN = 5 };
 
 /* ---- counting ---- */
 
@@ -32,6 +32,8 @@ struct artifact {
 struct extent {
     MAP_OF(bool) models, versions, places;
     MAP_OF(struct artifact) artifacts;
+    size_t aliases_count;         /* among the places */
+    const char *endpoint, *alias; /* the name of one of each */
 };
 
 static const char *place_of(const struct tally_serving *item, struct region *region)
@@ -54,6 +56,12 @@ static void extent_add(struct extent *extent, const struct tally_serving *item, 
     } else {
         (void)REGION_MAP_PUT(region, &extent->models, SUBJECT_TOP(version));
         (void)REGION_MAP_PUT(region, &extent->versions, version);
+    }
+    if (item->how == TALLY_SERVING_ALIAS) {
+        extent->aliases_count += MAP_GET(&extent->places, where) == NULL;
+        extent->alias = item->name;
+    } else {
+        extent->endpoint = text_last_segment(item->subject);
     }
     (void)REGION_MAP_PUT(region, &extent->places, where);
     struct artifact *artifact = REGION_MAP_PUT(region, &extent->artifacts, name);
@@ -84,19 +92,52 @@ static const char *counted(size_t count, const char *noun, struct region *region
     return region_printf(region, "%zu %s%s", count, noun, count == 1 ? "" : "s");
 }
 
-/* "2 models (3 versions) and 1 unregistered artifact at 4 places" */
+/* "scorer 5", "2 versions of scorer", "2 models" or "3 versions of 2 models" */
+static const char *versions_text(const struct extent *extent, struct region *region)
+{
+    const size_t models = extent->models.map.count, versions = extent->versions.map.count;
+
+    if (models == 0) return "";
+    const char *model = text_last_segment(map_key(map_next(&extent->models.map, NULL)));
+    const char *number = text_last_segment(map_key(map_next(&extent->versions.map, NULL)));
+
+    if (versions == 1) return region_printf(region, "%s %s", model, number);
+    if (versions == models) return counted(models, "model", region);
+    return region_printf(region, "%s of %s", counted(versions, "version", region),
+                         models == 1 ? model : counted(models, "model", region));
+}
+
+static const char *joined(const char *first, const char *second, struct region *region)
+{
+    return region_printf(region, "%s%s%s", first,
+                         first[0] != '\0' && second[0] != '\0' ? " and " : "", second);
+}
+
+/* "at north", or "at 3 endpoints and behind the alias champion" */
+static const char *where_text(const struct extent *extent, struct region *region)
+{
+    const size_t aliases = extent->aliases_count;
+    const size_t endpoints = extent->places.map.count - aliases;
+    const char *at = "", *behind = "";
+
+    if (endpoints == 1) at = region_printf(region, "at %s", extent->endpoint);
+    if (endpoints > 1) at = region_printf(region, "at %zu endpoints", endpoints);
+    if (aliases == 1) behind = region_printf(region, "behind the alias %s", extent->alias);
+    if (aliases > 1) behind = region_printf(region, "behind %zu aliases", aliases);
+    return joined(at, behind, region);
+}
+
+/* "3 versions of 2 models and 1 unregistered artifact at 4 endpoints" */
 static const char *extent_text(const struct extent *extent, struct region *region)
 {
-    const size_t models = extent->models.map.count, others = count_unregistered(extent);
+    const size_t others = count_unregistered(extent);
 
-    if (models + others == 0) return "none";
-    const char *known = region_printf(region, "%s (%s)", counted(models, "model", region),
-                                      counted(extent->versions.map.count, "version", region));
+    if (extent->artifacts.map.count == 0) return "none";
+    const char *what =
+        joined(versions_text(extent, region),
+               others > 0 ? counted(others, "unregistered artifact", region) : "", region);
 
-    return region_printf(region, "%s%s%s at %s", models > 0 ? known : "",
-                         models > 0 && others > 0 ? " and " : "",
-                         others > 0 ? counted(others, "unregistered artifact", region) : "",
-                         counted(extent->places.map.count, "place", region));
+    return region_printf(region, "%s %s", what, where_text(extent, region));
 }
 
 /* ---- grouping ---- */
@@ -349,6 +390,8 @@ void overview_print_summary(struct output *output, struct tally_serving_query qu
                  is_selection ? "in this selection" : "that serves");
         print_artifacts(output, &all, false, region);
     }
+    if (serving->gates.count > 0) (void)fputc('\n', output->out);
+    overview_print_gates(output, serving, GATES_SHOWN);
     (void)fputc('\n', output->out);
     out_line(output, NULL, "This is a summary. For all %s, add '| less' to the command.",
              counted(serving->count, "row", region));

@@ -22,6 +22,7 @@ struct observed_change {
 struct observation {
     struct observed_artifact *artifact;
     char replica[LIMIT_SUBJECT_SIZE + 1]; /* "": it names none */
+    struct observed_claim claim;
     struct observation *next;
 };
 
@@ -87,6 +88,20 @@ static enum tally_err end_running(const struct step *step, struct observed_artif
 
 enum ending { ENDING_REPORTED, ENDING_UNREPORTED, ENDING_MERGED };
 
+struct observed_claim observed_claim_of(const struct event *event, uint64_t time_ms)
+{
+    return (struct observed_claim){event->deployment.gate_mode,
+                                   event->deployment.renew_within_ms, time_ms};
+}
+
+static void announce_end(const struct step *step, const struct observation *ended)
+{
+    const struct observed_periods *periods = step->periods;
+
+    if (periods->on_end != NULL)
+        periods->on_end(periods->context, ended->replica, &ended->claim, step->record.time_ms);
+}
+
 /* Removes the observations of a replica that have this root; NULL matches any. */
 static void remove_observations(const struct step *step, const struct tally_hash *root,
                                 const char *replica, enum ending ending)
@@ -100,6 +115,7 @@ static void remove_observations(const struct step *step, const struct tally_hash
             at = &each->next;
             continue;
         }
+        announce_end(step, each);
         artifact->observations_count--;
         artifact->has_unreported_end |= ending == ENDING_UNREPORTED;
         if (ending != ENDING_MERGED)
@@ -110,9 +126,9 @@ static void remove_observations(const struct step *step, const struct tally_hash
     }
 }
 
-static enum tally_err append_observation(const struct step *step,
-                                         const struct event_deployment *payload)
+static enum tally_err append_observation(const struct step *step, const struct event *event)
 {
+    const struct event_deployment *payload = &event->deployment;
     struct observed_periods *periods = step->periods;
     struct observed_endpoint *endpoint = step->endpoint;
     struct observed_artifact *artifact =
@@ -122,7 +138,8 @@ static enum tally_err append_observation(const struct step *step,
     if (added == NULL) added = arena_zalloc(periods->arena, 1, sizeof *added);
     if (artifact == NULL || added == NULL) return TALLY_E_NO_MEMORY;
     periods->unused = added->next;
-    *added = (struct observation){.artifact = artifact};
+    *added = (struct observation){.artifact = artifact,
+                                  .claim = observed_claim_of(event, step->record.time_ms)};
     (void)snprintf(added->replica, sizeof added->replica, "%s", payload->replica);
     while (*last != NULL) last = &(*last)->next;
     *last = added;
@@ -158,6 +175,8 @@ static void displace_excess(const struct step *step)
 
     if (excess != NULL) {
         remove_observations(step, &excess->artifact->root, REPLICA_DISPLACED, ENDING_MERGED);
+        announce_end(step, excess);
+        excess->claim = (struct observed_claim){.time_ms = step->record.time_ms};
         (void)snprintf(excess->replica, sizeof excess->replica, "%s", REPLICA_DISPLACED);
     }
     excess = find_excess(step->endpoint, true);
@@ -166,14 +185,15 @@ static void displace_excess(const struct step *step)
                             ENDING_UNREPORTED);
 }
 
-static enum tally_err observe(const struct step *step, const struct event_deployment *payload)
+static enum tally_err observe(const struct step *step, const struct event *event)
 {
+    const struct event_deployment *payload = &event->deployment;
     const struct tally_hash *root = &payload->manifest_root;
     const bool ends_all = payload->stopped ? hash_is_zero(root) : payload->mode == 0;
 
     remove_observations(step, ends_all ? NULL : root, payload->replica, ENDING_REPORTED);
     if (payload->stopped) return TALLY_OK;
-    const enum tally_err err = append_observation(step, payload);
+    const enum tally_err err = append_observation(step, event);
 
     displace_excess(step);
     return err;
@@ -242,8 +262,7 @@ enum tally_err observed_periods_add(struct observed_periods *periods,
         step.stated_ms = min_u64(step.stated_ms, event->deployment.observed_ms);
     periods->deployments.arena = periods->arena;
     prune_present(step.endpoint);
-    enum tally_err err =
-        is_observation ? observe(&step, &event->deployment) : deploy(&step, event);
+    enum tally_err err = is_observation ? observe(&step, event) : deploy(&step, event);
 
     periods->endpoint = map_key(slot);
     periods->present = step.endpoint->present;
@@ -254,6 +273,16 @@ enum tally_err observed_periods_add(struct observed_periods *periods,
 }
 
 /* ---- questions ---- */
+
+void observed_periods_each(const struct observed_periods *periods, const char *endpoint,
+                           observed_visit *visit, void *context, uint64_t until_ms)
+{
+    struct observed_endpoint **place = MAP_GET(&periods->endpoints, endpoint);
+
+    if (place == NULL) return;
+    for (const struct observation *each = (*place)->oldest; each != NULL; each = each->next)
+        visit(context, each->replica, &each->claim, until_ms);
+}
 
 /* Returns the position of the change that is in effect at a time, or 0 if none is yet. */
 static uint32_t find_change(const struct observed_artifact *artifact, uint64_t time_ms)

@@ -50,10 +50,26 @@ struct observed_artifact {
     struct observed_change *changes; /* in the order of their times */
 };
 
+/* What an observation says about its gate, as in struct event_deployment. */
+struct observed_claim {
+    uint32_t gate_mode;
+    uint64_t renew_within_ms;
+    uint64_t time_ms; /* of its record */
+};
+struct observed_claim observed_claim_of(const struct event *event, uint64_t time_ms);
+
+/* Receives an observation that was in effect until a time. */
+typedef void observed_visit(void *context, const char *replica,
+                            const struct observed_claim *claim, uint64_t until_ms);
+
 /* Set `arena`, which holds everything, and zero the rest. The memory grows with the starts and
  * stops of artifacts, and not with repeated observations. */
 struct observed_periods {
     struct arena *arena;
+    /* If it is set, it receives each observation that an event ends, repeats or displaces. A
+     * displaced one continues without a claim. */
+    observed_visit *on_end;
+    void *context;
     struct service_periods deployments;
     /* Of the newest event that was not ignored: its subject, and a list of the artifacts that
      * had an observation there before it, or have one after it. */
@@ -71,6 +87,10 @@ struct observed_periods {
 TALLY_NODISCARD enum tally_err observed_periods_add(struct observed_periods *periods,
                                                     struct service_record record,
                                                     const struct event *event);
+
+/* Visits the observations that are in effect at an endpoint, and passes `until_ms` on. */
+void observed_periods_each(const struct observed_periods *periods, const char *endpoint,
+                           observed_visit *visit, void *context, uint64_t until_ms);
 
 /* Divides the time from `from_ms` until just before `until_ms`, which must not be later than
  * the events reach. `endpoint` is endpoint/<name>, or NULL for an alias. */

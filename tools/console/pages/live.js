@@ -1,6 +1,7 @@
 // What is serving in each environment, and whether it may run: the answers of `tally status`. Every no comes first.
 import { askJson } from '../api.js';
 import { extentOf, extentText, shareText } from './affected.js';
+import { gatesCard } from './gates.js';
 import { h } from '../ui/dom.js';
 import { readServing, servingCard } from './serving.js';
 import { callout, pageHeader } from '../ui/ui.js';
@@ -54,6 +55,7 @@ export async function livePage() {
         serving.filter((row) => row.environment === name),
       ),
     ),
+    gatesCard(status),
     policy && newer(policy),
     h.p(
       { class: 'note' },

@@ -14,6 +14,7 @@ import { periodsCard } from './periods.js';
 import { personSummary } from './person.js';
 import { recipeSummary } from './recipe.js';
 import { recordList } from '../ui/records.js';
+import { gatesCard } from './gates.js';
 import { readServing } from './serving.js';
 import { subjectSummary } from './subject-summary.js';
 import { reportFailure } from '../ui/trust.js';
@@ -82,7 +83,8 @@ async function summary(subject, rows, serving, inherited) {
 
 export async function subjectPage(address) {
   const subject = address.startsWith('incident/') ? address.toLowerCase() : address;
-  const [{ rows, abridged }, { serving }] = await Promise.all([readHistory(subject), readServing()]);
+  const [{ rows, abridged }, status] = await Promise.all([readHistory(subject), readServing()]);
+  const { serving } = status;
   if (rows.some((row) => row.allowed && row.type === 'incident.opened' && row.subject === subject))
     return incidentPage(subject, rows, serving, completeness(subject, rows, abridged));
   const [inherited, incidents, evidence] = await Promise.all([
@@ -101,6 +103,7 @@ export async function subjectPage(address) {
     affected,
     cards,
     evidence,
+    /^(endpoint|environment)\//.test(subject) && gatesCard(status, subject),
     subject.startsWith('endpoint/') && isRegistered(rows) && [periodsCard({ endpoint: subject }), monitoringCard(subject)],
     impact,
     card('History', completeness(subject, rows, abridged), recordList(abridged ? backwards({ subject }, 500) : [{ rows, from: 0 }])),

@@ -135,8 +135,29 @@ SCHEMA(delegation, "Delegation", "A delegation to a service.",
        NUMBER("index", "The record of the grant."),
        HASH("event_hash", "The hash of the grant."));
 
+SCHEMA(gate_counts, "GateCounts", "The number of known replicas in each state.",
+       NUMBER("enforcing", "Their gates enforce."),
+       NUMBER("fail_open", "Their gates allow a model during an outage."),
+       NUMBER("reporting", "Their gates only report a no."),
+       NUMBER("overdue", "Their gates have not renewed within two intervals."),
+       NUMBER("no_gate_known", "Their observations state no mode."));
+
+SCHEMA(gates, "EndpointGates", "What the gates of an endpoint claim.",
+       TEXT("endpoint", "The subject of the endpoint."),
+       TEXT("environment", "The name of its environment."),
+       TEXT("state", "The weakest state among its known replicas, as a key of `replicas`."),
+       PART("replicas", &gate_counts, "The known replicas."),
+       TIME("last_renewal", "When a gate last stated its mode.", .nullable = true),
+       TEXT("weakest_replica", "The replica in that state whose renewal is the oldest.",
+            .nullable = true),
+       TIME("weakest_last_renewal", "When that replica last stated its mode.",
+            .nullable = true));
+
 SHARED_SCHEMA(
     status_schema, "Status", "The output of `tally status --json`.", LIVE_FIELDS,
+    LIST("gates", &gates, "Each endpoint, the weakest first; absent if it cannot be read.",
+         MAYBE),
+    TEXT("gates_caveat", "What `gates` does not show, for people.", MAYBE),
     PART("newer_policy", &newer, "A newer variant is installed with the gateway.", MAYBE),
     LIST("impossible_stops", &impossible_stop, "The stops that nobody can record.", MAYBE),
     PART("pending_policy", &pending_policy, "A policy is pending.", MAYBE),

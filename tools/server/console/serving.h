@@ -10,7 +10,7 @@
 
 /* Returns {refused, serving}, with only the rows of `model`; without that parameter, none. */
 enum tally_err console_serving(struct call *call);
-/* Returns {refused, serving} with all rows, and the notices. */
+/* Returns {refused, serving} with all rows, the gates and the notices. */
 enum tally_err console_overview(struct call *call);
 
 #endif

@@ -12,6 +12,8 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "governance/state/registration.h"
+#include "ledger/answers/check.h"
+#include "ledger/views/undeployed_periods.h"
 
 const struct kind_words exception_kinds[EXCEPTION_KINDS] = {
     [SERVED_WHILE_STOPPED] = {"served_while_stopped", "Served while stopped",
@@ -215,6 +217,7 @@ void facts_needs(struct needs *needs)
                                             EVENT_BREAKGLASS_REVIEWED, EVENT_KEY_REVOKED, 0};
 
     needs_types(needs, types, needs->size);
+    needs_types(needs, undeployed_endpoint_types, needs->size); /* for the gates */
 }
 
 void facts_add(struct period_facts *facts, const struct replay_item *item)
@@ -441,6 +444,23 @@ bool facts_may_have_lost(const struct period_facts *facts, size_t position)
            report->recoveries.items[position].time_ms >= report->from_ms;
 }
 
+static enum tally_err list_gates(struct period_facts *facts)
+{
+    struct report *report = facts->report;
+    struct gate_summaries all = {.count = 0};
+    enum tally_err err = gate_coverage_finish(&facts->coverage, report->last_ms, &all);
+
+    for (uint32_t i = 0; i < all.count && err == TALLY_OK; i++) {
+        struct gate_summary one = all.items[i];
+
+        err = check_environment_of(report_entries(report), one.endpoint, &one.environment);
+        if (err != TALLY_OK || !timeline_in_scope(report, NULL, one.environment)) continue;
+        one.environment = kept(facts, one.environment);
+        REGION_APPEND(report->region, facts->gates.items, facts->gates.count, one);
+    }
+    return err;
+}
+
 /* The order is total, because qsort() differs between C libraries. */
 static int compare_exceptions(const void *one, const void *other)
 {
@@ -457,6 +477,7 @@ enum tally_err facts_end(struct period_facts *facts)
 
     if (err == TALLY_OK) err = register_each_earlier(facts->collector, take_lasting, facts);
     if (err == TALLY_OK) err = register_each_refusal(facts->collector, take_refusal, facts);
+    if (err == TALLY_OK) err = list_gates(facts);
     list_go_lives(facts);
     for (size_t i = 0; i < facts->report->recoveries.count; i++)
         facts->unknown_counts[UNKNOWN_LOST_RECORDS] += facts_may_have_lost(facts, i);

@@ -10,6 +10,7 @@
 #include "auditor/report/rows/row.h"
 #include "auditor/report/statement/policy_times.h"
 #include "auditor/report/statement/role_times.h"
+#include "ledger/views/gate_coverage.h"
 
 struct kind_words {
     const char *key; /* in JSON and CSV */
@@ -103,6 +104,7 @@ struct period_facts {
     struct approval_register *collector;
     struct access access;
     struct policy_times policies;
+    struct gate_coverage coverage;
     text_set productions; /* the environments that were registered as of that kind */
     MAP_OF(struct emergency) emergencies; /* by the hash of the opening */
     /* For each of report->recoveries, the time of the last record that it kept. */
@@ -127,6 +129,7 @@ struct period_facts {
     uint64_t exception_counts[EXCEPTION_KINDS], unknown_counts[UNKNOWN_KINDS];
     text_set refused; /* the place and artifact of each exception of service */
     struct role_times roles;
+    struct gate_summaries gates;    /* of the endpoints in the report's scope */
     MAP_OF(uint64_t) rules_applied; /* the number of approvals, by the register's rule */
 };
 

@@ -79,6 +79,8 @@ static enum tally_err open_once(struct report *report)
     if (report->source != NULL) choose_documents(report);
     facts->report = facts->policies.report = report;
     facts->access.region = report->region;
+    facts->coverage = (struct gate_coverage){
+        .arena = report->arena, .until_ms = report->has_to ? report->to_ms : UINT64_MAX};
     facts->collector = register_open(report);
     return report->source == NULL ? TALLY_OK : check_source(report);
 }
@@ -115,6 +117,7 @@ static enum tally_err statement_record(struct report *report, const struct repla
     if (item->record.index == 0) {
         facts->genesis_ms = item->record.time_ms;
         facts->start_ms = max_u64(report->from_ms, facts->genesis_ms);
+        facts->coverage.from_ms = facts->start_ms;
     }
     if (facts->snapshots_count < report->recoveries.count)
         REGION_APPEND(report->region, facts->snapshots_ms, facts->snapshots_count,
@@ -126,7 +129,10 @@ static enum tally_err statement_record(struct report *report, const struct repla
     if (err == TALLY_OK && item->record.kind == RECORD_EVENT) facts_add(facts, item);
     if (err != TALLY_OK || !report_allowed(item)) return err;
     access_add(&facts->access, item);
-    return policy_times_add(&facts->policies, item);
+    err = gate_coverage_add(&facts->coverage,
+                            (struct service_record){item->record.index, item->record.time_ms},
+                            &item->event);
+    return err == TALLY_OK ? policy_times_add(&facts->policies, item) : err;
 }
 
 static enum tally_err statement_state(struct report *report)

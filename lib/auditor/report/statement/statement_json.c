@@ -6,6 +6,7 @@
 #include "auditor/log/source/source.h"
 #include "auditor/report/statement/facts.h"
 #include "auditor/report/statement/statement.h"
+#include "auditor/status/gate_json.h"
 #include "base/text/text.h"
 #include "output/out.h"
 
@@ -181,12 +182,13 @@ json_t *statement_json(struct report *report)
 
     while (statement_limits[limits_count] != NULL) limits_count++;
     return json_pack(
-        "{s:s, s:b, s:o, s:o, s:o, s:b, s:o, s:o, s:o, s:o, s:o}", "report",
+        "{s:s, s:b, s:o, s:o, s:o, s:b, s:o, s:o, s:o, s:o, s:s, s:o, s:o}", "report",
         report->kind->command, "ok", true, "period", period_json(facts), "checkpoint",
         checkpoint_json(facts), "recoveries", recoveries_with_losses(facts), "documents",
         report->documents.exists, "totals", totals_json(facts), "exceptions",
         kinds_json(exception_kinds, facts->exception_counts, EXCEPTION_KINDS), "unknowns",
-        kinds_json(unknown_kinds, facts->unknown_counts, UNKNOWN_KINDS), "policy",
+        kinds_json(unknown_kinds, facts->unknown_counts, UNKNOWN_KINDS), "gates",
+        gate_json(facts->gates, true), "gates_caveat", GATE_COVERAGE_CAVEAT, "policy",
         policy_json(&facts->policies), "not_proven",
         out_json_texts(statement_limits, limits_count));
 }

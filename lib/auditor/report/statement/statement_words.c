@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "auditor/log/source/source.h"
+#include "auditor/report/statement/gates.h"
 #include "auditor/report/statement/tables.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -358,6 +359,7 @@ static void put_answers(struct writer *writer)
               "Did anything serve while stopped or unapproved?", service_answer(writer));
     SHEET_ROW(&writer->sheet, others > 0 ? SHEET_MARKED : SHEET_PLAIN,
               "Any emergency, override or compromised key?", others_answer(writer));
+    FACT("Was every production model behind an enforcing gate?", gates_answer(writer));
     sheet_table_end(&writer->sheet);
 }
 
@@ -482,6 +484,7 @@ static void put_totals(struct writer *writer)
                           phrase_count(writer, facts->events[i], event_totals[i].noun));
     SAY(TEXT, "In all environments together, the period has %s and %s.", text,
         phrase_count(writer, facts->denied, "recorded denial"));
+    if (facts->gates.count > 0) gates_table(writer, ROWS_MAX);
 }
 
 /* ---- exceptions and unknowns ---- */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "auditor/report/statement/gates.h"
 #include "auditor/report/statement/statement.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -519,5 +520,7 @@ enum tally_err tables_appendix(struct writer *writer)
                          publications_count + facts->roles.changes_count);
     if (publications_count > 0) tables_publications(writer, SIZE_MAX);
     if (facts->roles.changes_count > 0) tables_role_changes(writer);
+    if (begin_appendix(writer, APPENDIX_GATES, "Gates at each endpoint", facts->gates.count))
+        gates_table(writer, SIZE_MAX);
     return err;
 }

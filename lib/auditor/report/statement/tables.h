@@ -11,6 +11,7 @@
 #define APPENDIX_RULES      "Appendix D"
 #define APPENDIX_APPROVERS  "Appendix E"
 #define APPENDIX_CHANGES    "Appendix F"
+#define APPENDIX_GATES      "Appendix G"
 
 /* There must be an exception. With more than `max`, it lists the longest or the first of each
  * kind and reason. */

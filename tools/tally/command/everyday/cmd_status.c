@@ -55,6 +55,7 @@ static enum tally_err show(struct cli *cli, const void *context, bool is_rehears
         overview_read_serving(cli->output, client, query, cli->region, &serving);
 
     if (err != TALLY_OK) return err;
+    overview_read_gates(client, clock_wall_ms(), cli->region, &serving);
     overview_read_notices(cli->output, client, asked->me, cli->region, &notices);
     notices.outlook = policy_outlook_read(cluster_of(client), OUTLOOK_EVENTS_MAX, cli->region);
     if (is_rehearsal) {
@@ -133,11 +134,14 @@ const struct cli_command command_status = {
         "run. The output is an unverified response from one node; 'tally report live' proves "
         "the same facts for any point in time.\n\n"
         "At a terminal, the command prints a summary instead: the numbers of models, versions "
-        "and places, and then each problem by its cause, with the action that clears it. To "
+        "and endpoints, and then each problem by its cause, with the action that clears it. To "
         "see every entry, pipe the output, as in 'tally status | less'.\n\n"
         "An artifact that was observed at an endpoint where it is neither live nor being "
         "rolled out has the warning not_deployed, which fails --strict. An endpoint at which "
         "no deployment was ever started has no such warning.\n\n"
+        "For each endpoint, the command shows the weakest state among its known replicas: "
+        "enforcing, fail-open, reporting, overdue, or no gate known. These are the gates' own "
+        "claims, which need feature level 8, and they never change the exit status.\n\n"
         "The command also reports the number of open approval requests, the emergencies that "
         "must be reviewed and the erasures that are due. If a newer variant of the policy in "
         "force is installed with this program, it lists the differences. It warns about a "
