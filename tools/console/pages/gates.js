@@ -57,3 +57,36 @@ export function gatesCard({ gates, gates_caveat: caveat }, subject) {
     h.p({ class: 'note' }, caveat, ' A gate is overdue after two intervals without a renewal. Aliases have no known gates.'),
   );
 }
+
+/**
+ * Returns the rows that only repeat an earlier one among them: a gate's mode for one artifact, with no other record of
+ * that replica's mode or stop between them.
+ * @param {any[]} rows In any order. @returns {Set<any>}
+ */
+function renewalsOf(rows) {
+  /** @type {Map<string, {mode: string, roots: Set<string>}>} */
+  const replicas = new Map();
+  const renewals = new Set();
+  const observations = rows.filter((row) => row.allowed && row.type === 'deployment.observed');
+  for (const row of observations.sort((a, b) => a.index - b.index)) {
+    const { replica, gate_mode: mode, manifest_root: root, stopped, mode: adds } = row.payload;
+    const known = replicas.get(replica);
+    if (stopped || !mode || !replica) replicas.delete(replica);
+    else if (known?.mode !== mode || (!adds && !known.roots.has(root))) replicas.set(replica, { mode, roots: new Set([root]) });
+    else if (known.roots.has(root)) renewals.add(row);
+    else known.roots.add(root);
+  }
+  return renewals;
+}
+
+/** Yields the parts of one subject's history without their repeated renewals. @param {any} source As in recordList(). */
+export async function* withoutRenewals(source) {
+  for await (const { rows, from } of source) {
+    const renewals = renewalsOf(rows);
+    yield { rows: rows.filter((/** @type {any} */ row) => !renewals.has(row)), from };
+  }
+}
+
+/** @param {any[]} rows Of one subject. */
+export const renewalsNote = (rows) =>
+  rows.some((row) => row.payload?.gate_mode) && h.p({ class: 'note' }, 'Repeated renewals by gates are not listed.');

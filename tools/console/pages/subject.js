@@ -14,7 +14,7 @@ import { periodsCard } from './periods.js';
 import { personSummary } from './person.js';
 import { recipeSummary } from './recipe.js';
 import { recordList } from '../ui/records.js';
-import { gatesCard } from './gates.js';
+import { gatesCard, renewalsNote, withoutRenewals } from './gates.js';
 import { readServing } from './serving.js';
 import { subjectSummary } from './subject-summary.js';
 import { reportFailure } from '../ui/trust.js';
@@ -106,6 +106,11 @@ export async function subjectPage(address) {
     /^(endpoint|environment)\//.test(subject) && gatesCard(status, subject),
     subject.startsWith('endpoint/') && isRegistered(rows) && [periodsCard({ endpoint: subject }), monitoringCard(subject)],
     impact,
-    card('History', completeness(subject, rows, abridged), recordList(abridged ? backwards({ subject }, 500) : [{ rows, from: 0 }])),
+    card(
+      'History',
+      completeness(subject, rows, abridged),
+      renewalsNote(rows),
+      recordList(withoutRenewals(abridged ? backwards({ subject }, 500) : [{ rows, from: 0 }])),
+    ),
   ];
 }

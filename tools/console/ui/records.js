@@ -29,6 +29,7 @@ function detail({ payload = {}, rules = [], allowed, reason }) {
     payload.cause && `cause: ${word(payload.cause)}`,
     payload.tier && `${word(payload.tier)} risk`,
     payload.replica && `replica ${payload.replica}`,
+    payload.gate_mode && `gate mode: ${payload.gate_mode.replace('GATE_MODE_', '').replace('_', '-').toLowerCase()}`,
     payload.stopped && 'stopped serving',
     payload.mode === 'SERVING_MODE_ADD' && !payload.replica && 'in addition to existing deployments',
     OVERRIDES.get(payload.field),
