@@ -35,7 +35,8 @@ PICTURES = Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else None
 def gate(endpoint: str, replica: str, mode: str, interval: str = "1d") -> Iterator[subprocess.Popen[bytes]]:
     """Run a gate whose server ends when its input is closed."""
     options = f"--endpoint={endpoint}", f"--replica={replica}", f"--enforcement={mode}", "--key=keys/server"
-    command = ["env", f"TALLY_RENEW_WITHIN={interval}", "tally", "exec", *options, "one", "--", "cat"]
+    cache = f"--cache=cache-{replica}", "--max-age=10m"
+    command = ["env", f"TALLY_RENEW_WITHIN={interval}", "tally", "exec", *options, *cache, "one", "--", "cat"]
     with subprocess.Popen(command, stdin=subprocess.PIPE) as process:
         until(lambda: f"at replica {replica}\n" in good("tally", "status").out, f"{replica} is observed")
         yield process

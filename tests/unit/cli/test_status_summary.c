@@ -59,12 +59,17 @@ static void expect_total(const char *text, const char *label, const struct seen 
     size_t versions = 0;
 
     for (size_t i = 0; i < MODELS; i++) versions += count_true(seen->versions[i], VERSIONS);
-    ck_assert_uint_eq(stated(text, label, " model"), count_models(seen));
-    ck_assert_uint_eq(stated(text, label, " version"), versions);
+    /* A single one is named instead of counted, and equal counts are stated once. */
+    const size_t models = count_models(seen);
+    const size_t endpoints = count_true(seen->places, ENDPOINTS);
+    const size_t aliases = count_true(seen->places + ENDPOINTS, MODELS);
+
+    ck_assert_uint_eq(stated(text, label, " model"), models > 1 ? models : 0);
+    ck_assert_uint_eq(stated(text, label, " version"), versions > models ? versions : 0);
     ck_assert_uint_eq(stated(text, label, " unregistered"),
                       count_true(seen->versions[MODELS], VERSIONS));
-    ck_assert_uint_eq(stated(text, label, " place"),
-                      count_true(seen->places, COUNT(seen->places)));
+    ck_assert_uint_eq(stated(text, label, " endpoints"), endpoints > 1 ? endpoints : 0);
+    ck_assert_uint_eq(stated(text, label, " aliases"), aliases > 1 ? aliases : 0);
 }
 
 struct story {
