@@ -29,7 +29,8 @@ struct overview_serving {
     struct overview_entry *entries; /* those that may not run come first */
     uint32_t count;
     uint32_t refused_count;      /* of those that may not run */
-    bool has_gates;              /* overview_read_gates() has succeeded */
+    bool has_gates, lacks_gates; /* overview_read_gates() has succeeded, or has failed */
+    bool has_modes;              /* the feature level lets gates state their modes */
     struct gate_summaries gates; /* of the entries' endpoints, the weakest first */
 };
 

@@ -52,11 +52,7 @@ static enum tally_err take_claim(void *context, const struct history_event *reco
 /* Returns whether every claim is known. */
 static bool read_claims(struct cluster cluster, struct observations *all)
 {
-    uint32_t level = 0;
-
     if (all->count == 0) return true;
-    if (cluster_level(cluster, &level, NULL) != TALLY_OK) return false;
-    if (!level_has(level, FEATURE_OBSERVED_GATE_MODE)) return true;
     qsort(all->items, all->count, sizeof *all->items, compare_observations);
     for (uint32_t next = 0; next < all->count;) {
         struct tally_log_query query = {.from = all->items[next].item->index};
@@ -106,7 +102,13 @@ void overview_read_gates(struct tally_client *client, uint64_t now_ms, struct re
         if (item->how == TALLY_SERVING_OBSERVED)
             REGION_APPEND(region, all.items, all.count, (struct observation){.item = item});
     }
-    serving->has_gates = read_claims(cluster_of(client), &all);
+    const struct cluster cluster = cluster_of(client);
+    uint32_t level = 0;
+    const bool has_level = cluster_level(cluster, &level, NULL) == TALLY_OK;
+
+    serving->has_modes = level_has(level, FEATURE_OBSERVED_GATE_MODE);
+    serving->has_gates = has_level && (!serving->has_modes || read_claims(cluster, &all));
+    serving->lacks_gates = !serving->has_gates;
     if (!serving->has_gates) return;
     for (uint32_t i = 0; i < all.count; i++)
         add_observation(REGION_MAP_PUT(region, &endpoints, all.items[i].item->subject),
@@ -151,10 +153,18 @@ void overview_print_gates(struct output *output, const struct overview_serving *
     uint32_t others[GATE_STATES] = {0};
     char counts[GATE_COUNTS_TEXT_SIZE];
 
-    if (!serving->has_gates)
+    if (serving->lacks_gates)
         output_note(output, "the states of the gates are not shown, because the node did not "
                             "return their observations; run the command again");
     if (gates->count == 0) return;
+    /* The result keeps the lines that scripts know from these levels. */
+    if (!serving->has_modes) {
+        output_note(output,
+                    "no gate known at any endpoint, because gates state their modes only from "
+                    "feature level %d on",
+                    FEATURE_LEVEL(FEATURE_OBSERVED_GATE_MODE));
+        return;
+    }
     for (uint32_t i = 0; i < gates->count; i++) {
         if (i < max)
             print_endpoint(output, &gates->items[i]);

@@ -390,7 +390,7 @@ void overview_print_summary(struct output *output, struct tally_serving_query qu
                  is_selection ? "in this selection" : "that serves");
         print_artifacts(output, &all, false, region);
     }
-    if (serving->gates.count > 0) (void)fputc('\n', output->out);
+    if (serving->has_modes && serving->gates.count > 0) (void)fputc('\n', output->out);
     overview_print_gates(output, serving, GATES_SHOWN);
     (void)fputc('\n', output->out);
     out_line(output, NULL, "This is a summary. For all %s, add '| less' to the command.",

@@ -46,7 +46,8 @@ START_TEST(level_7_knows_no_gate)
 {
     open_approved(7);
     team_do("ops", OBSERVE "a");
-    status_prints("endpoint/e  no gate known  (replicas: 1 with no gate known)");
+    status_prints("observed at replica a");
+    cli_must_say("no gate known");
 }
 END_TEST
 

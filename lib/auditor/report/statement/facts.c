@@ -12,7 +12,6 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "governance/state/registration.h"
-#include "ledger/answers/check.h"
 #include "ledger/views/undeployed_periods.h"
 
 const struct kind_words exception_kinds[EXCEPTION_KINDS] = {
@@ -213,8 +212,13 @@ static void add_compromise(struct period_facts *facts, const struct replay_item 
 
 void facts_needs(struct needs *needs)
 {
-    static const enum event_type types[] = {EVENT_BREAKGLASS_OPENED, EVENT_BREAKGLASS_CLOSED,
-                                            EVENT_BREAKGLASS_REVIEWED, EVENT_KEY_REVOKED, 0};
+    static const enum event_type types[] = {EVENT_BREAKGLASS_OPENED,
+                                            EVENT_BREAKGLASS_CLOSED,
+                                            EVENT_BREAKGLASS_REVIEWED,
+                                            EVENT_KEY_REVOKED,
+                                            EVENT_ENDPOINT_REGISTERED,
+                                            EVENT_ENVIRONMENT_REGISTERED,
+                                            0};
 
     needs_types(needs, types, needs->size);
     needs_types(needs, undeployed_endpoint_types, needs->size); /* for the gates */
@@ -237,6 +241,9 @@ void facts_add(struct period_facts *facts, const struct replay_item *item)
     if (event->type == EVENT_BREAKGLASS_REVIEWED) add_review(facts, item);
     if (event->type == EVENT_KEY_REVOKED && event->key_revoked.compromised)
         add_compromise(facts, item);
+    if (event->type == EVENT_ENDPOINT_REGISTERED)
+        *REGION_MAP_PUT(report->region, &facts->environments, event->subject) =
+            kept(facts, event->environment);
     if (event->type == EVENT_ENVIRONMENT_REGISTERED &&
         text_same(environment_kind_word((uint8_t)event->environment_registered.kind),
                   "production"))
@@ -448,14 +455,14 @@ static enum tally_err list_gates(struct period_facts *facts)
 {
     struct report *report = facts->report;
     struct gate_summaries all = {.count = 0};
-    enum tally_err err = gate_coverage_finish(&facts->coverage, report->last_ms, &all);
+    const enum tally_err err = gate_coverage_finish(&facts->coverage, report->last_ms, &all);
 
-    for (uint32_t i = 0; i < all.count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < all.count; i++) {
         struct gate_summary one = all.items[i];
+        const char **environment = MAP_GET(&facts->environments, one.endpoint);
 
-        err = check_environment_of(report_entries(report), one.endpoint, &one.environment);
-        if (err != TALLY_OK || !timeline_in_scope(report, NULL, one.environment)) continue;
-        one.environment = kept(facts, one.environment);
+        one.environment = environment == NULL ? "" : *environment;
+        if (!timeline_in_scope(report, NULL, one.environment)) continue;
         REGION_APPEND(report->region, facts->gates.items, facts->gates.count, one);
     }
     return err;

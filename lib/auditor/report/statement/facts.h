@@ -105,6 +105,7 @@ struct period_facts {
     struct access access;
     struct policy_times policies;
     struct gate_coverage coverage;
+    MAP_OF(const char *) environments; /* by endpoint */
     text_set productions; /* the environments that were registered as of that kind */
     MAP_OF(struct emergency) emergencies; /* by the hash of the opening */
     /* For each of report->recoveries, the time of the last record that it kept. */
