@@ -78,11 +78,11 @@ def server_shows_each(address: str) -> None:
             browser.look(1200, 900)
             browser.call("Page.navigate", url=f"http://{address}/#/live")
             browser.wait("document.querySelector('table.gates tbody tr') !== null")
-            browser.shows("1 of 5 endpoints enforcing", "No gate known", "Overdue", "The weakest is dead", "own claims")
+            browser.shows("1 of 5 endpoints enforcing", "No gate known", "Overdue", "the replica dead", "own claims")
             check(not browser.ask("!!document.querySelector('table.gates .danger')"), "a state is red")
             if PICTURES:
                 browser.picture(str(PICTURES / "live.png"))
-            browser.ask("location.hash = '#/endpoint/killed'")
+            browser.ask("location.hash = '#/subject/endpoint%2Fkilled'")
             browser.shows("0 of 1 endpoint enforcing", "Repeated renewals")
             rows = browser.ask("document.querySelector('table.records').innerText")
             check(rows.count("replica dead") == 1, f"the history repeats renewals: {rows}")

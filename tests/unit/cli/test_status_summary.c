@@ -176,7 +176,7 @@ START_TEST(a_selection_and_a_strict_no_are_named)
     answer->warnings = &incident;
     answer->warnings_count = 1;
     expect_text(&story, (struct tally_serving_query){.strict = true}, 1,
-                "fail --strict for 1 model");
+                "fail --strict for m4 2 at e14");
     region_close(story.region);
 }
 END_TEST

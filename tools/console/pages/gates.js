@@ -29,7 +29,7 @@ function tableRow(gate) {
     gate.weakest_replica &&
     h.div(
       { class: 'note' },
-      `The weakest is ${gate.weakest_replica}`,
+      `The weakest is the replica ${gate.weakest_replica}`,
       gate.weakest_last_renewal && [', last renewed ', moment(gate.weakest_last_renewal)],
     );
   return dataRow(HEADINGS, [

@@ -12,11 +12,16 @@ const char *gates_answer(struct writer *writer)
 {
     const struct period_facts *facts = writer->facts;
     uint32_t counts[GATE_STATES] = {0}, all = 0;
+    bool was_weaker = false; /* a gate is known not to have enforced */
     char text[GATE_COUNTS_TEXT_SIZE];
 
     for (uint32_t i = 0; i < facts->gates.count; i++) {
-        if (!is_production(facts, &facts->gates.items[i])) continue;
-        counts[facts->gates.items[i].state]++;
+        const struct gate_summary *one = &facts->gates.items[i];
+
+        if (!is_production(facts, one)) continue;
+        for (size_t state = GATE_STATE_FAIL_OPEN; state <= GATE_STATE_REPORTING; state++)
+            was_weaker |= one->durations_ms[state] > 0 || one->replicas[state] > 0;
+        counts[one->state]++;
         all++;
     }
     if (all == 0) return "No production endpoint in this statement is known to have served.";
@@ -24,10 +29,10 @@ const char *gates_answer(struct writer *writer)
         return PHRASE(writer,
                       "The gates claim so for every known replica, at %s. See section 3.",
                       phrase_count(writer, all, "production endpoint"));
-    return PHRASE(
-        writer, "%s Of %s, by the weakest state at any time: %s. See section 3.",
-        counts[GATE_STATE_FAIL_OPEN] + counts[GATE_STATE_REPORTING] > 0 ? "No." : "Not known.",
-        phrase_count(writer, all, "production endpoint"), gate_counts_text(counts, text));
+    return PHRASE(writer, "%s Of %s, by the weakest state at any time: %s. See section 3.",
+                  was_weaker ? "No." : "Not known.",
+                  phrase_count(writer, all, "production endpoint"),
+                  gate_counts_text(counts, text));
 }
 
 static const char *durations_text(struct writer *writer, const struct gate_summary *one)
