@@ -56,7 +56,13 @@ enum tally_err monitoring_starts_add(struct monitoring_starts *starts, struct ar
             MAP_PUT(arena, &starts->cleared, key_of(endpoint, seen->replica, NULL, key));
 
         if (cleared == NULL) return TALLY_E_NO_MEMORY;
-        *cleared = start.index;
+        /* A renewal that replaces the replica's other artifacts keeps its own start. */
+        const struct monitoring *renewed =
+            seen->stopped || seen->gate_mode == 0
+                ? NULL
+                : find_start(starts, endpoint, seen->replica, root);
+
+        *cleared = renewed != NULL ? renewed->index : start.index;
     }
     if (seen->stopped)
         start.index = 0;

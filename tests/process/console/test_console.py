@@ -400,7 +400,7 @@ def folded_replicas(reader: Reader, cluster: Cluster) -> None:
     with open(ours, errors="replace") as terminal:
         head = [terminal.readline().strip() for _ in range(2)]
     piped = run("tally", "status")
-    counts = "scorer 1 and 1 unregistered artifact at 2 endpoints"
+    counts = "scorer 1 and 1 unregistered artifact at north and behind the alias champion"
     check(head[1] == "must stop  " + counts and done.returncode == piped.status != 0, f"at a terminal: {head}")
     check(piped.out.count("at replica pod-") == 4, "a pipe lacks rows: " + piped.out)
 
