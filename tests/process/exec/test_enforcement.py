@@ -173,6 +173,20 @@ def mistakes(host: str) -> None:
         tolerates(unusable=1)
         file.unlink()
         check(process.wait(60) == TIMEOUT, "fail-open outlasts a deleted file")
+    good(*switch_on)
+    sidecar = "tally", "check", "--gate", "--watch", LIVE, *options, "kept"  # as in the Kubernetes chart
+    with Path("log").open("w") as log, subprocess.Popen(sidecar, stdout=log, stderr=log) as process:
+        try:
+            logs("tolerated under fail-open")
+            Path("slip").write_text("fail-open until tomorrow\n")
+            Path("slip").replace(file)
+            logs("and then enforce; the enforcement file")
+            until(lambda: re.search(r"_file_unusable\S* 1$", get(host, "/metrics"), re.MULTILINE), "the metric")
+            check('mode="fail-open"} 1' in get(host, "/metrics"), "the watch has left fail-open")
+            file.unlink()
+            check(process.wait(60) == TIMEOUT, "the watch outlasts a deleted file")
+        finally:
+            process.kill()
 
 
 def outage(cluster: Cluster) -> None:

@@ -162,6 +162,18 @@ def test_mount_point() -> None:
     check(sorted(os.listdir()) == [FILE.name, "source"], "a temporary file remains")
 
 
+def test_full_disk() -> None:
+    namespace = "unshare", "--map-root-user", "--mount", "sh", "-ec"
+    Path("disk").mkdir()
+    mount = "mount -t tmpfs -o size=64k none disk; cd disk"
+    if run(*namespace, mount).status != 0:
+        print("skipped the full disk: that needs user namespaces")
+        return
+    fill = f"{mount}; tally enforcement enforce >/dev/null; ! cat /dev/zero >filler 2>/dev/null"
+    out = good(*namespace, f"{fill}; tally enforcement fail-open --for=4h >/dev/null; cat {FILE}; ls -A").out
+    check(re.fullmatch(r"enforce\nfail-open until \S+\nenforcement\nfiller\n", out), out)
+
+
 def test_two_runs() -> None:
     """Neither loses the other's line, whether or not the file exists."""
     with ThreadPoolExecutor() as pool:
