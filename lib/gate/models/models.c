@@ -3,9 +3,11 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "client/read/cause_json.h"
 #include "crypto/hash.h"
 #include "gate/enforcement/assessment.h"
@@ -148,6 +150,17 @@ static void wake_files(struct model_store *store)
     (void)pthread_cond_signal(&store->changed);
 }
 
+/* Only the copy has the files of an earlier version, so it keeps them through a no that may
+ * end, such as a quarantine. */
+static bool outlasts_no(const struct model *model, const struct tally_assessment *no)
+{
+    static const char *const lasting[] = {"revoked", "input_revoked", "data_withdrawn",
+                                          "retired"};
+
+    return model->source == MODEL_OUTDATED && model->is_noted &&
+           !text_among(no->reason, lasting, COUNT(lasting));
+}
+
 /* Sets whether the model belongs in the copy, and returns why. */
 static struct known decide(const struct turn *turn, struct model *model)
 {
@@ -156,7 +169,8 @@ static struct known decide(const struct turn *turn, struct model *model)
         !known.checked ||
         tally_enforcement_decide(turn->mode, &known.assessment) == TALLY_ACTION_BLOCK;
     const bool wanted = !blocked && model->source != MODEL_DELETED;
-    const bool refused = blocked && known.assessment.outcome == TALLY_OUTCOME_NO;
+    const bool has_no = blocked && known.assessment.outcome == TALLY_OUTCOME_NO;
+    const bool refused = has_no && !outlasts_no(model, &known.assessment);
 
     ASSERT(IMPLIES(wanted && turn->mode == TALLY_ENFORCE,
                    known.assessment.outcome == TALLY_OUTCOME_YES));
@@ -165,7 +179,7 @@ static struct known decide(const struct turn *turn, struct model *model)
     model->refused = refused;
     if (model->source == MODEL_DELETED)
         return known_error(model, TALLY_E_NOT_FOUND, "the store no longer has it");
-    if (model->fault != TALLY_OK && !refused)
+    if (model->fault != TALLY_OK && !has_no)
         return known_error(model, model->fault, model->fault_why.text);
     return known;
 }
@@ -277,7 +291,7 @@ static void await_model(struct turn *turn, const struct model *model)
     if (model->is_initial) turn->view.started = false;
 }
 
-/* Visits a restored model whose name is not in the copy. No mode brings it back after a no.
+/* Visits a restored model whose name is not in the copy. No mode brings it back during a no.
  * Sets *ret_waits if it waits for its first check or for its copy. */
 static enum tally_err visit_restored(struct turn *turn, struct model *model, bool *ret_waits)
 {
@@ -355,7 +369,7 @@ enum tally_err models_turn(struct model_store *store, enum tally_enforcement mod
         if (model->source != MODEL_CURRENT && model->copy == MODEL_PUBLISHED)
             err = visit_published(&turn, model);
         else if (model->is_restored)
-            (void)decide(&turn, model); /* a no ends it, even behind a tolerated successor */
+            (void)decide(&turn, model); /* a no can end it behind a tolerated successor */
     /* After an error, the caller stops the server instead. */
     for (const struct model *model = store->models; model != NULL && err == TALLY_OK;
          model = model->next)

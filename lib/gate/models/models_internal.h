@@ -29,7 +29,7 @@ enum model_copy { MODEL_ABSENT, MODEL_ASSEMBLED, MODEL_PUBLISHED };
  *
  * One model of an Ollama name can be the subject of its note (served.h). If that model is
  * outdated and not in the copy, a *restored* model takes its place, whose files are the copy's.
- * That one is published while the current one may not be, and ends with its first no. */
+ * That one is published while the current one may not be, and ends with a lasting no. */
 struct model {
     /* These do not change once the model is listed, apart from the stamp. */
     struct region *region; /* owns this structure */
@@ -51,7 +51,7 @@ struct model {
 
     /* Turns write these, under the lock. */
     bool wanted;  /* it belongs in the copy */
-    bool refused; /* it has a no and is blocked, so its blobs are not worth keeping */
+    bool refused; /* it is blocked by a no after which its blobs are not worth keeping */
     bool had_yes;
     char logged[640]; /* identifies its last line in the log */
 

@@ -64,18 +64,29 @@ const char *served_describe_base(const struct model *model, struct tally_gate_fi
     return kept;
 }
 
+static bool has_yes(struct model_store *store, const struct model *model)
+{
+    for (size_t i = 0; i < model->identities_count; i++)
+        if (tracker_read(store->tracker, model->identities[i].followed).assessment.outcome ==
+            TALLY_OUTCOME_YES)
+            return true;
+    return false;
+}
+
 enum tally_err served_prepare(struct model_store *store, const struct model *model,
                               struct tally_diag *diag)
 {
     const struct bytes manifest = model->files.ollama_manifest;
     json_t *note = allocated(json_object());
+    /* A model that is only tolerated may get its yes under a base that is unknown so far. */
+    const bool keeps_all = !has_yes(store, model);
 
     out_put(note, "manifest", json_stringn((const char *)manifest.data, manifest.size));
     for (size_t i = 0; i < model->identities_count; i++) {
         const struct identity *identity = &model->identities[i];
+        const struct known known = tracker_read(store->tracker, identity->followed);
 
-        if (identity->base != NULL &&
-            tracker_read(store->tracker, identity->followed).assessment.code != TALLY_E_ABSENT)
+        if (identity->base != NULL && (keeps_all || known.assessment.code != TALLY_E_ABSENT))
             out_append(note, "bases", json_tree_of(text_bytes(identity->base)));
     }
     char *text = allocated(json_tree_text(note, JSON_COMPACT));

@@ -192,6 +192,44 @@ def the_earlier_version_ends() -> None:
         has()
 
 
+def the_earlier_version_outlasts_a_passing_no() -> None:
+    """The copy has the only files of it, so neither a quarantine nor a mistaken start may delete them."""
+    create("held", weights("held"))
+    approve("held", "held")
+    with serving():
+        create("held", weights("held 2"))
+        logs("held:latest: not replaced")
+        record("approver", "quarantine assistant/held --cause=safety")
+        gets("held", None)
+        record("approver", "release assistant/held --report=ollama --with=keys/peer")
+        gets("held", weights("held"))
+        record("approver", "quarantine assistant/held --cause=safety")
+    with serving():
+        has()
+    record("approver", "release assistant/held --report=ollama --with=keys/peer")
+    with serving():
+        has(held=weights("held"))
+        record("approver", "quarantine assistant/held --cause=safety")
+        gets("held", None)
+        revoke("held")
+        until(lambda: not list(Path("copy/blobs").iterdir()), "the blobs are deleted")
+
+
+def prompts_that_were_first_tolerated() -> None:
+    """A rollout begins with `report`, so a model is copied before the ledger knows it."""
+    terse = [*weights("early"), ("system", b"Be terse.")]
+    create("early", weights("early"))
+    create("terse", terse)
+    with serving("--enforcement=report"):
+        record("author", "base register --base=early ollama:early")
+        approve("terse", "terse", "--prompts-for=base/early")
+        logs("terse:latest: kept: model/assistant/version/terse")
+    create("early", weights("early 2"))
+    create("terse", [*weights("early 2"), terse[-1]])
+    with serving():
+        has(terse=terse)
+
+
 def prompts_outlast_their_base() -> None:
     base = [*weights("base"), ("template", b"{{ .Prompt }}")]
     polite, brief = [*base, ("system", b"Be polite.")], [*base, ("system", b"Be brief.")]
@@ -242,6 +280,8 @@ with ledger(1) as nodes:
         unknown_formats_are_reported,
         the_earlier_version_outlasts_restarts,
         the_earlier_version_ends,
+        the_earlier_version_outlasts_a_passing_no,
+        prompts_that_were_first_tolerated,
         prompts_outlast_their_base,
     ):
         scenario()
