@@ -26,7 +26,7 @@ from runner.witnessed_sites import Sites, witnessed_sites
 from support import SOURCE, Result, check, good, run, until
 
 PAGE = Path(SOURCE, "docs/guides/enforcement.md").read_text(encoding="utf-8")
-REPORT, START, LOG, METRICS, STATUS, ENFORCE, SWITCH_ON, SWITCH_OFF = (
+REPORT, START, LOG, METRICS, STATUS, ENFORCE, GATES, SWITCH_ON, SWITCH_OFF = (
     textwrap.dedent(block) for block in re.findall(r"^ *```sh\n(.*?)^ *```", PAGE, re.MULTILINE | re.DOTALL)
 )
 MAX_AGE = 45  # seconds; it must cover a failover on a loaded machine
@@ -150,10 +150,17 @@ def prepare_ledger() -> None:
     record("deployer", f"delegation grant --principal=replica {terms}")
 
 
+def gates_are(state: str) -> bool:
+    """Tell whether the status gives the endpoint this state."""
+    lines = re.findall(r"^gate .*", run("bash", "-ec", GATES).out, re.MULTILINE)
+    return any(re.findall("enforcing|fail-open|reporting|overdue", line)[:1] == [state] for line in lines)
+
+
 def test_report(fleet: Fleet) -> None:
     fleet.expect(fleet.approved, mode="report", answer="yes", action="run")
     fleet.expect(fleet.unapproved, mode="report", answer="no", action="tolerate")
     fleet.wait("all starts are recorded", lambda: all("recorded the start" in host.log() for host in fleet.hosts))
+    fleet.wait("the status shows reporting gates", lambda: gates_are("reporting"))
     status = run("bash", "-ec", STATUS).out
     named = re.findall(r"^no .* observed at replica (\S+)$", status, re.MULTILINE)
     check(sorted(named) == [host.name for host in fleet.unapproved], status)
@@ -173,6 +180,7 @@ def test_enforce(fleet: Fleet) -> None:
     fleet.expect(fleet.unapproved, mode="enforce", action="block")
     fleet.wait("the unapproved models have stopped", lambda: not any(host.serves() for host in fleet.unapproved))
     fleet.wait("their observations have ended", lambda: run("bash", "-ec", STATUS).status == 0)
+    fleet.wait("the status shows only enforcing gates", lambda: gates_are("enforcing"))
 
 
 def test_lost_site(fleet: Fleet) -> None:
