@@ -595,7 +595,7 @@ static const struct workflow rows[] = {
      .text =
          "A rollback replaces one live version. If several are live, --from selects the one to "
          "replace.\n\nThe target is the version that was live before, unless --to names "
-         "another. A version whose last deployment there was rolled back is skipped, and so "
+         "another. A version that was rolled back there is skipped, and so "
          "are other models at an endpoint that has served several versions at once. If the "
          "version may not "
          "run, the newest earlier one of the same model that may run is preferred. The target "

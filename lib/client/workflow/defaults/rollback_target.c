@@ -1,7 +1,7 @@
 /* Finds the default target of a rollback.
  *
  * The target is the artifact that became live at the endpoint before the one that is rolled
- * back. Artifacts that were ever rolled back there are skipped, and so are other
+ * back. Artifacts that were rolled back there are skipped, and so are other
  * models if the endpoint has ever served several versions at once. If the target may not run,
  * the newest such artifact before it that may run is preferred. */
 #include <stdio.h>
@@ -16,12 +16,15 @@
 #include "client/workflow/defaults/defaults.h"
 #include "crypto/hash.h"
 
-enum { TRIES_MAX = 32 }; /* targets that are checked */
+enum {
+    TRIES_MAX = 32,     /* targets that are checked */
+    ROLLBACKS_MAX = 16, /* the newest from or to one artifact, which are read */
+};
 
 struct rollback {
     struct workflow_run *run;
     const struct tally_serving *from;
-    MAP_OF(bool) rolled_back; /* the manifest roots that a rollback has ended here */
+    MAP_OF(bool) rolled_back; /* by manifest root, once it is known */
     bool earlier;             /* the search has passed the last event that made `from` live */
     bool same_model; /* the endpoint is known to have served several versions at once */
     /* The roots that were deployed here as a version of the same model. They are read once
@@ -127,19 +130,44 @@ static enum tally_err is_own(struct rollback *rollback, const struct tally_hash 
     return search_each(rollback->run->cluster, &starts, take_own_root, &rollback->run->diag);
 }
 
+/* A node cannot select the rollbacks from an artifact without those to it. The search is
+ * therefore limited, and forgets a rollback only after many later ones to the same artifact. */
+static enum tally_err was_rolled_back(struct rollback *rollback, const struct tally_hash *root,
+                                      bool *ret_was)
+{
+    struct workflow_run *run = rollback->run;
+    const struct history_search search = {.subject = rollback->from->subject,
+                                          .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ROLLED_BACK),
+                                          .terms = SEARCH_TERM(term_of_digest(root))};
+    const bool is_known = MAP_GET(&rollback->rolled_back, OUT_HEX(root->bytes)) != NULL;
+    bool *was = MAP_PUT(run->arena, &rollback->rolled_back, OUT_HEX(root->bytes));
+    struct history found = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    if (was == NULL) return TALLY_E_NO_MEMORY;
+    if (!is_known)
+        err = search_add(run->cluster, &search, ROLLBACKS_MAX, run->arena, &found, NULL,
+                         &run->diag);
+    for (uint32_t i = 0; i < found.count; i++)
+        *was |= hash_equal(&found.events[i].event.deployment.manifest_root, root);
+    *ret_was = *was;
+    return err;
+}
+
 static enum tally_err is_candidate(struct rollback *rollback, const struct tally_hash *root,
                                    bool *ret_candidate)
 {
-    *ret_candidate = false;
-    if (MAP_GET(&rollback->rolled_back, OUT_HEX(root->bytes)) != NULL) {
-        rollback->met_rolled_back = true;
-        return TALLY_OK;
-    }
     enum tally_err err = is_own(rollback, root, ret_candidate);
+    bool was = false;
 
-    if (err != TALLY_OK || *ret_candidate || rollback->tries > 0) return err;
-    err = read_mode(rollback);
-    *ret_candidate = !rollback->same_model;
+    if (err == TALLY_OK && !*ret_candidate && rollback->tries == 0) {
+        err = read_mode(rollback);
+        *ret_candidate = !rollback->same_model;
+    }
+    if (err != TALLY_OK || !*ret_candidate) return err;
+    err = was_rolled_back(rollback, root, &was);
+    rollback->met_rolled_back |= was;
+    *ret_candidate = !was;
     return err;
 }
 
@@ -161,18 +189,6 @@ static enum tally_err try_target(struct rollback *rollback, const struct tally_h
     rollback->skipped = runs && rollback->tries > 0;
     *ret_stop = ++rollback->tries == TRIES_MAX || runs;
     return TALLY_OK;
-}
-
-static enum tally_err take_rolled_back(void *context, const struct history_event *item,
-                                       bool *ret_stop)
-{
-    struct rollback *rollback = context;
-    const char *root = OUT_HEX(item->event.deployment.manifest_root.bytes);
-
-    *ret_stop = false;
-    return MAP_PUT(rollback->run->arena, &rollback->rolled_back, root) == NULL
-               ? TALLY_E_NO_MEMORY
-               : TALLY_OK;
 }
 
 /* Receives the events that made an artifact live, newest first. */
@@ -202,14 +218,9 @@ enum tally_err find_rollback_target(struct workflow_run *run, const struct tally
         .subject = from->subject,
         .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK),
         .context = &rollback};
-    const struct history_search rollbacks = {.subject = from->subject,
-                                             .types =
-                                                 SEARCH_TYPES(EVENT_DEPLOYMENT_ROLLED_BACK),
-                                             .context = &rollback};
     struct deployed target = {.root = &rollback.target, .like = ""};
-    enum tally_err err = search_each(run->cluster, &rollbacks, take_rolled_back, &run->diag);
+    enum tally_err err = search_each(run->cluster, &changes, take_live, &run->diag);
 
-    if (err == TALLY_OK) err = search_each(run->cluster, &changes, take_live, &run->diag);
     if (err == TALLY_OK && rollback.skipped) err = read_deployed(&rollback, &target);
     if (err != TALLY_OK) return find_checked(run, err);
     if (rollback.tries == 0)
