@@ -72,7 +72,7 @@ function renewalsOf(rows) {
     const { replica, gate_mode: mode, manifest_root: root, stopped, mode: adds } = row.payload;
     const known = replicas.get(replica);
     if (stopped || !mode || !replica) replicas.delete(replica);
-    else if (known?.mode !== mode || (!adds && !known.roots.has(root))) replicas.set(replica, { mode, roots: new Set([root]) });
+    else if (!known || known.mode !== mode || (!adds && !known.roots.has(root))) replicas.set(replica, { mode, roots: new Set([root]) });
     else if (known.roots.has(root)) renewals.add(row);
     else known.roots.add(root);
   }
