@@ -424,7 +424,7 @@ def passing_deadline():
 
 
 def mismatches() -> None:
-    """Each target gets one message when a mismatch begins and one when it ends, across restarts."""
+    """Each target gets one message when a mismatch begins and one when it ends, across restarts and renewals."""
 
     def story(name: str) -> list[tuple[str, bool]]:
         return [(m["data"]["version"], m["data"]["ended"]) for m in lines(name + ".out")]
@@ -438,10 +438,13 @@ def mismatches() -> None:
         tally(observe, "--replica=y", "--root=adapter")
         tally(observe, "--replica=z", "--root=adapter")
         until(lambda: story("early"), "the mismatch")
+        tally(observe, "--replica=z", "--root=adapter", "--gate-mode=enforce")
+    tally(observe, "--replica=z", "--root=adapter", "--gate-mode=enforce")
     tally(observe, "--replica=y", "--stopped")
     Path("mismatch.yaml").write_text(config + to_file("late", "types: [mismatch]"))
     with notifier("mismatch.yaml"):
         until(lambda: story("late"), "the open mismatch for a new target")
+        tally(observe, "--replica=z", "--root=adapter", "--gate-mode=enforce")
         tally(observe, "--replica=z", "--stopped")
         until(lambda: len(story("late")) == len(story("early")) == 2, "its end")
     tally("deploy retire --key=carol --endpoint=chat --version=scorer/2")

@@ -231,6 +231,68 @@ START_TEST(a_selection_of_observations_shows_no_stop)
 }
 END_TEST
 
+/* Each of 20 enforcing gates observes a/1 once a day. Returns the index of the first record. */
+static uint64_t renew_daily(uint32_t days)
+{
+    enum { REPLICAS = 20 };
+    const uint64_t first = ledger_size(run->ledger);
+    struct fixture_spec spec = {
+        .type = EVENT_DEPLOYMENT_OBSERVED, .who = FIXTURE_EVALUATOR, .subject = "endpoint/e"};
+    struct tally_manifest manifest;
+    struct bytes events[REPLICAS];
+    char replica[8];
+
+    ck_assert_int_eq(tally_manifest_read("a1", NULL, NULL, &manifest, NULL), TALLY_OK);
+    for (uint32_t day = 0; day < days; day++) {
+        for (unsigned i = 0; i < REPLICAS; i++) {
+            (void)snprintf(replica, sizeof replica, "r%u", i);
+            spec.payload = fixture_payload(
+                &run->fixture,
+                "{\"deployment_observed\": {\"manifest_root\": \"%H\", \"replica\": \"%s\", "
+                "\"observed_ms\": 1700000000000, \"method\": \"OBSERVATION_METHOD_FILES\", "
+                "\"gate_mode\": \"GATE_MODE_ENFORCE\"}}",
+                &manifest.root, replica);
+            events[i] = fixture_event(&run->fixture, &spec);
+        }
+        const struct bytes batch =
+            fixture_batch(&run->fixture, FIXTURE_EVALUATOR, events, REPLICAS);
+
+        ledger_run_batches(run, &batch, 1, false);
+        ck_assert(run->result.events[REPLICAS - 1].allowed);
+        cli_fleet_wait(1);
+    }
+    ck_assert_int_eq(ledger_flush(run->ledger, NULL), TALLY_OK);
+    tally_manifest_free(&manifest);
+    return first;
+}
+
+/* A year has more renewals than a class may have, and a quarter has fewer. */
+START_TEST(renewals_change_neither_the_size_nor_the_periods)
+{
+    const uint64_t anchor =
+        record("anchor --endpoint=e --kind=inference --root=bytes --entries-count=2 "
+               "--from=2023-11-15 --to=2023-11-16");
+
+    (void)record("anchor --endpoint=e --kind=inference --root=bytes --entries-count=2 "
+                 "--from=2023-11-16 --to=2023-11-16T01:00");
+    const uint64_t first = renew_daily(_i == 2 ? 90 : 365);
+
+    cli_fleet_register("a/2", 2, "");
+    const char *page = make(_i == 0 ? "--version=a/1" : "--environment=production", "");
+    uint32_t count = 0;
+
+    for (uint64_t i = first; i < ledger_size(run->ledger); i++) count += has_record(i);
+    ck_assert_uint_lt(count, 150);
+    ck_assert(has_record(first) && has_record(anchor) == (_i != 0));
+    ck_assert_ptr_null(strstr(page, "only a selection"));
+    ck_assert_int_eq(cli_run("verify --json --trust=trust pack"), 0);
+    has(cli_run_out, "\"stopped_ms\": 0");
+    has(cli_run_out, _i == 2 ? "\"running_ms\": 7776" : "\"running_ms\": 31536");
+    ck_assert_int_eq(cli_run("report statement --from-log=log --trust=trust --json"), 0);
+    has(cli_run_out, "\"state\": \"enforcing\"");
+}
+END_TEST
+
 /* Restarts before the interval need not be in the pack. */
 START_TEST(only_the_last_earlier_stop_stays)
 {
@@ -373,6 +435,7 @@ int main(void)
     tcase_add_test(all, a_past_interval_covers_what_was_live);
     tcase_add_loop_test(all, a_retirement_ends_only_its_own_deployment, 0, 2);
     tcase_add_test(all, a_selection_of_observations_shows_no_stop);
+    tcase_add_loop_test(all, renewals_change_neither_the_size_nor_the_periods, 0, 3);
     tcase_add_test(all, only_the_last_earlier_stop_stays);
     tcase_add_test(all, optional_records_never_prevent_a_pack);
     tcase_add_test(all, a_state_without_the_index_is_replayed_once);

@@ -27,9 +27,10 @@ enum {
     OTHER_NOTE = 1 << 6,
     OTHER_RESULT = 1 << 7, /* in a version's pack, of another version */
     OPERATION = 1 << 8,    /* an observation or the anchor of a log segment */
-    LINK = 1 << 9,         /* a deployment of any time that proves service periods */
-    ONLY_LINK = 1 << 10,   /* it was chosen for no other reason */
-    EVALUATION = 1 << 11,  /* it is known to be one, and need not be read for its type */
+    RENEWAL = 1 << 9,      /* an OPERATION that has proved to repeat its gate's mode */
+    LINK = 1 << 10,        /* a deployment of any time that proves service periods */
+    ONLY_LINK = 1 << 11,   /* it was chosen for no other reason */
+    EVALUATION = 1 << 12,  /* it is known to be one, and need not be read for its type */
 
     IN_SERIES = RESULT | REPORT | OTHER_RESULT | OPERATION,
 };
@@ -51,6 +52,7 @@ static const struct optional {
     {OTHER_NOTE, NEWEST_MAX, "older notes"},
     {OTHER_RESULT, NEWEST_MAX, "older evaluations of other versions that did not fail"},
     {OPERATION, NEWEST_MAX, "older observations and anchors of log segments"},
+    {RENEWAL, NEWEST_MAX, "older observations in which a gate repeated its mode"},
     {LINK, PACK_CLASS_MAX, "deployments that would prove its service periods"},
 };
 
@@ -291,10 +293,32 @@ static void extend_series(struct pack_work *work, struct series *series, uint32_
     *newest = index;
 }
 
+struct gate_modes {
+    MAP_OF(uint32_t) by_name; /* of a series and a replica */
+};
+
+/* Returns whether the replica's previous observation of the artifact in the interval stated the
+ * same mode, with no stop of the artifact since. */
+static bool repeats_mode(struct region *region, struct gate_modes *modes,
+                         const struct event *event, const char *series)
+{
+    const struct event_deployment *observed = &event->deployment;
+    char name[SERIES_NAME_SIZE + LIMIT_SUBJECT_SIZE + 1];
+
+    if (event->type != EVENT_DEPLOYMENT_OBSERVED) return false;
+    (void)snprintf(name, sizeof name, "%s %s", series, observed->replica);
+    uint32_t *mode = REGION_MAP_PUT(region, &modes->by_name, name);
+    const uint32_t previous = *mode;
+
+    *mode = observed->stopped ? 0 : observed->gate_mode;
+    return *mode != 0 && *mode == previous;
+}
+
 /* The records are read in their order, so each page of the log is read once. */
 void pack_choose_series(struct pack_work *work)
 {
     MAP_OF(struct series) all = {0};
+    struct gate_modes modes = {0};
     char name[SERIES_NAME_SIZE];
     struct replay_item item;
 
@@ -304,6 +328,8 @@ void pack_choose_series(struct pack_work *work)
         const uint32_t outcome = name_series(&item.event, name);
 
         extend_series(work, REGION_MAP_PUT(work->report->region, &all, name), outcome, i);
+        if (repeats_mode(work->report->region, &modes, &item.event, name))
+            work->marks[i] ^= OPERATION | RENEWAL;
     }
     MAP_EACH (&all, series) {
         MAP_EACH (&series->newest, index)
@@ -327,7 +353,8 @@ static uint64_t count_marked(const struct pack_work *work, uint16_t mark, uint16
 static void choose_class(struct pack_work *work, const struct optional *group)
 {
     const uint64_t waiting = count_marked(work, group->mark, CHOSEN);
-    const uint64_t wanted = waiting < PACK_CLASS_MAX ? waiting : group->newest;
+    const bool takes_all = waiting < PACK_CLASS_MAX && group->mark != RENEWAL;
+    const uint64_t wanted = takes_all ? waiting : min_u64(waiting, group->newest);
     const uint64_t space = (PACK_RECORDS_MAX - work->count) / 2;
     uint64_t left = wanted < space ? wanted : space;
 
