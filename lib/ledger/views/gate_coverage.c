@@ -113,6 +113,8 @@ struct covered_endpoint {
     struct track bare;
     bool is_bare; /* it has only a deployment, since `bare_from_ms` */
     uint64_t bare_from_ms;
+    bool follows_observation; /* that gap began with the end of one */
+    bool has_deciding_gap;    /* in the period */
     uint32_t spans_count;
     struct span *spans; /* inside the period */
 };
@@ -212,15 +214,23 @@ static void add_claim(struct gate_coverage *coverage, uint64_t record_ms,
     track->claimed_record_ms = record_ms;
 }
 
-static void set_bare(struct gate_coverage *coverage, bool is_bare, uint64_t time_ms)
+static void set_bare(struct gate_coverage *coverage, bool is_bare, uint64_t time_ms,
+                     bool by_observation)
 {
     struct covered_endpoint *endpoint = coverage->current;
+    const uint64_t from_ms = endpoint->bare_from_ms;
 
-    if (endpoint->is_bare)
-        add_span(coverage, &endpoint->bare,
-                 (struct span){GATE_STATE_NONE, endpoint->bare_from_ms, time_ms});
+    if (is_bare == endpoint->is_bare) return;
     endpoint->is_bare = is_bare;
-    endpoint->bare_from_ms = time_ms;
+    if (is_bare) {
+        endpoint->bare_from_ms = time_ms;
+        endpoint->follows_observation = by_observation;
+        return;
+    }
+    if (max_u64(from_ms, coverage->from_ms) >= min_u64(time_ms, coverage->until_ms)) return;
+    add_span(coverage, &endpoint->bare, (struct span){GATE_STATE_NONE, from_ms, time_ms});
+    endpoint->has_deciding_gap |= time_ms - from_ms > GATE_GAP_MAX_MS ||
+                                  !(by_observation || endpoint->follows_observation);
 }
 
 enum tally_err gate_coverage_add(struct gate_coverage *coverage, struct service_record record,
@@ -247,7 +257,7 @@ enum tally_err gate_coverage_add(struct gate_coverage *coverage, struct service_
     for (const struct observed_artifact *each = observed->present; each != NULL;
          each = each->next)
         if (each->observations_count > 0) is_bare = false;
-    set_bare(coverage, is_bare, record.time_ms);
+    set_bare(coverage, is_bare, record.time_ms, is_observation);
     if (is_observation && event->deployment.gate_mode != 0)
         add_claim(coverage, record.time_ms, event);
     return coverage->no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
@@ -318,10 +328,10 @@ enum tally_err gate_coverage_finish(struct gate_coverage *coverage, uint64_t new
         coverage->current = *slot;
         observed_periods_each(&coverage->observed, summary.endpoint, end_observation, coverage,
                               newest_ms + 1);
-        set_bare(coverage, false, newest_ms + 1);
+        set_bare(coverage, false, newest_ms + 1, false);
         add_replicas(coverage, &summary);
         if ((*slot)->spans_count == 0) continue;
-        if ((*slot)->bare.newest[GATE_STATE_NONE] != 0) summary.state = GATE_STATE_NONE;
+        if ((*slot)->has_deciding_gap) summary.state = GATE_STATE_NONE;
         err = measure(coverage->arena, *slot, summary.durations_ms);
         if (err == TALLY_OK)
             err = ARENA_APPEND(coverage->arena, list.items, list.count, summary);

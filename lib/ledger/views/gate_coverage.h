@@ -67,7 +67,13 @@ const char *gate_counts_text(const uint32_t counts[GATE_STATES],
  * A weaker mode also counts from its claimed time until its record. It ends earlier only at the
  * next claim of the same replica in the same batch, or, if its event is a stop, at the
  * replica's recorded stop. A claimed time therefore never makes a state stronger than earlier
- * records showed it. */
+ * records showed it.
+ *
+ * In a gap, an endpoint has a deployment and no observation, as in every rollout and restart.
+ * Each gap adds to the duration of GATE_STATE_NONE. The known replicas still decide the state
+ * if an observation begins or ends each gap, and none lasts longer than GATE_GAP_MAX_MS, even
+ * with its part outside the period. */
+enum { GATE_GAP_MAX_MS = 60 * 60 * 1000 };
 
 /* Set the first three members, and zero the rest. The struct must not move. The memory grows
  * with replicas and their changes of state, and not with renewals. */

@@ -103,6 +103,11 @@ with ledger(1) as cluster, contextlib.ExitStack() as gates:
     approve("one")
     record("deployer", "deploy start --endpoint=bare --version=assistant/one")
     record("deployer", "deploy activate --endpoint=bare --root=one")
+    # A rollout and a restart leave gaps between the observations of an endpoint that is always gated.
+    record("deployer", "deploy start --endpoint=chat --version=assistant/one")
+    record("deployer", "deploy activate --endpoint=chat --root=one")
+    with gate("chat", "earlier", "enforce"):
+        pass
     gates.enter_context(gate("chat", "a", "enforce"))
     gates.enter_context(gate("open", "b", "fail-open"))
     gates.enter_context(gate("reports", "c", "report"))
@@ -117,7 +122,8 @@ with ledger(1) as cluster, contextlib.ExitStack() as gates:
     # A statement ends with the newest record, and keeps the states of gates that have stopped.
     gates.close()
     cluster.wait()
-    check(states(status()) == {"bare": "no_gate_known", "killed": "overdue"}, "a stopped gate is still listed")
+    left = {"bare": "no_gate_known", "chat": "no_gate_known", "killed": "overdue"}
+    check(states(status()) == left, "a stopped gate is still listed")
     audited = statement()
     check(states(audited) == EXPECTED, f"the statement has {audited['gates']}")
     check(states(statement("--state=saved")) == EXPECTED, "a saved state gives other states")

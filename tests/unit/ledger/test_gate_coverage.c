@@ -102,6 +102,28 @@ START_TEST(a_change_after_the_stop_counts_until_the_stop)
 }
 END_TEST
 
+START_TEST(a_rollout_and_a_restart_keep_the_state_of_the_replicas)
+{
+    const uint64_t gap = GATE_GAP_MAX_MS, end = 4 * gap;
+    struct entry log[] = {{ACTIVATE, 10, .mode = 0},
+                          {OBSERVE, 10 + gap, .mode = CLAIMED_ENFORCE},
+                          {STOP, 2 * gap, .mode = 0},
+                          {OBSERVE, 3 * gap, .mode = CLAIMED_ENFORCE, .replica = 1}};
+    const struct gate_summary found = summary_of(log, 4, 0, end, end);
+
+    ck_assert_int_eq(found.state, GATE_STATE_ENFORCING);
+    ck_assert_uint_eq(found.durations_ms[GATE_STATE_NONE], 2 * gap);
+    /* No replica is known in this period. */
+    ck_assert_int_eq(summary_of(log, 4, 0, gap, end).state, GATE_STATE_NONE);
+    /* A longer gap decides, even if the period has only its end, or an event divides it. */
+    log[3].time++;
+    ck_assert_int_eq(summary_of(log, 4, 3 * gap, end, end).state, GATE_STATE_NONE);
+    log[2] = (struct entry){OBSERVE, 11 + gap, .mode = CLAIMED_ENFORCE};
+    log[1] = (struct entry){ACTIVATE, gap, .mode = 0};
+    ck_assert_int_eq(summary_of(log, 4, 0, end, end).state, GATE_STATE_NONE);
+}
+END_TEST
+
 START_TEST(renewals_use_no_memory)
 {
     size_t used = 0;
@@ -192,6 +214,18 @@ static bool has_only_deployment(const struct entry *log, uint64_t time)
     return deployed;
 }
 
+/* Returns the time of the first activation if no observation was in effect since then. */
+static uint64_t unobserved_from(const struct entry *log)
+{
+    size_t first = 0;
+
+    while (first < STEPS && log[first].action != ACTIVATE) first++;
+    for (size_t count = first; count <= STEPS; count++)
+        for (uint64_t replica = 0; replica < REPLICAS; replica++)
+            if (recorded(log, count, replica, UINT64_MAX) != ABSENT) return UINT64_MAX;
+    return first < STEPS ? log[first].time : UINT64_MAX;
+}
+
 static uint64_t seed;
 
 static uint64_t below(uint64_t count)
@@ -243,10 +277,15 @@ START_TEST(a_period_equals_a_plain_scan)
                 state = weaker(state, own);
             }
             if (state != ABSENT) expected.durations_ms[state]++;
-            weakest = weaker(weakest, state);
         }
-        for (size_t i = 0; i < REPLICAS; i++)
+        for (size_t i = 0; i < REPLICAS; i++) {
             if (of_replica[i] != ABSENT) expected.replicas[of_replica[i]]++;
+            weakest = weaker(weakest, of_replica[i]);
+        }
+        /* No gap of these short histories is too long. */
+        if ((weakest == ABSENT && expected.durations_ms[GATE_STATE_NONE] > 0) ||
+            unobserved_from(log) < until)
+            weakest = GATE_STATE_NONE;
         for (size_t i = 0; i < STEPS && log[i].time < until; i++)
             if (log[i].action == OBSERVE && log[i].mode != 0 &&
                 of_replica[log[i].replica] != ABSENT)
@@ -272,6 +311,7 @@ int main(void)
     tcase_add_test(all, a_gate_is_overdue_after_two_intervals);
     tcase_add_test(all, changes_in_an_outage_count_at_their_times);
     tcase_add_test(all, a_change_after_the_stop_counts_until_the_stop);
+    tcase_add_test(all, a_rollout_and_a_restart_keep_the_state_of_the_replicas);
     tcase_add_test(all, renewals_use_no_memory);
     tcase_add_test(all, a_period_equals_a_plain_scan);
     suite_add_tcase(suite, all);

@@ -80,6 +80,8 @@ void gates_table(struct writer *writer, size_t max)
     sheet_put(&writer->sheet, SHEET_NOTE,
               GATE_COVERAGE_CAVEAT
               " A gate is overdue after two intervals without a renewal. No gate is known for "
-              "an older gate, for a deployment without an observation, or for an alias.%s",
+              "an older gate, for a deployment without an observation, or for an alias. A "
+              "gap of up to an hour before or after an observation, as in a restart, is listed "
+              "but does not decide the state.%s",
               shown > max ? " " APPENDIX_GATES " has all endpoints." : "");
 }
