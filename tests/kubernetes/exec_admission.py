@@ -67,8 +67,13 @@ def serve(*words: str) -> Change:
     return put(f"{SERVER}/args", ["vllm", "serve", *words])
 
 
+def at_endpoint(name: str, *words: str) -> Change:
+    return both(without("--environment"), option(f"--endpoint={name}", *words))
+
+
+ENDPOINTS = {"production": ["serving"], "staging": ["trial"]}
 REFUSED_WORDS = (
-    "--environment=staging --endpoint=serving --cluster=tls+tcp://127.0.0.1:1 --trust=/downloads/trust "
+    "--environment=staging --endpoint=trial --endpoint=other --cluster=tls+tcp://127.0.0.1:1 --trust=/downloads/trust "
     "--ca=/downloads/ca --enforcement=report --enforcement=fail-open --enforcement-file=/downloads/mode --timeout=1 "
     "--root=00 --hosted=a/b --any-prompt --tile-servers=http://127.0.0.1:1 --out=/checked/model/x --key=/key --help "
     "$(MORE) --model=$(MORE) --cache=/a/$(MORE) --copy=/checked/../downloads --copy=relative --base=tiny "
@@ -95,6 +100,9 @@ VIOLATIONS: tuple[tuple[Change, str], ...] = (
     *((put(f"{SERVER}/envFrom", [{"prefix": p, "secretRef": {"name": "x"}}]), "envFrom") for p in ("", "L", "TALLY_C")),
     *((unset(name), NEEDS) for name in ("TALLY_CLUSTER", "TALLY_TRUST")),
     (without("--environment"), NEEDS),
+    (option("--endpoint=serving"), NEEDS),
+    (at_endpoint("trial", "--key=/key"), '"endpoints.production"'),
+    *((at_endpoint("serving", word), WORDS) for word in ("--endpoint=trial", "--key=relative", "--replica=kubernetes")),
     *((option(word), LATE) for word in ("--max-age=1h1s", "--max-age=1d", "--grace=601", "--grace=1h")),
     (variable("TALLY_MAX_AGE", "3601"), LATE),
     (put(f"{SERVER}/command", lambda old: ["sh", "-c", " ".join(old)]), "must be checked"),
@@ -134,6 +142,13 @@ VIOLATIONS: tuple[tuple[Change, str], ...] = (
         (serve("/checked/model", *words.split()), "would download")
         for words in ("--model_id=a/b", "--model a/b", "--tokenizer=a/b", "--lora-modules name=a/b")
     ),
+    *(
+        (both(variable("BASE", "Qwen/Qwen3-0.6B"), put(f"{SERVER}/args", ["sh", "-c", line])), "would download")
+        for base in ("$(BASE)", '"${BASE}"', "$BASE", "'Qwen/Qwen3-0.6B'")
+        for line in [f"exec vllm serve {base} --lora-modules a=/checked/model"]
+    ),
+    (both(add(f"{SERVER}/env", {"name": "A", **FROM_MAP}), serve("/checked/model", "-hf=$(A)")), "would download"),
+    (both(variable("OLLAMA_MODELS", "/checked/model"), put(f"{SERVER}/args", ["ollama", "serve"])), "would pull"),
     (container("downloads"), UNGATED),
     (container("downloads", "initContainers", restartPolicy="Always"), UNGATED),
     (both(claim("more"), container("more")), UNGATED),
@@ -141,6 +156,13 @@ VIOLATIONS: tuple[tuple[Change, str], ...] = (
 HARMLESS: tuple[Change, ...] = (
     option("--strict", "--wait", "--model=scorer", "--grace=10m", "--max-age=59m60s", "--monitoring=0.0.0.0:7780"),
     option("--base=/downloads/base", "--copy-base=/checked/base"),
+    at_endpoint("serving"),
+    both(
+        without("/downloads"),
+        option("--store=/downloads"),
+        variable("OLLAMA_MODELS", "/checked/model"),
+        put(f"{SERVER}/args", ["env", "PATH=/bin", "ollama", "serve"]),
+    ),
     both(unset("TALLY_TRUST"), option("--trust=/tally/trust/ledger.trust")),
     put(f"{SERVER}/command/0", "/usr/local/bin/tally"),
     put(f"{SERVER}/envFrom", [{"prefix": "HF_", "secretRef": {"name": "x"}}]),

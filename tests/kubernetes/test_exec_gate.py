@@ -17,6 +17,7 @@ from typing import Any
 import kube  # sets the path of the other imports
 
 # isort: split
+from runner.installation import tally
 from support import SOURCE, check, good
 
 import admission
@@ -127,6 +128,22 @@ def kserve_pod(service: Document) -> Document:
     return as_pod("kserve", spec)
 
 
+def with_records(pod: Document) -> Document:
+    """docs/reference/kubernetes.md, "Record what runs"."""
+    files = "--from-file=key=observer", "--from-file=reader.pem=tally.pem"
+    kubectl("create", "secret", "generic", "recorder", "-n", NAMESPACE, *files)
+    return exec_admission.both(
+        exec_admission.at_endpoint("serving", "--key=/tally/recorder/key"),
+        exec_admission.variable("TALLY_CERT", "/tally/recorder/reader.pem"),
+        exec_admission.volume("recorder", {"secret": {"secretName": "recorder", "defaultMode": 0o440}}),
+        exec_admission.add(f"{exec_admission.SERVER}/volumeMounts", mount("recorder", "/tally/recorder")),
+    )(pod)
+
+
+def observed() -> list[str]:
+    return [entry["manifest_root"] for entry in tally("status --json").json()["serving"] if entry["how"] == "observed"]
+
+
 def pod_of(app: str) -> Document:
     return dict(eventually(lambda: get(f"{PODS}?labelSelector=app={app}")["items"], f"{app} has a Pod")[0])
 
@@ -134,6 +151,8 @@ def pod_of(app: str) -> Document:
 def serves_only_what_is_approved() -> None:
     for app in "vllm", "ollama", "kserve":
         eventually(lambda app=app: is_ready(pod_of(app)), f"{app} is ready")
+    eventually(lambda: observed() == [world.root_of("kserve")], "the gate records its start")
+    check("GATE_MODE_ENFORCE" in tally("log --type=deployment.observed --json").out, "the gate states no mode")
     Path("vllm-volume/qwen3", WEIGHTS).write_text("changed after the check", encoding="ascii")
     for app, port in ("vllm", VLLM), ("kserve", KSERVE):
         check(fetch(port, WEIGHTS) == Path("store", app, WEIGHTS).read_bytes(), f"{app} serves other files")
@@ -151,6 +170,7 @@ def stops_after_a_revocation() -> None:
         end = eventually(lambda app=app, container=container: end_of(pod_of(app), container), f"{app} ends")
         check(end["exitCode"] == REVOKED, json.dumps(end))
         check(not fetch(port, WEIGHTS), f"{app} serves a revoked model")
+    eventually(lambda: not observed(), "the gate records its stop")
     eventually(lambda: not fetch(OLLAMA, f"{LIBRARY}/first/latest"), "Ollama loses the revoked model")
     check(fetch(OLLAMA, f"{LIBRARY}/second/latest"), "Ollama has lost the other model")
 
@@ -165,10 +185,10 @@ def main() -> None:
         approve_ollama("first")
         image = kube.load_image("servers", shell=True, fill=add_stand_ins)
         release = world.Release()
-        release.upgrade(enforcement="enforce")
+        release.upgrade(enforcement="enforce", endpoints=exec_admission.ENDPOINTS)
         eventually(lambda: dry_run(admission.unchecked()).status != 0, "the policy denies")
         vllm, ollama, kserve = (read_manifest(name, release, image) for name in ("vllm", "ollama", "kserve"))
-        for document in vllm, ollama, kserve_pod(kserve):
+        for document in vllm, ollama, with_records(kserve_pod(kserve)):
             admission.admitted(kube.try_kubectl("create", "--filename=-", document=document), document["kind"])
         exec_admission.new_pods(as_pod("variant", vllm["spec"]["template"]["spec"]))
         admission.no_type_warnings()

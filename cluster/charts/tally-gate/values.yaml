@@ -48,6 +48,10 @@ agents:
 #     exempt: [monitoring]   # service accounts whose Pods need no gate
 #     enforcement: report    # replaces the value above; so does temporaryEnforcement, unless it ends earlier
 namespaces: {}
+# For each environment, the endpoints at which a Pod's "tally exec" may record what it runs. An endpoint's environment in
+# the ledger decides the answer, so list only endpoints that were registered with that environment.
+#   production: [chat]
+endpoints: {}
 
 monitoring:
   # Whether watchers serve metrics. This needs images of 0.7.0 or later.

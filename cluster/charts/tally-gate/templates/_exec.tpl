@@ -67,12 +67,18 @@ has another gate, or needs none.
     [['--cluster=', 'TALLY_CLUSTER', '{{ $values.cluster }}'], ['--trust=', 'TALLY_TRUST', '/tally/trust/ledger.trust'],
      ['--enforcement=', 'TALLY_ENFORCEMENT', 'enforce'],
      ['--enforcement-file=', 'TALLY_ENFORCEMENT_FILE', '/tally/trust/enforcement']]
+# An endpoint selects its own environment, which only the ledger knows. The chart's values therefore state it.
+- name: execTargets
+  expression: >-
+    ['--environment=' + variables.environment] +
+      dyn({{ $values.endpoints | default dict | toJson }})[?variables.environment].orValue([]).map(name, '--endpoint=' + string(name))
 - name: refusedWords
   expression: >-
     variables.execs.map(e, e.own.filter(word, !(
-      word == '--environment=' + variables.environment || variables.execSettings.exists(s, word == s[0] + s[2]) ||
+      word in variables.execTargets || variables.execSettings.exists(s, word == s[0] + s[2]) ||
       word.matches('^--(strict|wait|restart-on-add|quiet|verbose|json)$') ||
       word.matches('^(--(copy|store|base|copy-base|cache|cert|cert-key)=)?{{ $path }}$') ||
+      (word.matches('^--key={{ $path }}$') && e.own.exists(other, other.startsWith('--endpoint='))) ||
       word.matches('^(ollama:|--(model|version|monitoring)=)[][A-Za-z0-9:/._+-]+$') ||
       word.matches('^--(max-age|grace)={{ $duration }}$'))).map(word, string(word)).join(' ')).filter(text, text != '')
 - name: refusedVariables
@@ -125,7 +131,9 @@ has another gate, or needs none.
   messageExpression: >-
     'as the gate of a Pod, tally exec may not have these arguments: ' + variables.refusedWords.join(' ') +
     '; use only the options that docs/reference/kubernetes.md lists, each as one word --NAME=VALUE, with absolute ' +
-    'paths, without $(VARIABLE), and with the values of the namespace and the chart'
+    'paths, without $(VARIABLE), and with the values of the namespace and the chart' +
+    (variables.refusedWords.exists(text, text.matches('--(endpoint|key)=')) ? '; --key needs --endpoint, which must be ' +
+      'in the value "endpoints.' + variables.environment + '" of the Helm release {{ (first .).Release.Name }}' : '')
 - expression: size(variables.refusedVariables) == 0
   messageExpression: >-
     'these variables could change the answer of tally exec: ' + variables.refusedVariables.join(', ') +
@@ -138,11 +146,11 @@ has another gate, or needs none.
   message: envFrom could change the answer of tally exec; list each variable in env, with valueFrom, or give envFrom a prefix such as HF_
 # A setting that the Pod omits would come from the image, and kept digests from the home folder, which may be shared.
 - expression: >-
-    variables.execs.all(e, ('--environment=' + variables.environment) in e.own &&
+    variables.execs.all(e, e.own.exists_one(word, word in variables.execTargets) &&
       e.env.exists(v, v.name == 'TALLY_DIGESTS') &&
       variables.execSettings.all(s, (s[0] + s[2]) in e.own || e.env.exists(v, v.name == s[1])))
   messageExpression: >-
-    'tally exec needs the option --environment=' + variables.environment + ', and in env ' +
+    'tally exec needs the option --environment=' + variables.environment + ' or else --endpoint, and in env ' +
     variables.execSettings.map(s, s[1] + '=' + s[2]).join(', ') + ' and TALLY_DIGESTS=/tally/trust'
 - expression: >-
     variables.execs.all(e,
@@ -209,13 +217,19 @@ has another gate, or needs none.
   message: >-
     the model server would not load the checked copy; after "--", name the folder of --copy in place of a Hub id or
     another folder, or for Ollama use --store and run "ollama serve"
-# With a Hub id in one of these places, the common servers download a model even if another option names the copy.
 - expression: >-
-    variables.execs.all(e, !e.server.map(word, string(word)).join(' ').matches(
-      '(vllm serve| --model([-_](id|path))?| --tokenizer| --hf-repo| -hf| --lora-modules[ =][^ =]+)[ =]"?[A-Za-z0-9]'))
+    variables.execs.all(e, e.own.exists(word, word.startsWith('--store=')) ||
+      !e.server.map(word, string(word)).join(' ').matches('(^|[ /])ollama +(serve|start)'))
+  message: Ollama would pull unchecked models into the copy; give tally exec its store with --store, which makes the copy read-only
+# With a Hub id in one of these places, the common servers download a model even if another option names the copy.
+{{- $place := `(vllm +serve| --model([-_](id|path))?| --tokenizer| --hf-repo| -hf| --lora-modules[ =][^ =]+)[ =]+[\\x22\\x27]?` }}
+- expression: >-
+    variables.execs.all(e, [e.server.map(word, string(word)).join(' ')].all(line, !line.matches('{{ $place }}[A-Za-z0-9]') &&
+      line.findAll('{{ $place }}[$][({]?[A-Za-z0-9_]+').map(use, use.find('[A-Za-z0-9_]+$')).all(name,
+        e.env.all(v, v.name != name || v.value.matches('^([/-]|[$])')))))
   message: >-
-    the model server would download unchecked files; replace each Hub id or relative path in its command with the
-    absolute path of the copy, and download in an init container
+    the model server would download unchecked files; replace each Hub id or relative path in its command, and in the
+    variables that the command uses, with the absolute path of the copy, and download in an init container
 - expression: >-
     size(variables.execs) == 0 || (variables.sidecars + variables.pod.containers).all(c,
       variables.execs.exists(e, e.c.name == c.name) ||
