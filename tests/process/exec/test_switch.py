@@ -50,8 +50,10 @@ def test_modes() -> None:
     text = good("tally", "enforcement").out
     check(re.search(r"mode +fail-open until .*then +report.*stricter than the permanent", text, re.DOTALL), text)
     check(kinds(switch("enforce")) == ["temporary_remains"], "a permanent mode ends the temporary one")
-    check(kinds(switch("report --for=1h")) == [], "a more tolerant mode has a warning")
-    check(kinds(switch("fail-open --for=1h")) == ["stricter"], "leaving a temporary report has no warning")
+    check(kinds(switch("fail-open --for=2h")) == ["ends_sooner"], "an earlier end has no warning")
+    check(kinds(switch("report --for=1h")) == ["ends_sooner"], "another mode with an earlier end has no warning")
+    check(kinds(switch("report --for=2h")) == [], "a later end has a warning")
+    check(kinds(switch("fail-open --for=3h")) == ["stricter"], "leaving a temporary report has no warning")
     for _ in range(2):
         check(switch("--end")["mode"] == "enforce" and FILE.read_text() == "enforce\n", FILE.read_text())
     FILE.write_text(f"enforce {LATER}\n")

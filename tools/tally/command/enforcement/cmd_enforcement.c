@@ -182,6 +182,12 @@ static json_t *warnings_of(const char *path, const struct request *request,
                  tally_enforcement_name(now.mode), below_permanent ? "permanent" : "previous",
                  tally_enforcement_name(below_permanent ? permanent.mode : earlier.mode),
                  below_permanent ? "--end undoes it" : "set that again to undo it"));
+    if (now.until_ms != 0 && now.until_ms < earlier.until_ms)
+        warn(warnings, "ends_sooner",
+             json_sprintf("this replaces %s until %s, and ends sooner; set that again if the "
+                          "outage lasts",
+                          tally_enforcement_name(earlier.mode),
+                          OUT_TIME_S(earlier.until_ms / 1000)));
     if (now.until_ms != 0 && request->line.has_mode && request->line.until_ms == 0)
         warn(warnings, "temporary_remains",
              json_string("the temporary mode still takes precedence; --end ends it"));
