@@ -40,9 +40,10 @@ static const struct monitoring *find_start(const struct monitoring_starts *start
     return cleared != NULL && start->index < *cleared ? NULL : start;
 }
 
-enum tally_err monitoring_starts_add(struct monitoring_starts *starts, struct arena *arena,
+enum tally_err monitoring_starts_add(struct monitoring_starts *starts,
                                      const struct replay_item *item)
 {
+    struct arena *arena = starts->arena;
     const struct event_deployment *seen = &item->event.deployment;
     const struct tally_hash *root = &seen->manifest_root;
     const char *endpoint = item->event.subject;
@@ -188,48 +189,67 @@ static enum tally_err read_window(struct search *search, struct mirror_query que
     return err;
 }
 
-/* Finds the record from which the age of an observation without a report counts. */
-static enum tally_err read_start(struct search *search, uint64_t size, const char *endpoint,
-                                 const struct served *item)
+static enum tally_err read_observations(const struct monitoring_source *source,
+                                        const char *endpoint)
 {
-    const struct entries *entries = search->entries;
+    const struct entries *entries = source->entries;
     const struct mirror_query query = {.index = MIRROR_SUBJECT,
                                        .text = endpoint,
                                        .type = EVENT_DEPLOYMENT_OBSERVED,
                                        .allowed = true,
-                                       .to = size};
-    struct monitoring_starts starts = {0};
+                                       .to = source->size};
+    bool *is_read = MAP_PUT(source->starts->arena, &source->starts->read, endpoint);
     struct mirror_matches matches = {.count = 0};
-    struct endpoint served;
-    enum tally_err err = endpoint_get(entries, endpoint, &served);
 
-    if (err == TALLY_OK)
-        err = mirror_find(search->reader, &query, entries->arena, &matches, entries->diag);
+    if (is_read == NULL) return TALLY_E_NO_MEMORY;
+    if (*is_read) return TALLY_OK;
+    *is_read = true;
+    struct arena *scratch = arena_or_stop();
+    enum tally_err err =
+        mirror_find(source->reader, &query, entries->arena, &matches, entries->diag);
+
     for (size_t i = 0; i < matches.count && err == TALLY_OK; i++) {
         struct replay_item record;
 
-        arena_reset(search->record);
-        err = mirror_record(search->reader, matches.items[i].index, search->record, &record,
+        arena_reset(scratch);
+        err = mirror_record(source->reader, matches.items[i].index, scratch, &record,
                             entries->diag);
-        if (err == TALLY_OK) err = monitoring_starts_add(&starts, entries->arena, &record);
+        if (err == TALLY_OK) err = monitoring_starts_add(source->starts, &record);
     }
-    if (err == TALLY_OK) *search->found = monitoring_begin(&starts, endpoint, &served, item);
+    arena_close(scratch);
     return err;
 }
 
-enum tally_err monitoring_read(struct mirror_reader *reader, const struct entries *entries,
-                               uint64_t size, const char *endpoint, const struct served *item,
-                               struct monitoring *ret_monitoring)
+enum tally_err monitoring_read_start(const struct monitoring_source *source,
+                                     const char *endpoint, const struct served *item,
+                                     struct monitoring *ret_start)
+{
+    struct governance governance = {.level = 0};
+    struct endpoint served;
+
+    *ret_start = (struct monitoring){.since_ms = item->time_ms, .index = item->index};
+    if (item->how != SERVED_OBSERVED) return TALLY_OK;
+    enum tally_err err = governance_get(source->entries, &governance);
+
+    if (err != TALLY_OK || !level_has(governance.level, FEATURE_OBSERVED_GATE_MODE)) return err;
+    err = read_observations(source, endpoint);
+    if (err == TALLY_OK) err = endpoint_get(source->entries, endpoint, &served);
+    if (err == TALLY_OK) *ret_start = monitoring_begin(source->starts, endpoint, &served, item);
+    return err;
+}
+
+enum tally_err monitoring_read(const struct monitoring_source *source, const char *endpoint,
+                               const struct served *item, struct monitoring *ret_monitoring)
 {
     struct mirror_query query = {.text = endpoint,
                                  .hash = &item->manifest_root,
                                  .type = EVENT_MONITORING_REPORTED,
                                  .allowed = true,
-                                 .to = size};
+                                 .to = source->size};
     struct governance governance = {.level = 0};
-    enum tally_err err = governance_get(entries, &governance);
-    struct search search = {.reader = reader,
-                            .entries = entries,
+    enum tally_err err = governance_get(source->entries, &governance);
+    struct search search = {.reader = source->reader,
+                            .entries = source->entries,
                             .record = arena_or_stop(),
                             .level = governance.level,
                             .found = ret_monitoring};
@@ -241,9 +261,8 @@ enum tally_err monitoring_read(struct mirror_reader *reader, const struct entrie
         err = read_window(&search, query);
         query.to = query.from;
     }
-    if (err == TALLY_OK && !ret_monitoring->reported && item->how == SERVED_OBSERVED &&
-        level_has(search.level, FEATURE_OBSERVED_GATE_MODE))
-        err = read_start(&search, size, endpoint, item);
+    if (err == TALLY_OK && !ret_monitoring->reported)
+        err = monitoring_read_start(source, endpoint, item, ret_monitoring);
     arena_close(search.record);
     return err;
 }

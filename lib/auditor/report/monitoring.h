@@ -22,16 +22,18 @@ struct monitoring {
     uint64_t newest;   /* the index of the report that was recorded last, or 0 */
 };
 
-/* The records that began the observations which gates have renewed since. It begins zeroed. */
+/* The records that began the observations which gates have renewed since. Set `arena`, which
+ * holds everything, and zero the rest. */
 struct monitoring_starts {
-    MAP_OF(struct monitoring)
-    records;                  /* by endpoint, replica and root; index 0: it has ended */
+    struct arena *arena;
+    /* By endpoint, replica and root. The index 0 means that the observation has ended. */
+    MAP_OF(struct monitoring) records;
     MAP_OF(uint64_t) cleared; /* by endpoint and replica: the last end of all of them */
+    MAP_OF(bool) read;        /* by endpoint: monitoring_read_start() has added its records */
 };
 
 /* Follows an allowed record; add them in their order. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err monitoring_starts_add(struct monitoring_starts *starts,
-                                                     struct arena *arena,
                                                      const struct replay_item *item);
 
 /* Returns the item as which this one is judged: itself if it is live, or else the first of its
@@ -48,11 +50,23 @@ bool monitoring_add(struct monitoring *monitoring, uint64_t index, uint64_t repo
 /* Returns the last moment at which the monitoring is not overdue. */
 uint64_t monitoring_due_ms(const struct monitoring *monitoring, uint64_t max_age_ms);
 
-/* Finds the reports on an item through the indexes of a mirror. `entries` is the state after
- * `size` records; its arena is scratch space, and its `diag` receives the text of an error.
- * Errors: those of the reader and of the entries. */
-TALLY_NODISCARD enum tally_err monitoring_read(struct mirror_reader *reader,
-                                               const struct entries *entries, uint64_t size,
+/* A mirror, and the state after `size` of its records. The arena of `entries` is scratch space,
+ * and its `diag` receives the text of an error. Calls with the same `size` should share
+ * `starts`, so that the observations of an endpoint are read only once. */
+struct monitoring_source {
+    struct mirror_reader *reader;
+    const struct entries *entries;
+    uint64_t size;
+    struct monitoring_starts *starts;
+};
+
+/* Works like monitoring_begin(). Errors, also below: those of the reader and the entries. */
+TALLY_NODISCARD enum tally_err monitoring_read_start(const struct monitoring_source *source,
+                                                     const char *endpoint,
+                                                     const struct served *item,
+                                                     struct monitoring *ret_start);
+/* Finds the reports on an item through the indexes of the mirror. */
+TALLY_NODISCARD enum tally_err monitoring_read(const struct monitoring_source *source,
                                                const char *endpoint, const struct served *item,
                                                struct monitoring *ret_monitoring);
 

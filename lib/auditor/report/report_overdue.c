@@ -107,9 +107,12 @@ static enum tally_err overdue_record(struct report *report, const struct replay_
     const struct event *event = &item->event;
 
     if (!report_inside(report, item->record.time_ms) || !report_allowed(item)) return TALLY_OK;
-    if (event->type == EVENT_DEPLOYMENT_OBSERVED)
-        return monitoring_starts_add(&((struct overdue *)report->state)->starts, report->arena,
-                                     item);
+    if (event->type == EVENT_DEPLOYMENT_OBSERVED) {
+        struct monitoring_starts *starts = &((struct overdue *)report->state)->starts;
+
+        starts->arena = report->arena;
+        return monitoring_starts_add(starts, item);
+    }
     const struct event_ref *corrected = event_ref(event, REL_CORRECTS);
 
     if (event->type == EVENT_EVALUATION_RETRACTED && corrected != NULL)

@@ -119,6 +119,30 @@ def overdue_monitoring_is_notified_once(url: str, ledger: Ledger) -> None:
         check([(data["what"], data["version"], data["due"]) for data in found] == expected, f"{file}: {found}")
 
 
+def a_renewal_moves_no_due_time(ledger: Ledger) -> None:
+    """The artifact is only observed, so its age counts from its first observation."""
+    ledger.record("admin", "endpoint register", endpoint="south", environment="production", kind="online")
+    seen = {"endpoint": "south", "root": "adapter", "method": "files", "replica": "one", "gate_mode": "enforce"}
+    for _ in range(3):
+        ledger.record("deployer", "observe", "--add", **seen)
+    ledger.publish()
+    command = ["tally", "log", "--json", "--subject=endpoint/south", "--type=deployment.observed"]
+    records = subprocess.check_output(command, env=ledger.env, text=True).splitlines()
+    file = ledger.write("south.out", "")
+    target = {"name": "south", "types": ["deadline"], "subjects": ["endpoint/south"]}
+    target["command"] = [shutil.which("tee"), "-a", file.name]
+    settings = {"state": "south", "monitoring_max_age": "1s", "targets": [target]}
+    config = ledger.write("south.yaml", json.dumps(settings))
+    command = ["tally", "notify", f"--config={config}", f"--trust={ledger.trust}"]
+    with subprocess.Popen(command, cwd=ledger.folder, env=ledger.env, stdout=subprocess.DEVNULL) as process:
+        try:
+            until(lambda: file.read_text().endswith("\n"), "the message")
+        finally:
+            process.terminate()
+    found = json.loads(file.read_text().splitlines()[0])["data"]
+    check(len(records) == 3 and found["index"] == json.loads(records[0])["index"], str(found))
+
+
 def the_console_shows_both(url: str) -> None:
     pages = {
         "inventory/data_class=personal": ("1 model matches", "Monitoring overdue", "Data class: personal"),
@@ -146,6 +170,7 @@ def main():
                 overdue_monitoring_is_notified_once(url, ledger)
                 if has_chromium():
                     the_console_shows_both(url)
+            a_renewal_moves_no_due_time(ledger)
         finally:
             ledger.stop()
 

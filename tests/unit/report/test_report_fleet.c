@@ -167,6 +167,7 @@ START_TEST(a_renewal_postpones_no_monitoring)
                      _i == 0);
     (void)ask("inventory --max-age=5d --on=2023-11-25");
     cli_must_print(_i == 0 ? "\"monitoring_overdue\": true" : "\"monitoring_overdue\": false");
+    cli_must_print(_i == 0 ? "\"since\": \"2023-11-14" : "\"since\": \"2023-11-24");
 }
 END_TEST
 

@@ -21,6 +21,7 @@ struct scan {
     uint64_t now_ms;
     overdue_monitoring_visit *visit;
     void *context;
+    struct monitoring_starts *starts;
 };
 
 struct overdue {
@@ -100,9 +101,9 @@ static enum tally_err scan_item(const struct scan *scan, const struct place *pla
 
     if (item != monitoring_item(&place->served, item)) return TALLY_OK;
     arena_reset(scan->entries.arena);
-    enum tally_err err =
-        monitoring_read(log->reader, &scan->entries, replay_size(log->report.replay),
-                        place->subject, item, &monitoring);
+    const struct monitoring_source source = {log->reader, &scan->entries,
+                                             replay_size(log->report.replay), scan->starts};
+    enum tally_err err = monitoring_read(&source, place->subject, item, &monitoring);
 
     overdue.due_ms = monitoring_due_ms(&monitoring, log->settings->monitoring_max_age_ms);
     if (err != TALLY_OK || scan->now_ms <= overdue.due_ms) return err;
@@ -116,9 +117,11 @@ enum tally_err overdue_monitoring_scan(struct notify_log *log, uint64_t now_ms,
                                        overdue_monitoring_visit *visit, void *context)
 {
     struct report *report = &log->report;
-    struct scan scan = {log, *report_entries(report), max_u64(now_ms, report->last_ms), visit,
-                        context};
     struct arena *arena = arena_or_stop();
+    struct monitoring_starts starts = {.arena = arena};
+    struct scan scan = {
+        log,    *report_entries(report), max_u64(now_ms, report->last_ms), visit, context,
+        &starts};
     struct places places;
     enum tally_err err = places_read(report->replay, arena, &places, &report->refusal);
 

@@ -61,6 +61,7 @@ struct survey {
     MAP_OF(struct model_person) people; /* that were read, by principal */
     struct undeployed_periods history;  /* of the endpoints in `histories` */
     text_set histories;
+    struct monitoring_starts starts;
 };
 
 /* ---- survey.c ---- */

@@ -148,15 +148,23 @@ void use_incidents(struct survey *survey, const struct use *use, struct names *f
                                            region_arena(survey->of_model), found));
 }
 
+static struct monitoring_source source_of(struct survey *survey)
+{
+    survey->starts.arena = survey->report->arena;
+    return (struct monitoring_source){survey->report->reader, survey_entries(survey),
+                                      survey->size, &survey->starts};
+}
+
 /* Returns false if the use is not at an endpoint, and after an error. */
 static bool read_monitoring(struct survey *survey, struct use *use)
 {
     const struct report_target *target = use->target;
 
     if (target == NULL || target->endpoint[0] == '\0' || survey->err != TALLY_OK) return false;
-    return use->monitoring.index != 0 ||
-           survey_ok(survey, monitoring_read(survey->report->reader, survey_entries(survey),
-                                             survey->size, target->endpoint,
+    if (use->monitoring.index != 0) return true;
+    const struct monitoring_source source = source_of(survey);
+
+    return survey_ok(survey, monitoring_read(&source, target->endpoint,
                                              monitoring_item(&target->served, use->item),
                                              &use->monitoring));
 }
@@ -601,6 +609,17 @@ static uint64_t stopped_since(struct survey *survey, struct use *use)
         .stop.time_ms;
 }
 
+/* A gate's renewal of an observation is not its beginning. */
+static uint64_t serving_since(struct survey *survey, const struct use *use)
+{
+    const struct monitoring_source source = source_of(survey);
+    struct monitoring start;
+
+    (void)survey_ok(survey,
+                    monitoring_read_start(&source, use->target->endpoint, use->item, &start));
+    return start.since_ms;
+}
+
 struct model_use use_describe(struct survey *survey, struct use *use)
 {
     const struct tally_answer *answer = use_answer(survey, use);
@@ -619,6 +638,7 @@ struct model_use use_describe(struct survey *survey, struct use *use)
         shown.how = (enum tally_serving_how)use->item->how;
         shown.endpoint = text_or_null(use->target->endpoint);
         shown.alias = text_or_null(use->target->alias);
+        shown.since_ms = serving_since(survey, use);
         shown.observed_ms = use->seen == NULL ? 0 : use->seen->time_ms;
         shown.stopped_ms = stopped_since(survey, use);
         shown.differs = use->differs;
