@@ -139,6 +139,25 @@ def test_idle_names_are_current_in_an_outage(
     assert [resolved(one) for one in ("champion", "free", "doomed", "latest")] == [1, 2, None, 2]
 
 
+@pytest.mark.usefixtures("link")
+def test_a_round_is_due_by_age_or_by_a_record(cluster, people, tmp_path, monkeypatch):
+    monkeypatch.setenv("TALLY_MAX_AGE", "100s")
+    monkeypatch.setenv("TALLY_KEY", cluster.key("author"))
+    monkeypatch.setattr(Store, "_finish_all", lambda _: None)
+    monkeypatch.setattr(Refresher, "start", lambda _: None)
+    clock, rounds = SimpleNamespace(now=0.0), []
+    clock.monotonic = lambda: clock.now
+    monkeypatch.setattr("tally_ledger._mlflow.refresher.time", clock)
+    store = Store(f"tally+sqlite:///{tmp_path.parent}/modes.db")
+    monkeypatch.setattr(store._refresher, "_round", lambda _: rounds.append(clock.now) or [])
+    for now in (0, 9, 10, 11, 12, 21, 22):
+        clock.now = now
+        if now == 12:
+            people.author.command("model create", model="aging", owner="author", risk_tier="low")
+        store._refresher.refresh_if_due(store)
+    assert rounds == [0, 10, 12, 22]
+
+
 FORKING = """
 import os, sys, threading
 from tally_ledger._mlflow.refresher import _lock
