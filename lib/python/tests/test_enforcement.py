@@ -187,6 +187,32 @@ def test_observations(vllm, endpoint, switch, people, cluster, tmp_path, monkeyp
     expect(kept)
 
 
+@pytest.mark.parametrize("returns", [True, False], ids=["yes", "refused"])
+def test_the_mode_of_a_start_in_an_outage(vllm, link, endpoint, switch, people, adapter, returns):
+    """The adapter is not observed while it is tolerated, but its gate's mode is recorded later."""
+
+    def claimed() -> list[int]:
+        events = people.admin._history(f"endpoint/{endpoint}")
+        return [
+            int(one["claimed_time_ms"])
+            for one in events
+            if one.get("deployment_observed", {}).get("gate_mode") == "GATE_MODE_REPORT"
+        ]
+
+    switch("report")
+    core = vllm.start()
+    gate = core.model_executor.tally_engine.gate
+    link.state = "down"
+    assert serves(core, LoRARequest("a", 9, str(adapter.folder)))
+    gate._look()
+    if not returns:
+        switch("enforce")
+        until(lambda: gate._replica._mode == _enforcement.lib.TALLY_ENFORCE, "the gate enforces")
+    ended_ms = time.time() * 1000
+    link.state = "up"
+    assert until(claimed, "the mode is recorded")[0] <= ended_ms
+
+
 @contextlib.contextmanager
 def without_waiting():
     """Require that this thread asks no question that would wait for the nodes."""
@@ -335,7 +361,9 @@ def test_an_invalid_file_keeps_a_temporary_fail_open(switch, tmp_path, caplog):
     fail_open = _enforcement.lib.TALLY_FAIL_OPEN
     assert enforcement.mode() == fail_open
     switch("enforce\nfail-open until tomorrow")
-    throughout(lambda: enforcement.mode() == fail_open, lambda: "is unusable: line 2" in caplog.text)
+    throughout(
+        lambda: enforcement.mode() == fail_open, lambda: "is unusable: line 2" in caplog.text
+    )
     (tmp_path / "mode").unlink()
     until(lambda: enforcement.mode() == _enforcement.lib.TALLY_ENFORCE, "the gate enforces")
 

@@ -268,7 +268,7 @@ def test_each_replica_records_its_changes(vllm, endpoint, people, cluster, tmp_p
     assert sum("deployment_observed" in event for event in events) == 6
 
 
-def test_the_gate_states_and_renews_its_mode(vllm, endpoint, people, adapter, monkeypatch, tmp_path):  # noqa: F811
+def test_the_gate_renews_its_mode(vllm, endpoint, people, adapter, monkeypatch, tmp_path):  # noqa: F811
     def stated():
         events = people.admin._history(f"endpoint/{endpoint}")
         observed = [one["deployment_observed"] for one in events if "deployment_observed" in one]

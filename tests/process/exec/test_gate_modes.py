@@ -190,6 +190,34 @@ def stop_in_outage(cluster: Cluster) -> None:
     check(not is_observed("waiting"), str(story("waiting")))
 
 
+def started_in_outage(cluster: Cluster) -> None:
+    """The switch comes after the outage has stopped the model, which then runs without being observed."""
+    good("mkdir", "single")
+    good("cp", "-r", "kept", "single/")
+    brief = "--wait", "--cache=brief", "--max-age=5s"
+    words = {"resumed": ["kept"], "ended": ["kept"], "stored": ["--store=single", "--copy=single-copy"]}
+    gates = {name: Gate(name, "enforce", *brief, *words[name]) for name in words}
+    for name in gates:
+        expect(name, "enforce")
+    with outage(cluster):
+        gates["resumed"].prints("waiting until")
+        gates["ended"].prints("waiting until")
+        until(lambda: not Path("single-copy/kept").exists(), "the model leaves the copy")
+        for gate in gates.values():
+            gate.switch("fail-open")
+        for name in ("resumed", "ended"):
+            until(lambda name=name: gates[name].log.read_text().count("serving\n") == 2, "the command starts again")
+        until(Path("single-copy/kept").exists, "the model returns to the copy")
+        gates["ended"].switch("enforce")
+        until(lambda: gates["ended"].log.read_text().count("waiting until") == 2, "the command stops again")
+        ended_ms = now_ms()
+    for name, gate in gates.items():
+        until(lambda name=name: len(story(name)) > 1 and "stop" not in story(name)[-1], f"{name} is observed again")
+        times = [one["claimed_time_ms"] for one in observations(name) if "FAIL_OPEN" in one.get("gate_mode", "")]
+        check(bool(times) and times[0] < ended_ms, f"{name} does not state the mode of the outage: {story(name)}")
+        gate.stop()
+
+
 def upgrades() -> None:
     """A running gate follows the feature level, and states nothing about the time before level 8."""
     approve("kept")
@@ -217,3 +245,4 @@ with ledger(nodes=1) as running, STACK:
     renewals()
     late_changes(running)
     stop_in_outage(running)
+    started_in_outage(running)

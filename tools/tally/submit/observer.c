@@ -34,7 +34,8 @@ struct observer {
     struct tally_replica_memory memory;
     struct tally_replica_modes *modes; /* NULL until observer_begin() */
     uint64_t renew_within_ms;
-    enum tally_enforcement mode; /* of the calling thread */
+    enum tally_enforcement mode;  /* of the calling thread */
+    struct tally_hash unobserved; /* likewise: see observer_tolerate(); or zeros */
     bool inherits;          /* likewise: a predecessor's changes await observer_catch_up() */
     bool states;            /* the ledger has accepted an observation */
     struct served served;   /* what the thread is recording */
@@ -260,9 +261,13 @@ enum tally_err observer_open(struct output *output, const struct observer_option
     return err;
 }
 
-/* The modes must know a change before the thread does. */
-static void note_mode(struct observer *observer, const struct tally_hash *root)
+/* The modes must know a change before the thread does. `observed` is one of the roots that are
+ * to be recorded, or NULL. */
+static void note_mode(struct observer *observer, const struct tally_hash *observed)
 {
+    const struct tally_hash *root = observed != NULL || hash_is_zero(&observer->unobserved)
+                                        ? observed
+                                        : &observer->unobserved;
     struct tally_diag diag = {""};
 
     if (tally_replica_modes_note(observer->modes, observer->mode, root, &diag) == TALLY_OK)
@@ -287,9 +292,23 @@ void observer_set_mode(struct observer *observer, enum tally_enforcement mode)
 {
     if (observer == NULL || mode == observer->mode) return;
     observer->mode = mode;
-    if (observer->wanted.count == 0) return;
-    note_mode(observer, &observer->wanted.roots[0]);
-    wake(observer);
+    if (observer->wanted.count > 0) {
+        note_mode(observer, &observer->wanted.roots[0]);
+        wake(observer);
+    } else if (!hash_is_zero(&observer->unobserved)) {
+        note_mode(observer, NULL);
+    }
+}
+
+void observer_tolerate(struct observer *observer, const struct tally_hash *root, bool in_outage)
+{
+    const bool had_one = !hash_is_zero(&observer->unobserved);
+
+    if (!observer->started || (!had_one && (root == NULL || !in_outage))) return;
+    observer->unobserved = root == NULL ? (struct tally_hash){{0}} : *root;
+    if (observer->wanted.count > 0) return;
+    note_mode(observer, NULL);
+    if (root == NULL) wake(observer);
 }
 
 void observer_catch_up(struct observer *observer)
@@ -319,7 +338,9 @@ void observer_serve(struct observer *observer, const struct tally_hash *roots, s
 
 void observer_stop(struct observer *observer)
 {
-    if (observer != NULL) observer_serve(observer, NULL, 0, 0);
+    if (observer == NULL) return;
+    observer_tolerate(observer, NULL, false);
+    observer_serve(observer, NULL, 0, 0);
 }
 
 void observer_begin(struct observer *observer, struct bytes trust, const char *cache)
@@ -349,11 +370,9 @@ static bool finish(struct observer *observer)
 {
     const struct timespec deadline = clock_deadline(CLOSE_MS);
 
-    note_mode(observer, NULL);
+    observer_stop(observer);
     (void)pthread_mutex_lock(&observer->lock);
     observer->stopping = true;
-    observer->outdated |= observer->wanted.count > 0;
-    observer->wanted = (struct served){.count = 0};
     (void)pthread_cond_signal(&observer->changed);
     (void)pthread_mutex_unlock(&observer->lock);
     if (pthread_clockjoin_np(observer->thread, NULL, CLOCK_MONOTONIC, &deadline) == 0)

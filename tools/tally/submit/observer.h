@@ -43,6 +43,11 @@ void observer_set_mode(struct observer *observer, enum tally_enforcement mode);
  * Call observer_begin() first. */
 void observer_serve(struct observer *observer, const struct tally_hash *roots, size_t count,
                     size_t tolerated);
+/* Names an artifact that runs without being observed, or with NULL none. If that began in an
+ * outage, the gate's modes are kept, and recorded with its next observation or when it stops.
+ * Call observer_begin() first, and this after observer_serve(). */
+void observer_tolerate(struct observer *observer, const struct tally_hash *root,
+                       bool in_outage);
 /* Begins to record that the replica serves nothing. NULL is accepted. */
 void observer_stop(struct observer *observer);
 

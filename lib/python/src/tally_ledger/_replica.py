@@ -53,6 +53,7 @@ class Replica:
         self._outdated = False  # something has changed since the thread took the set
         self._wanted: frozenset[str] | None = None
         self._tolerated: frozenset[str] = frozenset()  # a part of it
+        self._unobserved = ""  # see serves()
         self._missed: dict[str, bool] = {}  # the roots not yet recorded, and whether tolerated
         self._closed, self._process = False, os.getpid()
         self._thread = threading.Thread(target=self._work, name="tally-replica", daemon=True)
@@ -61,14 +62,22 @@ class Replica:
         self._states = False  # a call has succeeded
 
     def serves(
-        self, roots: Iterable[str], tolerated: Iterable[str] = (), mode: int = lib.TALLY_ENFORCE
+        self,
+        roots: Iterable[str],
+        tolerated: Iterable[str] = (),
+        mode: int = lib.TALLY_ENFORCE,
+        unobserved: str = "",
     ) -> None:
-        """State the mode, and the roots that are served with and without a yes. It asks no node."""
+        """State the mode, and the roots that are served with and without a yes. It asks no node.
+
+        `unobserved` is a root that has run since an outage, and is not to be observed. The modes
+        of that time are recorded with the next observation, or when nothing runs any more.
+        """
         approved = frozenset(roots)
         wanted = approved.union(tolerated)
         with self._changed:
-            stated = self._wanted, self._tolerated, self._mode
-            if self._closed or (wanted, wanted - approved, mode) == stated:
+            stated = self._wanted, self._tolerated, self._mode, self._unobserved
+            if self._closed or (wanted, wanted - approved, mode, unobserved) == stated:
                 return
             if self._wanted is None:
                 self._thread.start()
@@ -76,6 +85,7 @@ class Replica:
             started = wanted - (self._wanted or frozenset())
             self._missed |= {root: root not in approved for root in started}
             self._wanted, self._tolerated, self._mode = wanted, wanted - approved, mode
+            self._unobserved = unobserved
             self._note()
             self._changed.notify()
 
@@ -85,7 +95,7 @@ class Replica:
             return
         with self._changed:
             running, self._closed = self._wanted is not None and not self._closed, True
-            self._wanted = frozenset()
+            self._wanted, self._unobserved = frozenset(), ""
             if running:
                 self._note()
             self._changed.notify()
@@ -116,7 +126,7 @@ class Replica:
             with contextlib.suppress(TallyError):  # the thread meets the failure, and logs it
                 self._open_modes()
             return
-        first = min(self._wanted or [""])
+        first = min(self._wanted or [self._unobserved])
         root = ffi.from_buffer("struct tally_hash[]", bytes.fromhex(first)) if first else ffi.NULL
         try:
             call(lib.tally_replica_modes_note, self._modes, self._mode, root)
@@ -152,7 +162,8 @@ class Replica:
                 wanted, last = self._wanted or frozenset(), self._closed
                 tolerated = self._tolerated
                 missed, self._missed = self._missed, {}
-            is_needless = not wanted and settled == wanted and not missed
+                is_pending = self._modes and lib.tally_replica_modes_pending(self._modes)
+            is_needless = not wanted and settled == wanted and not missed and not is_pending
             if not is_needless and not (repeats and self._limited and not self._has_replicas()):
                 settled = wanted if self._catch_up(wanted, wanted & tolerated, missed) else None
             if last:

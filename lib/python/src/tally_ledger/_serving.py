@@ -293,6 +293,7 @@ class Gate:
         self._unregistered_model = False
         self._watching = False
         self._replica: Replica | None = None
+        self._unobserved = ""  # see Replica.serves()
         self._lock, self._copying = threading.Lock(), threading.Lock()
         self._ending, self._looking = threading.Lock(), threading.Lock()
         self._closed, self._due = threading.Event(), threading.Event()
@@ -651,15 +652,30 @@ class Gate:
             if self._replica is not None:
                 self._observed = {root for root, _ in found}
                 approved = (root for root, has_yes in found if has_yes)
-                self._replica.serves(approved, self._observed, mode)
+                self._unobserved = self._find_unobserved()
+                self._replica.serves(approved, self._observed, mode, self._unobserved)
+
+    def _find_unobserved(self) -> str:
+        """Return the root of an artifact that has run without an observation since an outage."""
+        for one in self._artifacts():
+            root = self._running_root(one)
+            counts = one.known.is_outage or root == self._unobserved
+            if root and counts and root not in self._observed:
+                return root
+        return ""
+
+    def _running_root(self, one: Artifact) -> str:
+        """Return the root of an artifact, or "" unless it is being served."""
+        if not (one.admitted and one.loaded and one.candidates) or one.refusal() is not None:
+            return ""
+        return one.root or one.candidates[0].root
 
     def _observation(self, one: Artifact) -> tuple[str, bool] | None:
         """Return the root to record for an artifact, and whether it has a yes; or None."""
         lease = one.lease
         holds = one.objection() is None and self.fault is None
-        if not (one.admitted and one.loaded and one.candidates) or one.refusal() is not None:
+        if not (root := self._running_root(one)):
             return None
-        root = one.root or one.candidates[0].root
         if holds and lease.approved:
             return root, True
         if root in self._observed or (not holds and self._observes(one)):

@@ -157,10 +157,13 @@ static void observe(const struct exec *exec)
 
     if (!begin_observing(exec)) return;
     observer_set_mode(exec->server.observer, follow->mode);
-    if (tolerated && !exec->server.observes_tolerated)
+    if (tolerated && !exec->server.observes_tolerated) {
+        observer_tolerate(exec->server.observer, &follow->root,
+                          follow->known.outcome == TALLY_OUTCOME_OUTAGE);
         observer_catch_up(exec->server.observer);
-    else
+    } else {
         observer_serve(exec->server.observer, &follow->root, 1, tolerated ? 1 : 0);
+    }
 }
 
 static enum tally_err stop_server(struct exec *exec)

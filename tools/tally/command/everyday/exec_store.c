@@ -264,7 +264,9 @@ static void observe(struct store_gate *gate)
 {
     const char *trust_file = cli_text(gate->cli, "trust");
     struct tally_hash roots[TALLY_REPLICA_ROOTS_MAX];
+    const struct tally_hash *unobserved = NULL;
     size_t count = 0, tolerated = 0;
+    bool in_outage = false;
 
     if (gate->server.observer == NULL) return;
     /* Only the trust file keeps the key from signing for another ledger. */
@@ -277,7 +279,12 @@ static void observe(struct store_gate *gate)
         const bool is_tolerated =
             model->action == TALLY_ACTION_TOLERATE && gate->server.observes_tolerated;
 
-        if (model->had_yes || is_tolerated) roots[count++] = model->root;
+        if (model->had_yes || is_tolerated) {
+            roots[count++] = model->root;
+        } else if (model->action == TALLY_ACTION_TOLERATE && !hash_is_zero(&model->root)) {
+            unobserved = &model->root;
+            in_outage |= model->assessment.outcome == TALLY_OUTCOME_OUTAGE;
+        }
         if (!is_tolerated) continue;
         roots[count - 1] = roots[tolerated]; /* the tolerated ones come first */
         roots[tolerated++] = model->root;
@@ -286,6 +293,7 @@ static void observe(struct store_gate *gate)
                    gate->trust == NULL ? (struct bytes){0} : buffer_bytes(gate->trust),
                    gate->options.tracker.cache);
     observer_serve(gate->server.observer, roots, count, tolerated);
+    observer_tolerate(gate->server.observer, unobserved, in_outage);
     if (count == 0) observer_catch_up(gate->server.observer);
 }
 
