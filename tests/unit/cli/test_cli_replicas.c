@@ -139,6 +139,29 @@ START_TEST(replica_does_not_turn_a_no_into_a_yes)
 }
 END_TEST
 
+/* Renewals neither extend the grace period of a/1, nor give one to a/2. */
+START_TEST(renewals_change_no_grace_period)
+{
+    static const char check[] = "check --environment=production --cluster=u --version=";
+
+    cli_fleet_register("a/1", 1, "--trained-on=d");
+    cli_fleet_register("a/2", 2, "--trained-on=d");
+    cli_fleet_approve("a/1");
+    cli_fleet_approve("a/2");
+    AS("everyone", 0, OBSERVE "--replica=x --root=a1 --add --gate-mode=enforce");
+    cli_fleet_wait(2);
+    AS("everyone", 0,
+       "dataset withdraw --dataset=d --scope=all --records-count=1 --effective=2023-11-16");
+    for (int days = 12; days <= 36; days += 12) {
+        cli_fleet_wait(12);
+        AS("everyone", 0, OBSERVE "--replica=x --root=a1 --add --gate-mode=report");
+        AS("everyone", 0, OBSERVE "--replica=x --root=a2 --add --gate-mode=report");
+        ck_assert_int_eq(cli_run("%sa/1", check) == 0, days < 30);
+        ck_assert_int_ne(cli_run("%sa/2", check), 0);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli_replicas");
@@ -150,6 +173,7 @@ int main(void)
     tcase_add_test(all, deployments_do_not_hide_a_replica);
     tcase_add_test(all, stop_of_a_revoked_artifact_is_recorded);
     tcase_add_test(all, replica_does_not_turn_a_no_into_a_yes);
+    tcase_add_test(all, renewals_change_no_grace_period);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }
