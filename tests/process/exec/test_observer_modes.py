@@ -17,6 +17,7 @@ import sys
 import urllib.error
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import sandbox
@@ -135,6 +136,16 @@ def modes(approved: str) -> None:
     check(all(one["endpoint"] != "endpoint/modes" for one in serving), "an observation was reopened")
 
 
+def one_status(approved: str) -> None:
+    """`tally cluster status` waits for a silent node, which must not delay the deletions in each further namespace."""
+    options = argparse.Namespace(key="carol", replica="kubernetes", follow_modes=True, observe_tolerated=False)
+    observer = CODE["Observer"](options, Api("enforce", (pod(approved),)))
+    with mock.patch.object(observer, "tally", wraps=observer.tally) as spy:
+        observer.visit("first", "modes")
+        observer.visit("second", "serving")
+    check(spy.call_args_list.count(mock.call("cluster", "status")) == 1, str(spy.call_args_list))
+
+
 def main() -> None:
     with sandbox() as node:
         for line in (
@@ -149,6 +160,7 @@ def main() -> None:
         deletions(approved)
         modes(approved)
         observations(approved)
+        one_status(approved)
         freeze(node)
         try:
             for mode, action in ("fail-open", "deleted"), ("report", "tolerated"):
