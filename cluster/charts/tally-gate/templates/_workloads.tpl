@@ -1,8 +1,11 @@
-{{/* The resource rules for the kinds of Kubernetes that create Pods from a template. */}}
+{{/*
+The resource rules for the kinds of Kubernetes that create Pods from a template. The wildcard keeps the controller manager
+from checking a policy's types once for each kind, which is slow and finds nothing in an object that is read with dyn().
+*/}}
 {{- define "tally-gate.workloadRules" -}}
-- {apiGroups: [""], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [replicationcontrollers]}
-- {apiGroups: [apps], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [deployments, replicasets, statefulsets, daemonsets]}
-- {apiGroups: [batch], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [jobs, cronjobs]}
+- {apiGroups: [""], apiVersions: ["*"], operations: [CREATE, UPDATE], resources: [replicationcontrollers]}
+- {apiGroups: [apps], apiVersions: ["*"], operations: [CREATE, UPDATE], resources: [deployments, replicasets, statefulsets, daemonsets]}
+- {apiGroups: [batch], apiVersions: ["*"], operations: [CREATE, UPDATE], resources: [jobs, cronjobs]}
 {{- end }}
 
 {{/* A CEL expression for the Pod template of such a workload, or for the object itself if it is a Pod. */}}
