@@ -35,6 +35,9 @@ def later(monkeypatch, steady=0, wall=0):
 
 @contextlib.contextmanager
 def outage(gate):
+    if gate.settings.cache:  # the gate would reach the members that it knows
+        for members in Path(gate.settings.cache).glob("members-*"):
+            members.unlink()
     with socket.create_server(("127.0.0.1", 0)) as silent:
         url, before = f"tls+tcp://127.0.0.1:{silent.getsockname()[1]}", gate._ledger
         with tally_ledger.connect(cluster=url, timeout=0.05) as gate._ledger:
