@@ -80,6 +80,8 @@ def test_a_no_reaches_every_kind_of_waiter(people, ledger, tmp_path):  # noqa: F
 def test_an_outage_ends_a_watch_at_its_maximum_age(adapter, ledger, tmp_path):
     options = {**PRODUCTION, "cache": tmp_path, "max_age": timedelta(hours=1)}
     ledger.approved(adapter.folder, **options)
+    for members in tmp_path.glob("members-*"):  # the watch would reach the members that it knows
+        members.unlink()
     with socket.create_server(("127.0.0.1", 0)) as silent:
         url = f"tls+tcp://127.0.0.1:{silent.getsockname()[1]}"
         with tally_ledger.connect(cluster=url, timeout=0.05) as down:

@@ -19,6 +19,7 @@ from support import check, good, run
 TRIES = 5
 BATCH = 256
 POLL = {5: b"", FRESH: 1}  # the linearizable `status` that the server sends twice a second
+FROM_MIRROR = ("models", "inventory")
 requests, earlier = [], {}
 lagging = threading.Event()
 
@@ -90,7 +91,8 @@ def main():
                 batch = batch_cost(client, "/v1/documents/batch", {"hashes": (hashes * BATCH)[:BATCH]})
                 check(single[0] == 1 and batch == single, f"a download costs {single}, and a batch {batch}")
             for path in "status", "pending", "live?environment=production", "models", "inventory", "diff?to=scorer/1":
-                found = cost(Client(address, bearer), f"/v1/{path}")
+                # Many reads can outlast the interval of the polls, but the mirror's only read looks like a poll.
+                found = cost(Client(address, bearer), f"/v1/{path}", ignored=None if path in FROM_MIRROR else POLL)
                 check(found[0] == 1, f"/v1/{path} costs {found}")
             lagging.set()
             tally("principal suspend --key=alice --with=bob --principal=carol --cause=investigation")
