@@ -197,9 +197,10 @@ def with_older_checkpoint(snapshot: Path, count: int) -> bytes:
 
 
 def a_recovery_keeps_the_revocation(machines: Machines) -> None:
-    machines.type("n9", "tally snapshot save saved --timeout=4")
+    save = "tally snapshot save saved --timeout=4" + only("n2")  # n1 has an older checkpoint, which cannot update it
+    machines.type("n9", save)
     machines.end("n3")
-    again = machines.ask("n9", "tally snapshot save saved --timeout=4")
+    again = machines.ask("n9", save)
     check(again.returncode == 0 and "may have acknowledged events" in again.stderr, again)
     for name in ("n1", "n2"):
         machines.end(name)
