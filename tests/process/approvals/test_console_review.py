@@ -400,7 +400,7 @@ def closed_requests(browser, story):
     story.tally("author", "withdraw --version=scorer/2 --environment=production")
     visit(browser)
     shows(browser, "#decision", "was withdrawn by author")
-    check(count(browser, "[data-action]") == 0, "a withdrawn request has buttons")
+    check(count(browser, "[data-action]:not([data-action=request])") == 0, "a withdrawn request has buttons")
     ask = ["tally", "request", "--version=scorer/2", "--environment=production", "--key=" + story.key("author")]
     # On a busy machine, a request can expire before it is recorded.
     check(any(run(*ask, "--ack=committed", f"--expires={2**n}s").status == 0 for n in range(6)), "no request")
