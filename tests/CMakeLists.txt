@@ -336,7 +336,8 @@ tally_test(gate/go_lint 1800 THOROUGH FIRST RELEASE COMMAND ${here}/peers/go_mod
 tally_test(peers/go_get 900 THOROUGH RELEASE COMMAND ${here}/peers/go_module.py get)
 
 # Other people's programs, which are downloaded on first use. A test is skipped if it cannot get or run them.
-tally_test(peers/kubernetes 1800 THOROUGH FIRST RELEASE COMMAND ${here}/kubernetes/run)
+tally_test(peers/kubernetes 1800 THOROUGH RELEASE COMMAND ${here}/kubernetes/run)
+set_tests_properties(peers/kubernetes PROPERTIES PROCESSORS 4) # three control planes, and their Pods
 foreach(peer litellm mlflow)
   tally_test(peers/${peer} 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/python/test_python.py ${peer})
 endforeach()

@@ -83,6 +83,7 @@ def proxy(monkeypatch):
     yield SimpleNamespace(
         module=module, deploy=deploy, refusal=refusal, run=loop.run_until_complete
     )
+    module._deployments = list  # the gate's threads outlast the stand-in for LiteLLM
     loop.run_until_complete(loop.shutdown_default_executor())
     loop.close()
     for name in ("litellm", "_litellm"):
