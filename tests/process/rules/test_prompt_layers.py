@@ -32,6 +32,9 @@ FAIL_OPEN = "--gate --enforcement=fail-open --cache=cache --max-age=1ms"
 
 def tally(line: str, status: int | None = 0, says: str = "") -> None:
     """A status of None stands for any failure."""
+    if "--cluster=" in line:  # a simulated outage, in which a gate would reach the members that it knows
+        for members in Path().glob("*/members-*"):
+            members.unlink()
     result = run("tally", *line.split())
     fits = result.status != 0 if status is None else result.status == status
     check(fits and says in result.text, f"{line}: {result.status}: {result.text}")
