@@ -1,9 +1,9 @@
 """The list of stopped versions, which Python reads from the server."""
 
-import socket
 import subprocess
 
 import pytest
+from runner.tile_server import free_address
 from support import BIN
 from test_eligibility import approved_version, people  # noqa: F401
 
@@ -15,8 +15,7 @@ pytestmark = pytest.mark.usefixtures("adapter")
 
 @pytest.fixture
 def server(cluster):
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        address = f"127.0.0.1:{probe.getsockname()[1]}"
+    address = free_address()
     command = [f"{BIN}/tally", "gateway", f"--listen={address}", "--anonymous=full"]
     with subprocess.Popen(command, env=cluster.env, stdout=subprocess.PIPE) as process:
         try:
