@@ -32,7 +32,7 @@ LIB |= below("lib/governance", "rule_table rules") | below("lib/client", "docume
 LIB |= below("lib/gate", "check enforcement replica watch")
 HTTP = {"lib/http_server"}
 NODE = below("node", "fastpath raft store net core run")
-TOOL = LIB | below("lib", "output pending/pending")
+TOOL = LIB | below("lib", "output pending/batch_file pending/pending")
 LOG = auditor("log log/source log/audit log/export log/mirror")
 ANSWERS = auditor("explain cluster status compare diff compromise review")
 SERVER = HTTP | server("runtime delivery signatures")
@@ -85,6 +85,7 @@ MAY = {
     "node": LIB | NODE,
     "lib/output": LIB,
     "lib/pending/pending": LIB,
+    "lib/pending/batch_file": LIB | {"lib/pending/pending"},
     "lib/pending/waiting": TOOL,
     "lib/cli": TOOL,
     "lib/bucket": TOOL,

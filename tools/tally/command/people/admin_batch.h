@@ -15,7 +15,7 @@
 #define PEOPLE_ADMIN_BATCH_H
 
 #include "command/options.h"
-#include "command/people/batch_file.h"
+#include "pending/batch_file.h"
 
 struct admin_step {
     enum event_type type;

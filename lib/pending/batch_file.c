@@ -1,4 +1,4 @@
-#include "command/people/batch_file.h"
+#include "pending/batch_file.h"
 
 #include <string.h>
 
