@@ -6,7 +6,9 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
+#include "governance/rule_table/rules.h"
 
 static const char magic[] = "tally-pending v1\n";
 enum { MAGIC_SIZE = sizeof magic - 1, FILE_SIZE_MAX = MAGIC_SIZE + LIMIT_BLOCK_SIZE };
@@ -128,6 +130,48 @@ bool batch_file_same(const struct batch_file *a, const struct batch_file *b)
     return true;
 }
 
+void batch_file_merge(struct batch_file *file, const struct batch_file *other)
+{
+    struct event_signer missing[LIMIT_EVENT_SIGNERS];
+
+    for (uint32_t i = 0; i < other->signing.signers_count; i++)
+        if (find_missing(file, &other->signing.signers[i].key_id, missing) != NULL)
+            file->signing.signers[file->signing.signers_count++] = other->signing.signers[i];
+}
+
+/* ---- the dry run ---- */
+
+static bool is_satisfied_earlier(const struct event *events, uint32_t at, uint16_t rule)
+{
+    const struct event *event = &events[at];
+    bool satisfied = false;
+
+    for (const struct event *earlier = events; earlier < event; earlier++) {
+        if (strcmp(earlier->subject, event->subject) != 0) continue;
+        if (earlier->type == EVENT_PRINCIPAL_REGISTERED && rule == RULE_PRINCIPAL_ABSENT)
+            satisfied = true;
+        if (earlier->type == EVENT_PRINCIPAL_UPDATED && rule == RULE_DELEGATION_NOT_YOURS)
+            satisfied = text_same(earlier->principal_updated.responsible, event->actor);
+    }
+    return satisfied;
+}
+
+struct tally_outcome batch_file_outcome(const struct event *events, uint32_t at,
+                                        const struct tally_outcome *alone,
+                                        struct region *region)
+{
+    struct tally_outcome outcome = *alone;
+    uint16_t *failed = region_zalloc(region, alone->failed_rules_count + 1, sizeof *failed);
+
+    outcome.failed_rules = failed;
+    outcome.failed_rules_count = 0;
+    for (size_t i = 0; i < alone->failed_rules_count; i++)
+        if (!is_satisfied_earlier(events, at, alone->failed_rules[i]))
+            failed[outcome.failed_rules_count++] = alone->failed_rules[i];
+    if (alone->failed_rules_count > 0) outcome.allowed = outcome.failed_rules_count == 0;
+    return outcome;
+}
+
 /* ---- the file ---- */
 
 struct parts {
@@ -136,6 +180,15 @@ struct parts {
     uint32_t events_count, signers_count;
 };
 
+static enum tally_err split(struct bytes text, struct region *region, struct parts *ret_parts,
+                            struct tally_diag *diag)
+{
+    if (!pending_is(text)) return fail(diag, TALLY_E_MALFORMED, "it is not a .pending file");
+    return batch_split(bytes_of(text.data + MAGIC_SIZE, text.size - MAGIC_SIZE),
+                       region_arena(region), &ret_parts->events, &ret_parts->events_count,
+                       &ret_parts->signers, &ret_parts->signers_count, diag);
+}
+
 static enum tally_err read_parts(const char *path, struct region *region,
                                  struct parts *ret_parts, struct tally_diag *diag)
 {
@@ -143,11 +196,35 @@ static enum tally_err read_parts(const char *path, struct region *region,
     const enum tally_err err =
         disk_read(path, FILE_SIZE_MAX, region_arena(region), &text, diag);
 
-    if (err != TALLY_OK) return err;
-    if (!pending_is(text)) return fail(diag, TALLY_E_MALFORMED, "it is not a .pending file");
-    return batch_split(bytes_of(text.data + MAGIC_SIZE, text.size - MAGIC_SIZE),
-                       region_arena(region), &ret_parts->events, &ret_parts->events_count,
-                       &ret_parts->signers, &ret_parts->signers_count, diag);
+    return err == TALLY_OK ? split(text, region, ret_parts, diag) : err;
+}
+
+static enum tally_err assemble(const struct parts *parts, struct region *region,
+                               struct batch_file *ret_file, struct tally_diag *diag)
+{
+    enum tally_err err =
+        batch_file_new(parts->events, parts->events_count, region, ret_file, diag);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < parts->signers_count; i++)
+        err = take_signature(ret_file, &parts->signers[i], diag);
+    return err;
+}
+
+enum tally_err batch_file_parse(struct bytes text, struct region *region,
+                                struct batch_file *ret_file, struct tally_diag *diag)
+{
+    struct parts parts = {0};
+
+    if (split(text, region, &parts, NULL) == TALLY_OK && parts.events_count > 1)
+        return assemble(&parts, region, ret_file, diag);
+    *ret_file = (struct batch_file){
+        .region = region, .count = 1, .events = region_zalloc(region, 1, sizeof(struct event))};
+    const enum tally_err err =
+        pending_parse(text, region_arena(region), &ret_file->signing, diag);
+
+    ret_file->events[0] = ret_file->signing.event;
+    ret_file->encoded[0] = ret_file->signing.event.bytes;
+    return err;
 }
 
 bool batch_file_has_several(const char *path, struct region *region)
@@ -164,10 +241,7 @@ enum tally_err batch_file_read(const char *path, struct region *region,
     struct parts parts = {0};
     enum tally_err err = read_parts(path, region, &parts, &why);
 
-    if (err == TALLY_OK)
-        err = batch_file_new(parts.events, parts.events_count, region, ret_file, &why);
-    for (uint32_t i = 0; err == TALLY_OK && i < parts.signers_count; i++)
-        err = take_signature(ret_file, &parts.signers[i], &why);
+    if (err == TALLY_OK) err = assemble(&parts, region, ret_file, &why);
     return err == TALLY_OK ? err : fail(diag, err, "%s: %s", path, why.text);
 }
 
@@ -177,16 +251,23 @@ struct bytes batch_file_batch(const struct batch_file *file)
                         file->signing.signers_count, region_arena(file->region));
 }
 
-enum tally_err batch_file_write(const char *path, const struct batch_file *file, bool replaces,
-                                struct tally_diag *diag)
+struct bytes batch_file_encode(const struct batch_file *file)
 {
     const struct bytes batch = batch_file_batch(file);
 
-    if (batch.data == NULL) return TALLY_E_NO_MEMORY;
+    if (batch.data == NULL) return batch;
     uint8_t *data = region_alloc(file->region, MAGIC_SIZE + batch.size);
-    const struct bytes text = bytes_of(data, MAGIC_SIZE + batch.size);
 
     memcpy(data, magic, MAGIC_SIZE);
     memcpy(data + MAGIC_SIZE, batch.data, batch.size);
+    return bytes_of(data, MAGIC_SIZE + batch.size);
+}
+
+enum tally_err batch_file_write(const char *path, const struct batch_file *file, bool replaces,
+                                struct tally_diag *diag)
+{
+    const struct bytes text = batch_file_encode(file);
+
+    if (text.data == NULL) return TALLY_E_NO_MEMORY;
     return replaces ? file_write(path, text, 0600, diag) : file_create(path, text, 0600, diag);
 }

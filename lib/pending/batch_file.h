@@ -6,6 +6,8 @@
 #ifndef PENDING_BATCH_FILE_H
 #define PENDING_BATCH_FILE_H
 
+#include <tally/client.h>
+
 #include "pending/pending.h"
 #include "program/region.h"
 
@@ -35,6 +37,11 @@ bool batch_file_has_several(const char *path, struct region *region);
 TALLY_NODISCARD enum tally_err batch_file_read(const char *path, struct region *region,
                                                struct batch_file *ret_file,
                                                struct tally_diag *diag);
+/* Parses the content of any .pending file: several administrative events, or one event of any
+ * type. The result borrows from `text`. Errors: those of pending_parse() and batch_file_new(). */
+TALLY_NODISCARD enum tally_err batch_file_parse(struct bytes text, struct region *region,
+                                                struct batch_file *ret_file,
+                                                struct tally_diag *diag);
 /* Writes the file durably, with mode 0600. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY, and
  * TALLY_E_CONFLICT if it exists and `replaces` is false. */
 TALLY_NODISCARD enum tally_err batch_file_write(const char *path, const struct batch_file *file,
@@ -50,5 +57,16 @@ bool batch_file_is_signed(const struct batch_file *file);
 bool batch_file_same(const struct batch_file *a, const struct batch_file *b);
 /* Returns the encoded Batch. Its `data` is NULL if memory runs out. */
 struct bytes batch_file_batch(const struct batch_file *file);
+/* Likewise for the content of the .pending file. */
+struct bytes batch_file_encode(const struct batch_file *file);
+/* Adds the signatures that only `other` has, and borrows them. Both have the same events. */
+void batch_file_merge(struct batch_file *file, const struct batch_file *other);
+
+/* A node judges one event against the present ledger, so it also reports rules that an earlier
+ * event of the batch will satisfy. Returns the outcome of events[at] without those rules; it is
+ * `allowed` if no other rule has failed. */
+struct tally_outcome batch_file_outcome(const struct event *events, uint32_t at,
+                                        const struct tally_outcome *alone,
+                                        struct region *region);
 
 #endif

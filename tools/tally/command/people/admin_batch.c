@@ -10,50 +10,25 @@
 #include "base/text/text.h"
 #include "command/shell_word.h"
 #include "formats/event/draft.h"
-#include "governance/rule_table/rules.h"
 #include "submit/submit_receipt.h"
 
 /* ---- the dry run ---- */
-
-/* A node judges one event against the present ledger. It therefore reports the rules that only
- * an earlier event of the batch will satisfy. */
-static bool is_satisfied_earlier(const struct event *events, uint32_t at, uint16_t rule)
-{
-    const struct event *event = &events[at];
-    bool satisfied = false;
-
-    for (const struct event *earlier = events; earlier < event; earlier++) {
-        if (strcmp(earlier->subject, event->subject) != 0) continue;
-        if (earlier->type == EVENT_PRINCIPAL_REGISTERED && rule == RULE_PRINCIPAL_ABSENT)
-            satisfied = true;
-        if (earlier->type == EVENT_PRINCIPAL_UPDATED && rule == RULE_DELEGATION_NOT_YOURS)
-            satisfied = text_same(earlier->principal_updated.responsible, event->actor);
-    }
-    return satisfied;
-}
 
 static enum tally_err judge(struct cli *cli, struct tally_client *client,
                             const struct event *events, uint32_t at,
                             const struct tally_ask_result *result)
 {
-    struct tally_outcome outcome = result->outcome;
-    uint16_t *failed =
-        region_zalloc(cli->region, outcome.failed_rules_count + 1, sizeof *failed);
-    size_t count = 0;
+    const struct tally_outcome outcome =
+        batch_file_outcome(events, at, &result->outcome, cli->region);
 
-    for (size_t i = 0; i < outcome.failed_rules_count; i++)
-        if (!is_satisfied_earlier(events, at, outcome.failed_rules[i]))
-            failed[count++] = outcome.failed_rules[i];
-    if (count > 0) {
-        outcome.failed_rules = failed;
-        outcome.failed_rules_count = count;
+    if (!outcome.allowed) {
         denial_tell(cli->output, client,
                     &(struct denial){.event = &events[at],
                                      .outcome = &outcome,
                                      .why = denial_why_of(result)});
         return TALLY_E_DENIED;
     }
-    if (!outcome.allowed) return TALLY_OK;
+    if (!result->outcome.allowed) return TALLY_OK;
     const json_t *effects = cli_keep(cli, effects_json(result->effects));
 
     for (size_t i = 0; i < result->remarks_count; i++) cli_note(cli, "%s", result->remarks[i]);
