@@ -49,7 +49,8 @@ static const struct cli_section sections[] = {
      "report compromised, report compute, report exports, report times, "
      "report statement"},
     {"people", "Manage people, keys and roles",
-     "keygen, key passphrase, principal register, principal update, principal name, "
+     "keygen, key passphrase, principal onboard, "
+     "principal register, principal update, principal name, "
      "principal suspend, principal reinstate, principal offboard, "
      "organisation register, key invite, key show, "
      "key enrol, key rotate, key revoke, role grant, role revoke, delegation grant, "

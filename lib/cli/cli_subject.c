@@ -33,6 +33,7 @@ static struct subject subject_of(const struct cli_command *command)
         {"key invite", {"principal", SUBJECT_PRINCIPAL}},
         {"keygen", {"name", SUBJECT_PRINCIPAL}},
         {"principal offboard", {"principal", SUBJECT_PRINCIPAL}},
+        {"principal onboard", {"principal", SUBJECT_PRINCIPAL}},
         {"recipe show", {"recipe", SUBJECT_RECIPE}},
     };
 

@@ -2,7 +2,7 @@
  *
  * The file is a .pending file (pending/pending.h) whose Batch may have more than one event. A
  * signer must be able to read all that a signature covers, so the events are few, and of types
- * that have no documents. A struct batch_file must be used by one thread at a time. */
+ * that have no documents but a principal's name. One thread at a time. */
 #ifndef PENDING_BATCH_FILE_H
 #define PENDING_BATCH_FILE_H
 

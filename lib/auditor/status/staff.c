@@ -92,21 +92,42 @@ static enum tally_err take_event(struct staff *staff, const struct event *event)
     return event_each_key(event, add_key, staff);
 }
 
+static const enum event_type all_types[] = {
+    EVENT_LEDGER_GENESIS,    EVENT_ROOT_ROTATED,        EVENT_PRINCIPAL_REGISTERED,
+    EVENT_PRINCIPAL_UPDATED, EVENT_PRINCIPAL_SUSPENDED, EVENT_PRINCIPAL_REINSTATED,
+    EVENT_KEY_ENROLLED,      EVENT_KEY_ROTATED,         EVENT_KEY_REVOKED,
+    EVENT_ROLE_GRANTED,      EVENT_ROLE_REVOKED,        0};
+
+static enum tally_err take_history(struct cluster cluster, const char *subject,
+                                   const enum event_type *types, struct staff *staff,
+                                   struct tally_diag *diag)
+{
+    struct history history = {.count = 0};
+    enum tally_err err = history_read_types(cluster, subject, types,
+                                            region_arena(staff->region), &history, diag);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
+        err = take_event(staff, &history.events[i].event);
+    return err;
+}
+
 enum tally_err staff_read(struct cluster cluster, struct region *region,
                           struct staff *ret_staff, struct tally_diag *diag)
 {
-    static const enum event_type types[] = {
-        EVENT_LEDGER_GENESIS,    EVENT_ROOT_ROTATED,        EVENT_PRINCIPAL_REGISTERED,
-        EVENT_PRINCIPAL_UPDATED, EVENT_PRINCIPAL_SUSPENDED, EVENT_PRINCIPAL_REINSTATED,
-        EVENT_KEY_ENROLLED,      EVENT_KEY_ROTATED,         EVENT_KEY_REVOKED,
-        EVENT_ROLE_GRANTED,      EVENT_ROLE_REVOKED,        0};
-    struct history history = {.count = 0};
-    enum tally_err err =
-        history_read_types(cluster, NULL, types, region_arena(region), &history, diag);
-
     *ret_staff = (struct staff){.region = region};
-    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
-        err = take_event(ret_staff, &history.events[i].event);
+    return take_history(cluster, NULL, all_types, ret_staff, diag);
+}
+
+enum tally_err staff_read_one(struct cluster cluster, const char *subject,
+                              struct region *region, struct staff_principal *ret_principal,
+                              struct tally_diag *diag)
+{
+    static const enum event_type genesis[] = {EVENT_LEDGER_GENESIS, 0};
+    struct staff staff = {.region = region};
+    enum tally_err err = take_history(cluster, NULL, genesis, &staff, diag);
+
+    if (err == TALLY_OK) err = take_history(cluster, subject, all_types, &staff, diag);
+    *ret_principal = *principal_of(&staff, subject);
     return err;
 }
 

@@ -31,6 +31,11 @@ struct staff {
 /* Errors: those of history_read(), after which the staff is empty. */
 TALLY_NODISCARD enum tally_err staff_read(struct cluster cluster, struct region *region,
                                           struct staff *ret_staff, struct tally_diag *diag);
+/* Reads only the principal `subject`, whose `kind` is 0 if it is not registered. */
+TALLY_NODISCARD enum tally_err staff_read_one(struct cluster cluster, const char *subject,
+                                              struct region *region,
+                                              struct staff_principal *ret_principal,
+                                              struct tally_diag *diag);
 bool staff_suspends(const struct staff *staff, const char *name);
 
 #endif

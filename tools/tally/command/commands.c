@@ -18,7 +18,7 @@
     X(setup) X(keygen) X(genesis_new) X(genesis_sign) X(genesis_seal) X(adapter_root) \
     X(adapter_show) X(register) X(import) X(attest)
 #define REST(X) \
-    X(principal_offboard) X(signer_add) X(list) X(show) \
+    X(principal_onboard) X(principal_offboard) X(signer_add) X(list) X(show) \
     X(pending) X(diff) X(recipe_show) X(recipe_list) X(append) X(outbox) X(sign) \
     X(key_passphrase) X(key_invite) X(key_show) X(events_describe) X(events) X(schema) \
     X(get) X(log) X(prove) X(check) X(exec) X(status) X(delegation_list) X(serve) X(console) \

@@ -220,11 +220,18 @@ static uint32_t run_length(const struct admin_batch *batch, uint32_t first)
     return end - first;
 }
 
-uint64_t admin_batch_time_ms(const struct admin_batch *batch, enum event_type type)
+const struct event *admin_batch_earlier(const struct admin_batch *batch, enum event_type type)
 {
     for (uint32_t i = 0; batch->has_file && i < batch->file.count; i++)
-        if (batch->file.events[i].type == type) return batch->file.events[i].claimed_time_ms;
-    return batch->now_ms;
+        if (batch->file.events[i].type == type) return &batch->file.events[i];
+    return NULL;
+}
+
+uint64_t admin_batch_time_ms(const struct admin_batch *batch, enum event_type type)
+{
+    const struct event *earlier = admin_batch_earlier(batch, type);
+
+    return earlier != NULL ? earlier->claimed_time_ms : batch->now_ms;
 }
 
 void admin_batch_add(struct admin_batch *batch, enum event_type type, json_t *payload,
@@ -387,4 +394,35 @@ enum tally_err admin_batch_record(struct admin_batch *batch)
         if (err != TALLY_OK) return err;
     }
     return TALLY_OK;
+}
+
+/* ---- the result ---- */
+
+void admin_batch_print(const struct admin_batch *batch)
+{
+    for (uint32_t i = 0; i < batch->steps_count; i++) {
+        const struct admin_step *step = &batch->steps[i];
+
+        if (step->index == 0)
+            cli_line(batch->cli, "planned", "%s", step->action);
+        else
+            cli_line(batch->cli, "done", "%s (record %llu)", step->action,
+                     (unsigned long long)step->index);
+    }
+}
+
+json_t *admin_batch_json(const struct admin_batch *batch)
+{
+    json_t *events = json_array();
+
+    for (uint32_t i = 0; i < batch->steps_count; i++) {
+        const struct admin_step *step = &batch->steps[i];
+
+        out_push_pack(events, "{s:s, s:s, s:o*}", "event", event_type_name(step->type), "text",
+                      step->action, "index",
+                      step->index == 0 ? NULL : out_json_number(step->index));
+    }
+    if (!admin_batch_waits(batch)) return json_pack("{s:o}", "events", events);
+    return json_pack("{s:o, s:s, s:o}", "events", events, "pending", batch->path, "missing",
+                     submit_json_missing(&batch->file.signing));
 }

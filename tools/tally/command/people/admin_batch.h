@@ -49,6 +49,8 @@ TALLY_NODISCARD enum tally_err admin_batch_open(struct cli *cli, const char *sub
                                                 struct admin_batch *ret_batch);
 void admin_batch_close(struct admin_batch *batch);
 
+/* Returns the first event of this type in the pending file of an earlier attempt, or NULL. */
+const struct event *admin_batch_earlier(const struct admin_batch *batch, enum event_type type);
 /* Returns the time that an event of this type will claim. Derive any expiry from it, so that a
  * repeated command builds the same event. */
 uint64_t admin_batch_time_ms(const struct admin_batch *batch, enum event_type type);
@@ -66,6 +68,11 @@ TALLY_NODISCARD enum tally_err admin_batch_check(struct admin_batch *batch);
 TALLY_NODISCARD enum tally_err admin_batch_record(struct admin_batch *batch);
 /* After admin_batch_record(): does the pending file wait for an absent signer? */
 bool admin_batch_waits(const struct admin_batch *batch);
+/* Prints each step as planned or done. */
+void admin_batch_print(const struct admin_batch *batch);
+/* Returns a new object with the steps as `events`, and with what is missing if the batch waits.
+ * NULL: out of memory. */
+struct json_t *admin_batch_json(const struct admin_batch *batch);
 
 /* Asks a node how it would decide the events in their order, and prints their remarks, their
  * effects and the first denial. Errors: TALLY_E_DENIED, and, not printed, those of the

@@ -68,7 +68,8 @@ static enum tally_err run_invite(struct cli *cli)
     cli_printf(cli, "%s\n", link);
     cli_note(cli,
              "send this link to the person. When you receive %s.pub, compare its code with "
-             "theirs ('tally key show'), and then run 'tally key enrol'",
+             "theirs ('tally key show'), and then run 'tally principal onboard', or 'tally key "
+             "enrol' for a person who is registered",
              principal);
     return TALLY_OK;
 }
@@ -93,7 +94,8 @@ const struct cli_command command_key_invite = {
         "from 'tally console link' as URL.\n\n"
         "The invitation grants nothing, and the command contacts neither the console nor a "
         "node. The page saves the file NAME.pub. The passkey can sign only after an "
-        "administrator has enrolled that file with 'tally key enrol'.",
+        "administrator has enrolled that file with 'tally principal onboard' or 'tally key "
+        "enrol'. The person need not be registered yet.",
     .examples = "tally key invite p7f3 https://console.acme.example:7700/",
     CLI_EXITS(invite_exits),
     .run = run_invite,

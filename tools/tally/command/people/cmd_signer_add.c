@@ -320,22 +320,14 @@ static enum tally_err plan(struct setup *setup)
 
 static enum tally_err print_json(const struct setup *setup, bool is_complete)
 {
-    const struct admin_batch *batch = &setup->batch;
-    const bool waits = admin_batch_waits(batch);
-    json_t *events = json_array();
+    const bool waits = admin_batch_waits(&setup->batch);
+    json_t *object = json_pack(
+        "{s:s, s:s, s:b, s:b, s:O, s:s*, s:O, s:O}", "service", setup->subject, "responsible",
+        setup->responsible, "dry_run", cli_flag(setup->cli, "dry-run"), "complete", is_complete,
+        "already", setup->already, "next", waits ? NULL : setup->delegation_command,
+        "signer_rule", setup->rules.signer, "access_rule", setup->rules.access);
 
-    for (const struct admin_step *step = batch->steps; step < batch->steps + batch->steps_count;
-         step++)
-        out_push_pack(events, "{s:s, s:s, s:o*}", "event", event_type_name(step->type), "text",
-                      step->action, "index",
-                      step->index == 0 ? NULL : out_json_number(step->index));
-    return cli_json(setup->cli, "{s:s, s:s, s:b, s:b, s:O, s:o, s:s*, s:o*, s:s*, s:O, s:O}",
-                    "service", setup->subject, "responsible", setup->responsible, "dry_run",
-                    cli_flag(setup->cli, "dry-run"), "complete", is_complete, "already",
-                    setup->already, "events", events, "pending", waits ? batch->path : NULL,
-                    "missing", waits ? submit_json_missing(&batch->file.signing) : NULL, "next",
-                    waits ? NULL : setup->delegation_command, "signer_rule",
-                    setup->rules.signer, "access_rule", setup->rules.access);
+    return out_json(setup->cli->output, out_extended(object, admin_batch_json(&setup->batch)));
 }
 
 static void print_text(const struct setup *setup)
@@ -344,15 +336,7 @@ static void print_text(const struct setup *setup)
     const struct admin_batch *batch = &setup->batch;
 
     JSON_EACH (setup->already, each) cli_line(cli, "already", "%s", json_string_value(each));
-    for (uint32_t i = 0; i < batch->steps_count; i++) {
-        const struct admin_step *step = &batch->steps[i];
-
-        if (step->index == 0)
-            cli_line(cli, "planned", "%s", step->action);
-        else
-            cli_line(cli, "done", "%s (record %llu)", step->action,
-                     (unsigned long long)step->index);
-    }
+    admin_batch_print(batch);
     cli_line(cli, "votes",
              "%s counts as an author of what %s trains, and cannot approve its recipes",
              text_last_segment(setup->responsible), setup->name);
