@@ -14,7 +14,7 @@
 enum {
     SIGNATURE_REQUESTS_MAX = 128,
     SIGNATURE_REQUESTS_PER_ACTOR = 16,
-    SIGNATURE_REQUEST_SIZE_MAX = 32 * 1024, /* bytes of a .pending file and its comment */
+    SIGNATURE_REQUEST_SIZE_MAX = 64 * 1024, /* bytes of a .pending file and its comment */
     SIGNATURE_REQUEST_DAYS = 14,            /* from the event's claimed time */
     SIGNATURE_REQUEST_LIFE_MS = SIGNATURE_REQUEST_DAYS * 24 * 3600 * 1000,
 };

@@ -6,6 +6,7 @@ import base64
 import contextlib
 import hashlib
 import http.server
+import itertools
 import json
 import os
 import secrets
@@ -92,7 +93,7 @@ def only_the_actor_can_ask(client, file):
     for days in -15, 1:
         post(client, note(f"at{days}", claimed_time_ms=int(time.time() * 1000) + days * DAY_MS), 400, "claimed time")
     post(client, file, 400, "does not commit to", comment={"salt": "00" * 32, "content": "bm8="})
-    post(client, file, 413, "at most", comment={"salt": "00" * 32, "content": "AAAA" * 11000})
+    post(client, file, 413, "at most", comment={"salt": "00" * 32, "content": "AAAA" * 22000})
     check(listed(client) == [], "a refused event is listed")
 
 
@@ -199,6 +200,57 @@ def three_sign_in_turn(client):
     check(tally(sign + " --key=alice").json()["verdict"] == "allow" and not listed(client), "it is not recorded")
 
 
+def batch(service, signers="--key=alice --with=bob.pub"):
+    """Return the path of a batch whose later events the ledger would deny without the first one."""
+    options = "--roles=author --scope=model/scorer --events=train --expires=9d --platform=github"
+    claims = "repository_id=7,repository_owner_id=6,workflow_ref=a/b/.github/workflows/c.yml@refs/heads/main"
+    line = f"signer add --service={service} --service-key={service} {options} --claims={claims} {signers}"
+    tally(line, SIGNERS)
+    return Path(f"{service}.signer-add.pending"), line
+
+
+def signed_copy(file, key):
+    Path("copy.pending").write_bytes(file)
+    tally(f"sign copy.pending --key={key}")
+    return Path("copy.pending").read_bytes()
+
+
+def a_batch_is_one_entry(client):
+    path, line = batch("trainer")
+    file = path.read_bytes()
+    post(client, file.replace(b"author", b"autho2").replace(b"trainer", b"trained"), 400)
+    entry = post(client, file)
+    types = [event["type"] for event in entry["events"]]
+    check(types[:3] == ["principal.registered", "key.enrolled", "role.granted"], entry)
+    check(entry["events"][0].items() <= entry.items() and entry["waiting_for"] == ["principal/bob"], entry)
+    check(post(client, file) == entry and listed(client) == [entry], "the batch is not one entry")
+    path.write_bytes(signed_copy(file, "bob"))
+    tally(line)
+    check(not listed(client), "a recorded batch is listed")
+    post(client, file, 409, "already recorded")
+
+    path, _ = batch("late")
+    post(client, path.read_bytes())
+    record("principal register --key=alice --with=bob --principal=spare --kind=human")
+    record("key enrol --key=alice --with=bob --principal=spare --public-key=late.pub")
+    check(not listed(client), "a batch is listed although its second event would be denied")
+    post(client, path.read_bytes(), 422, "event 2 of the batch (key.enrolled)")
+
+
+def simultaneous_signatures_are_merged(client):
+    record("principal register --key=alice --with=bob --principal=fourth --kind=human")
+    record("key enrol --key=alice --with=bob --principal=fourth --public-key=stranger.pub")
+    file = note("four", "--key=bob --with=alice.pub,carol.pub,stranger.pub")
+    copies = [signed_copy(file, key) for key in ("alice", "carol", "stranger")]
+    for order in itertools.permutations(copies):
+        shutil.rmtree(FOLDER, ignore_errors=True)
+        entries = [post(client, copy) for copy in order]
+        check([len(entry["waiting_for"]) for entry in entries] == [2, 1, 0], entries)
+        check(listed(client) == [entries[1]], "nobody is asked to record the complete event")
+    Path("four.pending").write_bytes(base64.b64decode(entries[2]["pending"]))
+    record("append four.pending")
+
+
 @contextlib.contextmanager
 def scripted(status, body):
     """Yield the option for a server that gives one response to everything."""
@@ -257,15 +309,16 @@ def a_restore_keeps_what_still_waits():
         file = note("reported", annotation_added={"kind": "note", "digest": digest})
         reported = post(client, file, report={"content": base64.b64encode(text).decode()})
         completed = post(client, note("completed"))
+        several = post(client, batch("restored")[0].read_bytes())
         tally("snapshot save snapshot --server-config=server.yaml --allow-missing-documents")
         tally(f"sign {completed['event_hash']} --key=carol {STORE}")
     the_server_is_not_trusted(entry)
     restore = "snapshot restore snapshot --server-config=server.yaml"
     shutil.rmtree("state")
-    check(tally(restore + " --json").json()["signature_requests"] == 3, "the events are not restored")
+    check(tally(restore + " --json").json()["signature_requests"] == 4, "the events are not restored")
     check(list(Path("state/documents").rglob(digest)), "the report is not restored")
     with server() as client:
-        check(listed(client) == [entry, reported], "a completed event waits again, or another one is lost")
+        check(listed(client) == [entry, reported, several], "a completed event waits again, or another one is lost")
         for one in entry, reported:
             tally(f"sign {one['event_hash']} --key=carol {STORE}")
     manifest = json.loads(Path("snapshot/snapshot.json").read_bytes())
@@ -310,6 +363,8 @@ def main():
         with server() as client:
             a_shell_lists_and_signs(client)
             three_sign_in_turn(client)
+            a_batch_is_one_entry(client)
+            simultaneous_signatures_are_merged(client)
         a_restore_keeps_what_still_waits()
 
 

@@ -10,6 +10,7 @@
 #include "client/terms.h"
 #include "http_server/bearer.h"
 #include "output/out.h"
+#include "pending/waiting.h"
 #include "server/api/key_trial.h"
 #include "server/api/routes.h"
 
@@ -94,15 +95,19 @@ bool key_callers_known(struct api *api, const struct http_request *head)
            is_known(&api->known_keys, &credential);
 }
 
-/* A full batch of downloads can be a key's first request. */
+/* A full batch of downloads can be a key's first request, and so can a signature request. */
+static size_t first_body_max(const struct route *route)
+{
+    if (route == &route_request_signatures) return (size_t)2 * SIGNATURE_REQUEST_SIZE_MAX;
+    return route == &route_document_batch ? route->request_max : DOCUMENTS_STRANGER_BODY_MAX;
+}
+
 static bool may_be_large(const struct call *call)
 {
     const char *length = http_header(call->request, "Content-Length");
-    const size_t small = call->route == &route_document_batch ? call->route->request_max
-                                                              : DOCUMENTS_STRANGER_BODY_MAX;
 
     return http_header(call->request, "Transfer-Encoding") != NULL ||
-           (length != NULL && strtoull(length, NULL, 10) > small);
+           (length != NULL && strtoull(length, NULL, 10) > first_body_max(call->route));
 }
 
 enum tally_err key_callers_admit(struct call *call)

@@ -4,9 +4,12 @@
 
 #include "auditor/status/denial.h"
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/base64.h"
 #include "base/text/text.h"
+#include "crypto/hash.h"
+#include "formats/event/event_inputs.h"
 #include "formats/event/event_leaks.h"
 #include "output/out.h"
 #include "pending/waiting.h"
@@ -20,6 +23,7 @@
 #include "server/api/uploads.h"
 #include "server/api/write_request.h"
 #include "server/api/writer.h"
+#include "server/signatures/signature_entry.h"
 #include "server/signatures/signature_requests.h"
 
 enum { HOUR_MS = 3600 * 1000 };
@@ -29,30 +33,46 @@ static size_t decoded_size(const char *text)
     return base64_decoded_size(text, strlen(text));
 }
 
-/* Asks whether the missing signatures would get the event recorded now. Errors:
- * TALLY_E_CONFLICT (it is recorded), TALLY_E_DENIED, and those of tally_client_ask(). If
- * `ret_rules` is not NULL, it receives the failed rules of a denial. */
-static enum tally_err check_prospect(struct call *call, const struct event *event,
-                                     json_t **ret_rules)
+static enum tally_err try_event(struct call *call, const struct batch_file *file, uint32_t at,
+                                json_t **ret_rules)
 {
+    const struct event *event = &file->events[at];
     const struct tally_ask_result *result = NULL;
-    enum tally_err err = call_client(call);
+    enum tally_err err = tally_client_ask(call->client, event->bytes.data, event->bytes.size,
+                                          &result, &call->diag);
 
-    if (err == TALLY_OK)
-        err = tally_client_ask(call->client, event->bytes.data, event->bytes.size, &result,
-                               &call->diag);
     if (err != TALLY_OK) return err;
-    if (result->outcome.repeated)
+    const struct tally_outcome outcome =
+        batch_file_outcome(file->events, at, &result->outcome, file->region);
+    const char *name = file->count == 1
+                           ? "the event"
+                           : region_printf(file->region, "event %u of the batch (%s)", at + 1,
+                                           event_type_name(event->type));
+
+    if (outcome.repeated)
         err = call_fail(call, TALLY_E_CONFLICT,
-                        "the event is already recorded, and needs no further signature");
-    else if (!result->outcome.allowed)
+                        "%s is already recorded, and needs no further signature", name);
+    else if (!outcome.allowed)
         err = call_fail(call, TALLY_E_DENIED,
-                        "the ledger would deny the event even with all of its signatures; see "
-                        "'failed_rules'");
+                        "the ledger would deny %s even with all of its signatures; %s", name,
+                        ret_rules == NULL ? "try it with --dry-run" : "see 'failed_rules'");
     if (err == TALLY_E_DENIED && ret_rules != NULL)
         *ret_rules =
-            member_words_rules(denial_json(call->client, call->arena, event, &result->outcome));
+            member_words_rules(denial_json(call->client, call->arena, event, &outcome));
     tally_client_result_free(result);
+    return err;
+}
+
+/* Asks whether the missing signatures would get every event recorded now. Errors:
+ * TALLY_E_CONFLICT (one is recorded), TALLY_E_DENIED, and those of tally_client_ask(). If
+ * `ret_rules` is not NULL, it receives the failed rules of a denial. */
+static enum tally_err check_prospect(struct call *call, const struct batch_file *file,
+                                     json_t **ret_rules)
+{
+    enum tally_err err = call_client(call);
+
+    for (uint32_t i = 0; i < file->count && err == TALLY_OK; i++)
+        err = try_event(call, file, i, ret_rules);
     return err;
 }
 
@@ -73,10 +93,12 @@ static enum tally_err sweep(struct call *call, json_t **ret_entries)
 
     for (size_t i = json_array_size(entries); i-- > 0 && err == TALLY_OK;) {
         const json_t *entry = json_array_get(entries, i);
-        struct pending pending = {0};
+        struct region *scratch = region_open();
+        struct batch_file file;
 
-        err = waiting_parse(entry, call->arena, &pending, &call->diag);
-        if (err == TALLY_OK) err = check_prospect(call, &pending.event, NULL);
+        err = signature_entry_parse(entry, scratch, &file, &call->diag);
+        if (err == TALLY_OK) err = check_prospect(call, &file, NULL);
+        region_close(scratch);
         if (!is_final(err)) continue;
         signature_requests_remove(store, entry);
         (void)json_array_remove(entries, i);
@@ -96,13 +118,19 @@ enum tally_err routes_drop_settled(struct call *call)
  * knows a hash before the log has it could name the document first (guard.h). */
 static enum tally_err add_entry(struct call *call, json_t *entry, json_t *list)
 {
-    struct event_documents named = {0};
-    struct pending pending = {0};
+    struct region *scratch = region_open();
+    struct batch_file file;
     bool covered = true;
-    enum tally_err err = waiting_parse(entry, call->arena, &pending, &call->diag);
+    enum tally_err err = signature_entry_parse(entry, scratch, &file, &call->diag);
 
-    if (err == TALLY_OK) err = event_documents(&pending.event, call->arena, &named);
-    if (err == TALLY_OK && named.count > 0) err = call_covers(call, &pending.event, &covered);
+    for (uint32_t i = 0; err == TALLY_OK && covered && i < file.count; i++) {
+        struct event_documents named = {0};
+
+        err = event_documents(&file.events[i], region_arena(scratch), &named);
+        if (err == TALLY_OK && named.count > 0)
+            err = call_covers(call, &file.events[i], &covered);
+    }
+    region_close(scratch);
     if (!covered) {
         (void)json_object_del(entry, "pending");
         (void)json_object_del(entry, "comment");
@@ -198,7 +226,7 @@ static enum tally_err store_report(struct call *call, const struct event *event)
     return TALLY_OK;
 }
 
-static enum tally_err check_request(struct call *call, struct pending *ret_pending)
+static enum tally_err check_request(struct call *call, struct batch_file *ret_file)
 {
     const size_t size =
         decoded_size(call_text(call, "pending")) +
@@ -209,10 +237,11 @@ static enum tally_err check_request(struct call *call, struct pending *ret_pendi
                          "the event and its comment have %zu bytes, but the server keeps at "
                          "most %d; send them to the signer as files",
                          size, SIGNATURE_REQUEST_SIZE_MAX);
-    enum tally_err err = waiting_parse(call->body, call->arena, ret_pending, &call->diag);
+    enum tally_err err = signature_entry_parse(call->body, call->region, ret_file, &call->diag);
 
     if (err != TALLY_OK) return err;
-    const uint64_t now_ms = clock_wall_ms(), claimed_ms = ret_pending->event.claimed_time_ms;
+    const struct event *first = &ret_file->events[0];
+    const uint64_t now_ms = clock_wall_ms(), claimed_ms = first->claimed_time_ms;
 
     /* The expiry follows from the signed bytes, so sending a file again cannot postpone it. */
     if (claimed_ms <= now_ms - SIGNATURE_REQUEST_LIFE_MS || claimed_ms > now_ms + HOUR_MS)
@@ -220,89 +249,142 @@ static enum tally_err check_request(struct call *call, struct pending *ret_pendi
                          "the event's claimed time is not within the last %d days; check the "
                          "signer's clock, and sign a new event",
                          SIGNATURE_REQUEST_DAYS);
-    if (!event_is_stop(&ret_pending->event))
-        err = event_screen(&ret_pending->event.bytes, call->arena, &call->diag);
-    return err == TALLY_OK ? check_comment(call, &ret_pending->event) : err;
+    for (uint32_t i = 0; i < ret_file->count && err == TALLY_OK; i++) {
+        struct event *event = &ret_file->events[i];
+
+        if (strcmp(event->actor, first->actor) != 0)
+            return call_fail(call, TALLY_E_INVALID,
+                             "the events of the batch have different actors; send each actor's "
+                             "events in a file of their own");
+        if (!event_is_stop(event)) err = event_screen(&event->bytes, call->arena, &call->diag);
+    }
+    return err == TALLY_OK ? check_comment(call, first) : err;
 }
 
-/* Adds the owner of a key to a list of the entry. A key that the event itself enrols has no
- * owner yet. */
-static enum tally_err add_owner(struct call *call, const struct tally_hash *key_id,
-                                json_t *entry, const char *member)
-{
-    const struct tally_key_result *key = NULL;
-    enum tally_err err = call_client(call);
+struct request {
+    struct batch_file file;
+    struct signature_owners owners;
+};
 
-    if (err == TALLY_OK) err = tally_client_key(call->client, key_id->bytes, &key, &call->diag);
+/* Stops at the key whose id is `context`. */
+static enum tally_err find_key(void *context, const char *owner, struct bytes key)
+{
+    struct tally_hash id;
+
+    (void)owner;
+    pubkey_id(key, &id);
+    return hash_equal(&id, context) ? TALLY_E_CONFLICT : TALLY_OK;
+}
+
+static bool introduces_key(const struct event *event, struct tally_hash key_id)
+{
+    return event_each_key(event, find_key, &key_id) == TALLY_E_CONFLICT;
+}
+
+/* A key that the event itself enrols has no owner yet. In an event without an actor, any other
+ * key that is not enrolled must be a root key, or check_prospect() fails. */
+static enum tally_err find_owner(struct call *call, struct request *request, uint32_t at)
+{
+    const struct event *first = &request->file.events[0];
+    const struct tally_hash *key_id = &first->signers[at].key_id;
+    const struct tally_key_result *key = NULL;
+    enum tally_err err = tally_client_key(call->client, key_id->bytes, &key, &call->diag);
+
+    if (err == TALLY_E_UNKNOWN_KEY && first->actor[0] == '\0')
+        request->owners.of[at] = SIGNATURE_ENTRY_ROOT;
     if (err != TALLY_OK) return err == TALLY_E_UNKNOWN_KEY ? TALLY_OK : err;
-    out_append(entry, member, allocated(json_string(key->principal)));
+    request->owners.of[at] = region_strdup(call->region, key->principal);
+    if (request->file.count > 1 &&
+        pubkey_is_passkey(bytes_of(key->encoded_key.data, key->encoded_key.size)))
+        err = call_fail(call, TALLY_E_SIGNERS,
+                        "the batch names a passkey of %s, but a passkey signs only one event "
+                        "at a time; name a key of another kind, or send each event on its own",
+                        key->principal);
     tally_client_result_free(key);
-    return TALLY_OK;
+    return err;
 }
 
 /* Only the actor's own signature shows that the actor asks for the others. */
-static enum tally_err add_signers(struct call *call, const struct pending *pending,
-                                  json_t *entry)
+static bool actor_has_signed(const struct request *request)
 {
-    struct event_signer missing[LIMIT_EVENT_SIGNERS];
-    const uint32_t missing_count = pending_missing(pending, missing);
-    enum tally_err err = TALLY_OK;
+    const struct event *first = &request->file.events[0];
+    const struct pending *signing = &request->file.signing;
+    const bool by_root = first->actor[0] == '\0';
 
-    for (uint32_t i = 0; i < pending->signers_count && err == TALLY_OK; i++)
-        err = add_owner(call, &pending->signers[i].key_id, entry, "signed_by");
-    for (uint32_t i = 0; i < missing_count && err == TALLY_OK; i++)
-        err = add_owner(call, &missing[i].key_id, entry, "waiting_for");
+    for (uint32_t i = 0; i < first->signers_count; i++) {
+        const struct tally_hash *key_id = &first->signers[i].key_id;
+
+        if (!text_same(request->owners.of[i], by_root ? SIGNATURE_ENTRY_ROOT : first->actor) ||
+            (by_root && introduces_key(first, *key_id)))
+            continue;
+        for (uint32_t j = 0; j < signing->signers_count; j++)
+            if (hash_equal(&signing->signers[j].key_id, key_id)) return true;
+    }
+    return false;
+}
+
+static enum tally_err new_entry(struct call *call, struct request *request, json_t **ret_entry)
+{
+    const struct event *first = &request->file.events[0];
+    json_t *comment = json_object_get(call->body, "comment");
+    enum tally_err err = call_client(call);
+
+    for (uint32_t i = 0; i < first->signers_count && err == TALLY_OK; i++)
+        err = find_owner(call, request, i);
     if (err != TALLY_OK) return err;
-    if (!out_has(json_object_get(entry, "signed_by"), json_object_get(entry, "actor")))
-        return call_fail(call, TALLY_E_SIGNERS,
-                         "the event's actor has not signed it; add that signature first");
-    if (json_array_size(json_object_get(entry, "waiting_for")) > 0) return TALLY_OK;
+    if (!actor_has_signed(request))
+        return call_fail(call, TALLY_E_SIGNERS, "%s",
+                         first->actor[0] != '\0'
+                             ? "the event's actor has not signed it; add that signature first"
+                             : "no root key has signed the event, apart from keys that it "
+                               "lists as new; add such a signature, or pass the file on");
+    *ret_entry = signature_entry_new(&request->file, &request->owners);
+    if (comment != NULL) out_put(*ret_entry, "comment", json_incref(comment));
+    if (json_array_size(json_object_get(*ret_entry, "waiting_for")) > 0) return TALLY_OK;
     return call_fail(call, TALLY_E_SIGNERS,
                      "the event waits for no enrolled key; record it once it has all of its "
                      "signatures");
 }
 
-/* A key is only for its owner's signature on an event that already waits. */
-static enum tally_err admit_key(struct call *call, const json_t *entry)
+/* Anybody who has seen an entry can resend it, and must not be able to reduce it. */
+static enum tally_err merge_stored(void *context, json_t *entry, const json_t *stored,
+                                   struct tally_diag *diag)
 {
-    json_t *entries = NULL;
+    struct request *request = context;
+    struct batch_file other;
     const enum tally_err err =
-        signature_requests_list(call->api->signature_requests, &entries, &call->diag);
-    const bool waits = out_find(call_keep(call, entries), "event_hash",
-                                out_text_in(entry, "event_hash")) != NULL;
+        signature_entry_parse(stored, request->file.region, &other, diag);
 
-    if (err != TALLY_OK || (waits && lists_caller(call, entry, "signed_by"))) return err;
-    return call_refuse(call, 403,
-                       "a key can only add its owner's signature to an event that waits here; "
-                       "use a token");
+    if (err != TALLY_OK) return err;
+    if (!batch_file_same(&request->file, &other))
+        return fail(diag, TALLY_E_CONFLICT,
+                    "another file that begins with the same event waits here; complete that "
+                    "one, or sign new events");
+    batch_file_merge(&request->file, &other);
+    signature_entry_update(entry, &request->file, &request->owners);
+    return TALLY_OK;
 }
 
 static enum tally_err post_request(struct call *call)
 {
     const bool by_key = key_callers_offered(call->api, call->request);
-    json_t *rules = NULL;
-    struct pending pending = {0};
+    struct request *request = region_zalloc(call->region, 1, sizeof *request);
+    json_t *entry = NULL, *rules = NULL;
     enum tally_err err = writer_require(call);
 
-    if (err == TALLY_OK) err = check_request(call, &pending);
+    if (err == TALLY_OK) err = check_request(call, &request->file);
     if (err != TALLY_OK) return err;
-    const struct event *event = &pending.event;
-    const uint64_t expires_ms = event->claimed_time_ms + SIGNATURE_REQUEST_LIFE_MS;
-    json_t *entry = allocated(
-        json_pack("{s:o, s:s, s:s, s:s, s:[], s:[], s:o, s:o, s:O, s:O*}", "event_hash",
-                  out_json_hash(event->hash.bytes), "type", event_type_name(event->type),
-                  "subject", event->subject, "actor", event->actor, "signed_by", "waiting_for",
-                  "expires_ms", out_json_number(expires_ms), "expires",
-                  out_json_time(expires_ms), "pending", json_object_get(call->body, "pending"),
-                  "comment", json_object_get(call->body, "comment")));
-
-    err = add_signers(call, &pending, entry);
-    if (err == TALLY_OK && by_key) err = admit_key(call, entry);
-    if (err == TALLY_OK) err = check_prospect(call, event, &rules);
+    err = new_entry(call, request, &entry);
+    if (err == TALLY_OK && by_key && !lists_caller(call, entry, "signed_by"))
+        err = call_refuse(
+            call, 403, "a key can only send an event that its owner has signed; use a token");
+    /* A key gives no right to read the ledger, which the failed rules describe. */
+    if (err == TALLY_OK) err = check_prospect(call, &request->file, by_key ? NULL : &rules);
     if (err == TALLY_OK) err = routes_drop_settled(call); /* so that they do not count */
-    if (err == TALLY_OK) err = store_report(call, event);
+    if (err == TALLY_OK) err = store_report(call, &request->file.events[0]);
     if (err == TALLY_OK)
-        err = signature_requests_put(call->api->signature_requests, entry, &call->diag);
+        err = signature_requests_put(call->api->signature_requests, entry, merge_stored,
+                                     request, &call->diag);
     if (by_key) (void)json_object_del(entry, "comment"); /* it may be outside the scope */
     if (err == TALLY_OK) return call_json(call, entry);
     json_decref(entry);
@@ -313,17 +395,28 @@ static enum tally_err post_request(struct call *call)
 /* ---- routes --------------------------------------------------------------------------- */
 
 #define PENDING                                                                                \
-    BASE64("pending", "The .pending file, with the event and the signatures that it has.")
+    BASE64("pending",                                                                          \
+           "The .pending file, with the event or the batch, and its signatures so far.")
 #define COMMENT                                                                                \
     PART("comment", &attached_schema, "The comment that the event commits to.", MAYBE)
 
+#define EVENT_FIELDS                                                                           \
+    HASH("event_hash", "The hash of the event."),                                              \
+        TEXT("type", "The type of the event.", .example = "version.revoked"),                  \
+        TEXT("subject", "The subject of the event."),                                          \
+        TEXT("actor", "The principal that asks for the signatures; empty for the root keys.")
+
+SCHEMA(event_schema, "SignatureRequestEvent", "One event of a batch that waits.", EVENT_FIELDS);
+
 static const struct api_field entry_fields[] = {
-    HASH("event_hash", "The hash of the event."),
-    TEXT("type", "The type of the event.", .example = "version.revoked"),
-    TEXT("subject", "The subject of the event."),
-    TEXT("actor", "The principal that asks for the signatures."),
-    TEXT("signed_by", "The principals that have signed.", .list = true),
-    TEXT("waiting_for", "The principals that have not signed.", .list = true),
+    EVENT_FIELDS,
+    LIST("events", &event_schema,
+         "For a batch, all events that one signature covers, in order. The members above "
+         "describe only the first.",
+         MAYBE),
+    TEXT("signed_by", "The principals that have signed, with `root` for a root key.",
+         .list = true),
+    TEXT("waiting_for", "The principals that have not signed, likewise.", .list = true),
     NUMBER("expires_ms", "When the server forgets the event, in milliseconds since 1970."),
     TIME("expires", "The same time as text."),
     PENDING,
@@ -358,10 +451,12 @@ READ_ROUTE(
     .takes_keys = true, .response = &list_schema);
 WRITE_ROUTE(
     route_request_signatures, post_request, "/v1/signature-requests", "requestSignatures",
-    "Keep a partly signed event for its other signers",
-    "The event appears on their overviews in the console. Nothing is recorded.",
+    "Keep a partly signed event or batch for its other signers",
+    "The event appears on their overviews in the console. Nothing is recorded. The response "
+    "also has the signatures that the server had. If none is missing, send its `pending`.",
     .takes_keys = true, .request = &new_entry_schema, .response = &entry_schema,
     ROUTE_ERRORS(
         {404, .text = "The route is off."},
-        {409, .text = "The event is already recorded, or its id was used for another event."},
+        {409, .text = "The event is already recorded, its id was used for another event, or it "
+                      "waits in another batch."},
         {422, .text = "The rules would deny the event even with all of its signatures."}));

@@ -38,6 +38,7 @@ static json_t *signature_message(const struct notify_log *log, const json_t *ent
                                  uint64_t now_ms, struct notify_topic *ret_topic)
 {
     const json_t *waiting = json_object_get(entry, "waiting_for");
+    const size_t batch_size = json_array_size(json_object_get(entry, "events"));
     char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE];
     struct text text = text_begin(line, sizeof line);
     const struct notify_head head = {
@@ -49,10 +50,14 @@ static json_t *signature_message(const struct notify_log *log, const json_t *ent
     (void)snprintf(id, sizeof id, "signature-%.32s", out_text_in(entry, "event_hash"));
     delivery_put_quoted(&text, "Signature requested: ", ret_topic->event);
     delivery_put_quoted(&text, " about ", ret_topic->subject);
+    if (batch_size > 1) text_put(&text, ", the first of a batch of %zu events,", batch_size);
     for (size_t i = 0; i < json_array_size(waiting); i++)
         delivery_put_quoted(&text, i == 0 ? " waits for " : ", ",
                             json_string_value(json_array_get(waiting, i)));
-    delivery_put_quoted(&text, "; by ", out_text_in(entry, "actor"));
+    if (out_is(entry, "actor", ""))
+        text_put(&text, "; by the root keys");
+    else
+        delivery_put_quoted(&text, "; by ", out_text_in(entry, "actor"));
     text_put(&text, ", not yet recorded");
     /* A comment must stay erasable, and a signature is only for the server's callers. */
     (void)json_object_del(data, "comment");

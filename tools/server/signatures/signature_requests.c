@@ -16,7 +16,11 @@
 #include "pending/waiting.h"
 #include "program/allocated.h"
 
-enum { FILE_SIZE_MAX = 2 * SIGNATURE_REQUEST_SIZE_MAX };
+enum {
+    FILE_SIZE_MAX = 2 * SIGNATURE_REQUEST_SIZE_MAX,
+    /* A client reads a list of at most 8 MiB, and stored entries grow by their signatures. */
+    LIST_SIZE_MAX = 6 * 1024 * 1024,
+};
 
 struct signature_requests {
     const char *folder;
@@ -142,26 +146,31 @@ static enum tally_err load_entries(struct signature_requests *store, bool delete
     return TALLY_OK;
 }
 
-static enum tally_err admit_entry(const json_t *entries, json_t *entry, struct tally_diag *diag)
+static size_t size_of(const json_t *entry)
+{
+    return json_dumpb(entry, NULL, 0, JSON_COMPACT);
+}
+
+static enum tally_err admit_entry(const json_t *entries, const json_t *entry,
+                                  struct tally_diag *diag)
 {
     const char *actor = out_text_in(entry, "actor");
-    size_t own = 0;
+    size_t own = 0, size = size_of(entry);
 
     JSON_EACH (entries, stored) {
         own += out_is(stored, "actor", actor);
-        if (strcmp(hash_of(stored), hash_of(entry)) != 0) continue;
-        /* Anybody who has seen an entry can resend it, and must not be able to reduce it. */
-        const bool adds = json_array_size(json_object_get(entry, "signed_by")) >
-                          json_array_size(json_object_get(stored, "signed_by"));
-
-        ALLOCATED((adds ? json_object_update_missing : json_object_update)(entry, stored) == 0);
-        return TALLY_OK;
+        size += size_of(stored);
     }
+    if (size > LIST_SIZE_MAX)
+        return fail(diag, TALLY_E_BUSY,
+                    "the events that wait for a signature would exceed the server's limit of "
+                    "%d bytes; send this one to its signer as a file",
+                    LIST_SIZE_MAX);
     if (own >= SIGNATURE_REQUESTS_PER_ACTOR)
         return fail(diag, TALLY_E_BUSY,
                     "%zu events of %s wait for a signature, which is the limit; send this "
                     "one to its signer as a file",
-                    own, actor);
+                    own, actor[0] == '\0' ? "the root keys" : actor);
     if (json_array_size(entries) < SIGNATURE_REQUESTS_MAX) return TALLY_OK;
     return fail(diag, TALLY_E_BUSY,
                 "%zu events wait for a signature, which is the server's limit; send "
@@ -202,15 +211,22 @@ enum tally_err signature_requests_fill(struct signature_requests *store, const j
 }
 
 enum tally_err signature_requests_put(struct signature_requests *store, json_t *entry,
+                                      signature_merge_fn *merge, void *context,
                                       struct tally_diag *diag)
 {
     json_t *entries = NULL;
 
     (void)pthread_mutex_lock(&store->lock);
     enum tally_err err = load_entries(store, true, &entries, diag);
+    const json_t *stored = out_find(entries, "event_hash", hash_of(entry));
+    json_t *comment = json_object_get(stored, "comment");
 
-    if (err == TALLY_OK) err = admit_entry(entries, entry, diag);
-    if (err == TALLY_OK) err = write_entry(store, entry, diag);
+    if (err == TALLY_OK)
+        err = stored == NULL ? admit_entry(entries, entry, diag)
+                             : merge(context, entry, stored, diag);
+    if (comment != NULL) out_put(entry, "comment", json_incref(comment));
+    if (err == TALLY_OK && json_array_size(json_object_get(entry, "waiting_for")) > 0)
+        err = write_entry(store, entry, diag);
     (void)pthread_mutex_unlock(&store->lock);
     json_decref(entries);
     return err;

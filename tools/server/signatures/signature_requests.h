@@ -30,11 +30,16 @@ TALLY_NODISCARD enum tally_err signature_requests_peek(struct signature_requests
 TALLY_NODISCARD enum tally_err signature_requests_fill(struct signature_requests *store,
                                                        const struct json_t *entries,
                                                        struct tally_diag *diag);
+/* Adds the signatures of `stored` to `entry`. It runs under the store's lock. */
+typedef enum tally_err signature_merge_fn(void *context, struct json_t *entry,
+                                          const struct json_t *stored, struct tally_diag *diag);
 /* Stores a copy of `entry`. If the store has the event already, `entry` first receives the
- * stored comment, and the stored signatures unless it has more itself. Errors: TALLY_E_BUSY (a
- * limit is reached), TALLY_E_IO. */
+ * stored comment and signatures. If it then waits for nobody, the store keeps its own entry, so
+ * that the last signer stays responsible until the event is recorded. Errors: TALLY_E_BUSY (a
+ * limit is reached), TALLY_E_IO, and those of `merge`. */
 TALLY_NODISCARD enum tally_err signature_requests_put(struct signature_requests *store,
                                                       struct json_t *entry,
+                                                      signature_merge_fn *merge, void *context,
                                                       struct tally_diag *diag);
 /* Deletes the entry of the same event, if that is possible. */
 void signature_requests_remove(struct signature_requests *store, const struct json_t *entry);

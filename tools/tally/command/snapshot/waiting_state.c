@@ -4,8 +4,7 @@
 
 #include "auditor/log/audit/reconcile.h"
 #include "output/out.h"
-#include "pending/waiting.h"
-#include "program/allocated.h"
+#include "server/signatures/signature_entry.h"
 #include "server/signatures/signature_requests.h"
 
 static const char *events_folder(const char *copy, char to[DISK_PATH_MAX])
@@ -35,18 +34,15 @@ static enum tally_err write_events(const char *folder, const json_t *entries,
 }
 
 /* Copies those documents of one event that `from` has and `except`, if any, does not list. */
-static enum tally_err copy_documents(const json_t *entry, const struct documents *from,
-                                     const struct documents *to, const struct inventory *except,
-                                     struct tally_diag *diag)
+static enum tally_err copy_event_documents(const struct event *event, struct arena *arena,
+                                           const struct documents *from,
+                                           const struct documents *to,
+                                           const struct inventory *except,
+                                           struct tally_diag *diag)
 {
-    struct arena *arena = arena_or_stop();
     struct event_documents named = {0};
-    struct pending pending;
-    enum tally_err err = TALLY_OK;
+    enum tally_err err = event_documents(event, arena, &named);
 
-    /* The server deletes an event that it cannot parse. */
-    if (waiting_parse(entry, arena, &pending, NULL) == TALLY_OK)
-        err = event_documents(&pending.event, arena, &named);
     for (uint32_t i = 0; i < named.count && err == TALLY_OK; i++) {
         const struct document_id *id = &named.items[i].id;
         struct document document = {0};
@@ -57,7 +53,23 @@ static enum tally_err copy_documents(const json_t *entry, const struct documents
         if (err == TALLY_E_NOT_FOUND) err = TALLY_OK;
         document_free(&document);
     }
-    arena_close(arena);
+    return err;
+}
+
+static enum tally_err copy_documents(const json_t *entry, const struct documents *from,
+                                     const struct documents *to, const struct inventory *except,
+                                     struct tally_diag *diag)
+{
+    struct region *region = region_open();
+    struct batch_file file;
+    enum tally_err err = TALLY_OK;
+
+    /* The server deletes an entry that it cannot parse. */
+    if (signature_entry_parse(entry, region, &file, NULL) != TALLY_OK) file.count = 0;
+    for (uint32_t i = 0; i < file.count && err == TALLY_OK; i++)
+        err =
+            copy_event_documents(&file.events[i], region_arena(region), from, to, except, diag);
+    region_close(region);
     return err;
 }
 
