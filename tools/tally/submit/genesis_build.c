@@ -152,10 +152,10 @@ static void check_level(struct config *config, const struct config_text *path,
 static enum tally_err check_lock_out(struct config *config, const struct config_text *path,
                                      const struct policy *policy,
                                      const struct event_principal *principals, uint32_t count,
-                                     uint32_t level, struct arena *arena)
+                                     uint32_t level, bool founder, struct arena *arena)
 {
     struct policy_findings *findings = arena_zalloc(arena, 1, sizeof *findings);
-    struct policy_person *persons = arena_zalloc(arena, count, sizeof *persons);
+    struct policy_person *persons = arena_zalloc(arena, count + 1, sizeof *persons);
 
     if (findings == NULL || persons == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < count; i++) {
@@ -165,6 +165,7 @@ static enum tally_err check_lock_out(struct config *config, const struct config_
         for (uint32_t k = 0; k < principals[i].roles_count; k++)
             persons[i].roles |= policy_role_bit(policy, principals[i].roles[k]);
     }
+    if (founder && count > 0 && count < POLICY_PERSONS_MAX) persons[count++] = persons[0];
     if (level_has(level, FEATURE_POLICIES_STAY_RENEWABLE)
             ? !policy_renewable(policy, persons, NULL, count)
             : !policy_gate_publishable(policy, persons, count, findings))
@@ -310,9 +311,9 @@ static enum tally_err check_leader_site(const char *site, const struct ledger_co
 }
 
 enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, struct bytes readers,
-                             const char *leader_site, uint64_t time_ms, struct arena *arena,
-                             struct bytes *ret_file, const char **ret_policy,
-                             struct tally_diag *diag)
+                             const char *leader_site, bool founder, uint64_t time_ms,
+                             struct arena *arena, struct bytes *ret_file,
+                             const char **ret_policy, struct tally_diag *diag)
 {
     struct genesis_config file;
     struct ledger_config *members = arena_zalloc(arena, 1, sizeof *members);
@@ -346,7 +347,7 @@ enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, struct
     }
     if (rules != NULL && config_result(config) == TALLY_OK)
         err = check_lock_out(config, &file.policy, rules, principals, file.principals.count,
-                             level, arena);
+                             level, founder, arena);
     if (err != TALLY_OK) return err;
     if (config_result(config) != TALLY_OK) return TALLY_E_MALFORMED;
 

@@ -3,6 +3,7 @@
 #ifndef SUBMIT_GENESIS_BUILD_H
 #define SUBMIT_GENESIS_BUILD_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <tally/err.h>
 
@@ -17,14 +18,16 @@
  *   stolen_keys  the number of compromised node keys that verification must tolerate
  *   readers      the readers' authority as PEM, or empty; recorded from level 5 on
  *   leader_site  the site whose voters should lead, or NULL
+ *   founder      accept a policy that can be changed only after the root keys have added one
+ *                more person with the roles of the first principal
  *   *ret_policy  the name of the policy if it must still be published, otherwise NULL
  * Errors: TALLY_E_MALFORMED (see config_faults()), TALLY_E_INVALID (see the diag),
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err genesis_build(struct config *config, uint32_t stolen_keys,
                                              struct bytes readers, const char *leader_site,
-                                             uint64_t time_ms, struct arena *arena,
-                                             struct bytes *ret_file, const char **ret_policy,
-                                             struct tally_diag *diag);
+                                             bool founder, uint64_t time_ms,
+                                             struct arena *arena, struct bytes *ret_file,
+                                             const char **ret_policy, struct tally_diag *diag);
 
 /* The trust data for a fully signed genesis. It is allocated in the arena. */
 struct genesis_trust {

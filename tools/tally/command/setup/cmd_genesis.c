@@ -133,7 +133,7 @@ static enum tally_err run_new(struct cli *cli)
     enum tally_err err = config_open(path, &config, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = genesis_build(config, (uint32_t)cli_number(cli, "stolen-keys", 0), (struct bytes){0},
-                        NULL, clock_wall_ms(), cli->arena, &file, &policy, &diag);
+                        NULL, false, clock_wall_ms(), cli->arena, &file, &policy, &diag);
     if (err == TALLY_E_MALFORMED) (void)fputs(config_faults(config), cli->output->err);
     config_close(config);
     if (err == TALLY_E_MALFORMED) return err;

@@ -546,7 +546,8 @@ static enum tally_err build_genesis(struct setup *setup)
     if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
     err = genesis_build(config, (uint32_t)cli_number(setup->cli, "stolen-keys", 0),
                         setup->authority.certificate, cli_text(setup->cli, "leader-site"),
-                        clock_wall_ms(), setup->cli->arena, &setup->file, &policy, &diag);
+                        cli_flag(setup->cli, "founder"), clock_wall_ms(), setup->cli->arena,
+                        &setup->file, &policy, &diag);
     if (err == TALLY_E_MALFORMED) say_faults(setup->cli, config_faults(config));
     config_close(config);
     if (err == TALLY_E_MALFORMED) return TALLY_E_INVALID;
@@ -666,6 +667,10 @@ static const struct cli_option options[] = {
     OPTION_FLAG("production",
                 "require several root keys, encrypt new keys, restrict reading, and configure "
                 "the server as 'tally serve init --production' does"),
+    OPTION_FLAG("founder",
+                "let the first person start alone: accept a policy that needs one more "
+                "administrator, whom the root key then adds, and with --production accept a "
+                "single root key"),
     OPTION_TEXT("root-keys", "FILE[,FILE]",
                 "existing root keys, instead of a new one: FILE.pub for a key whose holder "
                 "signs elsewhere, or the key file to sign here"),
@@ -718,7 +723,7 @@ const struct cli_command command_setup = {
         " for 'tally genesis sign', and finishes when you repeat it. With --production, it "
         "asks at the terminal for the passphrase of each new key, or uses the one in the file "
         "$TALLY_PASSPHRASE_FILE for all.\n\n"
-        "All built-in policies require two administrators. With "
+        "All built-in policies require two administrators; see --founder. With "
         "--policy=none, one administrator is enough, and 'tally events' lists which role may "
         "append which event. To register services as principals, "
         "write a genesis configuration instead (see 'tally help genesis new').",

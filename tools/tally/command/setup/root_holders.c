@@ -76,7 +76,8 @@ enum tally_err root_holders_read(struct cli *cli, struct root_holders *ret_holde
     }
     const uint32_t count = ret_holders->count;
 
-    if (cli_flag(cli, "production") && (count < 2 || threshold < 2))
+    if (cli_flag(cli, "production") && !cli_flag(cli, "founder") &&
+        (count < 2 || threshold < 2))
         return cli_invalid(cli, "--production requires several root keys, of which at least "
                                 "two must sign together; each holder runs 'tally keygen "
                                 "--passphrase', and you pass, for example, "

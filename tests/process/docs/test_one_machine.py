@@ -1,0 +1,163 @@
+#!/usr/bin/env python3
+"""Goal: docs/operations/one-machine.md works as written, and `tally-bootstrap --local` survives mistakes and repetition.
+
+Method: the page runs on machines that share no files, with stand-ins for apt and systemd. The colleagues' commands must
+be those that the set-up printed. The machine is then emptied, and restored from its hourly backup. tests/release follows
+the page on booted machines, including the growth to three sites.
+"""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from runner.debian_machines import DEBIAN, ISOLATION, Network
+from runner.pages import Shell, Step, steps_of
+from runner.process_tree import unshare
+from support import SOURCE, check, good
+
+PAGE = Path(SOURCE, "docs/operations/one-machine.md")
+SET_UP, SECOND, THIRD = "Set up the ledger", "Add a second person", "Add a third person"
+RESTORE, GROWTH = "Restore a lost machine", "Grow to three sites"
+SKIPPED, NO_ACCESS, USAGE = 77, 32, 64
+MACHINE, LAPTOP = "tally.acme.example", "laptop.acme.example"
+HOSTS = {MACHINE: "10.0.0.1", "bob.acme.example": "10.0.5.1", "carol.acme.example": "10.0.6.1", LAPTOP: "10.0.4.1"}
+COMPUTERS = {"alice": MACHINE, "new": MACHINE, "bob": "bob.acme.example", "carol": "carol.acme.example"}
+TYPED = Path("/mnt/typed")  # stands for a passphrase that people type
+CARD = "Answers questions in German."
+BACKUP = "bash /mnt/tally-backup /var/lib/tally-backup --server-config=/etc/tally-server/server.yaml"
+
+
+def prepare(network: Network) -> dict[str, Shell]:
+    """Create what the page says that people need, and return their shells."""
+    home = network.disk(MACHINE) / "home"
+    check(network.shell(MACHINE, "mkdir /mnt/backup && mount -t tmpfs storage /mnt/backup").status == 0, "no storage")
+    shutil.copy(DEBIAN / "tally-backup", "/mnt")
+    network.write_packages(home / "packages")
+    for host in set(HOSTS) - {MACHINE}:
+        shutil.copytree(home / "packages", network.disk(host) / "home/packages")
+    good(Path(SOURCE, "cluster/sample-adapter"), home / "live-adapter", 0)
+    (home / "live-adapter/README.md").write_text(f"# assistant\n\n{CARD}\n")
+    (home / "base").mkdir()
+    (home / "base/model.bin").write_text("sample weights")
+    TYPED.touch(0o600)
+    TYPED.write_text("a passphrase that its owner remembers\n")
+    shells = {name: Shell("/mnt/bin/ssh", host, "exec bash") for name, host in COMPUTERS.items()}
+    for shell in shells.values():
+        shell.type(f"export TALLY_PASSPHRASE_FILE={TYPED}")
+    return shells
+
+
+def check_failed_runs(network: Network, alice: Shell, bootstrap: str) -> None:
+    """Each mistake is named before a ledger exists. The last run fails half-way, and the page's run continues it."""
+    for option, status, cause in (
+        ("--nodes=main=127.0.0.1", USAGE, "further nodes could not reach"),
+        ("--nodes=a=10.0.0.1,b=10.0.1.1", USAGE, "only this machine"),
+        ("--nodes=main=10.0.0.9", 1, "its addresses are: 10.0.0.1"),
+        ("--server=https://localhost/", USAGE, "colleagues could not reach"),
+        ("--name=", USAGE, "--name, --people and --server"),
+    ):
+        check(cause in alice.type(f"{bootstrap} {option}", status), f"{option}: no cause")
+    holder = Path("/mnt/hosts", MACHINE).read_text()
+    listen = "import socket, sys; port = socket.create_server(('', 443)); print(flush=True); sys.stdin.read()"
+    words = ["nsenter", "--target", holder, "--net", sys.executable, "-c", listen]
+    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:
+        assert other.stdout
+        other.stdout.readline()
+        check("another program listens on 10.0.0.1:443" in alice.type(bootstrap, 1), "a taken port is not named")
+    check("not both installed" in alice.type(re.sub(r"--packages=\S+", "", bootstrap), 1), "no packages")
+    check("needs a passphrase" in alice.type(f"TALLY_PASSPHRASE_FILE= setsid -w {bootstrap}", 1), "no terminal")
+    check(not (network.disk(MACHINE) / "home/ledger.genesis").exists(), "a failed run has created a ledger")
+    alice.type("mkdir broken; printf '#!/bin/sh\\nexit 1\\n' >broken/systemctl; chmod +x broken/systemctl")
+    check("does not start" in alice.type(f"PATH=$PWD/broken:$PATH {bootstrap}", 1), "a failed start is not named")
+
+
+def check_printed(printed: str, steps: list[Step]) -> None:
+    """The page adds the second person with the commands and the files that the set-up printed."""
+    for step in steps:
+        words = step.command.replace("\\\n", " ").split()
+        if step.heading == SECOND and step.program == "scp":
+            check(all(file in printed for file in words[1:-1]), f"{step.where}: the set-up does not name these files")
+        elif step.heading == SECOND and step.program != "sudo":
+            check(f" {' '.join(words)}\n" in printed, f"{step.where}: the set-up prints another command")
+
+
+def check_installation(network: Network, shells: dict[str, Shell], bootstrap: str) -> None:
+    alice, bob, home = shells["alice"], shells["bob"], network.disk(MACHINE) / "home"
+    check(bob.type("echo $TALLY_CLUSTER") == f"https://{MACHINE}\n", "Bob does not connect through the server")
+    for shell in (alice, bob):
+        shell.type("TALLY_CERT= tally log", NO_ACCESS)
+    check("bbo.pem is missing" in bob.type(". ./team.env bbo", 1), "a wrong id is accepted")
+    check((network.disk(MACHINE) / "tmp/tally-backup.timer.log").exists(), "the backup timer was not started")
+    check(not (home / "self-signed.key").exists(), "a copy of the HTTPS key is left")
+    before = alice.type("tally log; cat alice.env team.env server-ca.crt")
+    alice.type(bootstrap)
+    check(alice.type("tally log; cat alice.env team.env server-ca.crt") == before, "a second run changes the ledger")
+    check("another server" in alice.type(f"{bootstrap} --server=https://{MACHINE}:8443/", USAGE), "another address")
+    check("another ledger" in alice.type(f"mkdir other; env --chdir=other {bootstrap}", 1), "a second ledger")
+    check(not any((home / "other").iterdir()), "a refused run has written files")
+
+
+def lose_machine(network: Network) -> None:
+    """Leave only the backup, and the files that Alice has saved on her laptop."""
+    saved = network.shell(MACHINE, BACKUP)
+    check(saved.status == 0, saved.text)
+    script = """for pid in $(cat /tmp/*.pid); do kill -9 $pid; tail --pid=$pid -s 0.05 -f /dev/null; done
+        rm -rf /tmp/*.pid /etc/tally* /var/lib/tally* /usr/local/bin/* /home/* /home/.cache /home/.local"""
+    check(network.shell(MACHINE, script).status == 0, "the machine was not emptied")
+    shutil.copytree(network.disk(LAPTOP) / "home", network.disk(MACHINE) / "home", dirs_exist_ok=True)
+
+
+def on_machines(network: Network) -> None:
+    shells, steps = prepare(network), [step for step in steps_of(PAGE) if step.heading != GROWTH]
+    [bootstrap] = [step for step in steps if step.program == "tally-bootstrap" and step.heading == SET_UP]
+    printed = ""
+    for step in steps:
+        if step.heading == RESTORE:
+            continue
+        if step is bootstrap:
+            check_failed_runs(network, shells["alice"], step.command)
+        if step.heading == THIRD and step.command.startswith("tally sign"):
+            check(f"{step.command}\n" in printed, f"{step.where}: Alice's command prints another one")
+        printed = shells[step.prompt].follow(step)
+        if step is bootstrap:
+            check_printed(printed, steps)
+            check("argon2id" in shells["alice"].type("cat root"), "the root key is not encrypted")
+        if step.command.startswith("tally keygen") or step is bootstrap:  # an encrypted key takes a second to open
+            shells[step.prompt].type(f"tally key passphrase {step.prompt} --remove")
+    check_installation(network, shells, bootstrap.command)
+    shutil.copytree(network.disk(MACHINE) / "home/live-adapter", network.disk(COMPUTERS["bob"]) / "home/live-adapter")
+    lose_machine(network)
+    for step in steps:
+        if step.heading == RESTORE:
+            shells[step.prompt].follow(step)
+    check(shells["bob"].type("tally check --environment=production live-adapter").startswith("yes"), "no yes")
+    shells["new"].type("tally documents check")
+    shells["carol"].type("tally model create second --owner=carol --risk-tier=low")
+    saved = network.shell(MACHINE, f"{BACKUP} && grep -rqF '{CARD}' /var/lib/tally-server")
+    check(saved.status == 0, f"the restored machine lacks backups or documents: {saved.text}")
+
+
+def main() -> None:
+    os.environ["PATH"] += ":/usr/sbin:/sbin"
+    if len(sys.argv) > 1:  # inside the namespaces, with which all processes end
+        network = Network(Path(sys.argv[1]), HOSTS)
+        try:
+            on_machines(network)
+        except SystemExit:
+            print(network.logs())
+            raise
+        return
+    isolated = unshare(*ISOLATION)
+    if isolated is None or shutil.which("ip") is None:
+        print("skipped: the machines need namespaces and the program ip")
+        sys.exit(SKIPPED)
+    with tempfile.TemporaryDirectory(prefix="tally-one-machine-") as folder:
+        sys.exit(subprocess.run([*isolated, sys.executable, __file__, folder], check=False).returncode)
+
+
+main()
