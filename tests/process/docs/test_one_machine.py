@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Goal: docs/operations/one-machine.md works as written, and `tally-bootstrap --local` survives mistakes and repetition.
+"""Goal: docs/operations/one-machine.md works as written, and `tally-bootstrap --local` is safe to repeat.
 
 Method: the page runs on machines that share no files, with stand-ins for apt and systemd. The colleagues' commands must
-be those that the set-up printed. The machine is then emptied, and restored from its hourly backup. tests/release follows
-the page on booted machines, including the growth to three sites.
+be those that the set-up printed. The machine is then emptied, and restored from its hourly backup. tests/release
+follows the page on booted machines, including the growth to three sites.
 """
 
 import os

@@ -182,6 +182,7 @@ enum tally_err admin_batch_open(struct cli *cli, const char *subject, const char
     const struct submit_options options = {.cluster = options_cluster(cli),
                                            .key_file = cli_text(cli, "key"),
                                            .trust_file = cli_text(cli, "trust"),
+                                           .as_root = cli_any(cli, "as-root"),
                                            .ack =
                                                "committed", /* conclude() gets the receipts */
                                            .workflow = &cli->context};
@@ -243,6 +244,7 @@ void admin_batch_add(struct admin_batch *batch, enum event_type type, json_t *pa
     *strchr(key, '.') = '_';
     json_t *draft = allocated(json_pack("{s:s, s:o}", "subject", batch->subject, key, payload));
 
+    if (batch->submit.options.as_root) out_put(draft, "actor", json_string(""));
     REGION_APPEND(cli->region, batch->steps, batch->steps_count,
                   (struct admin_step){type, cli_keep(cli, draft), action, 0});
 }

@@ -398,6 +398,7 @@ static const struct cli_option options[] = {
     CLI_CLUSTER,
     CLI_KEY,
     SIGNERS_WITH,
+    SIGNERS_AS_ROOT,
     CLI_DOCUMENTS,
     SUBMIT_TRUST,
     CLI_CLIENT,
