@@ -56,8 +56,7 @@ static bool has_effect(void *context, const struct history_event *item)
            reliance_of(replay->authorities, item).link <= RELIANCE_POLICY;
 }
 
-/* TALLY_E_TOO_LARGE: there are more than `most` events about people. */
-static enum tally_err read_events(struct cluster cluster, uint32_t most, struct arena *arena,
+static enum tally_err read_events(struct cluster cluster, struct arena *arena,
                                   struct history *history)
 {
     static const enum event_type types[] = {
@@ -66,27 +65,26 @@ static enum tally_err read_events(struct cluster cluster, uint32_t most, struct 
         EVENT_KEY_ROTATED,         EVENT_KEY_REVOKED,          EVENT_ROLE_GRANTED,
         EVENT_ROLE_REVOKED};
     enum tally_err err = TALLY_OK;
-    bool cut = false;
 
-    for (size_t i = 0; i < COUNT(types) && err == TALLY_OK && !cut; i++) {
+    for (size_t i = 0; i < COUNT(types) && err == TALLY_OK; i++) {
         const struct history_search search = {.types = SEARCH_TYPES(types[i]),
                                               .oldest_first = true};
 
-        err = search_add(cluster, &search, most - history->count, arena, history, &cut, NULL);
+        err = search_add(cluster, &search, SEARCH_ALL, arena, history, NULL, NULL);
     }
-    return cut ? TALLY_E_TOO_LARGE : err;
+    return err;
 }
 
 /* TALLY_E_NOT_FOUND: the reader may see only a part of the log. */
-static enum tally_err read_people(struct cluster cluster, uint32_t events_max,
-                                  struct replay *replay, struct stoppers *ret_people)
+static enum tally_err read_people(struct cluster cluster, struct replay *replay,
+                                  struct stoppers *ret_people)
 {
     struct region *region = replay->region;
     struct tally_diag diag = {""};
     const struct survivors_source source = {
         .cluster = cluster, .region = region, .diag = &diag};
     struct history history = {.count = 0};
-    enum tally_err err = read_events(cluster, events_max, region_arena(region), &history);
+    enum tally_err err = read_events(cluster, region_arena(region), &history);
 
     *ret_people = (struct stoppers){.arena = region_arena(region)};
     if (err == TALLY_OK) err = authorities_read(source, NULL, &replay->authorities);
@@ -201,8 +199,7 @@ static const struct pending_policy *find_pending(struct cluster cluster,
     return pending;
 }
 
-struct policy_outlook policy_outlook_read(struct cluster cluster, uint32_t events_max,
-                                          struct region *region)
+struct policy_outlook policy_outlook_read(struct cluster cluster, struct region *region)
 {
     struct replay replay = {.region = region};
     struct policy_outlook outlook = {.pending = NULL};
@@ -211,7 +208,7 @@ struct policy_outlook policy_outlook_read(struct cluster cluster, uint32_t event
 
     if (history_policy_now(cluster, region_arena(region), &now, NULL) != TALLY_OK)
         return outlook;
-    const bool known = read_people(cluster, events_max, &replay, &people) == TALLY_OK;
+    const bool known = read_people(cluster, &replay, &people) == TALLY_OK;
 
     /* Without a policy, nothing can be approved. */
     outlook.is_known = !now.is_any || (known && find_gaps(cluster, &people, &now.policy,
@@ -279,7 +276,7 @@ static void check_policy(struct cluster cluster, bool ask, const struct policy *
     struct replay replay = {.region = region};
     uint32_t count = 0;
 
-    if (!ask || read_people(cluster, OUTLOOK_EVENTS_MAX, &replay, &people) != TALLY_OK ||
+    if (!ask || read_people(cluster, &replay, &people) != TALLY_OK ||
         !stoppers_select(&people, policy, UINT64_MAX, NULL, clock_wall_ms(), persons, &count))
         count = 0;
     policy_survey(policy, persons, count, findings);

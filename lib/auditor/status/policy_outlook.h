@@ -25,11 +25,8 @@ struct policy_outlook {
     bool is_known; /* the policy and the people were read, and the gaps were judged */
 };
 
-enum { OUTLOOK_EVENTS_MAX = 4096 };
-
-/* No gap is found if the ledger has more than `events_max` events about people. */
-struct policy_outlook policy_outlook_read(struct cluster cluster, uint32_t events_max,
-                                          struct region *region);
+/* Reads all events about principals, keys and roles into the region. */
+struct policy_outlook policy_outlook_read(struct cluster cluster, struct region *region);
 /* Prints notes. */
 void policy_outlook_print(struct output *output, const struct policy_outlook *outlook);
 /* Adds `impossible_stops` and `pending_policy` to an object, if there are any. */

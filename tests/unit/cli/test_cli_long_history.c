@@ -7,7 +7,6 @@
 
 #include "auditor/diff/records.h"
 #include "auditor/log/cluster.h"
-#include "auditor/status/policy_outlook.h"
 #include "base/count.h"
 #include "client/read/history.h"
 #include "client/workflow/defaults/defaults.h"
@@ -139,21 +138,13 @@ START_TEST(a_command_reads_no_more_in_a_later_year)
 }
 END_TEST
 
-START_TEST(the_search_for_impossible_stops_reads_a_limited_number_of_events)
+START_TEST(the_status_warns_of_impossible_stops_after_many_events_about_people)
 {
-    struct region *region = region_open();
-
     team_open(LEVEL_NEWEST);
-    const struct cluster cluster = {.calls = cluster_calls};
-
     team_do("admin+everyone", "role revoke --principal=rob --role=reviewer");
-    repeat(YEAR, "admin+everyone", "role grant --principal=ann --role=author --expires=9d");
-    ck_assert_uint_gt(policy_outlook_read(cluster, OUTLOOK_EVENTS_MAX, region).gaps[0].cases,
-                      0);
-    ledger_cluster.records_read = 0;
-    ck_assert_uint_eq(policy_outlook_read(cluster, 100, region).gaps[0].cases, 0);
-    ck_assert_uint_lt(ledger_cluster.records_read, 120);
-    region_close(region);
+    repeat(4100, "admin+everyone", "role grant --principal=ann --role=author --expires=9d");
+    ck_assert_int_eq(cli_run("status --cluster=u"), 0);
+    cli_must_say("warning: nobody can");
     team_close();
 }
 END_TEST
@@ -399,7 +390,7 @@ int main(void)
     tcase_add_test(all, a_renewal_shows_a_breach_among_any_number_of_reports);
     tcase_add_test(all, a_chain_is_a_range_except_for_its_findings);
     tcase_add_test(all, a_review_checks_no_retired_version);
-    tcase_add_test(all, the_search_for_impossible_stops_reads_a_limited_number_of_events);
+    tcase_add_test(all, the_status_warns_of_impossible_stops_after_many_events_about_people);
     tcase_add_test(all, a_graph_of_forms_says_if_it_lacks_versions_of_other_models);
     suite_add_tcase(suite, all);
     tcase_set_timeout(rollbacks, 300);

@@ -40,7 +40,7 @@ export function stopNotices({ known, impossible_stops: gaps = [], pending_policy
       callout(
         'neutral',
         'It is not known whether somebody can record every kind of stop',
-        h.p('The server could not read the policy or the records about people, or there are too many of these.'),
+        h.p('The server could not read the policy or the records about people, or there are too many people.'),
       ),
     gapNotice('Nobody can record some stops', gaps),
     gapNotice('Under the pending policy, nobody can record some stops', further),

@@ -82,8 +82,7 @@ enum tally_err reads_status(struct call *call)
 
     overview_read_gates(call->client, clock_wall_ms(), call->region, &serving);
     overview_read_notices(&call->output, call->client, "", call->region, &notices);
-    notices.outlook =
-        policy_outlook_read(cluster_of(call->client), OUTLOOK_EVENTS_MAX, call->region);
+    notices.outlook = policy_outlook_read(cluster_of(call->client), call->region);
     err = call_json(call, overview_json(&serving, &notices));
     overview_close_notices(&notices);
     return err;

@@ -12,9 +12,6 @@
 #include "output/out.h"
 #include "server/api/api_mirror.h"
 
-/* A server is near its nodes, so it can read more events about people than a command does. */
-enum { PEOPLE_EVENTS_MAX = 4 * OUTLOOK_EVENTS_MAX };
-
 enum tally_err policy_page_describe(struct call *call)
 {
     struct history_policy now;
@@ -88,7 +85,7 @@ enum tally_err policy_page_version(struct call *call)
 enum tally_err policy_page_outlook(struct call *call)
 {
     const struct policy_outlook outlook =
-        policy_outlook_read(cluster_of(call->client), PEOPLE_EVENTS_MAX, call->region);
+        policy_outlook_read(cluster_of(call->client), call->region);
     json_t *object = json_pack("{s:b}", "known", outlook.is_known);
 
     policy_outlook_json(&outlook, object);
