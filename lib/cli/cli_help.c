@@ -20,7 +20,7 @@ static const struct cli_section sections[] = {
     {NULL, "Try Tally", "sandbox start, sandbox stop"},
     {NULL, "Everyday commands",
      "import, register, list, show, evaluate, request, pending, approve, promote, check, exec, "
-     "revoke, status, verify, get, log, console"},
+     "quarantine, revoke, status, verify, get, log, console"},
     {"models", "Register models and their inputs",
      "model create, model update, model archive, base register, dataset register, "
      "code register, adapter show, adapter root, change request, run start, run complete, "
@@ -31,7 +31,7 @@ static const struct cli_section sections[] = {
      "environment register, endpoint register, deploy start, deploy activate, deploy fail, "
      "deploy rollback, deploy retire, alias set, alias remove, observe, monitor, anchor"},
     {"blocking", "Block or retire models and data",
-     "quarantine, release, deprecate, retire, base status, dataset quarantine, "
+     "release, deprecate, retire, base status, dataset quarantine, "
      "dataset release, dataset withdraw, override, correct, retract"},
     {"incidents", "Handle incidents and emergencies",
      "incident open, incident update, incident close, breakglass open, breakglass close, "

@@ -70,7 +70,7 @@ TALLY_NODISCARD enum tally_err history_event(struct cluster cluster,
                                              struct history_event *ret_event,
                                              struct tally_diag *diag);
 /* Find the first record of any kind at or after this time. TALLY_E_NOT_FOUND: the node that
- * responded has none. */
+ * responded has none, and *ret_index is the index of its next record. */
 TALLY_NODISCARD enum tally_err history_since(struct cluster cluster, uint64_t time_ms,
                                              struct arena *arena, uint64_t *ret_index,
                                              struct tally_diag *diag);

@@ -31,6 +31,7 @@
 #include "client/read/history.h"
 #include "client/stops.h"
 #include "client/workflow/authors.h"
+#include "client/workflow/compromise_time.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/metrics.h"
 #include "client/workflow/notes.h"
@@ -319,22 +320,6 @@ static enum tally_err time_of(struct workflow_run *run, const char *option, cons
     return TALLY_OK;
 }
 
-static enum tally_err find_since(struct workflow_run *run, const char *text, uint64_t time_ms,
-                                 uint64_t *ret_index)
-{
-    const enum tally_err err =
-        history_since(run->cluster, time_ms, run->arena, ret_index, &run->diag);
-
-    if (err != TALLY_E_NOT_FOUND) return find_checked(run, err);
-    if (duration_parse(text, &(uint64_t){0}))
-        return context_failf(run->context, err,
-                             "the ledger has no record at or after %s, because %s is in the "
-                             "future; for the past, use -%s",
-                             OUT_TIME_MS(time_ms), text, text);
-    return context_failf(run->context, err, "the ledger has no record at or after %s",
-                         OUT_TIME_MS(time_ms));
-}
-
 /* Emergencies, incidents and observations are ordinarily measured in minutes. */
 static void warn_of_minutes(const struct workflow_run *run, const struct event_field *field,
                             const char *option, const char *text)
@@ -368,7 +353,8 @@ static enum tally_err number_value(struct workflow_run *run, const struct event_
                                 option, text);
     } else if (!is_record || !decimal_parse(text, strlen(text), INT64_MAX, &number)) {
         err = time_of(run, option, text, &number);
-        if (err == TALLY_OK && is_record) err = find_since(run, text, number, &number);
+        if (err == TALLY_OK && is_record)
+            err = compromise_time_find(run, text, number, &number);
     }
     if (err != TALLY_OK) return err;
     *ret_value = out_json_number(number);
@@ -802,6 +788,17 @@ static void say_routine_outside(void *outer, const char *text)
     context_routine(outer, "%s", text);
 }
 
+/* A new event would lose the signatures of the others, and the ledger accepts the earlier one
+ * although its subject's head has moved. */
+static bool keeps_signatures(const struct workflow_run *run)
+{
+    uint32_t level = 0;
+
+    return run->before->signers_count > 1 &&
+           cluster_level(run->cluster, &level, NULL) == TALLY_OK &&
+           level_has(level, FEATURE_OVERTAKEN_ENDINGS);
+}
+
 /* Looks up what a retried stop ends now. The earlier attempt's values are used only if that
  * attempt is recorded and has left nothing to stop, so that the command gets its receipt. */
 static enum tally_err find_stop_again(struct workflow_run *run)
@@ -812,8 +809,8 @@ static enum tally_err find_stop_again(struct workflow_run *run)
 
     if (err != TALLY_OK) return err;
     /* These name no other target than their subject, whose head their own record has moved. */
-    if (run->completes &&
-        (run->row->type == EVENT_VERSION_REVOKED || run->row->type == EVENT_VERSION_RETIRED))
+    if ((run->row->type == EVENT_VERSION_REVOKED || run->row->type == EVENT_VERSION_RETIRED) &&
+        (run->completes || keeps_signatures(run)))
         return find_again(run);
     quiet.say = say_unless_absent;
     quiet.say_routine = say_routine_outside;

@@ -32,6 +32,7 @@
 #include "submit/declaration.h"
 #include "submit/leftover.h"
 #include "submit/preview.h"
+#include "submit/quicker_stop.h"
 #include "submit/still_running.h"
 #include "submit/submit_receipt.h"
 #include "submit/summary.h"
@@ -78,6 +79,7 @@ static enum tally_err refuse_precondition(struct submit *submit,
                 denial.remedy == NULL && !submit->options.lacks_record_denial
                     ? "; --record-denial records the denied attempt"
                     : "");
+    quicker_stop_tell(submit, outcome);
     return TALLY_E_DENIED;
 }
 
@@ -99,7 +101,10 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
     const char *type = event_type_name(event->type);
     enum tally_err err = TALLY_E_NO_MEMORY;
 
-    if (!result->outcome.allowed) preview_explain(output, &preview);
+    if (!result->outcome.allowed) {
+        preview_explain(output, &preview);
+        quicker_stop_tell(submit, &result->outcome);
+    }
     if (output->json) {
         json_t *object =
             json_pack("{s:b, s:b, s:s, s:s, s:O*}", "sent", 0, "dry_run", 1, "event", type,
@@ -791,6 +796,7 @@ static enum tally_err refuse_unsigned(struct submit *submit)
                     "console's co-signing page)",
                     submit->pending_path);
     }
+    quicker_stop_tell(submit, NULL);
     if (submit->options.is_step) return TALLY_E_SIGNERS;
     submit_print_details(submit);
     if (!output->json)
@@ -845,6 +851,7 @@ static enum tally_err send_pending(struct submit *submit)
     if (!submit->expects_repeat && result->outcomes_count == 1 && !submit->expects_denial)
         err = leftover_check(submit, &result->outcomes[0]);
     if (err == TALLY_OK) err = submit_receipt(submit, result, deadline_ms);
+    if (err == TALLY_E_DENIED) quicker_stop_tell(submit, &result->outcomes[0]);
     cluster_calls->free_result(result);
     return conclude(submit, err == TALLY_OK ? store_documents(submit) : err);
 }
