@@ -125,6 +125,7 @@ class Issuer:
         self.replies: dict[str, tuple[int, dict[str, str], bytes]] = {}  # replacements, by endpoint
         self.client_secret: str | None = None
         self.user: Fields = {}  # the claims of whoever visits the authorization endpoint
+        self.user_info: dict[str, Fields] = {}  # by access token; `metadata` must name the endpoint /userinfo
         self.requests: list[str] = []  # the endpoints that were called
         self._grants: dict[str, tuple[Fields, Fields]] = {}
         self._responsive = threading.Event()
@@ -234,6 +235,9 @@ class Issuer:
             return HTTPStatus.FOUND, {"Location": self.authorize(request.path, self.user)}, b""
         if (request.command, endpoint) == ("POST", "/token"):
             status, document = self._redeem(form, request.headers.get("Authorization", ""))
+        elif endpoint == "/userinfo":
+            document = self.user_info.get(request.headers.get("Authorization", "").removeprefix("Bearer "), {})
+            status = HTTPStatus.OK if document else HTTPStatus.UNAUTHORIZED
         else:
             document = {DISCOVERY: self.discovery(), "/keys": self.jwks()}.get(endpoint, {})
             status = HTTPStatus.OK if document else HTTPStatus.NOT_FOUND

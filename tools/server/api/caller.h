@@ -7,7 +7,7 @@
 #include "crypto/hash.h"
 #include "server/api/scope.h"
 
-enum { CALLER_NAME_SIZE = 256 };
+enum { CALLER_NAME_SIZE = 256, CALLER_DETAIL_SIZE = 512 };
 
 /* A higher level includes the lower ones. */
 enum access { ACCESS_NONE, ACCESS_GATE, ACCESS_FULL };
@@ -30,6 +30,7 @@ struct caller {
     const char *refusal; /* the cause and the remedy, which outlive the request; or NULL */
     bool undecided;      /* it may be valid, but the server cannot tell: status 503 */
     bool may_stop;       /* the caller may still submit a signed stop */
+    char detail[CALLER_DETAIL_SIZE]; /* more about the refusal, for the log alone; or empty */
 };
 
 /* Returns the HTTP status of a caller's refusal. */

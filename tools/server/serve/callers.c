@@ -132,8 +132,8 @@ static void log_refusal(const struct server *server, const struct caller *caller
     hash_sha256(caller->name, strlen(caller->name), &hash);
     if (now_ms < next_ms[hash.bytes[0]]) return;
     next_ms[hash.bytes[0]] = now_ms + PAUSE_MS;
-    output_note(server->output, "refused %s from %s: %s", caller->name, request->peer,
-                caller->refusal);
+    output_note(server->output, "refused %s from %s: %s%s%s", caller->name, request->peer,
+                caller->refusal, caller->detail[0] == '\0' ? "" : "; ", caller->detail);
 }
 
 /* Browsers send the header Origin with every POST. */

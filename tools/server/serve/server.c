@@ -36,7 +36,7 @@
 #include "server/serve/callers.h"
 #include "server/serve/log_readers.h"
 #include "server/serve/readiness.h"
-#include "server/sign_in/settings.h"
+#include "server/sign_in/rule_warnings.h"
 #include "server/sign_in/sign_in.h"
 #include "server/signatures/signature_requests.h"
 #include "server/tiles/read.h"
@@ -552,23 +552,6 @@ static void warn_unscoped(const struct server *server)
                         callers[i]);
 }
 
-static void warn_of_audiences(const struct server *server)
-{
-    const struct sign_in_settings *oidc = server->settings->access.oidc;
-
-    for (uint32_t i = 0; oidc != NULL && i < oidc->issuers.count; i++) {
-        const struct issuer_settings *issuers = oidc->issuers.items;
-        const char *audience = issuers[i].audience.text;
-
-        if (audience != NULL && text_begins(audience, "https://") && text_ends(audience, "/"))
-            output_note(
-                server->output,
-                "warning: the audience %s ends with a slash, but Tally's clients request "
-                "tokens without one; remove it",
-                audience);
-    }
-}
-
 enum tally_err server_check(struct output *output, const struct server_settings *settings,
                             bool with_probe)
 {
@@ -584,7 +567,7 @@ enum tally_err server_check(struct output *output, const struct server_settings 
     if (err == TALLY_OK && options.address != NULL)
         err = printed(&server, http_server_check(&options, &diag), &diag);
     if (err == TALLY_OK) warn_unscoped(&server);
-    if (err == TALLY_OK) warn_of_audiences(&server);
+    if (err == TALLY_OK) rule_warnings_print(output, settings->access.oidc);
     if (err == TALLY_OK && settings->api.bucket != NULL) {
         err = api_open_documents(server.api);
         if (err == TALLY_OK) {

@@ -44,15 +44,25 @@ void browser_session_end(const struct relying_party *party, struct http_response
     cookies_remove(party->cookies, session_cookie, response);
 }
 
+static bool has_hash(const struct claim_rule *rule, const char *hex)
+{
+    const struct tally_hash hash = claim_rule_hash(rule);
+
+    return strcmp(OUT_HEX(hash.bytes), hex) == 0;
+}
+
+/* A session that began while UserInfo failed may have its rule without the documents. It is
+ * then copied to `narrowed`. */
 static const struct claim_rule *rule_with_hash(const struct issuer_settings *issuer,
-                                               const char *hex)
+                                               const char *hex, struct claim_rule *narrowed)
 {
     const struct claim_rule *rules = issuer->rules.items;
 
+    for (uint32_t i = 0; i < issuer->rules.count; i++)
+        if (has_hash(&rules[i], hex)) return &rules[i];
     for (uint32_t i = 0; i < issuer->rules.count; i++) {
-        const struct tally_hash hash = claim_rule_hash(&rules[i]);
-
-        if (strcmp(OUT_HEX(hash.bytes), hex) == 0) return &rules[i];
+        *narrowed = claim_rule_without_documents(&rules[i]);
+        if (has_hash(narrowed, hex)) return narrowed;
     }
     return NULL;
 }
@@ -64,12 +74,13 @@ static enum browser_session judge(const struct relying_party *party, json_t *con
                                   uint64_t *ret_end_ms)
 {
     const struct claim_rule *rule = NULL;
+    struct claim_rule narrowed;
     const char *person = "", *hash = "";
     json_int_t began_ms = 0, lifetime_ms = 0;
 
     if (json_unpack(content, "{ss ss sI sI}", "person", &person, "rule", &hash, "began_ms",
                     &began_ms, "lifetime_ms", &lifetime_ms) == 0)
-        rule = rule_with_hash(party->settings, hash);
+        rule = rule_with_hash(party->settings, hash, &narrowed);
     if (rule != NULL) {
         *ret_caller = (struct caller){.access = ACCESS_NONE};
         (void)snprintf(ret_caller->name, sizeof ret_caller->name, "%s %s", kind, person);

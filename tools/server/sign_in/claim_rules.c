@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/count.h"
 #include "base/text/decimal.h"
@@ -10,13 +11,11 @@
 #include "crypto/keys/keyfile.h"
 #include "server/sign_in/job_triggers.h"
 
-enum { NAME_SIZE = 1024 + 1 }; /* holds any text of the configuration */
-
 /* RFC 6901 */
 static const json_t *follow_pointer(const json_t *value, const char *pointer)
 {
     while (*pointer == '/') {
-        char name[NAME_SIZE] = "";
+        char name[SIGN_IN_TEXT_MAX + 1] = "";
         size_t size = 0;
         uint64_t index = 0;
 
@@ -35,18 +34,40 @@ static const json_t *follow_pointer(const json_t *value, const char *pointer)
     return value;
 }
 
+const json_t *claim_as_sent(const json_t *claims, const char *name)
+{
+    return name[0] == '/' ? follow_pointer(claims, name) : json_object_get(claims, name);
+}
+
+bool claim_is_email(const char *name)
+{
+    return strcmp(name, "email") == 0 || text_is_below(name, "/email");
+}
+
+/* Google documents the value as a string in some places. */
+bool claims_verify_email(const json_t *claims)
+{
+    const json_t *verified = json_object_get(claims, "email_verified");
+
+    return json_is_true(verified) || text_same(json_string_value(verified), "true");
+}
+
 /* Many providers let users enter any email address. */
 static const json_t *claim_named(const json_t *claims, const char *name)
 {
-    if ((strcmp(name, "email") == 0 || text_is_below(name, "/email")) &&
-        !json_is_true(json_object_get(claims, "email_verified")))
-        return NULL;
-    return name[0] == '/' ? follow_pointer(claims, name) : json_object_get(claims, name);
+    return claim_is_email(name) && !claims_verify_email(claims) ? NULL
+                                                                : claim_as_sent(claims, name);
+}
+
+bool claim_pattern_matches(const char *pattern, const char *text)
+{
+    if (text == NULL) return false;
+    return text_ends(pattern, "*") ? strncmp(text, pattern, strlen(pattern) - 1) == 0
+                                   : strcmp(text, pattern) == 0;
 }
 
 static bool value_matches(const json_t *value, const char *pattern)
 {
-    const char *text = json_string_value(value);
     char number[32];
 
     if (json_is_boolean(value))
@@ -56,34 +77,40 @@ static bool value_matches(const json_t *value, const char *pattern)
                        json_integer_value(value));
         return strcmp(pattern, number) == 0;
     }
-    if (text == NULL) return false;
-    return text_ends(pattern, "*") ? strncmp(text, pattern, strlen(pattern) - 1) == 0
-                                   : strcmp(text, pattern) == 0;
+    return claim_pattern_matches(pattern, json_string_value(value));
+}
+
+bool claim_matches(const json_t *claims, const char *name, const char *pattern)
+{
+    const json_t *claim = claim_named(claims, name);
+    bool found = value_matches(claim, pattern);
+
+    for (size_t i = 0; !found && i < json_array_size(claim); i++)
+        found = value_matches(json_array_get(claim, i), pattern);
+    return found;
 }
 
 bool claims_match(const struct config_texts *wanted, const json_t *claims)
 {
-    for (uint32_t i = 0; i < wanted->count; i += 2) {
-        const json_t *claim = claim_named(claims, wanted->items[i].text);
-        const char *pattern = wanted->items[i + 1].text;
-        bool found = value_matches(claim, pattern);
-
-        for (size_t k = 0; !found && k < json_array_size(claim); k++)
-            found = value_matches(json_array_get(claim, k), pattern);
-        if (!found) return false;
-    }
+    for (uint32_t i = 0; i < wanted->count; i += 2)
+        if (!claim_matches(claims, wanted->items[i].text, wanted->items[i + 1].text))
+            return false;
     return true;
 }
 
-static bool rule_matches(const struct claim_rule *rule, const json_t *claims)
+bool claim_rule_accepts_trigger(const struct claim_rule *rule, const json_t *claims)
 {
-    if (!claims_match(&rule->claims, claims)) return false;
     if (rule->platform.text == NULL) return true;
     const enum job_trigger trigger = text_same(rule->platform.text, "github")
                                          ? job_trigger_on_github(claims)
                                          : job_trigger_on_gitlab(claims);
 
     return trigger == JOB_TRIGGER_ACCEPTED;
+}
+
+bool claim_rule_matches(const struct claim_rule *rule, const json_t *claims)
+{
+    return claims_match(&rule->claims, claims) && claim_rule_accepts_trigger(rule, claims);
 }
 
 static bool copy_lower_case(const char *text, char to[CALLER_NAME_SIZE])
@@ -96,8 +123,8 @@ static bool copy_lower_case(const char *text, char to[CALLER_NAME_SIZE])
 }
 
 /* A name that no principal can have could never be suspended, so it is refused. */
-static bool find_person(const struct claim_rule *rule, const json_t *claims,
-                        char ret_person[CALLER_NAME_SIZE])
+bool claim_rule_person(const struct claim_rule *rule, const json_t *claims,
+                       char ret_person[CALLER_NAME_SIZE])
 {
     char suffix[CALLER_NAME_SIZE] = "";
 
@@ -113,35 +140,73 @@ static bool find_person(const struct claim_rule *rule, const json_t *claims,
     return keyfile_name_valid(ret_person);
 }
 
+bool claim_has_suffix(const char *text, const char *suffix)
+{
+    return strlen(text) >= strlen(suffix) &&
+           strcasecmp(text + strlen(text) - strlen(suffix), suffix) == 0;
+}
+
+bool claim_rule_is_for_other_domain(const struct claim_rule *rule, const json_t *claims)
+{
+    if (rule->person_suffix.text == NULL) return false;
+    const char *name = json_string_value(claim_named(claims, rule->person_claim.text));
+
+    return name != NULL && !claim_has_suffix(name, rule->person_suffix.text);
+}
+
+/* An account that lacks a rule's suffix passes only to a rule that names its own suffix. A
+ * broader rule would admit domains that the operator has never listed. */
+const struct claim_rule *claim_rules_select(const struct issuer_settings *issuer,
+                                            const json_t *claims)
+{
+    const struct claim_rule *rules = issuer->rules.items, *passed = NULL;
+
+    for (uint32_t i = 0; i < issuer->rules.count; i++) {
+        if (!claim_rule_matches(&rules[i], claims)) continue;
+        if (!claim_rule_is_for_other_domain(&rules[i], claims))
+            return passed == NULL || rules[i].person_suffix.text != NULL ? &rules[i] : passed;
+        if (passed == NULL) passed = &rules[i];
+    }
+    return passed;
+}
+
 const struct claim_rule *claim_rules_apply(const struct issuer_settings *issuer,
                                            const json_t *claims, struct caller *ret_caller)
 {
-    const struct claim_rule *rules = issuer->rules.items;
+    const struct claim_rule *rule = claim_rules_select(issuer, claims);
     struct caller caller = {.access = ACCESS_NONE};
-    uint32_t first = 0;
 
     *ret_caller = caller;
-    while (first < issuer->rules.count && !rule_matches(&rules[first], claims)) first++;
-    if (first == issuer->rules.count) {
+    if (rule == NULL) {
         ret_caller->refusal =
             "no rule of this server gives access to this account; ask the server's operator";
         return NULL;
     }
-    if (!find_person(&rules[first], claims, caller.person)) {
+    if (!claim_rule_person(rule, claims, caller.person)) {
         ret_caller->refusal =
             "the claim that names the person is missing, unverified or not a valid name; ask "
             "the server's operator to check 'person_claim' and 'person_suffix'";
         return NULL;
     }
-    claim_rule_grant(&rules[first], &caller);
+    claim_rule_grant(rule, &caller);
     *ret_caller = caller;
-    return &rules[first];
+    return rule;
+}
+
+struct claim_rule claim_rule_without_documents(const struct claim_rule *rule)
+{
+    struct claim_rule narrowed = *rule;
+
+    narrowed.without_documents = true;
+    return narrowed;
 }
 
 void claim_rule_grant(const struct claim_rule *rule, struct caller *caller)
 {
+    const char *scope = rule->without_documents ? SCOPE_NONE : rule->scope.text;
+
     caller->access = access_named(rule->access.text);
-    if (rule->scope.text != NULL) (void)!scope_read(rule->scope.text, caller->scope, NULL);
+    if (scope != NULL) (void)!scope_read(scope, caller->scope, NULL);
 }
 
 struct tally_hash claim_rule_hash(const struct claim_rule *rule)
@@ -162,6 +227,7 @@ struct tally_hash claim_rule_hash(const struct claim_rule *rule)
     /* A rule without a platform keeps the hash that the sessions of older releases have. */
     if (rule->platform.text != NULL)
         hash_update(&state, rule->platform.text, strlen(rule->platform.text));
+    if (rule->without_documents) hash_update(&state, "-", 1);
     hash_finish(&state, &hash);
     return hash;
 }

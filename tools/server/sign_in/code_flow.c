@@ -7,10 +7,12 @@
 #include "base/text/text.h"
 #include "crypto/secret.h"
 #include "server/runtime/runtime.h"
+#include "server/sign_in/claim_report.h"
 #include "server/sign_in/claim_rules.h"
 #include "server/sign_in/key_cache.h"
 #include "server/sign_in/provider.h"
 #include "server/sign_in/token_checks.h"
+#include "server/sign_in/user_info.h"
 
 #define FLOW_COOKIE "flow"
 
@@ -93,7 +95,7 @@ static struct http_response failure(const struct attempt *attempt, unsigned stat
                                     const char *cause, const char *detail)
 {
     if (detail != NULL)
-        runtime_log(NULL, region_printf(attempt->region, "a sign-in failed (%.256s): %s",
+        runtime_log(NULL, region_printf(attempt->region, "a sign-in failed (%.800s): %s",
                                         detail, cause));
     return notice(
         attempt, status, "Sign-in failed",
@@ -253,24 +255,79 @@ static struct http_response show_token(const struct attempt *attempt,
                       person, token));
 }
 
-static struct http_response admit(const struct attempt *attempt, const json_t *claims)
+/* Returns the rule that lets an account into the console. Otherwise it returns NULL, and the
+ * caller has a refusal and its detail. */
+static const struct claim_rule *console_rule(const struct issuer_settings *issuer,
+                                             const json_t *claims, struct caller *ret_caller)
 {
-    struct caller caller;
-    const struct claim_rule *rule =
-        claim_rules_apply(attempt->party->settings, claims, &caller);
-    const char *account = account_of(attempt->region, claims);
+    const struct claim_rule *rule = claim_rules_apply(issuer, claims, ret_caller);
 
-    if (rule == NULL) return failure(attempt, 403, caller.refusal, account);
-    if (caller.access != ACCESS_FULL)
-        return failure(attempt, 403,
-                       "the console needs full access, and the rule for this account gives "
-                       "less; ask the server's operator",
-                       account);
-    if (caller.person[0] == '\0')
-        return failure(attempt, 403,
-                       "the rule for this account names no person; ask the server's operator "
-                       "to add 'person_claim' to it",
-                       account);
+    if (rule == NULL) {
+        claim_report_refusal(issuer, claims, ret_caller->detail);
+        return NULL;
+    }
+    if (ret_caller->access != ACCESS_FULL)
+        ret_caller->refusal = "the console needs full access, and the rule for this account "
+                              "gives less; ask the server's operator";
+    else if (ret_caller->person[0] == '\0')
+        ret_caller->refusal = "the rule for this account names no person; ask the server's "
+                              "operator to add 'person_claim' to it";
+    else
+        return rule;
+    (void)snprintf(ret_caller->detail, sizeof ret_caller->detail, "the rule in line %u decides",
+                   rule->location.line);
+    return NULL;
+}
+
+/* Adds the claims of UserInfo if the rules depend on them. Returns NULL, or why that failed. */
+static const char *add_user_info(const struct attempt *attempt, const char *access_token,
+                                 json_t *claims)
+{
+    struct tally_diag diag = {""};
+
+    if (!provider_offers_user_info(&attempt->code) ||
+        !user_info_matters(attempt->party->settings, claims))
+        return NULL;
+    json_t *info = provider_user_info(attempt->region, &attempt->code, access_token,
+                                      jose_text(claims, "sub"), &diag);
+
+    if (info == NULL) return region_printf(attempt->region, "UserInfo failed: %s", diag.text);
+    user_info_merge(claims, info);
+    json_decref(info);
+    return NULL;
+}
+
+static struct http_response admit(const struct attempt *attempt, const char *access_token,
+                                  json_t *claims)
+{
+    const struct issuer_settings *issuer = attempt->party->settings;
+    const char *unread = add_user_info(attempt, access_token, claims);
+    const enum user_info_fallback fallback =
+        unread == NULL ? USER_INFO_ADMIT : user_info_fallback(issuer, claims);
+    struct caller caller;
+    const struct claim_rule *rule = console_rule(issuer, claims, &caller);
+    const char *account = account_of(attempt->region, claims);
+    struct claim_rule narrowed;
+
+    if (unread != NULL && (rule == NULL || fallback == USER_INFO_REFUSE))
+        return failure(attempt, 502,
+                       "the identity provider did not supply the claims that the rules need; "
+                       "try again, or ask the operator to read the server's log",
+                       region_printf(attempt->region, "%s; %s; %s", account, unread,
+                                     rule == NULL ? caller.detail
+                                                  : "an earlier rule may give less access"));
+    if (rule == NULL)
+        return failure(attempt, 403, caller.refusal,
+                       region_printf(attempt->region, "%s; %s", account, caller.detail));
+    if (unread != NULL) account = region_printf(attempt->region, "%s; %s", account, unread);
+    if (fallback == USER_INFO_ADMIT_WITHOUT_DOCUMENTS) {
+        narrowed = claim_rule_without_documents(rule);
+        rule = &narrowed;
+        account = region_printf(attempt->region,
+                                "%s; this sign-in reads no documents, because an earlier rule "
+                                "may give another scope",
+                                account);
+    }
     if (attempt->for_token) return show_token(attempt, rule, caller.person, account);
     struct http_response response =
         redirect(region_printf(attempt->region, "%s%s%s", attempt->request->base,
@@ -283,7 +340,8 @@ static struct http_response admit(const struct attempt *attempt, const json_t *c
 }
 
 /* The token comes from the provider itself, so a fetch of its key needs no rate limit. */
-static struct http_response accept_token(const struct attempt *attempt, const struct jwt *jwt)
+static struct http_response accept_token(const struct attempt *attempt, const struct jwt *jwt,
+                                         const char *access_token)
 {
     struct key_cache *cache = attempt->party->cache;
     const char *refusal = token_check_id(attempt->party->settings, jwt, attempt->code.nonce,
@@ -293,8 +351,12 @@ static struct http_response accept_token(const struct attempt *attempt, const st
         !key_cache_refresh(cache))
         return failure(attempt, 503, unavailable, "the ID token has an unknown key");
     if (refusal == NULL) refusal = token_check_signature(key_cache_verify(cache, jwt));
-    return refusal == NULL ? admit(attempt, jwt->claims)
-                           : failure(attempt, 401, refusal, "ID token");
+    if (refusal == NULL) return admit(attempt, access_token, jwt->claims);
+    char parties[CALLER_DETAIL_SIZE];
+
+    claim_report_parties(jwt->claims, parties);
+    return failure(attempt, 401, refusal,
+                   region_printf(attempt->region, "ID token; %s", parties));
 }
 
 static struct http_response complete(const struct attempt *attempt)
@@ -320,16 +382,17 @@ static struct http_response complete(const struct attempt *attempt)
         return failure(attempt, 400,
                        "the response has no code, or has repeated or too many parameters",
                        "callback");
-    const char *token = provider_redeem(attempt->region, &attempt->code, code, &diag);
+    const struct provider_tokens tokens =
+        provider_redeem(attempt->region, &attempt->code, code, &diag);
 
-    if (token == NULL)
+    if (tokens.id == NULL)
         return failure(attempt, 502,
                        "the identity provider did not confirm the sign-in; try again, or ask "
                        "the operator to read the server's log",
                        diag.text);
     const struct http_response response =
-        jwt_parse(token, &jwt)
-            ? accept_token(attempt, &jwt)
+        jwt_parse(tokens.id, &jwt)
+            ? accept_token(attempt, &jwt, tokens.access)
             : failure(attempt, 401,
                       "the token is not a well-formed, signed JWT of at most 12 KiB",
                       "ID token");

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/base64.h"
@@ -15,6 +16,12 @@
 #include "wire/http/url.h"
 
 enum { TIMEOUT_MS = 5000, REPLY_MAX = 256 * 1024, SECRET_MAX = 1024 };
+
+/* The registered codes of OAuth have only these characters, unlike a token. */
+static bool is_error_code(const char *text)
+{
+    return text != NULL && text[strspn(text, "abcdefghijklmnopqrstuvwxyz_")] == '\0';
+}
 
 /* Only the error code of a refusal is quoted, because the rest may repeat a secret. */
 static json_t *ask(const struct issuer_settings *issuer, struct http_call call,
@@ -31,7 +38,8 @@ static json_t *ask(const struct issuer_settings *issuer, struct http_call call,
 
     free(reply.body);
     if (reply.status == 200 && object != NULL) return object;
-    if (error == NULL) error = object == NULL ? "no valid JSON object" : "no error code";
+    if (!is_error_code(error))
+        error = object == NULL ? "no valid JSON object" : "no error code";
     tally_diag_set(diag, "%.150s answered with status %u (%.40s)", call.url, reply.status,
                    error);
     json_decref(object);
@@ -161,8 +169,9 @@ static const char *basic_credentials(struct region *region, const char *id, cons
     return region_printf(region, "Basic %s", encoded);
 }
 
-const char *provider_redeem(struct region *region, const struct code_request *request,
-                            const char *code, struct tally_diag *diag)
+struct provider_tokens provider_redeem(struct region *region,
+                                       const struct code_request *request, const char *code,
+                                       struct tally_diag *diag)
 {
     const char *id = request->issuer->client_id.text;
     const char *secret = provider_client_secret(region, request->issuer, diag);
@@ -174,8 +183,9 @@ const char *provider_redeem(struct region *region, const struct code_request *re
     const char *form = region_printf(
         region, "grant_type=authorization_code&code=%s&redirect_uri=%s&code_verifier=%s",
         escaped(region, code), escaped(region, request->redirect_uri), request->verifier);
+    struct provider_tokens tokens = {0};
 
-    if (secret == NULL) return NULL;
+    if (secret == NULL) return tokens;
     if (secret[0] == '\0')
         form = region_printf(region, "%s&client_id=%s", form, escaped(region, id));
     else if (supports(request->discovery, "token_endpoint_auth_methods_supported",
@@ -187,12 +197,51 @@ const char *provider_redeem(struct region *region, const struct code_request *re
                              escaped(region, id), escaped(region, secret));
     call.body = text_bytes(form);
     json_t *reply = ask(request->issuer, call, diag);
-    const char *token = jose_text(reply, "id_token");
+    const char *id_token = jose_text(reply, "id_token");
+    const char *access_token = text_or_null(jose_text(reply, "access_token"));
 
-    if (token != NULL)
-        token = region_strdup(region, token);
+    if (id_token != NULL)
+        tokens.id = region_strdup(region, id_token);
     else if (reply != NULL)
         tally_diag_set(diag, "the token endpoint returned no ID token");
+    if (access_token != NULL) tokens.access = region_strdup(region, access_token);
     json_decref(reply);
-    return token;
+    return tokens;
+}
+
+/* ---- UserInfo -------------------------------------------------------------------------- */
+
+bool provider_offers_user_info(const struct code_request *request)
+{
+    const struct config_number *wanted = &request->issuer->user_info;
+
+    return (wanted->location.line == 0 || wanted->value != 0) &&
+           text_or_null(jose_text(request->discovery, "userinfo_endpoint")) != NULL;
+}
+
+json_t *provider_user_info(struct region *region, const struct code_request *request,
+                           const char *access_token, const char *subject,
+                           struct tally_diag *diag)
+{
+    if (!has_endpoint(request->issuer, request->discovery, "userinfo_endpoint", diag))
+        return NULL;
+    if (access_token == NULL) {
+        tally_diag_set(diag, "the token endpoint returned no access token");
+        return NULL;
+    }
+    struct http_field headers[] = {
+        {"Authorization", region_printf(region, "Bearer %s", access_token)},
+        {"Accept", "application/json"}};
+    json_t *info =
+        ask(request->issuer,
+            (struct http_call){.method = "GET",
+                               .url = jose_text(request->discovery, "userinfo_endpoint"),
+                               .headers = {headers, COUNT(headers)}},
+            diag);
+
+    /* OpenID Connect Core 5.3.2: the access token may belong to another account. */
+    if (info == NULL || text_same(jose_text(info, "sub"), subject)) return info;
+    tally_diag_set(diag, "its claim 'sub' is missing or differs from the ID token's");
+    json_decref(info);
+    return NULL;
 }

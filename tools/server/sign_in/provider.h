@@ -1,5 +1,5 @@
-/* provider - The requests to an identity provider: discovery, its keys, and the exchange of a
- * code.
+/* provider - The requests to an identity provider: discovery, its keys, the exchange of a
+ * code, and UserInfo.
  *
  * Each request blocks for up to five seconds, and follows no redirect. A function that fails
  * returns NULL or false, and sets `diag`. Thread-safe. */
@@ -29,8 +29,20 @@ struct code_request {
 
 /* Returns the URL at which the browser signs in. */
 const char *provider_sign_in_url(struct region *region, const struct code_request *request);
-/* Returns the ID token for a code. It has not been checked. */
-const char *provider_redeem(struct region *region, const struct code_request *request,
-                            const char *code, struct tally_diag *diag);
+
+struct provider_tokens {
+    const char *id;     /* it has not been checked; NULL after a failure */
+    const char *access; /* or NULL */
+};
+
+struct provider_tokens provider_redeem(struct region *region,
+                                       const struct code_request *request, const char *code,
+                                       struct tally_diag *diag);
+/* Does the provider have a UserInfo endpoint that the settings let the server use? */
+bool provider_offers_user_info(const struct code_request *request);
+/* Returns a new object with the claims of `subject`. `access_token` may be NULL, and fails. */
+struct json_t *provider_user_info(struct region *region, const struct code_request *request,
+                                  const char *access_token, const char *subject,
+                                  struct tally_diag *diag);
 
 #endif

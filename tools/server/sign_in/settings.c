@@ -9,7 +9,7 @@
 #include "server/sign_in/jose.h"
 #include "wire/http/url.h"
 
-enum { TEXT_MAX = 1024, LIST_MAX = 16, RULES_MAX = 256, HOUR_MS = 60 * 60 * 1000 };
+enum { TEXT_MAX = SIGN_IN_TEXT_MAX, LIST_MAX = SIGN_IN_LIST_MAX, HOUR_MS = 60 * 60 * 1000 };
 
 #define KEY(owner, member, kind, ...)                                                          \
     CONFIG_KEY(#member, struct owner, member, kind, .min = 1, __VA_ARGS__)
@@ -37,7 +37,8 @@ static const struct config_field issuer_fields[] = {
     KEY(issuer_settings, client_id, TEXT, .max = TEXT_MAX),
     KEY(issuer_settings, client_secret, PATH, .max = TEXT_MAX),
     KEY(issuer_settings, scopes, TEXTS, .max = LIST_MAX),
-    CONFIG_KEY("rules", struct issuer_settings, rules, MAPS, .max = RULES_MAX,
+    CONFIG_KEY("user_info", struct issuer_settings, user_info, BOOL, .required = false),
+    CONFIG_KEY("rules", struct issuer_settings, rules, MAPS, .max = SIGN_IN_RULES_MAX,
                .table = &rule_table, .required = true),
 };
 static const struct config_table issuer_table =
@@ -103,6 +104,8 @@ static void check_client(struct config *file, const struct sign_in_settings *set
                    "'client_secret' requires 'client_id'");
     config_require(file, issuer->scopes.location, at.line != 0,
                    "'scopes' requires 'client_id'");
+    config_require(file, issuer->user_info.location, at.line != 0,
+                   "'user_info' requires 'client_id'");
     for (uint32_t i = 0; i < issuer->scopes.count; i++)
         has_openid |= strcmp(issuer->scopes.items[i].text, "openid") == 0;
     config_require(file, issuer->scopes.location, has_openid, "'scopes' must include openid");

@@ -6,20 +6,27 @@
 
 #include "config/config.h"
 
-enum { SIGN_IN_ISSUERS_MAX = 16 };
+enum {
+    SIGN_IN_ISSUERS_MAX = 16,
+    SIGN_IN_RULES_MAX = 256, /* of an issuer */
+    SIGN_IN_LIST_MAX = 16,   /* claims of a rule, scopes or algorithms */
+    SIGN_IN_TEXT_MAX = 1024, /* in bytes */
+};
 
 struct claim_rule {
     struct config_location location;
     struct config_texts claims;  /* names and values in turn */
     struct config_text platform; /* whose triggers are checked: github, gitlab or none */
     struct config_text access, scope, person, person_claim, person_suffix;
+    bool without_documents; /* not a key: see claim_rule_without_documents() */
 };
 
 struct issuer_settings {
     struct config_location location;
     struct config_text issuer, ca, keys, audience, client_id, client_secret;
     struct config_texts algorithms, scopes;
-    struct config_maps rules; /* of struct claim_rule */
+    struct config_number user_info; /* a Boolean; true if absent */
+    struct config_maps rules;       /* of struct claim_rule */
 };
 
 struct sign_in_settings {

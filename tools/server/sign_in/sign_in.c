@@ -9,6 +9,7 @@
 #include "http_server/bearer.h"
 #include "output/out.h"
 #include "server/api/routes.h"
+#include "server/sign_in/claim_report.h"
 #include "server/sign_in/claim_rules.h"
 #include "server/sign_in/code_flow.h"
 #include "server/sign_in/key_cache.h"
@@ -184,7 +185,8 @@ static void judge_token(const struct issuer_settings *settings, struct key_cache
     if (caller->refusal != NULL) return;
     const char *expired = token_check_expiry(jwt);
 
-    (void)claim_rules_apply(settings, jwt->claims, caller);
+    if (claim_rules_apply(settings, jwt->claims, caller) == NULL)
+        claim_report_refusal(settings, jwt->claims, caller->detail);
     name_bearer(caller, jose_text(jwt->claims, "sub"));
     if (expired != NULL) expire(cache, expired, result);
 }
@@ -227,17 +229,23 @@ static struct identified identify_token(const struct sign_in *sign_in,
                                      "issuer ('iss'); ask the server's operator"
                                    : "the token is not a well-formed, signed JWT of at most 12 "
                                      "KiB; check that all of it was sent";
+    bool known_issuer = false;
+
     for (size_t i = 0; i < sign_in->count; i++) {
         const struct issuer_settings *settings = &sign_in->settings[i];
 
         if (settings->audience.text == NULL ||
             !text_same(jose_text(jwt.claims, "iss"), settings->issuer.text))
             continue;
+        known_issuer = true;
         result.found |= jose_lists(jwt.claims, "aud", settings->audience.text);
         if (parsed) judge_token(settings, sign_in->caches[i], &jwt, &result);
-        if (result.caller.refusal == token_other_audience)
+        if (result.caller.refusal == token_other_audience) {
             result.caller.refusal = sign_in->other_audience[i];
+            claim_report_parties(jwt.claims, result.caller.detail);
+        }
     }
+    if (parsed && !known_issuer) claim_report_parties(jwt.claims, result.caller.detail);
     jwt_close(&jwt);
     return result;
 }
