@@ -95,9 +95,10 @@ def check_installation(network: Network, shells: dict[str, Shell], bootstrap: st
     check((network.disk(MACHINE) / "tmp/tally-backup.timer.log").exists(), "the backup timer was not started")
     check(not (home / "self-signed.key").exists(), "a copy of the HTTPS key is left")
     before = alice.type("tally log; cat alice.env team.env server-ca.crt")
-    alice.type(bootstrap)
+    check("--key=root" not in alice.type(bootstrap), "a second run suggests a key that is gone")
     check(alice.type("tally log; cat alice.env team.env server-ca.crt") == before, "a second run changes the ledger")
     check("another server" in alice.type(f"{bootstrap} --server=https://{MACHINE}:8443/", USAGE), "another address")
+    check("same person" in alice.type(f"{bootstrap} --people=dave", USAGE), "another founder")
     check("another ledger" in alice.type(f"mkdir other; env --chdir=other {bootstrap}", 1), "a second ledger")
     check(not any((home / "other").iterdir()), "a refused run has written files")
 
@@ -126,7 +127,9 @@ def on_machines(network: Network) -> None:
         printed = shells[step.prompt].follow(step)
         if step is bootstrap:
             check_printed(printed, steps)
+            shells["alice"].type(". ./alice.env; " + re.findall("tally console link.*", printed)[0])
             check("argon2id" in shells["alice"].type("cat root"), "the root key is not encrypted")
+            shells["alice"].type("tally key passphrase root --remove")
         if step.command.startswith("tally keygen") or step is bootstrap:  # an encrypted key takes a second to open
             shells[step.prompt].type(f"tally key passphrase {step.prompt} --remove")
     check_installation(network, shells, bootstrap.command)
