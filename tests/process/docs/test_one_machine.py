@@ -103,6 +103,28 @@ def check_installation(network: Network, shells: dict[str, Shell], bootstrap: st
     check(not any((home / "other").iterdir()), "a refused run has written files")
 
 
+def check_gate(shells: dict[str, Shell]) -> None:
+    shells["alice"].type("tally reader issue gate --access=gate; scp -r gate.pem live-adapter bob.acme.example:")
+    shells["bob"].type("(. ./team.env gate && tally check --environment=production live-adapter)")
+    shells["bob"].type("(. ./team.env gate && tally log)", NO_ACCESS)
+
+
+def check_options(carol: Shell) -> None:
+    """Set up another ledger on Carol's computer, with her existing key, a private authority, a port and no storage."""
+    host = COMPUTERS["carol"]
+    carol.type("mkdir own; cp carol carol.pub own; cd own; tally keygen dave --out=dave")
+    carol.type(
+        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout https.key -out https.crt"
+        f" -subj /CN={host} -addext subjectAltName=DNS:{host}"
+    )
+    printed = carol.type(
+        "TALLY_LOG_CA=https.crt tally-bootstrap --local --packages=../packages --name=own --people=carol.pub,dave.pub"
+        f" --server=https://{host}:8443/ --tls-cert=https.crt --tls-key=https.key"
+    )
+    check("warning: the backup is on the server's own disk" in printed, "no warning")
+    carol.type("cmp https.crt server-ca.crt; . ./team.env dave; tally model create m --owner=dave --risk-tier=low")
+
+
 def lose_machine(network: Network) -> None:
     """Leave only the backup, and the files that Alice has saved on her laptop."""
     saved = network.shell(MACHINE, BACKUP)
@@ -127,13 +149,13 @@ def on_machines(network: Network) -> None:
         printed = shells[step.prompt].follow(step)
         if step is bootstrap:
             check_printed(printed, steps)
-            shells["alice"].type(". ./alice.env; " + re.findall("tally console link.*", printed)[0])
+            shells["alice"].type(". ./alice.env; tally status; " + re.findall("tally console link.*", printed)[0])
             check("argon2id" in shells["alice"].type("cat root"), "the root key is not encrypted")
             shells["alice"].type("tally key passphrase root --remove")
         if step.command.startswith("tally keygen") or step is bootstrap:  # an encrypted key takes a second to open
             shells[step.prompt].type(f"tally key passphrase {step.prompt} --remove")
     check_installation(network, shells, bootstrap.command)
-    shutil.copytree(network.disk(MACHINE) / "home/live-adapter", network.disk(COMPUTERS["bob"]) / "home/live-adapter")
+    check_gate(shells)
     lose_machine(network)
     for step in steps:
         if step.heading == RESTORE:
@@ -143,6 +165,7 @@ def on_machines(network: Network) -> None:
     shells["carol"].type("tally model create second --owner=carol --risk-tier=low")
     saved = network.shell(MACHINE, f"{BACKUP} && grep -rqF '{CARD}' /var/lib/tally-server")
     check(saved.status == 0, f"the restored machine lacks backups or documents: {saved.text}")
+    check_options(shells["carol"])
 
 
 def main() -> None:
