@@ -21,7 +21,7 @@ from runner.process_tree import unshare
 from support import SOURCE, check, good
 
 PAGE = Path(SOURCE, "docs/operations/one-machine.md")
-SET_UP, SECOND, THIRD = "Set up the ledger", "Add a second person", "Add a third person"
+SET_UP, SECOND = "Set up the ledger", "Add a second person"
 RESTORE, GROWTH = "Restore a lost machine", "Grow to three sites"
 SKIPPED, NO_ACCESS, USAGE = 77, 32, 64
 MACHINE, LAPTOP = "tally.acme.example", "laptop.acme.example"
@@ -144,8 +144,8 @@ def on_machines(network: Network) -> None:
             continue
         if step is bootstrap:
             check_failed_runs(network, shells["alice"], step.command)
-        if step.heading == THIRD and step.command.startswith("tally sign"):
-            check(f"{step.command}\n" in printed, f"{step.where}: Alice's command prints another one")
+        if step.command == "tally sign HASH":
+            [step.command] = set(re.findall(r"tally sign [0-9a-f]{64}.*", printed))
         printed = shells[step.prompt].follow(step)
         if step is bootstrap:
             check_printed(printed, steps)
