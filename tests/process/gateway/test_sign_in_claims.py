@@ -25,6 +25,7 @@ NOTHING, RECORDS, SCORER, ALL = (list(ROUTES)[:count] for count in range(4))
 ENTRA, OKTA = "https://login.microsoftonline.com/TENANT_ID/v2.0", "https://acme.okta.com"
 GOOGLE, DEX = "https://accounts.google.com", "https://login.acme.example/dex"
 ACCESS_TOKEN = "Access-" + secrets.token_urlsafe(2000)  # as long as one of Entra ID
+BAD_GATEWAY = 502
 CAROL, ERIN = "carol@acme.example", "erin@audit-firm.example"
 VERIFIED = {"email": CAROL, "email_verified": True}
 
@@ -163,6 +164,10 @@ def user_info(table: Table, issuer: Issuer) -> None:
             issuer.replies["/userinfo"] = failure
             try_rows(table, server, issuer, WITHOUT_USER_INFO)
         table.expect("a redirect was followed", "/moved" in issuer.requests, False)
+        for token in None, ACCESS_TOKEN + "\r\nX: y":
+            visitor = server.visitor()
+            reply = visitor.ask(issuer.authorize(visitor.begin(), BOB, access_token=token))
+            table.expect("an unusable access token", reply.status, BAD_GATEWAY)
         for claims, logged in (
             ({"sub": "job", "groups": ["guests"]}, "the claim 'groups' has 'guests', but the rule in line"),
             ({"iss": "https://other.example"}, "the claim 'iss' is 'https://other.example'"),
@@ -192,6 +197,7 @@ def warnings(table: Table, issuer: Issuer) -> None:
         ({}, [rule({"groups": "ab*"}), rule({"groups": "a*"}), rule({"n": "*"}), rule({"n": "7"})], ""),
         ({}, [rule(team, platform="github"), rule(team)], ""),
         ({}, [acme, firm], ""),
+        ({}, [rule(team, person_claim="upn")], ""),  # Keycloak's is not an address
         ({}, [acme, acme | {"person_suffix": "@ACME.example"}], "comes first"),
         ({}, [acme, rule(team)], "its own 'person_suffix'"),
         ({}, [rule({"email": "*@acme.example"})], "only at the end"),

@@ -100,16 +100,14 @@ static const char *unfit_person(struct region *region, const struct claim_rule *
 {
     const char *suffix = rule->person_suffix.text, *claim = rule->person_claim.text;
     const char *pattern = pattern_of(rule, claim);
-    const bool address = text_same(claim, "email") || text_same(claim, "upn");
 
     if (suffix != NULL && strchr(suffix, '*') != NULL)
         return "'person_suffix' has no wildcards; write one rule for each domain";
-    if (address && (suffix == NULL || strchr(suffix, '@') == NULL))
+    if (text_same(claim, "email") && suffix != NULL && strchr(suffix, '@') == NULL)
         return "a person's name cannot contain '@'; give 'person_suffix' the '@' and the "
                "domain";
     if (pattern == NULL) return NULL;
-    /* The shortest value that a wildcard allows is as good as any other, unless the suffix
-     * overlaps the pattern. */
+    /* With a wildcard, the fixed start must be valid. A suffix may overlap that start. */
     if (text_ends(pattern, "*")) {
         if (suffix != NULL) return NULL;
         pattern = region_printf(region, "%.*s%s", (int)strlen(pattern) - 1, pattern,
