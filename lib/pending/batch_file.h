@@ -38,7 +38,7 @@ TALLY_NODISCARD enum tally_err batch_file_read(const char *path, struct region *
                                                struct batch_file *ret_file,
                                                struct tally_diag *diag);
 /* Parses the content of any .pending file: several administrative events, or one event of any
- * type. The result borrows from `text`. Errors: those of pending_parse() and batch_file_new(). */
+ * type. The result borrows from `text`. Errors: as above. */
 TALLY_NODISCARD enum tally_err batch_file_parse(struct bytes text, struct region *region,
                                                 struct batch_file *ret_file,
                                                 struct tally_diag *diag);

@@ -530,6 +530,43 @@ def files_pass_between_the_page_and_the_command_line(person):
         check(not person.browser.ask("document.querySelector('[data-action=cosign]')"), "the page offers to sign")
 
 
+def post_file(path):
+    body = {"pending": base64.b64encode(Path(path).read_bytes()).decode()}
+    return Client(f"{HOST}:7700").ask("/v1/signature-requests", body).json()
+
+
+def a_batch_is_shown_whole_and_no_passkey_signs_it(person):
+    tally("keygen --name=p7f3 --out=p7f3")
+    line = "principal onboard --key=alice --with=bob.pub --principal=p7f3 --public-key=p7f3.pub"
+    tally(line, "--roles=approver,deployer,admin", status=25)
+    [path] = Path().glob("p7f3.*.pending")
+    acts = "Register p7f3", "Enrol a new key for p7f3", "the role approver", "the role deployer", "the role admin"
+    person.open_file(path.name)
+    person.sees("main", "batch-file", *acts, ".pending --key=YOUR-KEY")
+    entry = post_file(path)
+    person.visit("", "#unsigned")
+    person.sees("#unsigned", "batch-listed", "proposes 5 events", *acts)
+    person.click("#unsigned .button")
+    person.wait("#batch")
+    person.sees("main", "batch", *acts, f"tally sign {entry['event_hash']} --key=YOUR-KEY")
+    check(not person.browser.ask("document.querySelector('[data-action=cosign]')"), "the page offers a passkey")
+    Path("altered.pending").write_bytes(path.read_bytes().replace(b"deployer", b"auditors"))
+    person.open_file("altered.pending")
+    person.sees("main", "altered", "cannot be signed", "does not verify")
+    tally("sign --key=bob", path.name)
+    tally(line, "--roles=approver,deployer,admin")
+
+
+def a_signature_at_the_same_time_is_not_lost(person):
+    request_version(4)
+    run("tally", *"revoke --key=bob --version=scorer/4 --cause=age --with=officer.pub,carol.pub --out=race".split())
+    person.open_file("race.pending")
+    tally("sign --key=carol race.pending")
+    post_file("race.pending")
+    cosign(person, "allowed")
+    check(len(events("version.revoked", 4)[0]["signers"]) == 3, "the revocation lacks a signature")
+
+
 def effects_come_before_the_prompt(person):
     def shows(selector, *texts):
         person.sees(selector, "effects", *texts)
@@ -633,6 +670,8 @@ def main():
         effects_come_before_the_prompt(person)
         a_person_without_a_passkey_gets_the_command(person)
         a_stop_needs_no_dry_run_and_no_store(person)
+        a_batch_is_shown_whole_and_no_passkey_signs_it(person)
+        a_signature_at_the_same_time_is_not_lost(person)
         other_sites_cannot_post()
         good("tally", "audit")
         thrown = [text for text in browser.complaints if "Failed to load resource" not in text]

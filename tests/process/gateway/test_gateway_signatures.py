@@ -251,6 +251,37 @@ def simultaneous_signatures_are_merged(client):
     record("append four.pending")
 
 
+def the_largest_policy_waits(client):
+    common = {"events": ["annotation.added"], "subjects": [f"model/{letter * 60}" for letter in "abcdefgh"]}
+    rules = [{"id": 3000 + i, "permit": f"p{i}", **common} for i in range(70)]
+    text = Path("policy.yaml").read_text(encoding="utf-8") + "".join(f"  - {json.dumps(rule)}\n" for rule in rules)
+    Path("large.yaml").write_text(text, encoding="utf-8")
+    file = start("large", "policy publish sandbox --key=alice --with=bob.pub --file=large.yaml")
+    check(len(file) > 32 * 1024, len(file))
+    tally(f"sign {post(client, file)['event_hash']} --key=bob {STORE}")
+    check(not listed(client), "the policy is not recorded")
+
+
+def root_keys_wait(client):
+    for name in "root-a", "root-b", "no-root":
+        good("tally", "keygen", f"--name={name}", f"--out={name}")
+    rotate = "root rotate sandbox --keys=root-a.pub,root-b.pub --threshold=2"
+    post(client, start("seized", f"{rotate} --key=root-a --with=root.pub,root-b.pub"), 400, "no root key has signed")
+    entry = post(client, start("rotation", f"{rotate} --key=root --with=root-a.pub,root-b.pub"))
+    check((entry["actor"], entry["signed_by"], entry["waiting_for"]) == ("", ["root"], ["root", "root"]), entry)
+    post(client, signed_copy(Path("rotation.pending").read_bytes(), "root-a"))
+    merged = post(client, signed_copy(Path("rotation.pending").read_bytes(), "root-b"))
+    Path("rotation.pending").write_bytes(base64.b64decode(merged["pending"]))
+    record("append rotation.pending")
+    grant = "role grant --as-root --principal=carol --role=auditor"
+    for key in "no-root", "alice":
+        file = start(f"by-{key}", f"{grant} --key={key} --with=root-a.pub,root-b.pub --record-denial")
+        post(client, file, 400)
+    post(client, start("by-root", f"{grant} --key=root-a --with=root-b.pub"))
+    record(f"{grant} --key=root-a --with=root-b")
+    shutil.rmtree(FOLDER)
+
+
 @contextlib.contextmanager
 def scripted(status, body):
     """Yield the option for a server that gives one response to everything."""
@@ -310,7 +341,11 @@ def a_restore_keeps_what_still_waits():
         reported = post(client, file, report={"content": base64.b64encode(text).decode()})
         completed = post(client, note("completed"))
         several = post(client, batch("restored")[0].read_bytes())
-        tally("snapshot save snapshot --server-config=server.yaml --allow-missing-documents")
+        saved = tally("snapshot save snapshot --server-config=server.yaml --allow-missing-documents").out
+        for page in saved, tally("snapshot status snapshot").out:
+            check("role.granted of principal/restored" in page and "version.revoked of model/scorer" in page, page)
+        shown = tally("snapshot status snapshot --json").json()["waiting"]
+        check(shown[-1]["events"] == several["events"] and not {"pending", "comment"} & shown[0].keys(), shown)
         tally(f"sign {completed['event_hash']} --key=carol {STORE}")
     the_server_is_not_trusted(entry)
     restore = "snapshot restore snapshot --server-config=server.yaml"
@@ -365,6 +400,8 @@ def main():
             three_sign_in_turn(client)
             a_batch_is_one_entry(client)
             simultaneous_signatures_are_merged(client)
+            the_largest_policy_waits(client)
+            root_keys_wait(client)
         a_restore_keeps_what_still_waits()
 
 

@@ -2,7 +2,7 @@
 // state and indexes. A query that fails is listed in `failures`, and the result is then never all clear.
 import { askJson, askRoute, every, serverTime } from '../api.js';
 import { fromBase64, unhex } from '../verify/bytes.js';
-import { unverifiedEvent } from '../sign/pending.js';
+import { unverifiedEvents } from '../sign/pending.js';
 import { schemaNow } from '../receipts.js';
 
 /**
@@ -141,7 +141,8 @@ export const openIncidents = (rows) =>
 const allowedRecords = async (subject) => (await every({ subject })).filter((row) => row.allowed);
 
 /**
- * Returns the events that wait for a signature, each with its file, its decoded event and any comment.
+ * Returns the events that wait for a signature, each with its file, its decoded events and any comment.
+ * `event` is the first of `events`, of which only a batch has several.
  * @param {string} principal The reader's id, or "".
  * @param {{what: string, message: string}[]} failures Receives the reader's events that are outside the scope.
  */
@@ -156,7 +157,8 @@ export async function signatureRequests(principal, failures) {
   return items.map((/** @type {Json} */ { pending, comment, waiting_for: waiting, expires }) => {
     const file = fromBase64(pending) ?? new Uint8Array();
     const attached = comment && { salt: unhex(comment.salt, 32), content: fromBase64(comment.content) };
-    return { file, event: unverifiedEvent(schemaNow(), file), comment: attached, waiting, expires };
+    const events = unverifiedEvents(schemaNow(), file);
+    return { file, event: events[0], events, comment: attached, waiting, expires };
   });
 }
 

@@ -4,18 +4,19 @@ import { quarantineNote } from '../sign/assessments.js';
 import { termsNote } from '../sign/authority.js';
 import { equal, fromBase64, hex, refuse, toBase64 } from '../verify/bytes.js';
 import { rollbackNote } from '../sign/containment.js';
+import { batchView, signCommand } from './cosign-batch.js';
 import { loadDocument } from '../ui/documents.js';
 import { keyCode } from './enrol.js';
 import { passkeysOf } from '../sign/identity.js';
 import { person, subjectLink } from '../ui/names.js';
-import { commitmentOf, FILE_SIZE_MAX, missingSigners, readPending, writePending } from '../sign/pending.js';
+import { commitmentOf, FILE_SIZE_MAX, missingSigners, readEvents, writePending } from '../sign/pending.js';
 import { provenEvent, provenSigners, provenVersion } from '../sign/proven.js';
 import { keyId } from '../verify/pubkey.js';
 import { receiptOf, schemaNow, trustNow } from '../receipts.js';
 import { termsView } from './recipe.js';
 import { reportView } from '../sign/report.js';
 import { acceptTrust, trustOffer } from '../sign/signer.js';
-import { commandLine, confirmAndSign, cosignAddress, finish, foreseenDenial } from '../sign/signing.js';
+import { confirmAndSign, cosignAddress, finish, foreseenDenial } from '../sign/signing.js';
 import { statement } from '../sign/statement.js';
 import { runSteps, sentenceOf } from '../sign/steps.js';
 import { post } from '../sign/submit.js';
@@ -138,7 +139,7 @@ async function nextSteps(pending, owners, details) {
           h.p(
             `The event names a key${principal && ` of ${person(principal)}`} that is not a current passkey for this console. With a key file, its owner runs:`,
           ),
-          commandLine('tally sign --key=KEY FILE.pending'),
+          await signCommand([pending], writePending(schemaNow(), pending)),
         ];
       const sign = () =>
         runSteps(TITLE, async (steps) => {
@@ -175,7 +176,10 @@ function bytesOf(text) {
  * @param {string} [attached] The comment's salt and content in base64url.
  */
 async function eventView(text, attached) {
-  const pending = await readPending(schemaNow(), trustNow().ledger, bytesOf(text));
+  const file = bytesOf(text);
+  const events = await readEvents(schemaNow(), trustNow().ledger, file);
+  if (events.length > 1) return batchView(events, file);
+  const [pending] = events;
   if (attached) {
     const bytes = bytesOf(attached);
     pending.comment = { salt: bytes.subarray(0, 32), content: bytes.subarray(32) };

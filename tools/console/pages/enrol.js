@@ -184,9 +184,9 @@ export async function enrolPage(principal = '') {
       { class: 'enrol' },
       !registered &&
         callout(
-          'warning',
+          'info',
           `The ledger has no principal ${principal} yet.`,
-          h.p('You can continue if this id is right. Your administrator must register it before the passkey.'),
+          h.p('You can continue if this id is right. Your administrator registers it together with the passkey.'),
         ),
       obstacle === null
         ? creator(principal, { id, name, level }, history.filter(usable))

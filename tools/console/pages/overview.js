@@ -222,12 +222,17 @@ function requestSections(requests) {
 }
 
 /** @param {Json} entry @param {boolean} mine */
-function unsignedItem({ file, event, comment, waiting, expires }, mine) {
-  const [href, title] = [cosignAddress(file, comment), `${person(event.actor)} proposes to ${actOf(event)}`];
-  const names = [...new Set(waiting)].map(person).join(' and ');
+function unsignedItem({ file, event, events, comment, waiting, expires }, mine) {
+  const href = cosignAddress(file, comment);
+  const proposal = events.length > 1 ? `${events.length} events with one signature` : `to ${actOf(event)}`;
+  const title = `${person(event.actor)} ${event.actor ? 'proposes' : 'propose'} ${proposal}`;
+  const names = [...new Set(waiting)].map((one) => (one === 'root' ? 'further root keys' : person(one))).join(' and ');
   return item(
     h.h3(h.a({ href }, title)),
-    h.p({ class: 'quiet' }, `It has no effect without the signature of ${names}. It is listed at the latest until `, moment(expires), '.'),
+    [
+      events.length > 1 && h.ol(events.map((/** @type {Json} */ one) => h.li(capitalised(actOf(one))))),
+      h.p({ class: 'quiet' }, `It has no effect without the signature of ${names}. It is listed at the latest until `, moment(expires), '.'),
+    ],
     h.a({ href, class: mine ? 'button primary' : 'button', 'aria-label': `Review: ${title}` }, 'Review'),
   );
 }

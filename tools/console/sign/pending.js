@@ -4,7 +4,7 @@
 import { encode, equal, hex, join, number, refuse, tagged } from '../verify/bytes.js';
 import { writeMessage } from './encoder.js';
 import { keyId, keyType, verifySigner } from '../verify/pubkey.js';
-import { leafHash, signedMessage } from '../verify/proof.js';
+import { leafHash, nodeHash, signedMessage } from '../verify/proof.js';
 import { readMessage } from '../verify/schema.js';
 
 /** @typedef {import('./encoder.js').Bytes} Bytes */
@@ -26,6 +26,7 @@ import { readMessage } from '../verify/schema.js';
 const MAGIC = encode('tally-pending v1\n');
 const EVENT_SIZE_MAX = 49152;
 const SIGNERS_MAX = 8;
+const BATCH_EVENTS_MAX = 32;
 export const FILE_SIZE_MAX = 65536;
 
 /**
@@ -100,13 +101,14 @@ export const messageOf = ({ event, hash }, meaning) => signedMessage(event.ledge
  * Verifies a signature and adds it.
  * @param {Pending} pending
  * @param {Message} signer A BatchSigner message.
+ * @param {Bytes} [message] What the key has signed, if that is not this event alone.
  */
-export async function addSignature(pending, signer) {
+export async function addSignature(pending, signer, message) {
   if (!signer.public_key || !keyType(signer.public_key)) refuse('MALFORMED', 'a signature has an invalid public key');
   const id = await keyId(signer.public_key);
   if (!missingSigners(pending).some((one) => equal(one.key_id, id) && one.meaning === signer.meaning))
     refuse('SIGNERS', 'the file contains a duplicate signature, or one that the event does not require');
-  if (!(await verifySigner(signer.public_key, messageOf(pending, signer.meaning), signer)))
+  if (!(await verifySigner(signer.public_key, message ?? messageOf(pending, signer.meaning), signer)))
     refuse('SIGNATURE', 'a signature in the file does not verify');
   pending.signatures.set(hex(id), signer);
 }
@@ -119,33 +121,63 @@ export const signaturesOf = ({ signatures }) =>
   [...signatures].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, signer]) => signer);
 
 /**
+ * Returns the root of the Merkle tree over the events.
+ * @param {Pending[]} events
+ * @returns {Promise<Bytes>}
+ */
+async function rootOf(events) {
+  if (events.length === 1) return events[0].hash;
+  const left = 2 ** Math.floor(Math.log2(events.length - 1));
+  return nodeHash(await rootOf(events.slice(0, left)), await rootOf(events.slice(left)));
+}
+
+/**
+ * Returns the events of a file, and verifies its signatures. The first event has those of a whole batch, so none of
+ * several events can be signed or sent.
  * @param {Types} types
  * @param {Bytes} ledger
  * @param {Bytes} file
+ * @returns {Promise<Pending[]>}
  */
-export async function readPending(types, ledger, file) {
+export async function readEvents(types, ledger, file) {
   if (!equal(file.subarray(0, MAGIC.length), MAGIC))
     refuse('MALFORMED', "it is not a .pending file, because it does not begin with 'tally-pending v1'");
   if (file.length > FILE_SIZE_MAX) refuse('MALFORMED', 'it is too large to be a .pending file');
   /** @type {Message} */
   const { events = [], signers = [] } = readMessage(types, 'Batch', file.subarray(MAGIC.length));
-  if (events.length !== 1 || signers.length === 0)
-    refuse('MALFORMED', 'a .pending file must contain exactly one event and at least one signature');
-  const pending = await openEvent(types, ledger, events[0]);
-  for (const signer of signers) await addSignature(pending, signer);
+  if (events.length === 0 || events.length > BATCH_EVENTS_MAX || signers.length === 0)
+    refuse('MALFORMED', `a .pending file must contain 1 to ${BATCH_EVENTS_MAX} events and at least one signature`);
+  const all = await Promise.all(events.map((/** @type {Bytes} */ bytes) => openEvent(types, ledger, bytes)));
+  if (all.some(({ event }) => event.actor !== all[0].event.actor))
+    refuse('MALFORMED', 'the events of the file have different actors');
+  const root = await rootOf(all);
+  for (const signer of signers)
+    await addSignature(all[0], signer, signedMessage(ledger, signer.meaning ?? '', all.length, root));
+  return all;
+}
+
+/**
+ * As readEvents(), for a file of one event.
+ * @param {Types} types
+ * @param {Bytes} ledger
+ * @param {Bytes} file
+ */
+export async function readPending(types, ledger, file) {
+  const [pending, ...others] = await readEvents(types, ledger, file);
+  if (others.length > 0) refuse('MALFORMED', 'the file must contain exactly one event');
   return pending;
 }
 
 /**
- * Decodes the event of a .pending file for a list, without verifying anything.
+ * Decodes the events of a .pending file for a list, without verifying anything.
  * @param {Types} types
  * @param {Bytes} file
- * @returns {Message}
+ * @returns {Message[]}
  */
-export function unverifiedEvent(types, file) {
+export function unverifiedEvents(types, file) {
   /** @type {Message} */
   const { events } = readMessage(types, 'Batch', file.subarray(MAGIC.length));
-  return readMessage(types, 'Event', events[0]);
+  return events.map((/** @type {Bytes} */ bytes) => readMessage(types, 'Event', bytes));
 }
 
 /**

@@ -1,11 +1,11 @@
 // The last steps of every decision: confirming the decoded event, signing it, and submitting it or passing it on.
 import { askJson } from '../api.js';
-import { equal, hex, join, toBase64 } from '../verify/bytes.js';
+import { equal, fromBase64, hex, join, toBase64 } from '../verify/bytes.js';
 import { concernsNow } from './concerns.js';
 import { copyButton, save } from '../ui/dom.js';
 import { person } from '../ui/names.js';
 import { assert } from './passkey.js';
-import { addSignature, messageOf, missingSigners, writePending } from './pending.js';
+import { addSignature, messageOf, missingSigners, readPending, writePending } from './pending.js';
 import { contradicted } from './proven.js';
 import { schemaNow } from '../receipts.js';
 import { rememberSigner } from './signer.js';
@@ -41,7 +41,7 @@ const fileName = ({ event, hash }) =>
   `${event.subject.replaceAll('/', '-')}-${event.chosen.replaceAll('_', '-')}-${hex(hash).slice(0, 8)}`;
 
 /** @type {(action: string, text: string, name: string, content: string | Uint8Array) => Element} */
-const saveButton = (action, text, name, content) =>
+export const saveButton = (action, text, name, content) =>
   h.button({ type: 'button', 'data-action': action, onclick: () => save(name, content) }, text);
 
 /**
@@ -249,9 +249,9 @@ async function send(steps, pending) {
 /**
  * @param {Pending} pending
  * @param {Owners} owners
+ * @param {{status: number, body: Message}} response That of requestSignatures().
  */
-async function passOn(pending, owners) {
-  const { status, body } = await requestSignatures(pending);
+function passOn(pending, owners, { status, body }) {
   const names = missingSigners(pending).map(({ key_id: id }) => owners.get(hex(id))?.principal);
   const link = new URL(cosignAddress(writePending(schemaNow(), pending), pending.comment), location.href).href;
   return [
@@ -278,6 +278,18 @@ async function passOn(pending, owners) {
 }
 
 /**
+ * Adds the signatures that the server had from others, who may have signed at the same time. It ignores an invalid file.
+ * @param {Pending} pending
+ * @param {string} [text] A .pending file in base64.
+ */
+async function takeSignatures(pending, text = '') {
+  const file = fromBase64(text) ?? new Uint8Array();
+  const other = await readPending(schemaNow(), pending.event.ledger_id, file).catch(() => null);
+  if (other && equal(other.bytes, pending.bytes))
+    for (const [id, signer] of other.signatures) pending.signatures.set(id, signer);
+}
+
+/**
  * Submits the event if it has all of its signatures, and otherwise offers it for the next signer.
  * @param {Steps} steps
  * @param {Pending} pending
@@ -289,7 +301,10 @@ export async function finish(steps, pending, owners, key) {
   try {
     if (missingSigners(pending).length === 0) return await send(steps, pending);
     steps.wait('The console is passing the event on.');
-    const content = await passOn(pending, owners);
+    const response = await requestSignatures(pending);
+    await takeSignatures(pending, response.body.pending);
+    if (missingSigners(pending).length === 0) return await send(steps, pending);
+    const content = passOn(pending, owners, response);
     steps.insist();
     return await steps.end('pass-on', content);
   } finally {

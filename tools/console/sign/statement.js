@@ -42,10 +42,13 @@ const ACTS = {
     `open the incident ${name}${about ? ` about ${about}` : ''}, of the kind "${word(kind)}" and with the severity "${word(severity)}"` +
     (occurred ? `, which occurred at ${timeText(occurred)}` : ''),
   key_enrolled: (name) => `enrol a new key for ${name}`,
+  principal_registered: (name, { kind = '' }) => `register ${name} as a principal of the kind "${word(kind)}"`,
   principal_suspended: (name, payload) => `suspend ${name} ${grounds(payload)}`,
   recipe_approved: (name) => `approve the recipe ${name}`,
   risk_assessed: (name, { tier = '', substantial_modification: answer }) =>
     `assess ${name} as ${word(tier)} risk, and as ${answer === 'ANSWER_YES' ? 'a' : 'no'} substantial modification of its base`,
+  role_granted: (name, { role, scope, expires_ms: end }) =>
+    `give ${name} the role ${role}${scope ? ` for ${scope}` : ''}${end ? ` until ${timeText(end)}` : ''}`,
   stage_transitioned: (name, { environment, recipe }) =>
     `promote ${name} for ${environment}${recipe ? ` under the recipe ${recipe}` : ''}`,
   version_quarantined: (name, payload) => `quarantine ${name} ${grounds(payload)}`,
@@ -132,17 +135,30 @@ const rowsOf = (message, prefix = '') =>
   });
 
 /**
+ * @param {Message} event
+ * @param {boolean} open
+ */
+export function everyField(event, open) {
+  const { chosen, [event.chosen]: payload, subject, ...envelope } = event;
+  return h.details(
+    { class: 'every-field', open },
+    h.summary('Every field of the event'),
+    h.dl({ class: 'decoded' }, rowsOf({ type: typeOf({ chosen }), subject }), rowsOf(payload), rowsOf(envelope)),
+  );
+}
+
+/**
  * @param {Pending} pending
  * @param {Owners} owners
  */
-const signerList = ({ event, signatures }, owners) =>
+export const signerList = ({ event, signatures }, owners) =>
   h.ul(
     { class: 'signers' },
     event.required_signers.map((/** @type {Message} */ { key_id: key, meaning }) =>
       h.li(
         signatures.has(hex(key)) ? badge('success', 'Signed') : badge('neutral', 'Not signed yet', { icon: 'clock' }),
         ' ',
-        owners.has(hex(key)) ? person(owners.get(hex(key))?.principal) : 'a key that belongs to no principal',
+        owners.has(hex(key)) ? person(owners.get(hex(key))?.principal) : event.actor ? 'a key that belongs to no principal' : `the key ${hex(key).slice(0, 24)}`,
         h.span({ class: 'note' }, `, with the meaning "${word(meaning)}"`),
       ),
     ),
@@ -156,13 +172,13 @@ const signerList = ({ event, signatures }, owners) =>
  *   `expected` is the result of a dry run, or an empty object without one. Omit it only if the event cannot be signed.
  */
 export function statement(pending, owners, { signer, comment, notes, concerns, expected }) {
-  const { chosen, [pending.event.chosen]: payload, ...envelope } = pending.event;
+  const { chosen, ...envelope } = pending.event;
   const actor = person(envelope.actor);
   const act = actOf(pending.event) + (envelope.on_behalf_of ? `, on behalf of ${person(envelope.on_behalf_of)}` : '');
   const othersFollow = signer !== undefined && missingSigners(pending).length > 1;
   const sentence =
     signer === undefined
-      ? `${actor} proposes to ${act}.`
+      ? `${envelope.actor ? `${actor} proposes` : 'The root keys propose'} to ${act}.`
       : `principal/${signer}` === envelope.actor
         ? `You, ${actor}, ${act}.`
         : `You, ${person(signer)}, agree with ${actor} to ${act}.`;
@@ -176,16 +192,7 @@ export function statement(pending, owners, { signer, comment, notes, concerns, e
     notes,
     comment ? [h.h3('Comment'), h.blockquote({ dir: 'auto' }, comment)] : null,
     envelope.required_signers.length > 1 && [h.h3('Signatures'), signerList(pending, owners)],
-    h.details(
-      { class: 'every-field', open: !(chosen in MEANINGS) }, // only the fields explain any other event
-      h.summary('Every field of the event'),
-      h.dl(
-        { class: 'decoded' },
-        rowsOf({ type: typeOf({ chosen }), subject: envelope.subject }),
-        rowsOf(payload),
-        rowsOf(Object.fromEntries(Object.entries(envelope).filter(([name]) => name !== 'subject'))),
-      ),
-    ),
+    everyField(pending.event, !(chosen in MEANINGS)), // only the fields explain any other event
     h.p({ class: 'note' }, 'The hash of these fields, which a signature covers, is ', h.code(hex(pending.hash)), '.'),
   );
 }

@@ -8,6 +8,7 @@
 #include "auditor/log/recoveries.h"
 #include "command/options.h"
 #include "command/snapshot/server_state.h"
+#include "command/snapshot/waiting_state.h"
 #include "program/allocated.h"
 
 extern const struct cli_command command_audit, command_snapshot_status;
@@ -18,6 +19,7 @@ struct seen {
     struct recoveries recoveries;
     bool is_snapshot;
     struct snapshot_manifest manifest;
+    json_t *waiting;    /* the snapshot's events that wait for a signature, or NULL */
     bool has_documents; /* the snapshot includes a document store */
     struct inventory inventory;
     struct reconciliation comparison;
@@ -61,6 +63,7 @@ static enum tally_err print_json(struct cli *cli, const struct source *source,
     out_put(object, "newest_ms", out_json_number(seen->newest_ms));
     out_put(object, "recoveries", recoveries_json(&seen->recoveries));
     if (seen->is_snapshot) (void)snapshot_manifest_json(&seen->manifest, object);
+    out_put(object, "waiting", json_incref(seen->waiting));
     if (seen->comparison.listed != NULL)
         out_put(object, "documents", reconcile_json(&seen->comparison));
     if (result->err != TALLY_OK) {
@@ -123,6 +126,7 @@ static void print_text(struct cli *cli, const struct source *source,
              (unsigned)options_threads(cli), result->seconds);
     print_signatures(cli, source);
     if (seen->is_snapshot) snapshot_manifest_print(cli->output, &seen->manifest);
+    waiting_state_print(cli->output, seen->waiting);
     if (seen->has_documents) reconcile_print(cli->output, &seen->comparison);
     cli_printf(cli, "audit passed: every record matches the result of replaying the log\n");
 }
@@ -237,8 +241,10 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = source_require_witnessed(cli->output, &source);
     if (err == TALLY_OK && seen.is_snapshot)
         err = server_state_open(cli->output, &source, &seen.manifest);
-    if (err == TALLY_OK && seen.is_snapshot)
+    if (err == TALLY_OK && seen.is_snapshot) {
         snapshot_manifest_warn(cli->output, &seen.manifest);
+        seen.waiting = cli_keep(cli, server_state_waiting(source.directory, &seen.manifest));
+    }
     if (err == TALLY_OK) err = audit(cli, &source, &seen);
     json_decref(seen.comparison.listed);
     inventory_close(&seen.inventory);

@@ -10,6 +10,8 @@
 #include "base/fail.h"
 #include "command/audit/export_steps.h"
 #include "command/options.h"
+#include "command/snapshot/server_state.h"
+#include "command/snapshot/waiting_state.h"
 
 /* ---- the steps, which `tally snapshot save` shares --------------------------------------- */
 
@@ -94,6 +96,8 @@ enum tally_err export_steps_print(const struct export_steps *steps,
     const uint64_t added = checkpoint->size - (job->old == NULL ? 0 : job->old->size);
     const bool checked = job->source->trust != NULL;
     const bool unwitnessed = job->source->found.unwitnessed;
+    json_t *waiting =
+        manifest == NULL ? NULL : cli_keep(cli, server_state_waiting(job->directory, manifest));
 
     if (cli_flag(cli, "json")) {
         json_t *object =
@@ -107,6 +111,7 @@ enum tally_err export_steps_print(const struct export_steps *steps,
                       "documents", changes != NULL ? reconcile_json_changes(changes) : NULL,
                       "recoveries", recoveries_json(&steps->recoveries));
 
+        out_put(object, "waiting", json_incref(waiting));
         return out_json(cli->output,
                         manifest == NULL ? object : snapshot_manifest_json(manifest, object));
     }
@@ -122,6 +127,7 @@ enum tally_err export_steps_print(const struct export_steps *steps,
                          : "not checked (no --trust)");
     if (changes != NULL) reconcile_print_changes(cli->output, changes);
     if (manifest != NULL) snapshot_manifest_print(cli->output, manifest);
+    waiting_state_print(cli->output, waiting);
     cli_line(cli, "next", "tally %s%s%s",
              manifest == NULL ? "audit --from-log=" : "snapshot status ", job->directory,
              checked ? " --trust=..." : "");

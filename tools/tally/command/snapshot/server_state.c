@@ -101,6 +101,15 @@ const char *server_state_folder(const struct source *snapshot,
     return copy_path(snapshot->directory, manifest->server, "", to);
 }
 
+struct json_t *server_state_waiting(const char *snapshot,
+                                    const struct snapshot_manifest *manifest)
+{
+    char path[DISK_PATH_MAX];
+
+    if (manifest->server == 0 || !manifest->has_waiting) return NULL;
+    return waiting_state_json(copy_path(snapshot, manifest->server, "", path));
+}
+
 static enum tally_err hash_files(const char *folder, const char *part,
                                  struct tally_hash *ret_hash, struct tally_diag *diag)
 {

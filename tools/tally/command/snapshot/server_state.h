@@ -25,6 +25,9 @@ TALLY_NODISCARD enum tally_err server_state_save(struct output *output,
 const char *server_state_folder(const struct source *snapshot,
                                 const struct snapshot_manifest *manifest,
                                 char to[DISK_PATH_MAX]);
+/* Returns waiting_state_json() of that copy, or NULL if the snapshot has no such events. */
+struct json_t *server_state_waiting(const char *snapshot,
+                                    const struct snapshot_manifest *manifest);
 /* Deletes every copy except number `kept`. What it cannot delete is left for the next call. */
 void server_state_prune(const char *snapshot, uint64_t kept);
 /* Reads a snapshot's manifest, and verifies the copy that it names, if any. It prints its

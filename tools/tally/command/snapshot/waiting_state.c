@@ -137,3 +137,37 @@ enum tally_err waiting_state_restore(struct output *output, const char *copy,
     json_decref(live);
     return err == TALLY_OK ? err : output_fail(output, err, &diag);
 }
+
+/* ---- showing a copy ---- */
+
+json_t *waiting_state_json(const char *copy)
+{
+    char folder[DISK_PATH_MAX];
+    json_t *entries = NULL;
+
+    if (read_events(events_folder(copy, folder), &entries, NULL) != TALLY_OK) return NULL;
+    JSON_EACH (entries, entry) {
+        (void)json_object_del(entry, "pending");
+        (void)json_object_del(entry, "comment");
+    }
+    return entries;
+}
+
+static void print_event(struct output *output, const char *label, const json_t *event)
+{
+    out_line(output, label, "%s of %s", out_text_in(event, "type"),
+             out_text_in(event, "subject"));
+}
+
+void waiting_state_print(struct output *output, const json_t *entries)
+{
+    JSON_EACH (entries, entry) {
+        const json_t *events = json_object_get(entry, "events");
+
+        if (events == NULL)
+            print_event(output, "waiting", entry);
+        else
+            out_line(output, "waiting", "a batch of %zu events:", json_array_size(events));
+        JSON_EACH (events, event) print_event(output, "", event);
+    }
+}

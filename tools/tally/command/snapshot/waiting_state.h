@@ -12,6 +12,8 @@
 #include "client/documents/inventory.h"
 #include "server/serve/settings.h"
 
+struct json_t;
+
 /* Works while the server is running. A document store that fails causes only a warning. Errors,
  * not reported: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err waiting_state_save(struct output *output,
@@ -24,5 +26,11 @@ TALLY_NODISCARD enum tally_err waiting_state_restore(struct output *output, cons
                                                      const struct server_settings *server,
                                                      const struct inventory *inventory,
                                                      size_t *ret_count);
+
+/* Returns a new array of the copy's entries that have not expired, without their files and
+ * comments, or NULL if it cannot be read. */
+struct json_t *waiting_state_json(const char *copy);
+/* Prints one line for each of their events. NULL is accepted. */
+void waiting_state_print(struct output *output, const struct json_t *entries);
 
 #endif
