@@ -63,7 +63,7 @@ static const struct cli_section sections[] = {
      "trust witness, trust documents, serve, gateway, gateway token, signer"},
     {"readers", "Restrict who may read",
      "reader init, reader issue, reader renew, reader revoke, reader list, reader restrict, "
-     "reader open, login"},
+     "reader open, login, account bind, account erase, account block"},
     {"nodes", "Operate, back up and recover a cluster",
      "cluster status, cluster watch, cluster add, cluster promote, cluster remove, "
      "cluster move, cluster transfer, cluster upgrade, snapshot save, snapshot status, "

@@ -1,7 +1,11 @@
 // The sign-in with an identity provider (tools/server/sign_in): who is signed in, and the end of a session.
 import { button, callout, h, pageHeader } from './ui/ui.js';
 
-/** @typedef {{sign_in?: boolean, admitted?: boolean, automatic?: boolean, name?: string, refusal?: string}} Session */
+/** @typedef {{issuer: string, sub: string, bound: boolean}} Account */
+/**
+ * @typedef {{sign_in?: boolean, admitted?: boolean, automatic?: boolean, name?: string, refusal?: string,
+ *   account?: Account}} Session
+ */
 
 const PAGE_MAX = 500; // the server drops a longer page
 const KEPT = 'kept-page'; // stands for the page that this tab has stored under that name
@@ -47,13 +51,28 @@ const refusalNotice = ({ name, refusal = 'your session has ended' }) =>
         ),
   );
 
+/**
+ * An administrator needs the issuer and the sub to bind the account to a principal.
+ * @param {Session} session
+ */
+function toggleAccount({ account, name, admitted }) {
+  const area = at('session-ended');
+  if (!account || !admitted) return;
+  if (area.hasChildNodes()) return area.replaceChildren();
+  const title = account.bound ? `Your account is bound to the principal ${name}.` : 'Your account is bound to no principal.';
+  area.replaceChildren(callout('info', title, h.p('Issuer: ', h.code(account.issuer)), h.p('Sub: ', h.code(account.sub))));
+}
+
 let displayed = '';
 
 /** @param {Session} session */
 function showSession(session) {
   if (!session.sign_in || JSON.stringify(session) === displayed) return;
   displayed = JSON.stringify(session);
-  at('session').replaceChildren(...(session.name ? [`Signed in as ${session.name} `, button('Sign out', signOut)] : []));
+  const account = session.account && session.admitted ? [' ', button('Account', () => toggleAccount(session))] : [];
+  at('session').replaceChildren(
+    ...(session.name ? [`Signed in as ${session.name} `, button('Sign out', signOut), ...account] : []),
+  );
   at('session-ended').replaceChildren(...(session.admitted ? [] : [refusalNotice(session)]));
 }
 

@@ -22,6 +22,8 @@ const char *const held_words[] = {
     [HELD_REVOCATION] = "reader revocation",
     [HELD_CERTIFICATE] = "reader certificate",
     [HELD_TOKEN] = "token",
+    [HELD_ACCOUNT] = "account",
+    [HELD_BLOCKED_ACCOUNT] = "blocked account",
 };
 
 uint64_t span_end_ms(const struct span *span)

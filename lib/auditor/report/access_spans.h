@@ -20,7 +20,9 @@ enum held {
     HELD_AUTHORITY,
     HELD_REVOCATION,
     HELD_CERTIFICATE,
-    HELD_TOKEN
+    HELD_TOKEN,
+    HELD_ACCOUNT,
+    HELD_BLOCKED_ACCOUNT
 };
 extern const char *const held_words[];
 

@@ -149,6 +149,24 @@ static void add_credential(struct report *report, const struct read_credential *
                                warning, state, one->file);
 }
 
+static void add_account(struct report *report, const struct read_credential *one,
+                        const text_set *suspended)
+{
+    struct access *access = report->state;
+    const bool bound = one->person[0] != '\0';
+    const char *person =
+        bound ? region_printf(report->region, "principal/%s", one->person) : "";
+
+    access_add_credential(access,
+                          (struct holding){bound ? HELD_ACCOUNT : HELD_BLOCKED_ACCOUNT, person,
+                                           one->name, one->scope, 0},
+                          one->issued_ms);
+    access->last->note = region_printf(
+        report->region, "%sread from '%s', not proven by the ledger",
+        MAP_GET(suspended, person) != NULL ? "refused while its holder is suspended; " : "",
+        one->file);
+}
+
 static const char *unseen_files(struct report *report, const char *paths, const char *option)
 {
     return paths == NULL ? option : region_printf(report->region, "outside %s", paths);
@@ -162,18 +180,21 @@ static void add_read_access(struct report *report, const struct read_credentials
     for (const struct span *span = access->first; span != NULL; span = span->next)
         if (span->holding.what == HELD_SUSPENSION && !span->until.index.present)
             (void)text_set_add(report->region, &suspended, span->holding.principal);
-    for (size_t i = 0; i < all->count; i++) add_credential(report, &all->items[i], &suspended);
+    for (size_t i = 0; i < all->count; i++)
+        (all->items[i].is_account ? add_account : add_credential)(report, &all->items[i],
+                                                                  &suspended);
     report->reading =
         access->restricted
             ? "restricted at the end of the log: the nodes require a reader certificate"
             : "open at the end of the log: anyone who reaches a node reads it, unless the "
               "node's configuration has 'readers'";
-    report->unseen =
-        region_printf(report->region,
-                      "reader certificates %s, tokens %s, revoked tokens, access links, "
-                      "sign-ins, and whomever the configuration of a node or server admits",
-                      unseen_files(report, all->authorities, "(pass --authority)"),
-                      unseen_files(report, all->token_files, "(pass --tokens)"));
+    report->unseen = region_printf(
+        report->region,
+        "reader certificates %s, tokens %s, bound accounts %s, revoked tokens, access links, "
+        "sign-ins, and whomever the configuration of a node or server admits",
+        unseen_files(report, all->authorities, "(pass --authority)"),
+        unseen_files(report, all->token_files, "(pass --tokens)"),
+        unseen_files(report, all->account_files, "(pass --accounts)"));
 }
 
 /* Keeps only the spans that overlap the interval. */

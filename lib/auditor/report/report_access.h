@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 
-/* A reader certificate or a token. A text that does not apply is "". */
+/* A reader certificate, a token or an account. A text that does not apply is "". */
 struct read_credential {
     const char *file; /* that lists it */
     const char *name, *person;
@@ -13,12 +13,15 @@ struct read_credential {
     const char *authority;          /* the result of authority_label(); NULL for a token */
     uint64_t serial;
     bool in_revocation_list; /* of its authority */
+    /* `name` is then its `sub`, and `scope` its issuer. Without a person, it is blocked. */
+    bool is_account;
 };
 
 struct read_credentials {
     struct read_credential *items;
     size_t count;
-    const char *authorities, *token_files; /* the lists of paths that were read; or NULL */
+    const char *authorities, *token_files,
+        *account_files; /* the paths that were read; or NULL */
 };
 
 #endif

@@ -38,7 +38,8 @@ OTHER_COMMANDS = """
     trust documents, reader init, reader issue, reader renew, reader open, cluster add, cluster promote, cluster remove,
     cluster move, cluster transfer, snapshot restore, cluster recover, cluster acknowledge, bench, gateway token,
     witness init, witness accept, sign, outbox, sandbox start, sandbox stop, import, principal offboard,
-    principal onboard, signer, signer add, login, enforcement"""
+    principal onboard, account bind, account erase, account block,
+    signer, signer add, login, enforcement"""
 # Event types that no command of `tally help --signatures` records, and that are not stops.
 OTHER_EVENTS = {"ledger.genesis", "ledger.member_changed", "ledger.upgraded", "ledger.recovered"}
 HIDDEN_STATES = {"retracted"}  # lists omit these by default; test_retract.py covers them

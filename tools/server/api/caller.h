@@ -25,6 +25,8 @@ struct caller {
     /* The name of the principal to whom the credential belongs, without "principal/", if the
      * ledger has such a principal. It is empty if the credential cannot be a person's. */
     char person[CALLER_NAME_SIZE];
+    /* Of a credential that is older than its account's binding, the person that it names. */
+    char former_person[CALLER_NAME_SIZE];
     struct tally_hash signer; /* the id of the key that signed an access link; or zero */
     /* These describe a credential that gives no access now. */
     const char *refusal; /* the cause and the remedy, which outlive the request; or NULL */

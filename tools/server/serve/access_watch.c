@@ -7,6 +7,7 @@
 #include "governance/state/people.h"
 #include "server/runtime/metrics.h"
 #include "server/serve/exclusions.h"
+#include "server/sign_in/sign_in.h"
 
 enum {
     ROUND_MS = 500,
@@ -114,6 +115,7 @@ static enum tally_err run_rounds(void *context)
         watch->begun++;
         watch->wake = false;
         (void)pthread_mutex_unlock(&watch->lock);
+        sign_in_read_accounts(watch->server->sign_in);
         (void)api_generation(watch->nodes, &generation, NULL);
         const bool failing = (gate_only && generation == asked) ||
                              ask_nodes(watch, &gate_only, &diag) != TALLY_OK;
@@ -206,6 +208,8 @@ static enum exclusion look_up(const struct access_watch *watch, const char *name
     enum exclusion found = exclusion_of_person(&watch->known, caller->person);
 
     if (found == EXCLUSION_NONE) found = exclusion_of_person(&watch->known, name);
+    if (found == EXCLUSION_NONE)
+        found = exclusion_of_person(&watch->known, caller->former_person);
     if (found == EXCLUSION_NONE && !hash_is_zero(&caller->signer))
         found = exclusion_of_signer(&watch->known, &caller->signer);
     /* A server that has lost the right to read will never learn of another suspension. */

@@ -14,6 +14,7 @@
 #include "program/allocated.h"
 #include "program/region.h"
 #include "server/console/readers.h"
+#include "server/sign_in/accounts.h"
 #include "server/sign_in/settings.h"
 #include "server/tiles/cosigning_policy.h"
 #include "server/tiles/read.h"
@@ -481,6 +482,15 @@ static void check_access(struct config *file, const struct keys *keys,
 
 /* ---- the configuration ----------------------------------------------------------------- */
 
+static void default_accounts(struct server_config *config, const char *path)
+{
+    struct config_text *accounts = &config->keys.access.oidc.accounts;
+    const int folder_size = (int)(text_last_segment(path) - path);
+
+    if (accounts->text == NULL)
+        accounts->text = region_printf(config->region, "%.*s" ACCOUNTS_NAME, folder_size, path);
+}
+
 enum tally_err server_config_load(struct output *output, const char *path,
                                   struct server_config **ret_config)
 {
@@ -493,6 +503,7 @@ enum tally_err server_config_load(struct output *output, const char *path,
     if (err == TALLY_OK) err = config_read(config->file, &keys_table, &config->keys);
     if (err == TALLY_OK) {
         take_settings(config);
+        default_accounts(config, path);
         check_listeners(config->file, &config->keys);
         check_paths(config->file, &config->keys);
         check_access(config->file, &config->keys, &config->settings);

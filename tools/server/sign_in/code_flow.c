@@ -238,10 +238,10 @@ static const char *account_of(struct region *region, const json_t *claims)
  * headers keep other sites from reading or embedding the page, and browsers from storing it. */
 static struct http_response show_token(const struct attempt *attempt,
                                        const struct claim_rule *rule, const char *person,
-                                       const char *account)
+                                       const char *sub, const char *account)
 {
     struct region *region = attempt->region;
-    const char *token = browser_session_token(region, attempt->party, rule, person);
+    const char *token = browser_session_token(region, attempt->party, rule, person, sub);
 
     if (token == NULL) return failure(attempt, 503, unavailable, "no usable session secret");
     runtime_log(
@@ -328,12 +328,20 @@ static struct http_response admit(const struct attempt *attempt, const char *acc
                                 "may give another scope",
                                 account);
     }
-    if (attempt->for_token) return show_token(attempt, rule, caller.person, account);
+    /* The session keeps the name from the claims, and each request looks up the binding. */
+    const struct account_use use = {issuer->issuer.text, jose_text(claims, "sub"),
+                                    clock_wall_ms()};
+    struct caller judged = caller;
+
+    (void)account_watch_apply(attempt->party->accounts, use, &judged);
+    if (judged.access == ACCESS_NONE)
+        return failure(attempt, judged.undecided ? 503 : 403, judged.refusal, account);
+    if (attempt->for_token) return show_token(attempt, rule, caller.person, use.sub, account);
     struct http_response response =
         redirect(region_printf(attempt->region, "%s%s%s", attempt->request->base,
                                attempt->page[0] == '\0' ? "" : "#", attempt->page));
 
-    browser_session_begin(attempt->party, rule, caller.person, &response);
+    browser_session_begin(attempt->party, rule, caller.person, use.sub, &response);
     runtime_log(NULL,
                 region_printf(attempt->region, "%s signed in (%s)", caller.person, account));
     return response;
@@ -444,9 +452,10 @@ struct http_response code_flow_sign_out(const struct relying_party *party,
                                         const struct http_request *request)
 {
     struct caller caller;
+    struct session_facts facts;
 
     if (http_is_read(request) &&
-        browser_session_read(party, request, &caller) == BROWSER_SESSION_VALID)
+        browser_session_read(party, request, &caller, &facts) == BROWSER_SESSION_VALID)
         return redirect(request->base);
     struct attempt *attempt = attempt_open(party, request);
     struct http_response response =

@@ -47,6 +47,7 @@ static const struct config_table issuer_table =
 static const struct config_field section_fields[] = {
     KEY(sign_in_settings, session_secret, PATH, .max = TEXT_MAX),
     KEY(sign_in_settings, session_lifetime, TEXT, .max = TEXT_MAX),
+    KEY(sign_in_settings, accounts, PATH, .max = TEXT_MAX),
     KEY(sign_in_settings, issuers, MAPS, .max = SIGN_IN_ISSUERS_MAX, .table = &issuer_table,
         .required = true),
 };

@@ -32,11 +32,12 @@ struct issuer_settings {
 struct sign_in_settings {
     struct config_location location;
     struct config_text session_secret, session_lifetime;
-    struct config_maps issuers; /* of struct issuer_settings */
+    struct config_text accounts; /* the file of accounts.h; the default is filled in */
+    struct config_maps issuers;  /* of struct issuer_settings */
 
     /* These come from the rest of the file. */
     const char *public_url; /* or NULL */
-    const char *folder;     /* for the issuers' last keys */
+    const char *folder;     /* for the issuers' last keys, and the copy of the accounts */
     bool console;
 
     uint64_t lifetime_ms; /* of a session */

@@ -9,6 +9,7 @@
 #include "http_server/bearer.h"
 #include "output/out.h"
 #include "server/api/routes.h"
+#include "server/sign_in/accounts.h"
 #include "server/sign_in/claim_report.h"
 #include "server/sign_in/claim_rules.h"
 #include "server/sign_in/code_flow.h"
@@ -27,7 +28,8 @@ struct sign_in {
     const struct issuer_settings *settings; /* of each issuer */
     struct key_cache *caches[SIGN_IN_ISSUERS_MAX];
     const char *other_audience[SIGN_IN_ISSUERS_MAX]; /* refusals that name the audience */
-    struct relying_party console;                    /* zero if no issuer has a client id */
+    struct account_watch *accounts;
+    struct relying_party console; /* zero if no issuer has a client id */
 };
 
 /* ---- opening --------------------------------------------------------------------------- */
@@ -49,6 +51,7 @@ static enum tally_err open_console(struct sign_in *sign_in,
     sign_in->console = (struct relying_party){
         .settings = issuer,
         .cache = sign_in->caches[index],
+        .accounts = sign_in->accounts,
         .redirect_uri = region_printf(sign_in->region, "%s" CALLBACK_PATH, url),
         .lifetime_ms = settings->lifetime_ms};
     return cookies_open(settings->session_secret.text, url, issuer, &sign_in->console.cookies,
@@ -67,6 +70,7 @@ enum tally_err sign_in_open(const struct sign_in_settings *settings,
     *sign_in = (struct sign_in){.region = region_open(),
                                 .count = settings->issuers.count,
                                 .settings = settings->issuers.items};
+    sign_in->accounts = account_watch_open(settings->accounts.text, settings->folder);
     for (size_t i = 0; i < sign_in->count && err == TALLY_OK; i++) {
         const char *audience = sign_in->settings[i].audience.text;
 
@@ -81,11 +85,23 @@ enum tally_err sign_in_open(const struct sign_in_settings *settings,
     return err;
 }
 
+enum tally_err sign_in_check_accounts(const struct sign_in_settings *settings,
+                                      struct tally_diag *diag)
+{
+    json_t *accounts = NULL;
+    const enum tally_err err =
+        settings == NULL ? TALLY_OK : accounts_read(settings->accounts.text, &accounts, diag);
+
+    json_decref(accounts);
+    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+}
+
 void sign_in_close(struct sign_in *sign_in)
 {
     if (sign_in == NULL) return;
     for (size_t i = 0; i < sign_in->count; i++) key_cache_close(sign_in->caches[i]);
     cookies_close(sign_in->console.cookies);
+    account_watch_close(sign_in->accounts);
     region_close(sign_in->region);
     free(sign_in);
 }
@@ -94,6 +110,11 @@ void sign_in_start(struct sign_in *sign_in, struct http_server *listener)
 {
     for (size_t i = 0; sign_in != NULL && i < sign_in->count; i++)
         key_cache_start(sign_in->caches[i], listener);
+}
+
+void sign_in_read_accounts(const struct sign_in *sign_in)
+{
+    if (sign_in != NULL) (void)account_watch_refresh(sign_in->accounts);
 }
 
 void sign_in_metrics(const struct sign_in *sign_in, FILE *out)
@@ -121,10 +142,9 @@ bool sign_in_has_unscoped_rule(const struct sign_in *sign_in)
 
 struct identified {
     const struct http_request *request;
-    bool found; /* the request has the credential */
-    bool early; /* a fetch that is running may change the caller */
-    uint64_t
-        login_end_ms; /* when the token of `tally login` expires; 0 for other credentials */
+    bool found;                 /* the request has the credential */
+    bool early;                 /* a fetch that is running may change the caller */
+    struct session_facts facts; /* of a session or the token of `tally login`; or zero */
     struct caller caller;
 };
 
@@ -148,8 +168,10 @@ static bool is_current(struct key_cache *cache, enum key_cache_need need,
 /* Nobody can renew a credential while the provider is down, and a stop must not wait for it. */
 static void expire(struct key_cache *cache, const char *refusal, struct identified *result)
 {
-    result->caller.may_stop =
-        result->caller.access == ACCESS_FULL && !is_current(cache, KEY_CACHE_FOR_STATE, result);
+    const bool full = result->caller.access == ACCESS_FULL || result->caller.may_stop;
+
+    result->caller.undecided = false;
+    result->caller.may_stop = full && !is_current(cache, KEY_CACHE_FOR_STATE, result);
     result->caller.access = ACCESS_NONE;
     result->caller.refusal = refusal;
 }
@@ -164,9 +186,20 @@ static void name_bearer(struct caller *caller, const char *subject)
     if (personal) text_put(&name, ")");
 }
 
-static void judge_token(const struct issuer_settings *settings, struct key_cache *cache,
+static struct account_use use_of(const struct issuer_settings *settings, const struct jwt *jwt)
+{
+    const double issued_s = json_number_value(json_object_get(jwt->claims, "iat"));
+
+    return (struct account_use){settings->issuer.text, jose_text(jwt->claims, "sub"),
+                                issued_s > 0 && issued_s < 1e12 ? (uint64_t)issued_s * 1000
+                                                                : 0};
+}
+
+static void judge_token(const struct sign_in *sign_in, size_t issuer_index,
                         const struct jwt *jwt, struct identified *result)
 {
+    const struct issuer_settings *settings = &sign_in->settings[issuer_index];
+    struct key_cache *cache = sign_in->caches[issuer_index];
     struct caller *caller = &result->caller;
 
     caller->refusal = token_check_bearer(settings, jwt);
@@ -187,6 +220,7 @@ static void judge_token(const struct issuer_settings *settings, struct key_cache
 
     if (claim_rules_apply(settings, jwt->claims, caller) == NULL)
         claim_report_refusal(settings, jwt->claims, caller->detail);
+    (void)account_watch_apply(sign_in->accounts, use_of(settings, jwt), caller);
     name_bearer(caller, jose_text(jwt->claims, "sub"));
     if (expired != NULL) expire(cache, expired, result);
 }
@@ -203,8 +237,8 @@ static struct identified identify_login(const struct sign_in *sign_in,
                        "this server's settings have changed; run 'tally login' again"}};
 
     if (sign_in_has_console(sign_in) &&
-        browser_session_read_token(&sign_in->console, token, &result.caller,
-                                   &result.login_end_ms) == BROWSER_SESSION_EXPIRED)
+        browser_session_read_token(&sign_in->console, token, &result.caller, &result.facts) ==
+            BROWSER_SESSION_EXPIRED)
         expire(sign_in->console.cache, "the sign-in has expired; run 'tally login' again",
                &result);
     return result;
@@ -239,7 +273,7 @@ static struct identified identify_token(const struct sign_in *sign_in,
             continue;
         known_issuer = true;
         result.found |= jose_lists(jwt.claims, "aud", settings->audience.text);
-        if (parsed) judge_token(settings, sign_in->caches[i], &jwt, &result);
+        if (parsed) judge_token(sign_in, i, &jwt, &result);
         if (result.caller.refusal == token_other_audience) {
             result.caller.refusal = sign_in->other_audience[i];
             claim_report_parties(jwt.claims, result.caller.detail);
@@ -257,7 +291,7 @@ static struct identified identify_session(const struct sign_in *sign_in,
 
     if (!sign_in_has_console(sign_in)) return result;
     const enum browser_session session =
-        browser_session_read(&sign_in->console, request, &result.caller);
+        browser_session_read(&sign_in->console, request, &result.caller, &result.facts);
 
     result.found = session != BROWSER_SESSION_NONE;
     if (session == BROWSER_SESSION_EXPIRED)
@@ -325,6 +359,16 @@ struct http_response sign_in_handle(const struct sign_in *sign_in,
                            strcmp(request->path, SIGN_IN_TOKEN_PATH) == 0);
 }
 
+/* An administrator needs these to bind the account. */
+static void put_account(json_t *status, const struct sign_in *sign_in,
+                        const struct session_facts *facts)
+{
+    if (facts->sub[0] != '\0')
+        out_put_pack(status, "account", "{ss ss sb}", "issuer",
+                     sign_in->console.settings->issuer.text, "sub", facts->sub, "bound",
+                     facts->bound);
+}
+
 /* A browser goes to the provider by itself unless it must first read why it was refused. A
  * suspended person would otherwise be sent there endlessly. */
 struct http_response sign_in_status(const struct sign_in *sign_in,
@@ -342,9 +386,11 @@ struct http_response sign_in_status(const struct sign_in *sign_in,
                   valid ? session.caller.person : NULL, "refusal", caller->refusal);
     const struct identified bearer = identify_token(sign_in, request);
 
-    if (admitted && bearer.login_end_ms != 0 && bearer.caller.access == ACCESS_FULL) {
+    if (valid) put_account(status, sign_in, &session.facts);
+    if (admitted && bearer.facts.end_ms != 0 && bearer.caller.access == ACCESS_FULL) {
         out_put(status, "name", json_string(bearer.caller.person));
-        out_put(status, "expires_ms", out_json_number(bearer.login_end_ms));
+        out_put(status, "expires_ms", out_json_number(bearer.facts.end_ms));
+        put_account(status, sign_in, &bearer.facts);
     }
     char *text = allocated(json_dumps(status, JSON_COMPACT));
 

@@ -22,10 +22,17 @@ struct sign_in_settings;
 TALLY_NODISCARD enum tally_err sign_in_open(const struct sign_in_settings *settings,
                                             struct sign_in **ret_sign_in,
                                             struct tally_diag *diag);
+/* A server starts although its accounts file is unusable, so that it can take stops. This
+ * checks the file. Errors: those of accounts_read(), except TALLY_E_NOT_FOUND. */
+TALLY_NODISCARD enum tally_err sign_in_check_accounts(const struct sign_in_settings *settings,
+                                                      struct tally_diag *diag);
 /* Only before sign_in_start(). */
 void sign_in_close(struct sign_in *sign_in);
 /* Begins to fetch keys. The runtime must be open. */
 void sign_in_start(struct sign_in *sign_in, struct http_server *listener);
+/* Reads the accounts file if it has changed, so that the server remembers a version even if no
+ * request arrives. The runtime must be open. */
+void sign_in_read_accounts(const struct sign_in *sign_in);
 void sign_in_metrics(const struct sign_in *sign_in, FILE *out);
 /* Can people sign in to the console? */
 bool sign_in_has_console(const struct sign_in *sign_in);

@@ -7,13 +7,14 @@
 #include "base/text/text.h"
 #include "client/read/validity.h"
 #include "command/offboard/offboard.h"
+#include "command/readers/bindings.h"
 #include "command/readers/reader_folder.h"
 #include "command/shell_word.h"
 
 #define CAUSES "departure compromise misuse investigation"
 #define SERVER_REFUSES                                                                         \
-    "a server newer than 0.6.0 refuses a suspended person's links, tokens and sign-ins once "  \
-    "it has the record"
+    "a server newer than 0.6.0 refuses the links, tokens and sign-ins in a suspended "         \
+    "principal's name once it has the record"
 
 /* ---- a plain suspension ---- */
 
@@ -33,23 +34,31 @@ static const char *remaining_reading(struct tally_client *client)
                         "the ledger";
 }
 
+static void tell(struct cli *cli, const char *label, const char *text)
+{
+    if (cli->output->json)
+        cli_note(cli, "%s", text);
+    else
+        cli_line(cli, label, "%s", text);
+}
+
 void offboard_tell_remaining(struct cli *cli, struct tally_client *client, const char *subject)
 {
-    const char *const lines[] = {
-        remaining_reading(client),
-        (SERVER_REFUSES "; shared credentials keep working"),
+    const char *name = text_last_segment(subject);
+    const struct bindings found = bindings_of(cli, name);
+
+    tell(cli, "access", remaining_reading(client));
+    tell(cli, "", SERVER_REFUSES "; shared credentials keep working");
+    for (size_t i = 0; i < found.count; i++) tell(cli, "", found.items[i].text);
+    tell(
+        cli, "",
         region_printf(cli->region,
                       "'tally principal offboard --principal=%s' revokes certificates, tokens, "
                       "keys and roles",
-                      text_last_segment(subject)),
-    };
-
-    for (size_t i = 0; i < COUNT(lines); i++) {
-        if (cli->output->json)
-            cli_note(cli, "%s", lines[i]);
-        else
-            cli_line(cli, i == 0 ? "access" : "", "%s", lines[i]);
-    }
+                      name));
+    if (found.warning != NULL)
+        tell(cli, "unchecked",
+             region_printf(cli->region, "%s: %s", found.warning, found.command));
 }
 
 /* ---- the steps in the ledger ---- */
@@ -163,6 +172,7 @@ static void take_steps(struct offboard *offboard, const char *cause)
     if (suspension.err == TALLY_E_DENIED)
         cli_note(offboard->cli,
                  "no planned step is taken while the ledger denies the suspension");
+    offboard_accounts(offboard, suspension.state);
     offboard_certificates(offboard);
     revoke_signing(offboard);
     OFFBOARD_ADD(offboard, FINDING_UNCHECKED, "server", NULL,
@@ -187,7 +197,8 @@ static void take_steps(struct offboard *offboard, const char *cause)
 
 static const char *command_line(struct offboard *offboard)
 {
-    static const char *const kept[] = {"cause", "key", "with", "authority", "tokens"};
+    static const char *const kept[] = {"cause",     "key",    "with",
+                                       "authority", "tokens", "accounts"};
     const char *line =
         OFFBOARD_TEXT(offboard, "tally principal offboard --principal=%s%s", offboard->name,
                       cli_flag(offboard->cli, "as-root") ? " --as-root" : "");
@@ -230,6 +241,7 @@ static const struct cli_option options[] = {
                 ", if it exists)"),
     OPTION_TEXT("tokens", "FILE[,FILE]",
                 "token files of the servers (default: " TOKENS_FILE ", if it exists)"),
+    BINDINGS_OPTION,
     OPTION_FLAG("dry-run",
                 "print the steps and what depends on the principal, and change nothing"),
     CLI_CLUSTER,
@@ -255,7 +267,8 @@ const struct cli_command command_principal_offboard = {
     CLI_OPTIONS(options),
     .summary = "end all access of a person who leaves",
     .description =
-        "Suspends the principal, which ends its signing, links and sign-ins. Then revokes its "
+        "Suspends the principal, which ends its signing, its links, and the sign-ins of "
+        "accounts that are bound to it or have its name. Then revokes its "
         "tokens, reader certificates, keys and roles. A token or certificate is the "
         "principal's if it has that name, or was issued with --for. Revocations are permanent, "
         "and under a policy only the root keys can enrol a key for a person who has none "

@@ -5,6 +5,7 @@
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "command/offboard/offboard.h"
+#include "command/readers/bindings.h"
 #include "command/readers/reader_folder.h"
 #include "command/shell_word.h"
 #include "formats/event/event_types.h"
@@ -80,6 +81,21 @@ void offboard_tokens(struct offboard *offboard)
                      "person's tokens only while the suspension lasts",
                      elsewhere(offboard, "--tokens=FILE"));
     while (text_part(&paths, path, sizeof path)) revoke_tokens_in(offboard, path);
+}
+
+/* ---- accounts ---- */
+
+/* The suspension ends the sign-ins, so there is nothing to change in the file. */
+void offboard_accounts(struct offboard *offboard, enum finding_state state)
+{
+    const struct bindings found = bindings_of(offboard->cli, offboard->name);
+
+    for (size_t i = 0; i < found.count; i++)
+        OFFBOARD_ADD(offboard, state == FINDING_LEFT ? FINDING_PLANNED : state, "account",
+                     found.items[i].sub, found.items[i].text);
+    if (found.warning != NULL)
+        OFFBOARD_ADD(offboard, FINDING_UNCHECKED, "accounts", NULL, found.warning,
+                     found.command);
 }
 
 /* ---- reader certificates ---- */

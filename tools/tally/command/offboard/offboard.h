@@ -80,6 +80,8 @@ struct finding offboard_record(struct offboard *offboard, struct offboard_step s
 /* ---- credentials.c ---- */
 
 void offboard_tokens(struct offboard *offboard);
+/* `state` is that of the suspension. */
+void offboard_accounts(struct offboard *offboard, enum finding_state state);
 void offboard_certificates(struct offboard *offboard);
 
 /* ---- dependants.c ---- */

@@ -105,12 +105,19 @@ static enum tally_err save(struct cli *cli, const struct server_address *server,
                          refusal != NULL ? refusal : "the server does not accept the token");
     err = saved_login_write(&server->url, token, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    json_t *account = json_object_get(status, "account");
+
     if (cli->output->json)
-        return cli_json(cli, "{s:s, s:s, s:o, s:o}", "server", server->text, "name", name,
-                        "expires", out_json_time((uint64_t)expires_ms), "expires_ms",
-                        out_json_number((uint64_t)expires_ms));
+        return cli_json(cli, "{s:s, s:s, s:O*, s:o, s:o}", "server", server->text, "name", name,
+                        "account", account, "expires", out_json_time((uint64_t)expires_ms),
+                        "expires_ms", out_json_number((uint64_t)expires_ms));
     cli_line(cli, NULL, "Signed in to %s as %s until %s.", server->text, name,
              OUT_TIME_S((uint64_t)expires_ms / 1000));
+    if (account != NULL)
+        cli_line(cli, NULL, "Your account has the issuer %s and the sub %s (%s).",
+                 out_text_in(account, "issuer"), out_text_in(account, "sub"),
+                 out_true_in(account, "bound") ? "bound to that principal"
+                                               : "bound to no principal");
     return TALLY_OK;
 }
 

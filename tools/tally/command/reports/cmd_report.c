@@ -21,6 +21,7 @@
 #include "base/text/text.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
+#include "command/readers/bindings.h"
 #include "command/readers/reader_folder.h"
 #include "command/reports/read_credentials.h"
 #include "formats/event/event_types.h"
@@ -413,7 +414,7 @@ static const struct cli_option access_options[] = {
                 ", if it can be read)"),
     OPTION_TEXT("tokens", "FILE[,FILE]",
                 "list the tokens in these files (default: " TOKENS_FILE ", if it can be read)"),
-    COMMON_OPTIONS};
+    BINDINGS_OPTION, COMMON_OPTIONS};
 static const struct cli_option breakglass_options[] = {INTERVAL_OPTIONS, ENVIRONMENT_OPTION,
                                                        COMMON_OPTIONS};
 static const struct cli_option events_options[] = {INTERVAL_OPTIONS, MODEL_OPTION,

@@ -1,12 +1,15 @@
 #include "command/reports/read_credentials.h"
 
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/text/text.h"
+#include "command/readers/bindings.h"
 #include "command/readers/reader_folder.h"
 #include "program/region.h"
 #include "server/api/tokens.h"
+#include "server/sign_in/accounts.h"
 
 /* It adds nothing if it fails. */
 typedef enum tally_err file_reader(struct region *region, const char *path,
@@ -62,6 +65,33 @@ static enum tally_err add_tokens(struct region *region, const char *path,
     return err;
 }
 
+/* Only the digest is left of a refused account. */
+static enum tally_err add_accounts(struct region *region, const char *path,
+                                   struct read_credentials *all, struct tally_diag *diag)
+{
+    json_t *accounts = NULL;
+    const enum tally_err err = accounts_read(path, &accounts, diag);
+
+    for (void *at = json_object_iter(accounts); at != NULL;
+         at = json_object_iter_next(accounts, at)) {
+        const char *digest = json_object_iter_key(at);
+        const struct account one = accounts_get(accounts, digest);
+
+        if (one.state == ACCOUNT_OPEN) continue;
+        *REGION_PUSH(region, all->items, all->count) = (struct read_credential){
+            .file = path,
+            .name = one.sub != NULL ? region_strdup(region, one.sub)
+                                    : region_printf(region, "digest %.16s", digest),
+            .person = region_strdup(region, one.principal == NULL ? "" : one.principal),
+            .scope = region_strdup(region, one.issuer == NULL ? "" : one.issuer),
+            .issued_ms = one.changed_ms,
+            .is_account = true,
+        };
+    }
+    json_decref(accounts);
+    return err;
+}
+
 /* *paths has the option's default, and receives what was read. */
 static enum tally_err add_files(struct cli *cli, const char *option, file_reader *add,
                                 struct read_credentials *all, const char **paths)
@@ -84,10 +114,14 @@ enum tally_err read_credentials_load(struct cli *cli,
 {
     struct read_credentials *all = region_alloc(cli->region, sizeof *all);
 
-    *all = (struct read_credentials){.authorities = READER_FOLDER, .token_files = TOKENS_FILE};
+    *all = (struct read_credentials){.authorities = READER_FOLDER,
+                                     .token_files = TOKENS_FILE,
+                                     .account_files = bindings_default_file()};
     *ret_credentials = all;
-    const enum tally_err err =
-        add_files(cli, "authority", add_certificates, all, &all->authorities);
+    enum tally_err err = add_files(cli, "authority", add_certificates, all, &all->authorities);
 
-    return err == TALLY_OK ? add_files(cli, "tokens", add_tokens, all, &all->token_files) : err;
+    if (err == TALLY_OK) err = add_files(cli, "tokens", add_tokens, all, &all->token_files);
+    if (err == TALLY_OK)
+        err = add_files(cli, "accounts", add_accounts, all, &all->account_files);
+    return err;
 }

@@ -17,6 +17,7 @@
 #include "client/documents/documents_client.h"
 #include "command/audit/export_steps.h"
 #include "command/options.h"
+#include "command/snapshot/accounts_state.h"
 #include "command/snapshot/server_state.h"
 #include "command/snapshot/waiting_state.h"
 #include "crypto/hash.h"
@@ -492,6 +493,9 @@ static enum tally_err put_back(struct cli *cli, struct server_config *config,
         reconcile_read_log(cli->output, snapshot, options_threads(cli), &inventory, &ledger_id);
 
     if (err == TALLY_OK) err = server_config_make_folders(cli->output, config);
+    if (err == TALLY_OK)
+        err = accounts_state_restore(cli->output, server_state_folder(snapshot, manifest, copy),
+                                     server, cli_text(cli, "server-config"));
     if (err == TALLY_OK) {
         err = server_state_restore(snapshot, manifest, server, &diag);
         if (err == TALLY_OK && server->api.documents != NULL)

@@ -16,6 +16,7 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/os/state_folder.h"
+#include "command/snapshot/accounts_state.h"
 #include "command/snapshot/waiting_state.h"
 #include "crypto/hash.h"
 
@@ -201,6 +202,7 @@ enum tally_err server_state_save(struct output *output, const struct server_sett
     if (err == TALLY_OK) err = state_folder_create(copy_path(snapshot, number, "", path), diag);
     if (err == TALLY_OK) err = waiting_state_save(output, server, path, diag);
     manifest->has_waiting = true;
+    if (err == TALLY_OK) err = accounts_state_save(output, server, path, diag);
     if (err == TALLY_OK && notify != NULL)
         err = save_queues(notify, copy_path(snapshot, number, "/notify", path), diag);
     if (err == TALLY_OK && log != NULL)

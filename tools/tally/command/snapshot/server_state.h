@@ -2,8 +2,8 @@
  *
  * SNAPSHOT/server-state/N has the notifier's queues in `notify`, and in `log` the checkpoint
  * with the witnesses' cosignatures, the evidence of conflicts, and the records that a recovery
- * dropped. waiting_state.h describes the rest. It has no key, token or configuration. The
- * manifest has N and their digest.
+ * dropped. waiting_state.h and accounts_state.h describe the rest. It has no key, token or
+ * configuration. The manifest has N and their digest.
  *
  * Errors name the file: TALLY_E_IO, TALLY_E_NO_MEMORY and those of file_read(). One thread. */
 #ifndef SNAPSHOT_SERVER_STATE_H

@@ -1,0 +1,79 @@
+#include "command/readers/bindings.h"
+
+#include <jansson.h>
+
+#include "base/text/text.h"
+#include "command/setup/server_files.h"
+#include "server/sign_in/accounts.h"
+
+#define SERVICE_FOLDER "/etc/tally-server"
+
+static bool has_service(void)
+{
+    return disk_exists(SERVICE_FOLDER "/server.yaml");
+}
+
+const char *bindings_default_config(void)
+{
+    return has_service() ? SERVICE_FOLDER "/server.yaml" : SERVER_FOLDER "/server.yaml";
+}
+
+const char *bindings_default_file(void)
+{
+    return has_service() ? SERVICE_FOLDER "/" ACCOUNTS_NAME : SERVER_FOLDER "/" ACCOUNTS_NAME;
+}
+
+/* Returns why the file shows no binding of the principal, or NULL if it has one. */
+static const char *add_file(struct region *region, const char *path, const char *name,
+                            struct bindings *found)
+{
+    const size_t before = found->count;
+    struct tally_diag diag = {""};
+    json_t *accounts = NULL;
+    const enum tally_err err = accounts_read(path, &accounts, &diag);
+
+    for (void *at = json_object_iter(accounts); at != NULL;
+         at = json_object_iter_next(accounts, at)) {
+        const struct account one = accounts_get(accounts, json_object_iter_key(at));
+
+        if (one.state != ACCOUNT_BOUND || !text_same(one.principal, name)) continue;
+        const char *sub =
+            region_strdup(region, one.sub == NULL ? "with an unknown sub" : one.sub);
+
+        *REGION_PUSH(region, found->items, found->count) = (struct binding){
+            sub, region_printf(region,
+                               "the account %s is bound to %s, so the suspension ends its "
+                               "sessions, tokens and sign-ins at each server that reads %s",
+                               sub, name, path)};
+    }
+    json_decref(accounts);
+    if (err == TALLY_E_NOT_FOUND)
+        return region_printf(region, "no accounts file is at %s", path);
+    if (err != TALLY_OK) return region_strdup(region, diag.text);
+    return found->count > before
+               ? NULL
+               : region_printf(region, "no account is bound to %s in %s", name, path);
+}
+
+struct bindings bindings_of(struct cli *cli, const char *name)
+{
+    const char *paths = cli_text_if_any(cli, "accounts");
+    struct bindings found = {.count = 0};
+    char path[DISK_PATH_MAX];
+
+    if (paths == NULL) paths = bindings_default_file();
+    while (text_part(&paths, path, sizeof path)) {
+        const char *why = add_file(cli->region, path, name, &found);
+
+        if (why == NULL) continue;
+        found.warning = region_printf(
+            cli->region,
+            "%s; an account that signs in under another name than %s keeps its access unless "
+            "it "
+            "is bound; if the server has sign-in, bind it on the server's machine",
+            why, name);
+        found.command =
+            region_printf(cli->region, "tally account bind --principal=%s --sub=SUB", name);
+    }
+    return found;
+}
