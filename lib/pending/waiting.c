@@ -8,9 +8,11 @@
 #include "base/text/base64.h"
 #include "client/read/cluster.h"
 #include "crypto/hash.h"
+#include "formats/event/event_inputs.h"
 #include "output/out.h"
 
 #define ROUTE "signature-requests"
+#define ROOT  "root" /* the owner of a root key */
 
 /* Replicas that share a folder can exceed the server's limit by one event each. */
 enum { LISTED_MAX = 2 * SIGNATURE_REQUESTS_MAX };
@@ -56,22 +58,37 @@ static enum tally_err decode(const json_t *object, const char *member, struct ar
     return TALLY_OK;
 }
 
-enum tally_err waiting_parse(const json_t *item, struct arena *arena,
-                             struct pending *ret_pending, struct tally_diag *diag)
+static enum tally_err parse_file(const json_t *item, struct region *region,
+                                 struct batch_file *ret_file, struct tally_diag *diag)
 {
-    struct bytes file = {0};
-    const enum tally_err err = decode(item, "pending", arena, &file, diag);
+    struct bytes text = {0};
+    const enum tally_err err = decode(item, "pending", region_arena(region), &text, diag);
 
-    return err == TALLY_OK ? pending_parse(file, arena, ret_pending, diag) : err;
+    return err == TALLY_OK ? batch_file_parse(text, region, ret_file, diag) : err;
 }
 
-/* A key that the event itself enrols has no owner yet. */
-static enum tally_err add_owner(struct tally_client *client, const struct tally_hash *key_id,
-                                json_t *owners, struct tally_diag *diag)
+/* Stops at the key whose id is `context`. */
+static enum tally_err find_key(void *context, const char *owner, struct bytes key)
+{
+    struct tally_hash id;
+
+    (void)owner;
+    pubkey_id(key, &id);
+    return hash_equal(&id, context) ? TALLY_E_CONFLICT : TALLY_OK;
+}
+
+/* A key that the event itself introduces has no owner yet. In an event without an actor, any
+ * other unknown key is a root key, or check_prospect() fails. */
+static enum tally_err add_owner(struct tally_client *client, const struct event *event,
+                                struct tally_hash key_id, json_t *owners,
+                                struct tally_diag *diag)
 {
     const struct tally_key_result *key = NULL;
-    const enum tally_err err = tally_client_key(client, key_id->bytes, &key, diag);
+    const enum tally_err err = tally_client_key(client, key_id.bytes, &key, diag);
 
+    if (err == TALLY_E_UNKNOWN_KEY && event->actor[0] == '\0' &&
+        event_each_key(event, find_key, &key_id) == TALLY_OK)
+        out_push(owners, json_string(ROOT));
     if (err != TALLY_OK) return err == TALLY_E_UNKNOWN_KEY ? TALLY_OK : err;
     out_push(owners, json_string(key->principal));
     tally_client_result_free(key);
@@ -83,32 +100,37 @@ static enum tally_err add_owner(struct tally_client *client, const struct tally_
 static enum tally_err read_signers(struct tally_client *client, struct waiting_event *waiting,
                                    struct tally_diag *diag)
 {
-    const struct pending *pending = &waiting->pending;
+    const struct pending *pending = &waiting->file.signing;
+    const struct event *event = &pending->event;
+    const char *actor = event->actor[0] == '\0' ? ROOT : event->actor;
     struct event_signer missing[LIMIT_EVENT_SIGNERS];
     const uint32_t missing_count = pending_missing(pending, missing);
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < pending->signers_count && err == TALLY_OK; i++)
-        err = add_owner(client, &pending->signers[i].key_id, waiting->signed_by, diag);
+        err = add_owner(client, event, pending->signers[i].key_id, waiting->signed_by, diag);
     for (uint32_t i = 0; i < missing_count && err == TALLY_OK; i++)
-        err = add_owner(client, &missing[i].key_id, waiting->waiting_for, diag);
+        err = add_owner(client, event, missing[i].key_id, waiting->waiting_for, diag);
     if (err != TALLY_OK) return err;
+    for (uint32_t i = 1; i < waiting->file.count; i++)
+        if (strcmp(waiting->file.events[i].actor, event->actor) != 0)
+            return fail(diag, TALLY_E_SIGNERS, "the events of the batch have different actors");
     JSON_EACH (waiting->signed_by, owner)
-        if (strcmp(json_string_value(owner), pending->event.actor) == 0) return TALLY_OK;
+        if (strcmp(json_string_value(owner), actor) == 0) return TALLY_OK;
     return fail(diag, TALLY_E_SIGNERS, "the event's actor has not signed it");
 }
 
-static enum tally_err check_prospect(struct tally_client *client, const struct event *event,
-                                     struct tally_diag *diag)
+static enum tally_err check_prospect(struct tally_client *client, const struct batch_file *file,
+                                     uint32_t at, struct tally_diag *diag)
 {
     const struct tally_ask_result *result = NULL;
     enum tally_err err = cluster_foresee((struct cluster){&cluster_client_calls, client},
-                                         event->bytes, false, &result, diag);
+                                         file->encoded[at], false, &result, diag);
 
     if (err != TALLY_OK) return err;
     if (result->outcome.repeated)
         err = fail(diag, TALLY_E_CONFLICT, "the event is already recorded");
-    else if (!result->outcome.allowed)
+    else if (!batch_file_outcome(file->events, at, &result->outcome, file->region).allowed)
         err = fail(diag, TALLY_E_DENIED,
                    "the ledger would now deny the event; ask its actor to start again");
     tally_client_result_free(result);
@@ -116,13 +138,13 @@ static enum tally_err check_prospect(struct tally_client *client, const struct e
 }
 
 enum tally_err waiting_verify(const struct waiting_source *source, const json_t *item,
-                              struct arena *arena, struct waiting_event *ret_event,
+                              struct region *region, struct waiting_event *ret_event,
                               struct tally_diag *diag)
 {
-    const struct event *event = &ret_event->pending.event;
+    const struct event *event = &ret_event->file.signing.event;
 
     *ret_event = (struct waiting_event){.signed_by = json_array(), .waiting_for = json_array()};
-    enum tally_err err = waiting_parse(item, arena, &ret_event->pending, diag);
+    enum tally_err err = parse_file(item, region, &ret_event->file, diag);
 
     if (err != TALLY_OK) return err;
     if (!out_is(item, "event_hash", OUT_HEX(event->hash.bytes)) ||
@@ -136,7 +158,9 @@ enum tally_err waiting_verify(const struct waiting_source *source, const json_t 
                     "the request for signatures expired at %s; ask its actor to start again",
                     OUT_TIME_MS(ret_event->expires_ms));
     err = read_signers(source->client, ret_event, diag);
-    return err == TALLY_OK ? check_prospect(source->client, event, diag) : err;
+    for (uint32_t i = 0; i < ret_event->file.count && err == TALLY_OK; i++)
+        err = check_prospect(source->client, &ret_event->file, i, diag);
+    return err;
 }
 
 void waiting_event_free(struct waiting_event *event)
@@ -169,24 +193,49 @@ enum tally_err waiting_comment(const json_t *item, const struct event *event,
     return fail(diag, TALLY_E_MISMATCH, "the comment is not the one that the actor signed");
 }
 
-enum tally_err waiting_update(const struct waiting_source *source,
-                              const struct pending *pending, struct tally_diag *diag)
+static const char *base64_of(struct bytes content, struct region *region)
 {
-    const struct bytes file = pending_encode(pending, pending->arena);
-    char *text = arena_zalloc(pending->arena, BASE64_TEXT_SIZE(file.size) + 1, 1);
-    json_t *kept = NULL;
+    char *text = region_zalloc(region, BASE64_TEXT_SIZE(content.size) + 1, 1);
 
-    if (file.data == NULL || text == NULL) return TALLY_E_NO_MEMORY;
-    base64_encode(file.data, file.size, text);
-    json_t *body = json_pack("{s:s}", "pending", text);
+    base64_encode(content.data, content.size, text);
+    return text;
+}
+
+/* A comment that would exceed the limit is left out, because the signatures matter more. */
+static json_t *request_body(const struct batch_file *file, const struct document *comment)
+{
+    const struct bytes text = batch_file_encode(file);
+    json_t *body =
+        text.data == NULL ? NULL : json_pack("{s:s}", "pending", base64_of(text, file->region));
+
+    if (comment->data == NULL || text.size + comment->size > SIGNATURE_REQUEST_SIZE_MAX)
+        return body;
+    return out_extended(
+        body,
+        json_pack("{s:{s:o, s:s}}", "comment", "salt",
+                  out_json_hex(comment->salt, sizeof comment->salt), "content",
+                  base64_of(bytes_of(comment->data, (size_t)comment->size), file->region)));
+}
+
+enum tally_err waiting_send(const struct waiting_source *source, struct batch_file *file,
+                            const struct document *comment, struct tally_diag *diag)
+{
+    json_t *body = request_body(file, comment), *reply = NULL;
+    struct batch_file kept;
     enum tally_err err =
         body == NULL ? TALLY_E_NO_MEMORY
                      : documents_ask_server(source->credentials, source->documents,
-                                            &source->ledger_id, ROUTE, body, &kept, diag);
+                                            &source->ledger_id, ROUTE, body, &reply, diag);
 
-    if (err == TALLY_OK && !out_is(kept, "pending", text))
-        err = fail(diag, TALLY_E_CONFLICT, "somebody else signed at the same time");
+    if (err == TALLY_OK) err = parse_file(reply, file->region, &kept, diag);
     json_decref(body);
-    json_decref(kept);
-    return err;
+    json_decref(reply);
+    if (err != TALLY_OK) return err;
+    if (!batch_file_same(file, &kept))
+        return fail(diag, TALLY_E_MISMATCH, "the server has answered with other events");
+    batch_file_merge(file, &kept);
+    /* A server of release 0.7.0 does not merge the signatures of concurrent signers. */
+    if (batch_file_is_signed(file) || kept.signing.signers_count == file->signing.signers_count)
+        return TALLY_OK;
+    return fail(diag, TALLY_E_CONFLICT, "somebody else signed at the same time");
 }

@@ -9,7 +9,7 @@
 #include <tally/client.h>
 
 #include "client/documents/documents_client.h"
-#include "pending/pending.h"
+#include "pending/batch_file.h"
 
 enum {
     SIGNATURE_REQUESTS_MAX = 128,
@@ -30,7 +30,7 @@ struct waiting_source {
 };
 
 struct waiting_event {
-    struct pending pending;
+    struct batch_file file; /* one event, or a batch that is known by its first event */
     uint64_t expires_ms;
     /* The owners of the keys, as arrays of principals. waiting_event_free() releases them. */
     struct json_t *signed_by, *waiting_for;
@@ -40,16 +40,13 @@ struct waiting_event {
  * documents_ask_server(), and TALLY_E_MALFORMED. */
 TALLY_NODISCARD enum tally_err waiting_list(const struct waiting_source *source,
                                             struct json_t **ret_list, struct tally_diag *diag);
-/* Decodes an item of that list. Errors: those of pending_parse(). */
-TALLY_NODISCARD enum tally_err waiting_parse(const struct json_t *item, struct arena *arena,
-                                             struct pending *ret_pending,
-                                             struct tally_diag *diag);
-/* Also checks that it has the hash that it states, that its actor has signed it,
- * that it has not expired, and that the ledger would allow it. Free the result even after an
- * error. Errors: TALLY_E_CONFLICT (it is recorded), TALLY_E_DENIED, TALLY_E_STALE (it has
+/* Decodes an item, and checks that it has the hash that it states, that its actor has signed
+ * it, that it has not expired, and that the ledger would allow every event. Free the result
+ * even after an error.
+ * Errors: TALLY_E_CONFLICT (it is recorded), TALLY_E_DENIED, TALLY_E_STALE (it has
  * expired), TALLY_E_SIGNERS, TALLY_E_MISMATCH, and those of pending_parse() and the client. */
 TALLY_NODISCARD enum tally_err waiting_verify(const struct waiting_source *source,
-                                              const struct json_t *item, struct arena *arena,
+                                              const struct json_t *item, struct region *region,
                                               struct waiting_event *ret_event,
                                               struct tally_diag *diag);
 void waiting_event_free(struct waiting_event *event);
@@ -62,10 +59,13 @@ TALLY_NODISCARD enum tally_err waiting_comment(const struct json_t *item,
                                                struct document *ret_comment,
                                                struct tally_diag *diag);
 
-/* Gives the server an event with a further signature. Errors: TALLY_E_CONFLICT (it keeps other
- * signatures instead), and those of documents_ask_server(). */
-TALLY_NODISCARD enum tally_err waiting_update(const struct waiting_source *source,
-                                              const struct pending *pending,
-                                              struct tally_diag *diag);
+/* Gives the server a partly signed file, and adds to it the signatures that the server has. If
+ * it is then complete, the caller must record it. `comment` has no `data` if there is none.
+ * Errors: TALLY_E_MISMATCH (the server keeps other events), TALLY_E_CONFLICT (it keeps other
+ * signatures instead), and those of batch_file_parse() and documents_ask_server(). */
+TALLY_NODISCARD enum tally_err waiting_send(const struct waiting_source *source,
+                                            struct batch_file *file,
+                                            const struct document *comment,
+                                            struct tally_diag *diag);
 
 #endif

@@ -50,7 +50,7 @@ def state() -> tuple[str, list[Path]]:
 
 def run_next(result: Result, key: str) -> Result:
     line = result.err.partition("next: ")[2].splitlines()[0]
-    return good(*shlex.split(line.replace("--key=FILE", "--key=" + key)))
+    return good(*shlex.split(line.replace("--key=FILE", "")), "--key=" + key)
 
 
 def works_unattended(service: str) -> bool:
@@ -93,7 +93,7 @@ def with_an_absent_signer() -> None:
     add("later", with_="bob.pub", status=SIGNERS)
     add("later", with_="bob.pub", roles="author", status=CONFLICT)
     check(run("tally", "sign", "--key=carol", pending).status == SIGNERS, "another key has signed")
-    check(run("tally", "append", "--ack=committed", pending).status == MALFORMED, "a part of the batch was taken")
+    check(run("tally", "append", "--ack=committed", pending).status == SIGNERS, "a part of the batch was taken")
     preview = good("tally", "sign", "--dry-run", "--json", pending).json()
     check([event["event"] for event in preview["events"]] == EVENTS[:-1] and preview["verdict"] == "allow", preview)
     check(pending.read_bytes() == unsigned and state()[0] == log, "something was signed or recorded")

@@ -162,12 +162,13 @@ def a_lost_laptop() -> None:
 
 
 def the_second_admin_is_elsewhere() -> None:
-    first, sign, last = page("If the second admin is elsewhere", "erin")
+    first, _, _, last = page("If the second admin is elsewhere", "erin")
     sh(first, SIGNERS)
     waiting = sh(f"{first} --json", SIGNERS).json()
     check(kinds(waiting["left"]) == ["suspension", "key", "role"] and not waiting["done"], waiting)
     have_ended(["tally log --cert=erin.pem"])
-    sh(sign)
+    for step in waiting["left"]:  # the server is down, so each command names a file
+        sh(step["command"] + " --key=bob")
     check(kinds(sh(f"{last} --json").json()["done"]) == ["suspension", "key", "role"], "a signed step is missing")
     check(not list(Path().rglob("*.pending")), "a pending file is left")
 

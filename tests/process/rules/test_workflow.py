@@ -115,7 +115,7 @@ def end(story):
     story.by("approver", "reject --version=scorer/2 --cause=quality")
     story.by("evaluator", "quarantine --version=scorer/2 --cause=safety")
     revoke = "revoke --version=scorer/2 --cause=safety --with=bob.pub --out=end.tlog-proof"
-    story.by("approver", revoke, SIGNERS, "tally sign --key=FILE end.tlog-proof.pending")
+    story.by("approver", revoke, SIGNERS, "tally sign end.tlog-proof.pending")
     story.by("bob", "sign end.tlog-proof.pending")
     story.by("approver", revoke)
     good("tally", "verify", "--trust=" + story.cluster.env["TALLY_TRUST"], "--proof=end.tlog-proof", cwd=story.dir)

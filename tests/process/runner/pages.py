@@ -2,7 +2,8 @@
 
 In a `console` block, "$ " or "NAME$ " begins a command, two spaces continue it, and "[16]" is its exit status. Other
 lines are its output. A `python` block begins with "# NAME.py", and is saved as that file. A `yaml` block that begins
-with "# Append to FILE" is appended to that file, at the prompt of the preceding command.
+with "# Append to FILE" is appended to that file, at the prompt of the preceding command. The HASH of
+"tally sign HASH" is the one that the shell's last command printed.
 """
 
 import contextlib
@@ -93,12 +94,15 @@ class Shell:
             start_new_session=True,
         )
         self.process.stdin.write(BEGIN)
+        self.printed = ""
 
     def follow(self, step: Step) -> str:
         """Run a step, which must do what the page shows, and return its output."""
         print(f"{step.prompt}$ {step.command}", flush=True)
         begun, printed, status = time.monotonic(), "", None
-        self.process.stdin.write(STEP % (step.command, END))
+        suggested = re.search(r"tally sign [0-9a-f]{64}", self.printed)
+        command = step.command.replace("tally sign HASH", suggested[0]) if suggested else step.command
+        self.process.stdin.write(STEP % (command, END))
         self.process.stdin.flush()
         for line in self.process.stdout:
             if ended := re.fullmatch(END + r": (\d+)\n", line):
@@ -108,6 +112,7 @@ class Shell:
         print(f"{printed}({time.monotonic() - begun:.1f} s)", flush=True)
         check(status == step.status, f"{step.where}: exit status {status} instead of {step.status}")
         check(not step.shown or fits(step.shown, printed), "\n".join([f"{step.where}: the page shows", *step.shown]))
+        self.printed = printed
         return printed
 
     def type(self, command: str, status: int = 0) -> str:

@@ -1,6 +1,7 @@
 #include "command/options.h"
 
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -12,9 +13,11 @@
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
 #include "client/read/minutes.h"
+#include "command/shell_word.h"
 #include "formats/event/event_types.h"
 #include "submit/members.h"
 #include "submit/submit.h"
+#include "wire/http/server_address.h"
 
 uint32_t options_timeout_ms(const struct cli *cli, uint32_t default_s)
 {
@@ -109,6 +112,27 @@ enum tally_err options_connect(struct cli *cli, bool fresh)
     return cluster_open(cli->output, &options, fresh, &cli->cluster.client);
 }
 
+const char *options_repeat_connection(struct cli *cli, const char *command)
+{
+    static const char *const options[][2] = {{"cluster", "TALLY_CLUSTER"},
+                                             {"trust", "TALLY_TRUST"},
+                                             {"ca", "TALLY_CA"},
+                                             {"cert", "TALLY_CERT"},
+                                             {"cert-key", "TALLY_CERT_KEY"},
+                                             {"documents", "TALLY_DOCUMENTS"}};
+
+    for (size_t i = 0; i < COUNT(options); i++) {
+        const char *value = cli_text_if_any(cli, options[i][0]);
+
+        /* The trust file is the default of --ca, and may have supplied the address. */
+        if (value != NULL && !text_same(value, getenv(options[i][1])) &&
+            !text_same(value, getenv("TALLY_TRUST")) && !text_begins(value, SERVER_FROM_TRUST))
+            command = region_printf(cli->region, "%s --%s=%s", command, options[i][0],
+                                    shell_word(cli->region, value));
+    }
+    return command;
+}
+
 void options_disconnect(struct cli *cli)
 {
     cluster_calls->close(cli->cluster.client);
@@ -197,6 +221,14 @@ void options_name_receipt(struct cli *cli, const char *subject, enum event_type 
             break;
     }
     if (cli_has(cli, "out")) cli_default(cli, "out", to);
+}
+
+void options_name_receipt_by_hash(struct cli *cli, const struct event *event)
+{
+    options_name_receipt(
+        cli,
+        region_printf(cli->region, "%.130s.%.12s", event->subject, OUT_HEX(event->hash.bytes)),
+        event->type, 0);
 }
 
 static struct submit_options submit_options_of(struct cli *cli)

@@ -38,6 +38,9 @@ TALLY_NODISCARD enum tally_err options_use_key(struct cli *cli);
 struct cluster_options options_cluster(struct cli *cli);
 /* Opens cli->cluster with those options. Errors, printed: those of cluster_open(). */
 TALLY_NODISCARD enum tally_err options_connect(struct cli *cli, bool fresh);
+/* Returns `command` with those of this command's options for the nodes and the server that no
+ * variable supplies, for the same user to run next. */
+const char *options_repeat_connection(struct cli *cli, const char *command);
 /* Closes that connection before the command ends. */
 void options_disconnect(struct cli *cli);
 
@@ -59,6 +62,9 @@ TALLY_NODISCARD enum tally_err options_open_log(struct cli *cli, struct source *
  * Call it before options_open_submit(). */
 void options_name_receipt(struct cli *cli, const char *subject, enum event_type type,
                           uint32_t skip);
+/* The same for an event that somebody else has drafted. With its hash in the name, no .pending
+ * file of another event or command is in the way. */
+void options_name_receipt_by_hash(struct cli *cli, const struct event *event);
 /* Calls submit_open() with the command's options. */
 TALLY_NODISCARD enum tally_err options_open_submit(struct cli *cli, struct submit *ret_submit);
 /* The same for a command that starts again while submit->passed_over is set, and has done so
@@ -95,7 +101,8 @@ TALLY_NODISCARD enum tally_err options_open_quiet(struct cli *cli, const char *s
 /* Options of every command that appends. */
 #define SUBMIT_OUT                                                                             \
     OPTION_TEXT("out", "FILE",                                                                 \
-                "file to write the receipt to (.tlog-proof); required unless --ack=committed")
+                "file to write the receipt to (.tlog-proof); required for EVENT.json unless "  \
+                "--ack=committed")
 /* --out for commands that choose a default name with options_name_receipt(). */
 #define SUBMIT_RECEIPT                                                                         \
     OPTION_TEXT("out", "FILE",                                                                 \

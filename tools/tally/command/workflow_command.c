@@ -544,7 +544,7 @@ static const struct cli_option common[] = {
 #define EXIT_UNKNOWN_KEY                                                                       \
     {TALLY_E_UNKNOWN_KEY, "the event was refused because a key is not enrolled"}
 #define EXIT_UNSIGNED                                                                          \
-    {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"}
+    {TALLY_E_SIGNERS, "signatures are missing; the output names the signers' command"}
 /* clang-format on */
 static const struct cli_exit exits[] = {EXITS_UP_TO_DENIED, EXIT_UNKNOWN_KEY, EXIT_UNSIGNED};
 static const struct cli_exit request_exits[] = {

@@ -27,6 +27,7 @@
 #include "formats/note/trust.h"
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
+#include "submit/absent_signers.h"
 #include "submit/confirm.h"
 #include "submit/data_users.h"
 #include "submit/declaration.h"
@@ -37,7 +38,7 @@
 #include "submit/submit_receipt.h"
 #include "submit/summary.h"
 
-enum { TEXT_SIZE = 2048, ARENA_SIZE_MAX = 64 * 1024 * 1024 };
+enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
 
 /* ---- the dry run before signing ---- */
 
@@ -447,7 +448,7 @@ static enum tally_err require_same_event(struct submit *submit, struct bytes eve
         submit->output, TALLY_E_CONFLICT,
         "'%s' contains a different event, which may already have been recorded; "
         "rerun the command that created it, choose another --out, or delete the "
-        "file to abandon that event",
+        "file to abandon that event, unless it waits on the server",
         submit->pending_path);
 }
 
@@ -525,11 +526,27 @@ static enum tally_err sign_pending(struct submit *submit, const struct tally_sig
     return TALLY_OK;
 }
 
+/* An absent signer must be able to read the comment, which the store may not show yet. */
+static void keep_comment(struct submit *submit)
+{
+    for (const struct workflow_staged *at = submit->run->staged; at != NULL; at = at->next) {
+        const struct document *document = &at->document;
+
+        if (!text_same(at->name, "comment") || !document->id.salted || document->data == NULL)
+            continue;
+        submit->comment = *document;
+        submit->comment.data = arena_alloc(submit->arena, (size_t)document->size + 1);
+        if (submit->comment.data != NULL)
+            memcpy(submit->comment.data, document->data, (size_t)document->size + 1);
+    }
+}
+
 static enum tally_err store_documents(struct submit *submit)
 {
     struct workflow_run *run = submit->run;
 
     if (run == NULL) return TALLY_OK;
+    if (submit->pending.event.signers_count > 1) keep_comment(submit);
     submit->run = NULL;
     run->ledger_id = &submit->pending.event.ledger_id;
     return workflow_store_staged(run, event_is_stop(&submit->pending.event));
@@ -757,45 +774,35 @@ static enum tally_err send_failed(struct submit *submit, enum tally_err err,
     return err;
 }
 
-/* Formats " from carol, dan", or "" unless a node knows every missing signer. Returns `to`. */
-static const char *missing_people(const struct submit *submit, char to[TEXT_SIZE])
+/* Leaves the event on the server, and takes over the signatures that the server has. Unless
+ * those complete it, this tells the user how to go on. */
+static enum tally_err seek_signatures(struct submit *submit)
 {
-    struct event_signer missing[LIMIT_EVENT_SIGNERS];
-    const uint32_t count = submit->unasked ? 0 : pending_missing(&submit->pending, missing);
-    struct text text = text_begin(to, TEXT_SIZE);
     struct region *region = region_open();
+    struct bytes text = pending_encode(&submit->pending, submit->arena);
+    struct tally_diag diag = {""};
+    struct batch_file file;
+    enum tally_err err =
+        text.data == NULL ? TALLY_E_NO_MEMORY : batch_file_parse(text, region, &file, &diag);
 
-    for (uint32_t i = 0; i < count; i++) {
-        const char *owner = NULL;
-
-        if (identity_owner(cluster_of(submit->client), &missing[i].key_id, region, &owner,
-                           NULL) != TALLY_OK ||
-            owner == NULL) {
-            to[0] = '\0';
-            break;
-        }
-        text_put(&text, "%s%s", i == 0 ? " from " : ", ", text_last_segment(owner));
+    if (err == TALLY_OK) {
+        absent_signers_offer(submit, &file);
+        if (!batch_file_is_signed(&file))
+            absent_signers_tell(submit, &file,
+                                submit->out == NULL ? NULL : submit->pending_path);
+        text = arena_copy(submit->arena, batch_file_encode(&file));
+        err = text.data == NULL ? TALLY_E_NO_MEMORY
+                                : pending_parse(text, submit->arena, &submit->pending, &diag);
     }
     region_close(region);
-    return to;
+    return err == TALLY_OK ? err : output_fail(submit->output, err, &diag);
 }
 
 static enum tally_err refuse_unsigned(struct submit *submit)
 {
     struct output *output = submit->output;
-    char people[TEXT_SIZE];
     enum tally_err err = TALLY_OK;
 
-    output_note(output, "the event was not sent because signatures are missing%s",
-                missing_people(submit, people));
-    if (submit->out != NULL) {
-        output_note(output, "this command leaves only a file, which 'tally pending' does not "
-                            "list; give that file to each missing signer");
-        output_note(output,
-                    "next: tally sign --key=FILE %s (for a passkey: open that file on the "
-                    "console's co-signing page)",
-                    submit->pending_path);
-    }
     quicker_stop_tell(submit, NULL);
     if (submit->options.is_step) return TALLY_E_SIGNERS;
     submit_print_details(submit);
@@ -803,11 +810,14 @@ static enum tally_err refuse_unsigned(struct submit *submit)
         submit_print_missing(output, &submit->pending);
     else
         err = out_json(
-            output, json_pack("{s:b, s:s*, s:o, s:o, s:O, s:O*, s:O*}", "sent", 0, "pending",
-                              submit->out == NULL ? NULL : submit->pending_path, "event_hash",
-                              out_json_hash(submit->pending.event.hash.bytes), "missing",
-                              submit_json_missing(&submit->pending), "effects", submit->effects,
-                              "notes", submit->notes, "warnings", submit->warnings));
+            output,
+            absent_signers_json(
+                submit,
+                json_pack("{s:b, s:s*, s:o, s:o, s:O, s:O*, s:O*}", "sent", 0, "pending",
+                          submit->out == NULL ? NULL : submit->pending_path, "event_hash",
+                          out_json_hash(submit->pending.event.hash.bytes), "missing",
+                          submit_json_missing(&submit->pending), "effects", submit->effects,
+                          "notes", submit->notes, "warnings", submit->warnings)));
     return err == TALLY_OK ? TALLY_E_SIGNERS : err;
 }
 
@@ -838,7 +848,11 @@ static enum tally_err send_pending(struct submit *submit)
             if (err != TALLY_OK) return err;
             return conclude(submit, submit_receipt_of(submit, &record, deadline_ms));
         }
-        return refuse_unsigned(submit);
+        const enum tally_err err = seek_signatures(submit);
+
+        if (err != TALLY_OK) return err;
+        if (submit->pending.signers_count < submit->pending.event.signers_count)
+            return refuse_unsigned(submit);
     }
     if (submit->unheard) return send_failed(submit, TALLY_E_TIMEOUT, &submit->why);
     const struct bytes batch = pending_batch(&submit->pending, submit->arena);

@@ -25,6 +25,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/os/disk.h"
+#include "client/documents/document.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/pubkey.h"
 #include "formats/event/event.h"
@@ -113,6 +114,10 @@ struct submit {
     /* Prints the command's own lines for submit_print_details(); or NULL. */
     void (*print_details)(struct output *output, const void *details);
     const void *details; /* borrowed until submit_send() returns */
+    /* For an event that lacks signatures (absent_signers.h): */
+    struct document comment;  /* a copy in the arena; without `data` if there is none */
+    bool on_server;           /* the server keeps it */
+    const char *sign_command; /* for the missing signers, in the arena; or NULL */
     char pending_path[DISK_PATH_MAX];
     struct pending pending; /* the event loaded from OUT.pending, or to be sent */
 };
@@ -145,7 +150,7 @@ TALLY_NODISCARD enum tally_err submit_draft(struct submit *submit, struct json_t
 /* Like submit_draft(), for a pending event that others may already have signed. */
 TALLY_NODISCARD enum tally_err submit_file(struct submit *submit, struct bytes file);
 /* Sends the event and writes the receipt. If signatures are missing, it still gets the receipt
- * of an event that another signer has submitted.
+ * of an event that another signer has submitted; otherwise it leaves the event on the server.
  * TALLY_E_DENIED: the event was recorded as denied. */
 TALLY_NODISCARD enum tally_err submit_send(struct submit *submit);
 

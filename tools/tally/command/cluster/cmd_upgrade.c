@@ -394,7 +394,7 @@ static const struct cli_option options[] = {
 static const struct cli_exit exits[] = {
     {TALLY_E_TIMEOUT, "the operation did not finish in time; run the same command again"},
     SUBMIT_DENIED,
-    {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"},
+    {TALLY_E_SIGNERS, "signatures are missing; the output names the signers' command"},
     {TALLY_E_LEVEL, "a voter does not support the next feature level"},
 };
 const struct cli_command command_cluster_upgrade = {

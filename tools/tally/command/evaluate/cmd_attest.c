@@ -674,7 +674,7 @@ static const struct cli_exit exits[] = {
     SUBMIT_DENIED,
     {TALLY_E_UNKNOWN_KEY, "the event was refused because the key is not enrolled"},
     {TALLY_E_TOO_LARGE, "FILE is larger than 128 MiB, or a PEM file is larger than 64 KiB"},
-    {TALLY_E_SIGNERS, "signatures are missing; pass FILE.pending to the next signer"},
+    {TALLY_E_SIGNERS, "signatures are missing; the output names the signers' command"},
 };
 const struct cli_command command_attest = {
     .name = "attest",

@@ -4,7 +4,7 @@
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/text/text.h"
-#include "command/options.h"
+#include "command/people/admin_batch.h"
 #include "formats/event/draft.h"
 
 /* The JSON may be larger than the event that it describes, because hex doubles every byte. */
@@ -31,6 +31,18 @@ static enum tally_err load_event(struct cli *cli, struct submit *submit, struct 
     return err;
 }
 
+static enum tally_err append_several(struct cli *cli, const struct batch_file *file)
+{
+    const char *option = cli_first_given(cli, "key", "with", "out", "record-denial", "dry-run");
+
+    if (option != NULL)
+        return cli_failf(cli, TALLY_E_MALFORMED,
+                         "the file contains %u events, so --%s cannot be used; sign or try it "
+                         "with 'tally sign', and send it without that option",
+                         file->count, option);
+    return admin_batch_submit(cli, file, cli->arguments[0], NULL);
+}
+
 static enum tally_err run(struct cli *cli)
 {
     struct tally_diag diag = {""};
@@ -38,7 +50,12 @@ static enum tally_err run(struct cli *cli)
     char key[PATH_MAX];
     const enum tally_err loaded =
         disk_read(cli->arguments[0], JSON_SIZE_MAX, cli->arena, &file, &diag);
+    struct batch_file pending;
 
+    if (loaded == TALLY_OK && batch_file_parse(file, cli->region, &pending, NULL) == TALLY_OK) {
+        if (pending.count > 1) return append_several(cli, &pending);
+        if (!cli_flag(cli, "dry-run")) options_name_receipt_by_hash(cli, &pending.events[0]);
+    }
     /* An event that lists its signers needs no --key, and gets no signature unasked. */
     if (loaded == TALLY_OK && !pending_is(file) && !bytes_contain(file, "\"required_signers\""))
         cli_default(cli, "key", text_variable("TALLY_KEY", key, PATH_MAX));
@@ -84,7 +101,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_WRONG_LEDGER,
      "the event was refused because it was created for a different ledger"},
     {TALLY_E_TOO_LARGE, "the event was refused because it exceeds a limit"},
-    {TALLY_E_SIGNERS, "signatures are missing; pass FILE.pending to the next signer"},
+    {TALLY_E_SIGNERS, "signatures are missing; the output names the signers' command"},
 };
 const struct cli_command command_append = {
     .name = "append",
@@ -104,7 +121,9 @@ const struct cli_command command_append = {
         "once.\n\n"
         "If several keys must sign an event, list them in required_signers or name them with "
         "--with. Each signer then adds a signature to FILE.pending with 'tally sign'. When all "
-        "have signed, send the event with 'tally append FILE.pending'.",
+        "have signed, send the event with 'tally append FILE.pending', which needs no --out. "
+        "If a server is known, the event also waits there, and the last 'tally sign HASH' "
+        "records it.",
     .examples = "tally append --key=alice --out=model.tlog-proof model.json",
     CLI_EXITS(exits),
     .run = run,

@@ -10,6 +10,7 @@
 #include "client/workflow/workflow_documents.h"
 #include "command/options.h"
 #include "command/people/admin_batch.h"
+#include "command/shell_word.h"
 #include "crypto/hash.h"
 #include "governance/policy/policy_text.h"
 #include "pending/pending.h"
@@ -194,6 +195,24 @@ static void print_event(struct cli *cli, const struct event *event, json_t *deta
     }
 }
 
+/* A signer without a connection can only return the file. */
+static void tell_complete(struct cli *cli, const struct event *event)
+{
+    const char *path = shell_word(cli->region, cli->arguments[0]);
+
+    if (event->type == EVENT_LEDGER_RECOVERED || !cli_flag(cli, "cluster")) {
+        cli_line(cli, "missing",
+                 "none; return the file, and have the original command repeated");
+        return;
+    }
+    cli_line(
+        cli, "missing",
+        "none; the file is not sent yet, so repeat the original command, or run the next one");
+    cli_printf(
+        cli, "%-10s %s\n", "next",
+        options_repeat_connection(cli, region_printf(cli->region, "tally append %s", path)));
+}
+
 /* The file is read again, because another signer may have changed it during the dry run. */
 static enum tally_err sign(struct cli *cli, const struct event *shown, json_t *dry_run)
 {
@@ -220,11 +239,7 @@ static enum tally_err sign(struct cli *cli, const struct event *shown, json_t *d
         return out_json(cli->output, out_extended(object, json_incref(dry_run)));
     }
     cli_line(cli, "signed", "%s", added ? "yes" : "this key had already signed");
-    if (pending.signers_count == shown->signers_count)
-        cli_line(cli, "missing", "none; repeat the original command%s",
-                 shown->type == EVENT_LEDGER_RECOVERED
-                     ? ""
-                     : ", or send the event with 'tally append'");
+    if (pending.signers_count == shown->signers_count) tell_complete(cli, shown);
     submit_print_missing(cli->output, &pending);
     return TALLY_OK;
 }
@@ -293,20 +308,16 @@ static enum tally_err add_to_several(struct cli *cli, const struct batch_file *s
     out_put(object, "missing", submit_json_missing(&file->signing));
     if (cli->output->json) return out_json(cli->output, json_incref(object));
     cli_line(cli, "signed", "%s", added ? "yes" : "this key had already signed");
-    if (batch_file_is_signed(file))
-        cli_line(cli, "missing", "none; repeat the original command");
+    if (batch_file_is_signed(file)) tell_complete(cli, &file->events[0]);
     submit_print_missing(cli->output, &file->signing);
     return TALLY_OK;
 }
 
-static enum tally_err sign_several(struct cli *cli)
+/* Prints the events and their dry run, and adds them to `object`. Like dry_run(), it ends a
+ * command with --dry-run, with OUTPUT_DONE if the events would be allowed. */
+static enum tally_err show_several(struct cli *cli, const struct batch_file *file,
+                                   json_t *object)
 {
-    struct batch_file *file = region_zalloc(cli->region, 1, sizeof *file);
-    json_t *object = cli_keep(cli, allocated(json_object()));
-    struct tally_diag diag = {""};
-    enum tally_err err = batch_file_read(cli->arguments[0], cli->region, file, &diag);
-
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     for (const struct event *event = file->events; event < file->events + file->count;
          event++) {
         const json_t *described = describe(cli, event);
@@ -317,12 +328,25 @@ static enum tally_err sign_several(struct cli *cli)
                              "subject", event->subject, "actor", event->actor, "details",
                              json_object_get(described, "details")));
     }
-    err = dry_run_several(cli, file, object);
-    if (err != TALLY_OK) return err;
-    if (!cli_flag(cli, "dry-run")) return add_to_several(cli, file, object);
+    enum tally_err err = dry_run_several(cli, file, object);
+
+    if (err != TALLY_OK || !cli_flag(cli, "dry-run")) return err;
     out_put(object, "dry_run", json_true());
     if (cli->output->json) err = out_json(cli->output, json_incref(object));
-    return err == TALLY_OK && out_is(object, "verdict", "deny") ? TALLY_E_DENIED : err;
+    if (err != TALLY_OK) return err;
+    return out_is(object, "verdict", "deny") ? TALLY_E_DENIED : (enum tally_err)OUTPUT_DONE;
+}
+
+static enum tally_err sign_several(struct cli *cli)
+{
+    struct batch_file *file = region_zalloc(cli->region, 1, sizeof *file);
+    json_t *object = cli_keep(cli, allocated(json_object()));
+    struct tally_diag diag = {""};
+    enum tally_err err = batch_file_read(cli->arguments[0], cli->region, file, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = show_several(cli, file, object);
+    return err == TALLY_OK ? add_to_several(cli, file, object) : err;
 }
 
 /* ---- any file ---- */
@@ -419,9 +443,9 @@ static enum tally_err find_waiting(struct cosigning *cosigning, struct tally_dia
             "other signers, is older than %d days, or would now be denied; see 'tally "
             "pending', or ask its actor to start again",
             SIGNATURE_REQUEST_DAYS);
-    err = waiting_verify(&cosigning->source, item, cli->arena, &cosigning->waiting, diag);
+    err = waiting_verify(&cosigning->source, item, cli->region, &cosigning->waiting, diag);
     if (err != TALLY_OK) return err;
-    return waiting_comment(item, &cosigning->waiting.pending.event, cli->arena,
+    return waiting_comment(item, &cosigning->waiting.file.signing.event, cli->arena,
                            &cosigning->comment, diag);
 }
 
@@ -442,7 +466,7 @@ static enum tally_err describe_documents(struct cosigning *cosigning)
     const struct document *comment = &cosigning->comment;
     struct event_documents named;
 
-    if (event_documents(&cosigning->waiting.pending.event, cli->arena, &named) != TALLY_OK)
+    if (event_documents(&cosigning->waiting.file.signing.event, cli->arena, &named) != TALLY_OK)
         return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     for (uint32_t i = 0; i < named.count; i++)
         if (comment->data == NULL || !hash_equal(&named.items[i].id.hash, &comment->id.hash))
@@ -461,39 +485,49 @@ static enum tally_err describe_documents(struct cosigning *cosigning)
 static enum tally_err add_signature(struct cosigning *cosigning)
 {
     struct cli *cli = cosigning->cli;
+    struct batch_file *file = &cosigning->waiting.file;
+    const uint32_t before = file->signing.signers_count;
     struct command_context asking = {0};
     struct tally_diag diag = {""};
 
     confirm_offer(cli->output, &asking);
     if (asking.ask != NULL &&
-        !asking.ask(cli->output, "A signature cannot be withdrawn. Sign this event?"))
+        !asking.ask(cli->output, file->count > 1
+                                     ? "A signature cannot be withdrawn. Sign these events?"
+                                     : "A signature cannot be withdrawn. Sign this event?"))
         return cli_failf(cli, TALLY_E_SIGNERS,
                          "nothing was signed, because the answer was not 'yes'");
-    bool added = false;
     const enum tally_err err =
-        pending_sign(&cosigning->waiting.pending, &cli->key.signer, &added, &diag);
+        file->count > 1 ? batch_file_sign(file, &cli->key.signer, &diag)
+                        : pending_sign(&file->signing, &cli->key.signer, NULL, &diag);
 
-    out_put(cosigning->result, "added", json_boolean(added));
+    out_put(cosigning->result, "added", json_boolean(file->signing.signers_count > before));
     if (err != TALLY_E_SIGNERS) return cli_status(cli, err, &diag);
-    if (!cli->output->json) submit_print_missing(cli->output, &cosigning->waiting.pending);
+    if (!cli->output->json) submit_print_missing(cli->output, &file->signing);
     return cli_failf(cli, err,
                      "%s; only the keys that the event names can sign it, and a passkey signs "
                      "in the console",
                      diag.text);
 }
 
-/* Leaves the event on the server for its other signers. */
+/* Leaves the signature on the server, which may answer with the last one that was missing. */
 static enum tally_err pass_on(struct cosigning *cosigning)
 {
-    struct cli *cli = cosigning->cli;
-    const struct pending *pending = &cosigning->waiting.pending;
     struct tally_diag diag = {""};
-    const enum tally_err err = waiting_update(&cosigning->source, pending, &diag);
+    const enum tally_err err = waiting_send(&cosigning->source, &cosigning->waiting.file,
+                                            &(struct document){0}, &diag);
 
-    if (err != TALLY_OK)
-        return cli_failf(
-            cli, err, "the server has not confirmed your signature: %s; run the command again",
-            diag.text);
+    if (err == TALLY_OK) return err;
+    return cli_failf(cosigning->cli, err,
+                     "the server has not confirmed your signature: %s; run the command again",
+                     diag.text);
+}
+
+static enum tally_err report_waiting(struct cosigning *cosigning)
+{
+    struct cli *cli = cosigning->cli;
+    const struct pending *pending = &cosigning->waiting.file.signing;
+
     if (cli->output->json) {
         json_t *object = json_pack("{s:b, s:o, s:o}", "sent", false, "event_hash",
                                    out_json_hash(cosigning->hash.bytes), "missing",
@@ -501,7 +535,10 @@ static enum tally_err pass_on(struct cosigning *cosigning)
 
         return out_json(cli->output, out_extended(object, json_incref(cosigning->result)));
     }
-    cli_line(cli, "signed", "yes, but the event is not in force; it waits on the server");
+    cli_line(cli, "signed", "%s, but the event is not in force; it waits on the server",
+             json_is_true(json_object_get(cosigning->result, "added"))
+                 ? "yes"
+                 : "this key had already signed");
     submit_print_missing(cli->output, pending);
     return TALLY_OK;
 }
@@ -510,17 +547,14 @@ static enum tally_err pass_on(struct cosigning *cosigning)
 static enum tally_err record_signed(struct cosigning *cosigning)
 {
     struct cli *cli = cosigning->cli;
-    const struct event *event = &cosigning->waiting.pending.event;
-    const struct bytes file = pending_encode(&cosigning->waiting.pending, cli->arena);
+    const struct event *event = &cosigning->waiting.file.signing.event;
+    const struct bytes file = pending_encode(&cosigning->waiting.file.signing, cli->arena);
     struct workflow_run run = {
         .context = &cli->context, .cluster = cli->cluster, .arena = cli->arena};
     struct submit submit;
 
     if (file.data == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    /* With the hash in its name, no .pending file of another event is in the way. */
-    options_name_receipt(
-        cli, region_printf(cli->region, "%.130s.%.12s", event->subject, cli->arguments[0]),
-        event->type, 0);
+    options_name_receipt_by_hash(cli, event);
     const struct submit_options options = {.cluster = options_cluster(cli),
                                            .trust_file = cli_text(cli, "trust"),
                                            .documents = cli_text(cli, "documents"),
@@ -546,10 +580,27 @@ static enum tally_err record_signed(struct cosigning *cosigning)
     return err;
 }
 
+static enum tally_err show_waiting(struct cosigning *cosigning)
+{
+    struct cli *cli = cosigning->cli;
+    const struct batch_file *file = &cosigning->waiting.file;
+
+    if (file->count > 1 && cli_flag(cli, "out"))
+        return cli_invalid(cli, "each of the %u events gets a receipt of its own; omit --out",
+                           file->count);
+    cosigning->result =
+        file->count > 1 ? cli_keep(cli, json_object()) : describe(cli, &file->events[0]);
+    if (cosigning->result == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (file->count > 1) return show_several(cli, file, cosigning->result);
+    const enum tally_err err = describe_documents(cosigning);
+
+    return err == TALLY_OK ? dry_run(cli, &file->events[0], cosigning->result) : err;
+}
+
 static enum tally_err sign_waiting(struct cosigning *cosigning)
 {
     struct cli *cli = cosigning->cli;
-    const struct pending *pending = &cosigning->waiting.pending;
+    const struct batch_file *file = &cosigning->waiting.file;
     struct tally_diag diag = {""};
 
     if (!cli_flag(cli, "cluster"))
@@ -570,14 +621,13 @@ static enum tally_err sign_waiting(struct cosigning *cosigning)
         return err != TALLY_OK ? err
                                : cli_failf(cli, found, "nothing was signed: %s", diag.text);
     }
-    cosigning->result = describe(cli, &pending->event);
-    if (cosigning->result == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    err = describe_documents(cosigning);
-    if (err == TALLY_OK) err = dry_run(cli, &pending->event, cosigning->result);
+    err = show_waiting(cosigning);
     if (err == TALLY_OK) err = add_signature(cosigning);
+    if (err == TALLY_OK && !batch_file_is_signed(file)) err = pass_on(cosigning);
     if (err != TALLY_OK) return err;
-    if (pending->signers_count < pending->event.signers_count) return pass_on(cosigning);
-    return record_signed(cosigning);
+    if (!batch_file_is_signed(file)) return report_waiting(cosigning);
+    return file->count > 1 ? admin_batch_submit(cli, file, NULL, cosigning->result)
+                           : record_signed(cosigning);
 }
 
 /* ---- the command ---- */
@@ -633,16 +683,19 @@ const struct cli_command command_sign = {
     CLI_OPTIONS(options),
     .summary = "add a signature to an event that several keys must sign",
     .description =
-        "'tally append' creates a .pending file for an event that lists several "
-        "required_signers. Each signer runs this command on that file, on their own "
-        "machine. The command adds the signature and lists the signers that are "
-        "still missing. Signing again with the same key has no effect. A file of 'tally signer "
-        "add' "
-        "has several events, and one signature covers them all.\n\n"
-        "HASH selects an event that waits on the server, as 'tally pending' lists it. "
+        "A command with --with=FILE.pub leaves its event on the server, and in a .pending "
+        "file. "
+        "Each missing signer runs this command, on their own machine. Signing again with the "
+        "same key has no effect. 'tally principal onboard' and 'tally signer add' leave a "
+        "batch "
+        "of events, and one signature covers them all.\n\n"
+        "HASH selects an event or a batch that waits on the server, as 'tally pending' lists "
+        "it. "
         "The command verifies the earlier signatures and the comment, and at a terminal asks "
         "before it signs. The last signature records the event; until then, the "
         "server keeps it.\n\n"
+        "Signing a file records nothing. The command lists the signers that are still missing, "
+        "or prints the 'tally append' command that sends the file.\n\n"
         "The command first prints the event's fields. For a policy, it prints the "
         "rules, with long clauses shortened, and the digest, which you can compare "
         "with that of 'tally policy compile'. "

@@ -85,8 +85,9 @@ static const struct cli_exit exits[] = {
     SUBMIT_DENIED,
     {TALLY_E_UNKNOWN_KEY, "the event was refused because the key is not enrolled"},
     {TALLY_E_TOO_LARGE, "adapter_config.json is too large"},
-    {TALLY_E_SIGNERS, "signatures are missing, so pass FILE.pending to the next signer; or you "
-                      "declined to sign at a terminal"},
+    {TALLY_E_SIGNERS,
+     "signatures are missing, and the output names the signers' command; or you "
+     "declined to sign at a terminal"},
 };
 const struct cli_command command_register = {
     .name = "register",

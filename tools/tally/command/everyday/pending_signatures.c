@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "auditor/report/rows/event_details.h"
-#include "auditor/status/next_steps.h"
 #include "base/text/text.h"
+#include "command/options.h"
+#include "command/shell_word.h"
 #include "crypto/hash.h"
 #include "pending/waiting.h"
 #include "program/allocated.h"
-#include "wire/http/server_address.h"
 
 struct listing {
     struct cli *cli;
@@ -35,39 +35,17 @@ static bool lacks_key(const struct cli *cli, const struct pending *pending)
     return true;
 }
 
-static const char *with_option(struct cli *cli, const char *command, const char *name,
-                               const char *value)
-{
-    const json_t *values = cli_keep(cli, json_pack("{s:s}", "value", value));
-
-    return region_printf(cli->region, "%s --%s=%s", command, name,
-                         next_steps_fill("{value}", values, cli->region));
-}
-
-/* The command repeats those options of this one that no variable supplies. */
 static const char *signing_command(struct cli *cli, const struct pending *pending)
 {
-    static const char *const options[][2] = {{"cluster", "TALLY_CLUSTER"},
-                                             {"ca", "TALLY_CA"},
-                                             {"cert", "TALLY_CERT"},
-                                             {"cert-key", "TALLY_CERT_KEY"},
-                                             {"documents", "TALLY_DOCUMENTS"}};
     const char *command =
         region_printf(cli->region, "tally sign %s", OUT_HEX(pending->event.hash.bytes));
 
     if (lacks_key(cli, pending))
-        command = with_option(cli, command, "key", "FILE");
+        command = region_printf(cli->region, "%s --key=FILE", command);
     else if (cli_flag(cli, "key"))
-        command = with_option(cli, command, "key", cli_text(cli, "key"));
-    for (size_t i = 0; i < COUNT(options); i++) {
-        const char *value = cli_text(cli, options[i][0]);
-
-        /* The trust file is the default of --ca, and may have supplied the address. */
-        if (value != NULL && !text_same(value, getenv(options[i][1])) &&
-            !text_same(value, getenv("TALLY_TRUST")) && !text_begins(value, SERVER_FROM_TRUST))
-            command = with_option(cli, command, options[i][0], value);
-    }
-    return command;
+        command = region_printf(cli->region, "%s --key=%s", command,
+                                shell_word(cli->region, cli_text(cli, "key")));
+    return options_repeat_connection(cli, command);
 }
 
 /* ---- reading ---- */
@@ -82,20 +60,32 @@ static bool is_wanted(const struct review_query *query, const char *subject,
     return false;
 }
 
+static json_t *details_of(const struct event *event)
+{
+    return event_details_json(
+        &(struct replay_item){.record.event.event = event->bytes, .event = *event});
+}
+
 static void add_event(struct listing *listing, const struct waiting_event *waiting)
 {
-    const struct event *event = &waiting->pending.event;
-    const struct replay_item item = {.record.event.event = event->bytes, .event = *event};
+    const struct batch_file *file = &waiting->file;
+    const struct event *first = &file->events[0];
 
-    if (!is_wanted(listing->query, event->subject, waiting->waiting_for)) return;
-    out_append(listing->result, "items",
-               allocated(json_pack(
-                   "{s:o, s:s, s:s, s:s, s:O, s:O, s:o, s:o, s:s}", "event_hash",
-                   out_json_hash(event->hash.bytes), "type", event_type_name(event->type),
-                   "subject", event->subject, "actor", event->actor, "signed_by",
-                   waiting->signed_by, "waiting_for", waiting->waiting_for, "expires",
-                   out_json_time(waiting->expires_ms), "details", event_details_json(&item),
-                   "command", signing_command(listing->cli, &waiting->pending))));
+    if (!is_wanted(listing->query, first->subject, waiting->waiting_for)) return;
+    json_t *item = allocated(json_pack(
+        "{s:o, s:s, s:s, s:s, s:O, s:O, s:o, s:o, s:s}", "event_hash",
+        out_json_hash(first->hash.bytes), "type", event_type_name(first->type), "subject",
+        first->subject, "actor", first->actor, "signed_by", waiting->signed_by, "waiting_for",
+        waiting->waiting_for, "expires", out_json_time(waiting->expires_ms), "details",
+        details_of(first), "command", signing_command(listing->cli, &file->signing)));
+
+    for (const struct event *event = first; file->count > 1 && event < first + file->count;
+         event++)
+        out_append(
+            item, "events",
+            allocated(json_pack("{s:s, s:s, s:o}", "type", event_type_name(event->type),
+                                "subject", event->subject, "details", details_of(event))));
+    out_append(listing->result, "items", item);
 }
 
 static void add_out_of_scope(struct listing *listing, const json_t *item)
@@ -120,7 +110,7 @@ static enum tally_err add_items(struct listing *listing, const json_t *list,
         struct tally_diag why = {""};
         struct waiting_event waiting;
         const enum tally_err err =
-            waiting_verify(&listing->source, item, listing->cli->arena, &waiting, &why);
+            waiting_verify(&listing->source, item, listing->cli->region, &waiting, &why);
 
         if (err == TALLY_OK) add_event(listing, &waiting);
         waiting_event_free(&waiting);
@@ -194,20 +184,37 @@ static void print_value(struct output *output, const char *label, const char *na
     free(text);
 }
 
-static void print_item(struct output *output, const json_t *item)
+static void print_fields(struct output *output, const json_t *event)
 {
     const char *name;
     json_t *value;
 
-    out_line(output, "signature", "%s of %s, signed by %s; it is not in force yet",
-             out_text_in(item, "type"), out_text_in(item, "subject"),
-             out_text_in(item, "actor"));
+    json_object_foreach(json_object_get(event, "details"), name, value)
+    {
+        print_value(output, "  field", name, value);
+    }
+}
+
+static void print_item(struct output *output, const json_t *item)
+{
+    const json_t *events = json_object_get(item, "events");
+    const char *actor = out_actor(out_text_in(item, "actor"));
+
+    if (events == NULL)
+        out_line(output, "signature", "%s of %s, signed by %s; it is not in force yet",
+                 out_text_in(item, "type"), out_text_in(item, "subject"), actor);
+    else
+        out_line(output, "signature",
+                 "a batch of %zu events, signed by %s; it is not in force yet",
+                 json_array_size(events), actor);
     JSON_EACH (json_object_get(item, "waiting_for"), principal)
         out_line(output, "  needs", "the signature of %s, by %s", json_string_value(principal),
                  out_text_in(item, "expires"));
-    json_object_foreach(json_object_get(item, "details"), name, value)
-    {
-        print_value(output, "  field", name, value);
+    if (events == NULL) print_fields(output, item);
+    JSON_EACH (events, event) {
+        out_line(output, "  event", "%s of %s", out_text_in(event, "type"),
+                 out_text_in(event, "subject"));
+        print_fields(output, event);
     }
     out_line(output, "  read", "%s --dry-run", out_text_in(item, "command"));
     out_line(output, "  sign", "%s", out_text_in(item, "command"));

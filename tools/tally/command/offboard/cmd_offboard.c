@@ -259,7 +259,7 @@ static const struct cli_exit exits[] = {
     SUBMIT_NOT_COSIGNED,
     {TALLY_E_DENIED, "the rules deny a step; if it is the suspension, nothing was revoked"},
     {TALLY_E_SIGNERS,
-     "signatures are missing; have the .pending files signed, and run the same command again"},
+     "signatures are missing; have the printed commands run, and repeat this one"},
 };
 const struct cli_command command_principal_offboard = {
     .name = "principal offboard",

@@ -8,7 +8,6 @@
 #include "auditor/status/effects.h"
 #include "base/text/text.h"
 #include "command/offboard/offboard.h"
-#include "command/shell_word.h"
 #include "governance/rule_table/rules.h"
 
 /* The sets of signers, in the order in which they are tried. The actor alone can go on if the
@@ -182,10 +181,11 @@ static void send_step(struct offboard *offboard, const struct offboard_step *ste
         finding->effects = cli_keep(offboard->cli, json_incref(submit->effects));
     } else if (to_sign != NULL) {
         leave(offboard, finding, err,
-              "signatures are missing; have the file signed, and run this command again");
+              submit->on_server
+                  ? "signatures are missing; the event waits on the server"
+                  : "signatures are missing; have the file signed, and run this command again");
         finding->pending = region_strdup(offboard->region, to_sign);
-        finding->command = OFFBOARD_TEXT(offboard, "tally sign --key=FILE %s",
-                                         shell_word(offboard->region, finding->pending));
+        finding->command = region_strdup(offboard->region, submit->sign_command);
     } else {
         leave(offboard, finding, submit->expects_denial ? TALLY_E_DENIED : err,
               submit->expects_denial ? "the ledger denies it"

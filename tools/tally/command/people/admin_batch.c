@@ -8,8 +8,8 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
-#include "command/shell_word.h"
 #include "formats/event/draft.h"
+#include "submit/absent_signers.h"
 #include "submit/submit_receipt.h"
 
 /* ---- the dry run ---- */
@@ -78,6 +78,7 @@ static enum tally_err save_receipt(struct admin_batch *batch, const struct event
 {
     struct submit *submit = &batch->submit;
 
+    if (text_same(cli_text_if_any(batch->cli, "ack"), "committed")) return TALLY_OK;
     options_name_receipt(batch->cli, event->subject, event->type, 0);
     submit->out = batch->cli->receipt;
     submit->unwitnessed = false;
@@ -115,14 +116,14 @@ static enum tally_err conclude(struct admin_batch *batch, struct admin_step *ste
         if (err != TALLY_OK) return err;
         if (steps != NULL) steps[i].index = record.index;
     }
-    const enum tally_err err = disk_remove(batch->path, &diag);
+    const enum tally_err err = batch->owns_file ? disk_remove(batch->path, &diag) : TALLY_OK;
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     batch->has_file = false;
     if (!denied) return TALLY_OK;
     return cli_failf(cli, TALLY_E_DENIED,
-                     "the ledger has denied a part of the events; run the command again, which "
-                     "keeps what was allowed");
+                     "the ledger has denied a part of the events; their actor can repeat the "
+                     "original command, which keeps what was allowed");
 }
 
 /* ---- opening ---- */
@@ -182,6 +183,7 @@ enum tally_err admin_batch_open(struct cli *cli, const char *subject, const char
     const struct submit_options options = {.cluster = options_cluster(cli),
                                            .key_file = cli_text(cli, "key"),
                                            .trust_file = cli_text(cli, "trust"),
+                                           .documents = cli_text_if_any(cli, "documents"),
                                            .as_root = cli_any(cli, "as-root"),
                                            .ack =
                                                "committed", /* conclude() gets the receipts */
@@ -195,6 +197,7 @@ enum tally_err admin_batch_open(struct cli *cli, const char *subject, const char
     if (err == TALLY_OK) err = submit_ledger(&ret_batch->submit);
     if (err != TALLY_OK || cli_flag(cli, "dry-run")) return err;
     ret_batch->path = pending_path(cli, subject, label);
+    ret_batch->owns_file = true;
     return resume(ret_batch);
 }
 
@@ -298,7 +301,8 @@ static enum tally_err refuse_other_events(const struct admin_batch *batch)
     return cli_failf(
         batch->cli, TALLY_E_CONFLICT,
         "'%s' contains other events, because the options or the ledger have changed; "
-        "repeat the command that created the file, or delete it to abandon them",
+        "repeat the command that created the file, or delete it and tell the signers, who can "
+        "still record events that wait on the server",
         batch->path);
 }
 
@@ -355,13 +359,9 @@ static enum tally_err send_file(struct admin_batch *batch)
     const struct tally_append_result *result = NULL;
     struct tally_diag diag = {""};
 
-    if (admin_batch_waits(batch)) {
-        cli_note(cli,
-                 "the events were not sent because signatures are missing; give the file to "
-                 "each missing signer, put the signed file back at %s, and then run this "
-                 "command again",
-                 shell_word(cli->region, batch->path));
-        cli_note(cli, "next: tally sign --key=FILE %s", shell_word(cli->region, batch->path));
+    if (!batch_file_is_signed(&batch->file)) absent_signers_offer(&batch->submit, &batch->file);
+    if (!batch_file_is_signed(&batch->file)) {
+        absent_signers_tell(&batch->submit, &batch->file, batch->path);
         return TALLY_E_SIGNERS;
     }
     const struct bytes encoded = batch_file_batch(&batch->file);
@@ -375,10 +375,7 @@ static enum tally_err send_file(struct admin_batch *batch)
         return TALLY_OK;
     }
     (void)cluster_fail(cli->output, err, &diag);
-    cli_note(cli,
-             "run the same command again, which cannot record the events twice, or "
-             "delete %s to abandon them",
-             batch->path);
+    cli_note(cli, "run the same command again, which cannot record the events twice");
     return err;
 }
 
@@ -425,6 +422,67 @@ json_t *admin_batch_json(const struct admin_batch *batch)
                       step->index == 0 ? NULL : out_json_number(step->index));
     }
     if (!admin_batch_waits(batch)) return json_pack("{s:o}", "events", events);
-    return json_pack("{s:o, s:s, s:o}", "events", events, "pending", batch->path, "missing",
-                     submit_json_missing(&batch->file.signing));
+    return absent_signers_json(&batch->submit,
+                               json_pack("{s:o, s:s, s:o, s:o}", "events", events, "pending",
+                                         batch->path, "event_hash",
+                                         out_json_hash(batch->file.events[0].hash.bytes),
+                                         "missing", submit_json_missing(&batch->file.signing)));
+}
+
+/* ---- a batch that somebody else has drafted ---- */
+
+static enum tally_err record_foreign(struct admin_batch *batch)
+{
+    struct cli *cli = batch->cli;
+    const struct batch_file *file = &batch->file;
+    struct tally_diag diag = {""};
+    struct record record;
+
+    for (const struct event *event = file->events; event < file->events + file->count; event++)
+        REGION_APPEND(cli->region, batch->steps, batch->steps_count,
+                      (struct admin_step){event->type,
+                                          .action = region_printf(cli->region, "%s of %s",
+                                                                  event_type_name(event->type),
+                                                                  event->subject)});
+    enum tally_err err = find_record(batch, &file->events[0], &record, &diag);
+
+    if (err == TALLY_OK) return conclude(batch, batch->steps);
+    if (err == TALLY_E_NOT_FOUND)
+        err = admin_batch_foresee(cli, batch->submit.client, file->events, file->count, &diag);
+    if (err == TALLY_E_DENIED) return cli_failf(cli, err, "nothing was recorded");
+    if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
+    err = send_file(batch);
+    return err == TALLY_OK ? conclude(batch, batch->steps) : err;
+}
+
+enum tally_err admin_batch_submit(struct cli *cli, const struct batch_file *file,
+                                  const char *path, json_t *extra)
+{
+    struct admin_batch batch = {.cli = cli, .path = path, .file = *file, .has_file = true};
+    const struct submit_options options = {.cluster = options_cluster(cli),
+                                           .trust_file = cli_text(cli, "trust"),
+                                           .documents = cli_text_if_any(cli, "documents"),
+                                           .ack =
+                                               "committed", /* conclude() gets the receipts */
+                                           .workflow = &cli->context};
+    enum tally_err err = submit_open(cli->output, &options, &batch.submit);
+
+    if (err == TALLY_OK) err = record_foreign(&batch);
+    if (err == TALLY_OK || (err == TALLY_E_SIGNERS && admin_batch_waits(&batch))) {
+        json_t *object = cli_keep(cli, allocated(admin_batch_json(&batch)));
+
+        out_put(object, "sent", json_boolean(err == TALLY_OK));
+        /* The caller's list of the events may have more details. */
+        (void)json_object_update_missing(object, extra);
+        for (uint32_t i = 0; i < file->count; i++)
+            (void)json_object_update_missing(
+                json_array_get(json_object_get(object, "events"), i),
+                json_array_get(json_object_get(extra, "events"), i));
+        if (!cli->output->json)
+            admin_batch_print(&batch);
+        else if (out_json(cli->output, json_incref(object)) != TALLY_OK)
+            err = TALLY_E_IO;
+    }
+    admin_batch_close(&batch);
+    return err == TALLY_OK && batch.unwitnessed ? TALLY_E_QUORUM : err;
 }

@@ -8,6 +8,7 @@
  *
  * The pending file (batch_file.h) is written before the batch is sent, and is removed after the
  * receipts are saved. The same command can therefore be repeated after any interruption.
+ * A batch that lacks a signature also waits on the server (submit/absent_signers.h).
  *
  * The command must have --key, --with, --trust, --dry-run and the options of a client. Errors
  * are printed. One thread. */
@@ -39,6 +40,7 @@ struct admin_batch {
     uint64_t now_ms;
     struct event *events; /* of the steps, after admin_batch_check() */
     bool has_file;        /* `path` holds `file` */
+    bool owns_file;       /* which is removed when the receipts are saved */
 };
 
 /* Opens the keys and the client. If an earlier attempt was recorded, it saves the receipts of
@@ -73,6 +75,14 @@ void admin_batch_print(const struct admin_batch *batch);
 /* Returns a new object with the steps as `events`, and with what is missing if the batch waits.
  * NULL: out of memory. */
 struct json_t *admin_batch_json(const struct admin_batch *batch);
+
+/* Records a batch that another command has drafted, saves its receipts and prints the result,
+ * with the members of `extra`, which may be NULL. It needs no open batch, --key or --with. The
+ * file at `path` is kept; it is NULL only for a complete batch. Errors: those of
+ * admin_batch_record(), and TALLY_E_QUORUM. */
+TALLY_NODISCARD enum tally_err admin_batch_submit(struct cli *cli,
+                                                  const struct batch_file *file,
+                                                  const char *path, struct json_t *extra);
 
 /* Asks a node how it would decide the events in their order, and prints their remarks, their
  * effects and the first denial. Errors: TALLY_E_DENIED, and, not printed, those of the

@@ -216,7 +216,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_TIMEOUT, "the operation did not finish in time; run the same command again"},
     {TALLY_E_CONFLICT, "the members would refuse your own certificate"},
     SUBMIT_DENIED,
-    {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"},
+    {TALLY_E_SIGNERS, "signatures are missing; the output names the signers' command"},
     {TALLY_E_LEVEL, "the ledger is below feature level 5"},
 };
 const struct cli_command command_reader_restrict = {
@@ -242,7 +242,7 @@ static const struct cli_option open_options[] = {CHANGE_OPTIONS};
 static const struct cli_exit open_exits[] = {
     {TALLY_E_TIMEOUT, "the operation did not finish in time; run the same command again"},
     SUBMIT_DENIED,
-    {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"},
+    {TALLY_E_SIGNERS, "signatures are missing; the output names the signers' command"},
     {TALLY_E_LEVEL, "the ledger is below feature level 5"},
 };
 const struct cli_command command_reader_open = {

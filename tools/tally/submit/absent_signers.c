@@ -1,0 +1,156 @@
+#include "submit/absent_signers.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+
+#include "auditor/status/identity.h"
+#include "auditor/status/next_steps.h"
+#include "base/text/text.h"
+#include "output/out.h"
+#include "pending/waiting.h"
+#include "program/allocated.h"
+#include "wire/http/server_address.h"
+
+/* ---- the server ---- */
+
+/* The actor's key authenticates the request. A root key cannot, so it is not offered. */
+static enum tally_err send_as_actor(struct submit *submit, struct batch_file *file,
+                                    struct tally_diag *diag)
+{
+    const struct command_context *context = submit->options.workflow;
+    struct documents_client *credentials = context->documents;
+    const struct tally_signer *signer = credentials->signer;
+    const char *key_file = credentials->key_file;
+    const struct waiting_source source = {.credentials = credentials,
+                                          .documents = submit->options.documents,
+                                          .client = submit->client,
+                                          .ledger_id = file->events[0].ledger_id};
+
+    if (file->events[0].actor[0] == '\0') {
+        credentials->signer = NULL;
+        credentials->key_file = "";
+    } else if (submit->has_key) {
+        credentials->signer = &submit->key.signer;
+    }
+    const enum tally_err err = waiting_send(&source, file, &submit->comment, diag);
+
+    credentials->signer = signer;
+    credentials->key_file = key_file;
+    return err;
+}
+
+void absent_signers_offer(struct submit *submit, struct batch_file *file)
+{
+    const struct command_context *context = submit->options.workflow;
+    struct tally_diag diag = {""};
+
+    /* The server would refuse the event, or could not ask the nodes either. */
+    if (context->documents == NULL || submit->expects_denial || submit->unheard) return;
+    const enum tally_err err = send_as_actor(submit, file, &diag);
+
+    submit->on_server = err == TALLY_OK;
+    if (err != TALLY_OK && err != TALLY_E_NOT_FOUND)
+        output_note(submit->output, "warning: the server has not taken the request: %s",
+                    diag.text);
+}
+
+/* ---- the next step ---- */
+
+static const char *quoted(struct region *region, const char *text)
+{
+    json_t *values = allocated(json_pack("{s:s?}", "text", text));
+    const char *word = next_steps_fill("{text}", values, region);
+
+    json_decref(values);
+    return word;
+}
+
+/* Returns " from carol, dan", or "" unless a node knows every missing signer. */
+static const char *missing_people(const struct submit *submit, const struct batch_file *file)
+{
+    struct event_signer missing[LIMIT_EVENT_SIGNERS];
+    const uint32_t count = submit->unasked ? 0 : pending_missing(&file->signing, missing);
+    const char *text = "";
+
+    for (uint32_t i = 0; i < count; i++) {
+        const char *owner = NULL;
+
+        if (identity_owner(cluster_of(submit->client), &missing[i].key_id, file->region, &owner,
+                           NULL) != TALLY_OK ||
+            owner == NULL)
+            return "";
+        text = region_printf(file->region, "%s%s%s", text, i == 0 ? " from " : ", ",
+                             text_last_segment(owner));
+    }
+    return text;
+}
+
+/* The signer works elsewhere, so the command repeats only the addresses that were options. */
+static const char *command_for_hash(const struct submit *submit, const struct batch_file *file)
+{
+    const char *cluster = submit->options.cluster.urls;
+    const char *store = submit->options.documents;
+    struct region *region = file->region;
+    const char *command =
+        region_printf(region, "tally sign %s", OUT_HEX(file->events[0].hash.bytes));
+
+    if (cluster != NULL && !text_same(cluster, getenv("TALLY_CLUSTER")) &&
+        !text_begins(cluster, SERVER_FROM_TRUST))
+        command = region_printf(region, "%s --cluster=%s", command, quoted(region, cluster));
+    if (store != NULL && documents_is_url(store) &&
+        !text_same(store, getenv("TALLY_DOCUMENTS")))
+        command = region_printf(region, "%s --documents=%s", command, quoted(region, store));
+    return command;
+}
+
+static void tell_place(struct submit *submit, const struct batch_file *file, const char *path)
+{
+    struct output *output = submit->output;
+
+    if (submit->on_server)
+        output_note(output,
+                    "the request waits on the server until %s, and 'tally pending' lists it; "
+                    "the last signature records it, even if you delete its .pending file",
+                    OUT_TIME_MS(file->events[0].claimed_time_ms + SIGNATURE_REQUEST_LIFE_MS));
+    else if (file->count > 1)
+        output_note(
+            output,
+            "this command leaves only a file, which 'tally pending' does not list; give "
+            "it to each missing signer, put the signed file back at %s, and then run "
+            "this command again",
+            quoted(file->region, path));
+    else
+        output_note(output, "this command leaves only a file, which 'tally pending' does not "
+                            "list; give that file to each missing signer");
+}
+
+void absent_signers_tell(struct submit *submit, const struct batch_file *file, const char *path)
+{
+    struct output *output = submit->output;
+    /* Only a token shows the holder of a root key what waits on the server. */
+    const bool by_hash =
+        submit->on_server && (file->events[0].actor[0] != '\0' || path == NULL);
+
+    output_note(output, "the %s not sent because signatures are missing%s",
+                file->count > 1 ? "events were" : "event was", missing_people(submit, file));
+    if (path == NULL && !submit->on_server) return;
+    const char *command =
+        by_hash ? command_for_hash(submit, file)
+                : region_printf(file->region, "tally sign %s", quoted(file->region, path));
+
+    tell_place(submit, file, path);
+    output_note(output,
+                "each missing signer runs the next command, with their key in TALLY_KEY or "
+                "--key%s",
+                file->count > 1 ? ""
+                : by_hash       ? "; a passkey signs on the console's overview"
+                          : "; a passkey signs that file on the console's co-signing page");
+    output_note(output, "next: %s", command);
+    submit->sign_command = arena_strdup(submit->arena, command);
+}
+
+json_t *absent_signers_json(const struct submit *submit, json_t *object)
+{
+    return out_extended(object, json_pack("{s:b, s:s*}", "on_server", submit->on_server, "next",
+                                          submit->sign_command));
+}
