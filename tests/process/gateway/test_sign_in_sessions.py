@@ -128,6 +128,9 @@ def in_the_browser(table: Table, issuer: Issuer) -> None:
         for page in "#/ledger?subject=model%2Fscorer", "#/cosign/" + "AQID" * 1500:
             browser.load(server.url + page)
             browser.shows("Signed in as bob")
+            browser.click("#session button + button")
+            browser.shows("Your account is bound to no principal.")
+            browser.shows("Sub: someone")
             table.expect(f"the browser returns to {page:.40}", browser.ask("location.hash") == page, True)
             browser.click("#session button")
             browser.shows("signed out")

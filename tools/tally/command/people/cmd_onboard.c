@@ -273,6 +273,15 @@ static const char *server_of(struct onboarding *onboarding)
     return region_strdup(onboarding->cli->region, store.path);
 }
 
+static void advise_binding(json_t *steps, const char *id)
+{
+    out_pushf(
+        steps,
+        "if %s signs in with the company's provider, the operator binds that account, so "
+        "that a suspension ends its access ('tally account bind --principal=%s --sub=SUB')",
+        id, id);
+}
+
 /* Returns sentences that tell the newcomer how to begin. */
 static json_t *first_steps(struct onboarding *onboarding)
 {
@@ -288,6 +297,7 @@ static json_t *first_steps(struct onboarding *onboarding)
                   "a passkey gives no read access; if the console is restricted, %s signs in "
                   "with the company's provider, or needs a link from 'tally console link'",
                   id);
+        advise_binding(steps, id);
         return steps;
     }
     out_pushf(steps,
@@ -306,6 +316,7 @@ static json_t *first_steps(struct onboarding *onboarding)
                   "a key gives no read access; if the nodes are restricted, %s sets TALLY_CERT "
                   "to a reader certificate ('tally reader issue')",
                   id);
+    if (server != NULL) advise_binding(steps, id);
     out_pushf(steps, "'tally whoami' then shows the roles, and 'tally pending' what is due");
     return steps;
 }
