@@ -307,7 +307,8 @@ static json_t *first_steps(struct onboarding *onboarding)
     if (server != NULL)
         out_pushf(steps,
                   "a key gives no read access; if the server is restricted, %s runs 'tally "
-                  "login' with the company's provider, or sets TALLY_TOKEN to a token from the "
+                  "login' with the company's provider, sets TALLY_CERT to a reader certificate "
+                  "('tally reader issue'), or sets TALLY_TOKEN to a token from the "
                   "operator ('tally gateway token --name=%s'); 'tally console link' gives "
                   "access to the console",
                   id, id);
