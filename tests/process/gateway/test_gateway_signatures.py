@@ -19,6 +19,8 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from runner.http_api import Client, sandbox
 from runner.serving_story import record, serve_version
 from support import check, good, run, until
@@ -251,6 +253,34 @@ def simultaneous_signatures_are_merged(client):
     record("append four.pending")
 
 
+def by_key(client, name):
+    """Return a client whose credential is signed with this person's key."""
+    origin, ledger = f"http://{ADDRESS}".encode(), bytes.fromhex(client.ask("/v1/ledger").json()["ledger_id"])
+    key = Ed25519PrivateKey.from_private_bytes(bytes.fromhex(Path(name).read_text(encoding="utf-8").split()[-1]))
+    fixed = ledger + int(time.time() + 600).to_bytes(8, "big")
+    signature = key.sign(b"tally/documents/v1\0" + fixed + hashlib.sha256(origin).digest())
+    public = key.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
+    return Client(ADDRESS, "tally_key." + base64.b64encode(fixed + b"\x20" + public + signature + origin).decode())
+
+
+def a_key_sends_only_what_its_owner_has_signed(client):
+    file = note("own")
+    post(by_key(client, "carol"), file, 403, "that its owner has signed")
+    check(not listed(client), "a refused event is listed")
+    post(by_key(client, "bob"), Path("late.signer-add.pending").read_bytes(), 403)
+    denied = post(by_key(client, "alice"), Path("late.signer-add.pending").read_bytes(), 422)
+    check("failed_rules" not in denied, denied)
+    tally(f"sign {post(by_key(client, 'bob'), file)['event_hash']} --key=carol {STORE}")
+
+
+def a_membership_change_waits(client):
+    good("tallyd", "keygen", "--name=n2", "--out=n2.key")
+    host = ADDRESS.split(":", maxsplit=1)[0]
+    urls = f"--peer-url=tls+tcp://{host}:7400 --client-url=tls+tcp://{host}:7500"
+    file = start("member", f"cluster add --key=alice --with=bob.pub --node=n2.key.pub --site=two {urls}")
+    tally(f"sign {post(client, file)['event_hash']} --key=bob {STORE} --dry-run", says="would be allowed")
+
+
 def the_largest_policy_waits(client):
     common = {"events": ["annotation.added"], "subjects": [f"model/{letter * 60}" for letter in "abcdefgh"]}
     rules = [{"id": 3000 + i, "permit": f"p{i}", **common} for i in range(70)]
@@ -258,7 +288,7 @@ def the_largest_policy_waits(client):
     Path("large.yaml").write_text(text, encoding="utf-8")
     file = start("large", "policy publish sandbox --key=alice --with=bob.pub --file=large.yaml")
     check(len(file) > 32 * 1024, len(file))
-    tally(f"sign {post(client, file)['event_hash']} --key=bob {STORE}")
+    tally(f"sign {post(by_key(client, 'alice'), file)['event_hash']} --key=bob {STORE}")
     check(not listed(client), "the policy is not recorded")
 
 
@@ -396,11 +426,13 @@ def main():
         check([one["id"] for one in told("carol")].count(message["id"]) == 1, "the restart repeated the message")
         shutil.rmtree(FOLDER)
         with server() as client:
+            the_largest_policy_waits(client)  # the key's first request
             a_shell_lists_and_signs(client)
             three_sign_in_turn(client)
             a_batch_is_one_entry(client)
             simultaneous_signatures_are_merged(client)
-            the_largest_policy_waits(client)
+            a_key_sends_only_what_its_owner_has_signed(client)
+            a_membership_change_waits(client)
             root_keys_wait(client)
         a_restore_keeps_what_still_waits()
 

@@ -53,9 +53,10 @@ static enum tally_err try_event(struct call *call, const struct batch_file *file
         err = call_fail(call, TALLY_E_CONFLICT,
                         "%s is already recorded, and needs no further signature", name);
     else if (!outcome.allowed)
-        err = call_fail(call, TALLY_E_DENIED,
-                        "the ledger would deny %s even with all of its signatures; %s", name,
-                        ret_rules == NULL ? "try it with --dry-run" : "see 'failed_rules'");
+        err =
+            call_fail(call, TALLY_E_DENIED,
+                      "the ledger would deny %s even with all of its signatures; %s", name,
+                      ret_rules == NULL ? "a dry run gives the reason" : "see 'failed_rules'");
     if (err == TALLY_E_DENIED && ret_rules != NULL)
         *ret_rules =
             member_words_rules(denial_json(call->client, call->arena, event, &outcome));
