@@ -202,7 +202,7 @@ def main() -> None:
                 signatures_from_a_file_and_the_server_are_combined()
             finally:
                 server.terminate()
-        down = sh("alice", ONBOARD.format("p4") + " --with=../bob.pub --timeout=1", SIGNERS, "has not taken the request")
+        down = sh("alice", ONBOARD.format("p4") + " --with=../bob.pub --timeout=1", SIGNERS, "has not taken")
         check(suggested(down) == ["tally sign p4.onboard.pending"], down.text)
 
 

@@ -153,7 +153,8 @@ static enum tally_err describe_owner(struct cli *cli)
 
     if (owner == NULL)
         return cli_failf(cli, TALLY_E_UNKNOWN_KEY,
-                         "%s; give its public key file to an admin for 'tally key enrol'",
+                         "%s; give its public key file to an admin for 'tally principal "
+                         "onboard' or 'tally key enrol'",
                          cli_text(cli, "key"));
     if (!text_same(owner, IDENTITY_ROOT) && !text_same(text_last_segment(owner), key.name))
         cli_note(cli,
