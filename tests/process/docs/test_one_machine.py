@@ -2,8 +2,8 @@
 """Goal: docs/operations/one-machine.md works as written, and `tally-bootstrap --local` is safe to repeat.
 
 Method: the page runs on machines that share no files, with stand-ins for apt and systemd. The colleagues' commands must
-be those that the set-up printed. The machine is then emptied, and restored from its hourly backup. tests/release
-follows the page on booted machines, including the growth to three sites.
+be those that the set-up printed. The machine is then emptied, and restored from its hourly backup. The restored
+ledger grows to three sites. tests/release follows the page on booted machines.
 """
 
 import os
@@ -16,16 +16,18 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.debian_machines import DEBIAN, ISOLATION, Network
+from runner.growth import GROWTH, NEW_NODES, SIGNATURE, check_three_nodes, sign_meanwhile
 from runner.pages import Shell, Step, steps_of
 from runner.process_tree import unshare
 from support import SOURCE, check, good
 
 PAGE = Path(SOURCE, "docs/operations/one-machine.md")
 SET_UP, SECOND = "Set up the ledger", "Add a second person"
-RESTORE, GROWTH = "Restore a lost machine", "Grow to three sites"
+RESTORE = "Restore a lost machine"
 SKIPPED, NO_ACCESS, USAGE = 77, 32, 64
 MACHINE, LAPTOP = "tally.acme.example", "laptop.acme.example"
 HOSTS = {MACHINE: "10.0.0.1", "bob.acme.example": "10.0.5.1", "carol.acme.example": "10.0.6.1", LAPTOP: "10.0.4.1"}
+HOSTS |= NEW_NODES
 COMPUTERS = {"alice": MACHINE, "new": MACHINE, "bob": "bob.acme.example", "carol": "carol.acme.example"}
 TYPED = Path("/mnt/typed")  # stands for a passphrase that people type
 CARD = "Answers questions in German."
@@ -135,6 +137,32 @@ def lose_machine(network: Network) -> None:
     shutil.copytree(network.disk(LAPTOP) / "home", network.disk(MACHINE) / "home", dirs_exist_ok=True)
 
 
+def check_growth(network: Network, shells: dict[str, Shell], bootstrap: str) -> None:
+    """Mistakes change nothing. Afterwards, both commands can be repeated, and the first node can fail."""
+    alice, bob = shells["alice"], shells["bob"]
+    grow, *steps = [step for step in steps_of(PAGE) if step.heading == GROWTH and step.command != SIGNATURE]
+    for command, status, cause in (
+        (f"TALLY_TRUST= {grow.command}", USAGE, "load your settings"),
+        (f"{grow.command} --name=acme", USAGE, "takes only"),
+        (f"{grow.command} --with=bbo.pub", USAGE, "no key file"),
+        (f"{grow.command} --nodes=main=10.0.0.1,paris=10.0.1.1", USAGE, "list only the new ones"),
+        (f"{grow.command} --nodes=paris=10.0.1.1,madrid=10.0.9.1", 1, "cannot log in to 10.0.9.1"),
+    ):
+        check(cause in alice.type(command, status), f"{command}: no cause")
+    check(not (network.disk("n2") / "etc/tally").exists(), "a refused run has changed a machine")
+    sign_meanwhile(lambda: alice.follow(grow), bob)
+    for step in steps:
+        shells[step.prompt].follow(step)
+    check("tally sign" not in alice.follow(grow), "a second run changes the members")
+    alice.type(bootstrap)
+    folder = network.disk(MACHINE) / "etc/tally-server"
+    files = [(folder / name).read_text() for name in ("server.yaml", "ledger.trust")]
+    check_three_nodes([alice, bob, shells["carol"]], *files)
+    alice.type(f"systemctl stop tallyd@n1; tally model create third --owner=alice --risk-tier=low; {BACKUP}")
+    for cluster in ("$TALLY_CLUSTER", f"https://{MACHINE}"):
+        bob.type(f"tally check --cluster={cluster} --environment=production live-adapter")
+
+
 def on_machines(network: Network) -> None:
     shells, steps = prepare(network), [step for step in steps_of(PAGE) if step.heading != GROWTH]
     [bootstrap] = [step for step in steps if step.program == "tally-bootstrap" and step.heading == SET_UP]
@@ -144,7 +172,7 @@ def on_machines(network: Network) -> None:
             continue
         if step is bootstrap:
             check_failed_runs(network, shells["alice"], step.command)
-        if step.command == "tally sign HASH":
+        if step.command == SIGNATURE:
             [step.command] = set(re.findall(r"tally sign [0-9a-f]{64}.*", printed))
         printed = shells[step.prompt].follow(step)
         if step is bootstrap:
@@ -165,6 +193,7 @@ def on_machines(network: Network) -> None:
     shells["carol"].type("tally model create second --owner=carol --risk-tier=low")
     saved = network.shell(MACHINE, f"{BACKUP} && grep -rqF '{CARD}' /var/lib/tally-server")
     check(saved.status == 0, f"the restored machine lacks backups or documents: {saved.text}")
+    check_growth(network, {**shells, "alice": shells["new"]}, bootstrap.command)
     check_options(shells["carol"])
 
 

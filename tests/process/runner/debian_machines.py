@@ -33,6 +33,7 @@ STAND_INS = {
     "apt-get": INSTALL,
     "systemctl": """for unit; do :; done
         case $1 in reset-failed) exit ;; show) exec cat "/tmp/$unit.pid" ;; esac
+        [ "$1" != stop ] || { pid=$(cat "/tmp/$unit.pid"); kill "$pid"; exec tail --pid="$pid" -s 0.05 -f /dev/null; }
         case $unit in *.timer | *.service | daemon-reload) exec touch "/tmp/$unit.log" ;; esac
         ! grep -qs tally "/proc/$(cat "/tmp/$unit.pid" 2>/dev/null || echo 0)/cmdline" || exit 0
         start=$(sed -n "s/%i/${unit#*@}/; s|^ExecStart=/usr/s*bin/||p" "/etc/$(echo "$unit" | sed 's/@.*/@/').service")
