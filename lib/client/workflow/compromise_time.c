@@ -1,5 +1,7 @@
 #include "client/workflow/compromise_time.h"
 
+#include "base/count.h"
+#include "base/os/clock.h"
 #include "base/text/duration.h"
 #include "base/text/out_values.h"
 #include "client/read/search.h"
@@ -46,7 +48,8 @@ enum tally_err compromise_time_find(struct workflow_run *run, const char *text,
 
     if (err == TALLY_OK) return skip_to_enrolment(run, ret_index);
     if (err != TALLY_E_NOT_FOUND) return find_checked(run, err);
-    if (time_ms <= run->now_ms) return TALLY_OK;
+    /* In a retry, run->now_ms is the time of the first attempt. */
+    if (time_ms <= max_u64(run->now_ms, clock_wall_ms())) return TALLY_OK;
     if (duration_parse(text, &(uint64_t){0}))
         return context_failf(run->context, err,
                              "the ledger has no record at or after %s, because %s is in the "

@@ -7,6 +7,7 @@
 
 #include "base/count.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
@@ -54,6 +55,36 @@ START_TEST(a_compromise_cannot_begin_in_the_future)
     cli_must_say("for the past, use -2h");
     cli_as("admin", TALLY_E_NOT_FOUND, DECLARE "2999-01-01 --with=everyone");
     cli_must_say("is in the future");
+}
+END_TEST
+
+/* The second case has a record between the two attempts. */
+START_TEST(a_repeated_declaration_completes_the_signed_event)
+{
+    static const char declare[] =
+        DECLARE "-1s --key=admin --with=everyone.pub --cluster=u --out=d";
+
+    ck_assert_msg(cli_run("%s", declare) == TALLY_E_SIGNERS, "%s", cli_run_err);
+    ck_assert_int_eq(cli_run("sign --key=everyone d.pending"), 0);
+    if (_i == 1) team_do("admin", "principal suspend --principal=eve --cause=compromise");
+    ck_assert_msg(cli_run("%s", declare) == 0, "%s", cli_run_err);
+}
+END_TEST
+
+START_TEST(a_time_after_an_earlier_attempt_is_not_in_the_future)
+{
+    static const char declare[] = "key revoke author --public-key=author.pub --key=admin "
+                                  "--with=author.pub --cluster=u --out=d --compromised-since=";
+
+    cli_people_open();
+    ck_assert_int_eq(cli_run("%s-2h", declare), TALLY_E_SIGNERS);
+    const uint64_t attempted_ms = clock_wall_ms();
+
+    while (clock_wall_ms() <= attempted_ms) continue;
+    cli_run("%s%s", declare, OUT_TIME_MS(attempted_ms + 1));
+    ck_assert_msg(strstr(cli_run_err, "future") == NULL, "%s", cli_run_err);
+    cli_must_say("tally sign");
+    cli_people_close();
 }
 END_TEST
 
@@ -172,8 +203,10 @@ int main(void)
                         2);
     tcase_add_test(all, a_revocation_of_a_base_names_the_quarantine_of_its_versions);
     tcase_add_test(all, the_front_page_of_the_help_lists_the_quarantine);
+    tcase_add_loop_test(all, a_repeated_declaration_completes_the_signed_event, 0, 2);
     suite_add_tcase(suite, all);
     tcase_add_test(quiet, a_compromise_may_begin_after_the_last_record);
+    tcase_add_test(quiet, a_time_after_an_earlier_attempt_is_not_in_the_future);
     suite_add_tcase(suite, quiet);
     return check_main(suite);
 }
