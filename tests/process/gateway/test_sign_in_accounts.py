@@ -8,6 +8,7 @@ The test then erases, damages, deletes and restores the file, and restarts a rep
 import base64
 import hmac
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -115,6 +116,33 @@ def binding(site: Site, dana: list[Headers]) -> None:
     table.expect("the report", listed, [("principal/p7f3", DANA["sub"], site.issuer.url)])
 
 
+def other_issuer(site: Site) -> None:
+    """A binding has no effect once the configuration names another issuer."""
+    moved = Server(site.issuer.settings([STAFF_RULE], issuer=site.issuer.url + "2"))
+    command = moved.command()
+    config = f"--server-config={moved.host}.yaml"
+    site.table.expect("serve --check", f"old bindings: {site.issuer.url}\n" in good(*command, "--check").err, True)
+    shutil.copy(moved.host + ".yaml", "server.yaml")
+    result = offboard("p7f3", "--dry-run")
+    site.table.expect("its findings", (kinds(result["planned"]), kinds(result["unchecked"])), (set(), {"accounts"}))
+    Path("server.yaml").unlink()
+    site.change("bind", "--principal=p9", "--sub=old")
+    erased = tally("account", "erase", "--sub=old", "--issuer=" + site.issuer.url, config, "--json")
+    site.table.expect("erasing a binding of the old issuer", erased.status or erased.json()["changed"], 1)
+
+
+def ownership(site: Site) -> None:
+    """Root changes the file, and the service reads it through its group."""
+    config = Path(site.first.host + ".yaml")
+    group = 4711 if os.geteuid() == 0 else os.getegid()
+    os.chown(config, -1, group)
+    config.chmod(0o640)
+    for sub in "first", "second":
+        subprocess.run(["tally", "account", "block", "--sub=" + sub, site.config], umask=0o077, check=True)
+        site.table.expect("the group and mode", (ACCOUNTS.stat().st_gid, ACCOUNTS.stat().st_mode & 0o777), (group, 0o640))
+    ACCOUNTS.unlink()
+
+
 def leaving(site: Site, dana: list[Headers]) -> None:
     result = offboard("p7f3")
     site.table.expect("the findings", (kinds(result["done"]), kinds(result["unchecked"])), ({"account"}, set()))
@@ -200,10 +228,13 @@ def main() -> None:
         site = Site(table, issuer)
         for name in "p7f3", "p9":
             good("tally", "principal", "register", f"--principal={name}", "--kind=human", *ADMINS)
+        site.first.command()
+        ownership(site)
         with site.first.running(), site.second.running():
             site.ready()
             dana, others = site.sign_in(DANA), site.sign_in(STAFF)
             binding(site, dana)
+            other_issuer(site)
             leaving(site, dana)
             save(site, "before-erasure")
             old = ACCOUNTS.read_text()

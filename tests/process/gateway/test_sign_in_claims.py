@@ -9,6 +9,7 @@ UserInfo responses, each also with every failure of UserInfo; and a table of rul
 import hashlib
 import json
 import secrets
+import socket
 import sys
 import textwrap
 from pathlib import Path
@@ -183,6 +184,33 @@ def user_info(table: Table, issuer: Issuer) -> None:
     issuer.metadata["userinfo_endpoint"] = f"ftp://{issuer.host}/userinfo"
     with Server(issuer.settings(RULES)).running() as server:
         try_rows(table, server, issuer, [(BOB, {"groups": "staff"}, NOTHING, "no https URL in 'userinfo_endpoint'")])
+    with socket.create_server((issuer.host, 0)) as silent:
+        issuer.metadata["userinfo_endpoint"] = f"http://{issuer.host}:{silent.getsockname()[1]}/userinfo"
+        with Server(issuer.settings(RULES)).running() as server:
+            try_rows(table, server, issuer, [(BOB | {"site": "lab"}, {}, NOTHING, "set 'user_info: false'")])
+
+
+def overage(table: Table, issuer: Issuer) -> None:
+    """An account whose groups the provider has left out gets no more than a rule on groups might give it."""
+    rules = [
+        rule({"site": "lab", "groups": "interns"}, access="gate"),
+        rule({"site": "north", "/groups/0": "scoring"}, scope="model/scorer"),
+        rule({"groups": "staff"}),
+        rule({"site": "*"}),
+    ]
+    rows: list[Row] = []
+    for sign in OVERAGE, {"hasgroups": True}:
+        rows += [
+            (BOB | sign | {"site": "lab"}, {}, NOTHING, "left out"),
+            (BOB | sign | {"site": "north"}, {}, RECORDS, "reads no documents"),
+            (BOB | sign | {"site": "south"}, {}, ALL, "bob signed in"),
+        ]
+    rows.append((BOB | {"site": "lab"}, {}, ALL, "bob signed in"))
+    with Server(issuer.settings(rules)).running() as server:
+        until(server.ready, "the server")
+        try_rows(table, server, issuer, [*rows, (rows[0][0], {"groups": ["staff"]}, ALL, "bob signed in")])
+        for claims, _, expected, _ in rows:
+            table.expect(f"a bearer token with {claims}", reach(server, issuer.bearer(**claims)), expected)
 
 
 def warnings(table: Table, issuer: Issuer) -> None:
@@ -235,6 +263,7 @@ def main() -> None:
         issuer.metadata = {"userinfo_endpoint": issuer.url + "/userinfo", "code_challenge_methods_supported": None}
         warnings(table, issuer)
         follow_the_guide(table, issuer)
+        overage(table, issuer)
         user_info(table, issuer)
 
 

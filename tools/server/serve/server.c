@@ -567,7 +567,8 @@ enum tally_err server_check(struct output *output, const struct server_settings 
     if (err == TALLY_OK && options.address != NULL)
         err = printed(&server, http_server_check(&options, &diag), &diag);
     if (err == TALLY_OK)
-        err = printed(&server, sign_in_check_accounts(settings->access.oidc, &diag), &diag);
+        err = printed(&server, sign_in_check_accounts(output, settings->access.oidc, &diag),
+                      &diag);
     if (err == TALLY_OK) warn_unscoped(&server);
     if (err == TALLY_OK) rule_warnings_print(output, settings->access.oidc);
     if (err == TALLY_OK && settings->api.bucket != NULL) {

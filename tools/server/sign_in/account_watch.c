@@ -10,9 +10,10 @@
 #include "program/allocated.h"
 #include "server/runtime/runtime.h"
 #include "server/sign_in/accounts.h"
+#include "server/sign_in/settings.h"
 
 struct account_watch {
-    const char *folder;
+    const struct sign_in_settings *settings;
     char copy_path[DISK_PATH_MAX];
 
     pthread_mutex_t lock; /* guards the rest */
@@ -24,13 +25,14 @@ struct account_watch {
     char warned[OUTPUT_MESSAGE_SIZE];
 };
 
-struct account_watch *account_watch_open(const char *path, const char *folder)
+struct account_watch *account_watch_open(const struct sign_in_settings *settings)
 {
     struct account_watch *watch = alloc_or_stop(sizeof *watch);
 
-    *watch = (struct account_watch){
-        .folder = folder, .lock = PTHREAD_MUTEX_INITIALIZER, .file.path = path};
-    (void)accounts_copy_path(folder, watch->copy_path);
+    *watch = (struct account_watch){.settings = settings,
+                                    .lock = PTHREAD_MUTEX_INITIALIZER,
+                                    .file.path = settings->accounts.text};
+    (void)accounts_copy_path(settings->folder, watch->copy_path);
     return watch;
 }
 
@@ -70,7 +72,7 @@ static bool take_version(struct account_watch *watch, const json_t *file)
 
 static bool save_copy(struct account_watch *watch, struct tally_diag *diag)
 {
-    watch->unsaved = state_folder_create(watch->folder, diag) != TALLY_OK ||
+    watch->unsaved = state_folder_create(watch->settings->folder, diag) != TALLY_OK ||
                      accounts_write(watch->copy_path, NULL, watch->known, diag) != TALLY_OK;
     return !watch->unsaved;
 }
@@ -87,8 +89,8 @@ static void read_file(struct account_watch *watch)
     }
     const enum tally_err err = accounts_read(watch->file.path, &file, &diag);
     const bool behind = take_version(watch, file);
+    const char *former = accounts_former_issuer(file, watch->settings);
 
-    json_decref(file);
     if (err == TALLY_E_NOT_FOUND && watch->copy_damaged)
         tally_diag_set(&diag,
                        "'%.100s' is missing, and '%.100s' is damaged; restore the former",
@@ -105,8 +107,11 @@ static void read_file(struct account_watch *watch)
              "the accounts file is missing or lacks changes, which this server still applies; "
              "restore its newest version",
              watch->file.path);
+    else if (former != NULL)
+        warn(watch, ACCOUNTS_FORMER_ISSUER, former);
     else
         warn(watch, "", "");
+    json_decref(file);
 }
 
 static void lock_current(struct account_watch *watch)

@@ -9,9 +9,10 @@
 #include "server/api/caller.h"
 
 struct account_watch;
+struct sign_in_settings;
 
-/* Reads nothing yet. `folder` receives the copy. The arguments must stay valid. */
-struct account_watch *account_watch_open(const char *path, const char *folder);
+/* Reads nothing yet. The settings must stay valid. */
+struct account_watch *account_watch_open(const struct sign_in_settings *settings);
 void account_watch_close(struct account_watch *watch); /* NULL is accepted */
 
 /* Reads the file if it has changed. The runtime must be open. */

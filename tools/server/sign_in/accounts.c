@@ -17,6 +17,7 @@
 #include "base/text/text.h"
 #include "output/out.h"
 #include "program/allocated.h"
+#include "server/sign_in/settings.h"
 
 #define FORMAT "tally/accounts/v1"
 
@@ -99,6 +100,17 @@ void accounts_merge(json_t *to, json_t *from)
         merged.ended_ms = max_u64(ours.ended_ms, other.ended_ms);
         put(to, digest, &merged);
     }
+}
+
+const char *accounts_former_issuer(json_t *accounts, const struct sign_in_settings *settings)
+{
+    for (void *at = json_object_iter(accounts); at != NULL;
+         at = json_object_iter_next(accounts, at)) {
+        const char *issuer = accounts_get(accounts, json_object_iter_key(at)).issuer;
+
+        if (issuer != NULL && !sign_in_has_issuer(settings, issuer)) return issuer;
+    }
+    return NULL;
 }
 
 json_t *accounts_without_subs(const json_t *accounts)

@@ -20,6 +20,7 @@
 enum { ACCOUNT_SUB_MAX = 1024, ACCOUNT_DIGEST_SIZE = 2 * TALLY_HASH_BYTES + 1 };
 
 struct json_t;
+struct sign_in_settings;
 
 enum account_state {
     ACCOUNT_OPEN, /* the rules alone decide, as for an account without an entry */
@@ -49,6 +50,12 @@ struct account accounts_get(const struct json_t *accounts, const char *digest);
 void accounts_set(struct json_t *accounts, const char *digest, struct account account);
 /* Adds the entries of `from`, which may be NULL, unless `to` has newer ones. */
 void accounts_merge(struct json_t *to, struct json_t *from);
+/* Returns the issuer of a binding that the settings do not have, or NULL. Both may be NULL. */
+const char *accounts_former_issuer(struct json_t *accounts,
+                                   const struct sign_in_settings *settings);
+#define ACCOUNTS_FORMER_ISSUER                                                                 \
+    "bindings and blocks of an issuer that is no longer configured have no effect; repeat "    \
+    "them for its successor, and erase the old bindings"
 /* Returns a new copy without issuers and `sub`s. */
 struct json_t *accounts_without_subs(const struct json_t *accounts);
 

@@ -302,23 +302,28 @@ static struct http_response admit(const struct attempt *attempt, const char *acc
 {
     const struct issuer_settings *issuer = attempt->party->settings;
     const char *unread = add_user_info(attempt, access_token, claims);
-    const enum user_info_fallback fallback =
-        unread == NULL ? USER_INFO_ADMIT : user_info_fallback(issuer, claims);
+    const enum user_info_fallback fallback = user_info_fallback(issuer, claims, unread != NULL);
     struct caller caller;
     const struct claim_rule *rule = console_rule(issuer, claims, &caller);
     const char *account = account_of(attempt->region, claims);
     struct claim_rule narrowed;
 
     if (unread != NULL && (rule == NULL || fallback == USER_INFO_REFUSE))
-        return failure(attempt, 502,
-                       "the identity provider did not supply the claims that the rules need; "
-                       "try again, or ask the operator to read the server's log",
-                       region_printf(attempt->region, "%s; %s; %s", account, unread,
-                                     rule == NULL ? caller.detail
-                                                  : "an earlier rule may give less access"));
+        return failure(
+            attempt, 502,
+            "the identity provider did not supply the claims that the rules need; "
+            "try again, or ask the operator to read the server's log",
+            region_printf(
+                attempt->region, "%s; %s; %s", account, unread,
+                rule == NULL
+                    ? caller.detail
+                    : "an earlier rule may give less access; if the ID token has all claims, "
+                      "set 'user_info: false'"));
     if (rule == NULL)
         return failure(attempt, 403, caller.refusal,
                        region_printf(attempt->region, "%s; %s", account, caller.detail));
+    if (fallback == USER_INFO_REFUSE)
+        return failure(attempt, 403, CLAIM_LEFT_OUT_REFUSAL, account);
     if (unread != NULL) account = region_printf(attempt->region, "%s; %s", account, unread);
     if (fallback == USER_INFO_ADMIT_WITHOUT_DOCUMENTS) {
         narrowed = claim_rule_without_documents(rule);

@@ -180,3 +180,13 @@ void sign_in_settings_check(struct config *file, struct sign_in_settings *settin
         }
     }
 }
+
+bool sign_in_has_issuer(const struct sign_in_settings *settings, const char *url)
+{
+    for (uint32_t i = 0; settings != NULL && i < settings->issuers.count; i++) {
+        const struct issuer_settings *issuers = settings->issuers.items;
+
+        if (strcmp(issuers[i].issuer.text, url) == 0) return true;
+    }
+    return false;
+}

@@ -49,5 +49,7 @@ extern const struct config_table sign_in_table;
 void sign_in_settings_check(struct config *file, struct sign_in_settings *settings);
 /* The part of that check which concerns one issuer and its rules. */
 void sign_in_issuer_check(struct config *file, const struct issuer_settings *issuer);
+/* `settings` may be NULL. */
+bool sign_in_has_issuer(const struct sign_in_settings *settings, const char *url);
 
 #endif

@@ -16,6 +16,7 @@
 #include "server/sign_in/key_cache.h"
 #include "server/sign_in/provider.h"
 #include "server/sign_in/token_checks.h"
+#include "server/sign_in/user_info.h"
 #include "wire/http/saved_login.h"
 #include "wire/http/url.h"
 
@@ -70,7 +71,7 @@ enum tally_err sign_in_open(const struct sign_in_settings *settings,
     *sign_in = (struct sign_in){.region = region_open(),
                                 .count = settings->issuers.count,
                                 .settings = settings->issuers.items};
-    sign_in->accounts = account_watch_open(settings->accounts.text, settings->folder);
+    sign_in->accounts = account_watch_open(settings);
     for (size_t i = 0; i < sign_in->count && err == TALLY_OK; i++) {
         const char *audience = sign_in->settings[i].audience.text;
 
@@ -85,13 +86,16 @@ enum tally_err sign_in_open(const struct sign_in_settings *settings,
     return err;
 }
 
-enum tally_err sign_in_check_accounts(const struct sign_in_settings *settings,
+enum tally_err sign_in_check_accounts(struct output *output,
+                                      const struct sign_in_settings *settings,
                                       struct tally_diag *diag)
 {
     json_t *accounts = NULL;
     const enum tally_err err =
         settings == NULL ? TALLY_OK : accounts_read(settings->accounts.text, &accounts, diag);
+    const char *former = accounts_former_issuer(accounts, settings);
 
+    if (former != NULL) output_note(output, "warning: " ACCOUNTS_FORMER_ISSUER ": %s", former);
     json_decref(accounts);
     return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
 }
@@ -195,6 +199,24 @@ static struct account_use use_of(const struct issuer_settings *settings, const s
                                                                 : 0};
 }
 
+static void apply_rules(const struct issuer_settings *settings, const json_t *claims,
+                        struct caller *ret_caller)
+{
+    const struct claim_rule *rule = claim_rules_apply(settings, claims, ret_caller);
+
+    if (rule == NULL) {
+        claim_report_refusal(settings, claims, ret_caller->detail);
+        return;
+    }
+    const enum user_info_fallback fallback = user_info_fallback(settings, claims, false);
+    const struct claim_rule narrowed = claim_rule_without_documents(rule);
+
+    if (fallback == USER_INFO_REFUSE)
+        *ret_caller = (struct caller){.access = ACCESS_NONE, .refusal = CLAIM_LEFT_OUT_REFUSAL};
+    else if (fallback == USER_INFO_ADMIT_WITHOUT_DOCUMENTS)
+        claim_rule_grant(&narrowed, ret_caller);
+}
+
 static void judge_token(const struct sign_in *sign_in, size_t issuer_index,
                         const struct jwt *jwt, struct identified *result)
 {
@@ -218,8 +240,7 @@ static void judge_token(const struct sign_in *sign_in, size_t issuer_index,
     if (caller->refusal != NULL) return;
     const char *expired = token_check_expiry(jwt);
 
-    if (claim_rules_apply(settings, jwt->claims, caller) == NULL)
-        claim_report_refusal(settings, jwt->claims, caller->detail);
+    apply_rules(settings, jwt->claims, caller);
     (void)account_watch_apply(sign_in->accounts, use_of(settings, jwt), caller);
     name_bearer(caller, jose_text(jwt->claims, "sub"));
     if (expired != NULL) expire(cache, expired, result);

@@ -14,6 +14,7 @@
 #define SIGN_IN_TOKEN_PATH  SIGN_IN_PATH "/token" /* begins a sign-in for `tally login` */
 #define SIGN_IN_STATUS_PATH "/session"
 
+struct output;
 struct sign_in;
 struct sign_in_settings;
 
@@ -24,7 +25,8 @@ TALLY_NODISCARD enum tally_err sign_in_open(const struct sign_in_settings *setti
                                             struct tally_diag *diag);
 /* A server starts although its accounts file is unusable, so that it can take stops. This
  * checks the file. Errors: those of accounts_read(), except TALLY_E_NOT_FOUND. */
-TALLY_NODISCARD enum tally_err sign_in_check_accounts(const struct sign_in_settings *settings,
+TALLY_NODISCARD enum tally_err sign_in_check_accounts(struct output *output,
+                                                      const struct sign_in_settings *settings,
                                                       struct tally_diag *diag);
 /* Only before sign_in_start(). */
 void sign_in_close(struct sign_in *sign_in);

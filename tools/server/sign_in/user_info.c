@@ -32,21 +32,40 @@ static bool may_add(const json_t *claims, const char *name)
            !text_among(first + 1, token_claims, COUNT(token_claims));
 }
 
+/* OpenID Connect Core 5.6.2, and Entra ID's two forms of the groups overage claim */
+static bool is_left_out(const json_t *claims, const char *name)
+{
+    char member[SIGN_IN_TEXT_MAX + 1];
+    struct text first = text_begin(member, sizeof member);
+
+    if (name[0] == '/')
+        text_put(&first, "%.*s", (int)strcspn(name + 1, "/"), name + 1);
+    else
+        text_put(&first, "%s", name);
+    return json_object_get(claims, member) == NULL &&
+           (json_object_get(json_object_get(claims, "_claim_names"), member) != NULL ||
+            (strcmp(member, "groups") == 0 && json_object_get(claims, "hasgroups") != NULL));
+}
+
+/* Might the account have this claim, although the server has not seen it? */
+typedef bool claim_doubt(const json_t *claims, const char *name);
+
 /* An address that only lacks its verification can still be compared. */
-static bool may_match(const json_t *claims, const char *name, const char *pattern)
+static bool may_match(const json_t *claims, claim_doubt *doubt, const char *name,
+                      const char *pattern)
 {
     const char *sent = json_string_value(claim_as_sent(claims, name));
 
     return claim_matches(claims, name, pattern) ||
-           (may_add(claims, name) && (sent == NULL || claim_pattern_matches(pattern, sent)));
+           (doubt(claims, name) && (sent == NULL || claim_pattern_matches(pattern, sent)));
 }
 
-static bool is_open(const struct claim_rule *rule, const json_t *claims)
+static bool is_open(const struct claim_rule *rule, const json_t *claims, claim_doubt *doubt)
 {
     const struct config_text *wanted = rule->claims.items;
 
     for (uint32_t i = 0; i < rule->claims.count; i += 2)
-        if (!may_match(claims, wanted[i].text, wanted[i + 1].text)) return false;
+        if (!may_match(claims, doubt, wanted[i].text, wanted[i + 1].text)) return false;
     return claim_rule_accepts_trigger(rule, claims) && !claim_rule_matches(rule, claims);
 }
 
@@ -57,7 +76,7 @@ bool user_info_matters(const struct issuer_settings *issuer, const json_t *claim
     for (uint32_t i = 0; i < issuer->rules.count; i++) {
         const char *person_claim = rules[i].person_claim.text;
 
-        if (is_open(&rules[i], claims)) return true;
+        if (is_open(&rules[i], claims, may_add)) return true;
         if (claim_rule_matches(&rules[i], claims) &&
             !claim_rule_is_for_other_domain(&rules[i], claims))
             return person_claim != NULL && may_add(claims, person_claim);
@@ -96,7 +115,7 @@ static bool covers_documents(const struct claim_rule *wide, const struct claim_r
 }
 
 enum user_info_fallback user_info_fallback(const struct issuer_settings *issuer,
-                                           const json_t *claims)
+                                           const json_t *claims, bool unread)
 {
     struct caller caller;
     const struct claim_rule *own = claim_rules_apply(issuer, claims, &caller);
@@ -106,7 +125,7 @@ enum user_info_fallback user_info_fallback(const struct issuer_settings *issuer,
     for (const struct claim_rule *rule = issuer->rules.items; rule < own; rule++) {
         char person[CALLER_NAME_SIZE] = "";
 
-        if (!is_open(rule, claims)) continue;
+        if (!is_open(rule, claims, unread ? may_add : is_left_out)) continue;
         if (own->person_suffix.text != NULL && claim_rule_is_for_other_domain(rule, claims))
             continue;
         /* Under another name, the account could evade a suspension. */

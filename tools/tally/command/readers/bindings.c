@@ -1,10 +1,15 @@
 #include "command/readers/bindings.h"
 
 #include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 #include "base/text/text.h"
 #include "command/setup/server_files.h"
+#include "program/allocated.h"
+#include "server/serve/config.h"
 #include "server/sign_in/accounts.h"
+#include "server/sign_in/settings.h"
 
 #define SERVICE_FOLDER "/etc/tally-server"
 
@@ -23,6 +28,29 @@ const char *bindings_default_file(void)
     return has_service() ? SERVICE_FOLDER "/" ACCOUNTS_NAME : SERVER_FOLDER "/" ACCOUNTS_NAME;
 }
 
+/* Does the configuration beside an accounts file lack this issuer? It is false if there is no
+ * valid one, and the statement about a binding therefore names its issuer. */
+static bool is_former_issuer(struct region *region, const char *accounts, const char *issuer)
+{
+    const char *path = region_printf(region, "%.*sserver.yaml",
+                                     (int)(text_last_segment(accounts) - accounts), accounts);
+    char *faults = NULL;
+    size_t size = 0;
+    FILE *unshown = allocated(open_memstream(&faults, &size));
+    struct output output = {.out = unshown, .err = unshown};
+    struct server_config *config = NULL;
+
+    output_begin(&output);
+    const bool former =
+        server_config_load(&output, path, &config) == TALLY_OK &&
+        !sign_in_has_issuer(server_config_settings(config)->access.oidc, issuer);
+
+    server_config_close(config);
+    (void)fclose(unshown);
+    free(faults);
+    return former;
+}
+
 /* Returns why the file shows no binding of the principal, or NULL if it has one. */
 static const char *add_file(struct region *region, const char *path, const char *name,
                             struct bindings *found)
@@ -30,6 +58,7 @@ static const char *add_file(struct region *region, const char *path, const char 
     const size_t before = found->count;
     struct tally_diag diag = {""};
     json_t *accounts = NULL;
+    const char *former = NULL;
     const enum tally_err err = accounts_read(path, &accounts, &diag);
 
     for (void *at = json_object_iter(accounts); at != NULL;
@@ -37,19 +66,30 @@ static const char *add_file(struct region *region, const char *path, const char 
         const struct account one = accounts_get(accounts, json_object_iter_key(at));
 
         if (one.state != ACCOUNT_BOUND || !text_same(one.principal, name)) continue;
+        if (one.issuer != NULL && is_former_issuer(region, path, one.issuer)) {
+            former = region_strdup(region, one.issuer);
+            continue;
+        }
         const char *sub =
             region_strdup(region, one.sub == NULL ? "with an unknown sub" : one.sub);
 
         *REGION_PUSH(region, found->items, found->count) = (struct binding){
-            sub, region_printf(region,
-                               "the account %s is bound to %s, so the suspension ends its "
-                               "sessions, tokens and sign-ins at each server that reads %s",
-                               sub, name, path)};
+            sub,
+            region_printf(region,
+                          "the account %s is bound to %s, so the suspension ends its "
+                          "sessions, tokens and sign-ins at each server that reads %s"
+                          " and has %s as an issuer",
+                          sub, name, path, one.issuer == NULL ? "its provider" : one.issuer)};
     }
     json_decref(accounts);
     if (err == TALLY_E_NOT_FOUND)
         return region_printf(region, "no accounts file is at %s", path);
     if (err != TALLY_OK) return region_strdup(region, diag.text);
+    if (former != NULL)
+        return region_printf(region,
+                             "a binding of %s in %s has no effect, because the server's "
+                             "configuration no longer has the issuer %s",
+                             name, path, former);
     return found->count > before
                ? NULL
                : region_printf(region, "no account is bound to %s in %s", name, path);
@@ -69,8 +109,7 @@ struct bindings bindings_of(struct cli *cli, const char *name)
         found.warning = region_printf(
             cli->region,
             "%s; an account that signs in under another name than %s keeps its access unless "
-            "it "
-            "is bound; if the server has sign-in, bind it on the server's machine",
+            "it is bound; if the server has sign-in, bind it on the server's machine",
             why, name);
         found.command =
             region_printf(cli->region, "tally account bind --principal=%s --sub=SUB", name);

@@ -14,7 +14,7 @@
 #include "server/sign_in/accounts.h"
 #include "server/sign_in/settings.h"
 
-extern const struct cli_command command_account_bind;
+extern const struct cli_command command_account_bind, command_account_erase;
 
 struct edit {
     struct cli *cli;
@@ -63,6 +63,8 @@ static enum tally_err take_account(struct edit *edit)
             edit->issuer = issuer;
         all = region_printf(cli->region, "%s %s", all, issuer);
     }
+    /* The binding may be older than a change of the issuer. */
+    if (given != NULL && cli->command == &command_account_erase) edit->issuer = given;
     if (edit->issuer == NULL)
         return cli_invalid(cli, "--issuer must be one of the server's issuers:%s", all);
     (void)account_digest(edit->issuer, edit->sub, edit->digest);
