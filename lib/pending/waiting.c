@@ -77,6 +77,11 @@ static enum tally_err find_key(void *context, const char *owner, struct bytes ke
     return hash_equal(&id, context) ? TALLY_E_CONFLICT : TALLY_OK;
 }
 
+bool waiting_introduces_key(const struct event *event, struct tally_hash key_id)
+{
+    return event_each_key(event, find_key, &key_id) == TALLY_E_CONFLICT;
+}
+
 /* A key that the event itself introduces has no owner yet. In an event without an actor, any
  * other unknown key is a root key, or check_prospect() fails. */
 static enum tally_err add_owner(struct tally_client *client, const struct event *event,
@@ -87,7 +92,7 @@ static enum tally_err add_owner(struct tally_client *client, const struct event 
     const enum tally_err err = tally_client_key(client, key_id.bytes, &key, diag);
 
     if (err == TALLY_E_UNKNOWN_KEY && event->actor[0] == '\0' &&
-        event_each_key(event, find_key, &key_id) == TALLY_OK)
+        !waiting_introduces_key(event, key_id))
         out_push(owners, json_string(ROOT));
     if (err != TALLY_OK) return err == TALLY_E_UNKNOWN_KEY ? TALLY_OK : err;
     out_push(owners, json_string(key->principal));

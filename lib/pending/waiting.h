@@ -51,6 +51,9 @@ TALLY_NODISCARD enum tally_err waiting_verify(const struct waiting_source *sourc
                                               struct tally_diag *diag);
 void waiting_event_free(struct waiting_event *event);
 
+/* Does the event enrol this key, or list it as a new root key? */
+bool waiting_introduces_key(const struct event *event, struct tally_hash key_id);
+
 /* Decodes the comment of an item into a zeroed document, which stays zeroed if the item has
  * none. Errors: TALLY_E_MISMATCH (the event does not commit to it), TALLY_E_MALFORMED,
  * TALLY_E_NO_MEMORY. */

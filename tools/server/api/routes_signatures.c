@@ -267,21 +267,6 @@ struct request {
     struct signature_owners owners;
 };
 
-/* Stops at the key whose id is `context`. */
-static enum tally_err find_key(void *context, const char *owner, struct bytes key)
-{
-    struct tally_hash id;
-
-    (void)owner;
-    pubkey_id(key, &id);
-    return hash_equal(&id, context) ? TALLY_E_CONFLICT : TALLY_OK;
-}
-
-static bool introduces_key(const struct event *event, struct tally_hash key_id)
-{
-    return event_each_key(event, find_key, &key_id) == TALLY_E_CONFLICT;
-}
-
 /* A key that the event itself enrols has no owner yet. In an event without an actor, any other
  * key that is not enrolled must be a root key, or check_prospect() fails. */
 static enum tally_err find_owner(struct call *call, struct request *request, uint32_t at)
@@ -316,7 +301,7 @@ static bool actor_has_signed(const struct request *request)
         const struct tally_hash *key_id = &first->signers[i].key_id;
 
         if (!text_same(request->owners.of[i], by_root ? SIGNATURE_ENTRY_ROOT : first->actor) ||
-            (by_root && introduces_key(first, *key_id)))
+            (by_root && waiting_introduces_key(first, *key_id)))
             continue;
         for (uint32_t j = 0; j < signing->signers_count; j++)
             if (hash_equal(&signing->signers[j].key_id, key_id)) return true;
