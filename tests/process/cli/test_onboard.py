@@ -73,7 +73,7 @@ def a_person_joins() -> None:
     sh("alice", command, says="this key had already signed")
     check(records() == before, "something was recorded without the second signature")
 
-    shown = sh("bob", command).out
+    shown = sh("bob", command, says="is not shown; ask its actor").out
     check(all(word in shown for word in [*types, "deployer", "model/scorer", "expires_ms"]), shown)
     sh("p1", "tally whoami", says="deployer")
     sh("bob", "tally report access", says="Ada Example")
@@ -151,6 +151,25 @@ def any_event_waits_on_the_server() -> None:
     check(not sh("alice", line).json()["left"], "the offboarding is incomplete")
 
 
+def the_actor_repeats_nothing() -> None:
+    """The file of an event that Bob has recorded must not block Alice's next one with the same default name."""
+    grant = "tally role grant carol --with=../bob.pub --role="
+    for line in [grant + "auditor", grant + "admin", "tally policy publish --policy=small --with=../bob.pub"]:
+        (command,) = suggested(sh("alice", line, SIGNERS, "waits on the server"))
+        sh("bob", command, says=": allowed")
+    sh("alice", grant + "admin", says="only saves its receipt")
+    sh("alice", grant + "author", SIGNERS)
+    sh("alice", grant + "auditor", CONFLICT)  # that file still waits
+
+
+def events_that_cannot_wait() -> None:
+    line = "tally environment register r1 --kind=production --with=../bob.pub"
+    sh("alice", line + " --as-root --key=../root --out=by-root", SIGNERS, "admits no root key")
+    draft = sh("alice", line + " --draft").json() | {"actor": "principal/alice"}
+    Path("unsigned.json").write_text(json.dumps(draft), encoding="utf-8")
+    sh("alice", "env -u TALLY_KEY tally append ../unsigned.json --ack=committed", SIGNERS, "first signer")
+
+
 def a_stop_waits_with_its_comment() -> None:
     line = "tally revoke assistant/1 --cause=safety --comment='It leaks prompts.' --with=../carol.pub"
     sh("carol", suggested(sh("bob", line, SIGNERS))[0], says="It leaks prompts.")
@@ -200,6 +219,8 @@ def main() -> None:
                 any_event_waits_on_the_server()
                 a_stop_waits_with_its_comment()
                 signatures_from_a_file_and_the_server_are_combined()
+                events_that_cannot_wait()
+                the_actor_repeats_nothing()
             finally:
                 server.terminate()
         down = sh("alice", ONBOARD.format("p4") + " --with=../bob.pub --timeout=1", SIGNERS, "has not taken")

@@ -13,6 +13,9 @@
 
 /* ---- the server ---- */
 
+/* A stop that waits has stopped nothing, so its actor must soon get to the other ways. */
+enum { STOP_TIMEOUT_MS = 2000 };
+
 /* The actor's key authenticates the request. A root key cannot, so it is not offered. */
 static enum tally_err send_as_actor(struct submit *submit, struct batch_file *file,
                                     struct tally_diag *diag)
@@ -21,6 +24,7 @@ static enum tally_err send_as_actor(struct submit *submit, struct batch_file *fi
     struct documents_client *credentials = context->documents;
     const struct tally_signer *signer = credentials->signer;
     const char *key_file = credentials->key_file;
+    const uint32_t timeout_ms = credentials->timeout_ms;
     const struct waiting_source source = {.credentials = credentials,
                                           .documents = submit->options.documents,
                                           .client = submit->client,
@@ -32,8 +36,11 @@ static enum tally_err send_as_actor(struct submit *submit, struct batch_file *fi
     } else if (submit->has_key) {
         credentials->signer = &submit->key.signer;
     }
+    if (event_is_stop(&file->events[0]) && (timeout_ms == 0 || timeout_ms > STOP_TIMEOUT_MS))
+        credentials->timeout_ms = STOP_TIMEOUT_MS;
     const enum tally_err err = waiting_send(&source, file, &submit->comment, diag);
 
+    credentials->timeout_ms = timeout_ms;
     credentials->signer = signer;
     credentials->key_file = key_file;
     return err;
@@ -49,6 +56,9 @@ void absent_signers_offer(struct submit *submit, struct batch_file *file)
     const enum tally_err err = send_as_actor(submit, file, &diag);
 
     submit->on_server = err == TALLY_OK;
+    if (err == TALLY_E_ACCESS && file->events[0].actor[0] == '\0')
+        tally_diag_set(&diag, "it admits no root key, so it needs a token in TALLY_TOKEN that "
+                              "may write");
     if (err != TALLY_OK && err != TALLY_E_NOT_FOUND)
         output_note(submit->output, "warning: the server has not taken the request: %s",
                     diag.text);

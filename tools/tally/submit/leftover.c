@@ -9,6 +9,7 @@
 #include "client/stops.h"
 #include "crypto/hash.h"
 #include "governance/rule_table/rules.h"
+#include "submit/submit_receipt.h"
 
 /* ---- passing over the file ---- */
 
@@ -29,6 +30,28 @@ enum tally_err leftover_pass_over(struct submit *submit, const char *holds, cons
                     submit->pending_path, holds, remedy);
     submit->passed_over = true;
     return TALLY_E_CONFLICT;
+}
+
+bool leftover_drop_completed(struct submit *submit)
+{
+    const struct pending *pending = &submit->pending;
+    struct record record;
+
+    if (submit->options.names_out || submit->options.dry_run ||
+        pending->signers_count == pending->event.signers_count ||
+        !submit_find_record(submit, &record) ||
+        disk_remove(submit->pending_path, NULL) != TALLY_OK)
+        return false;
+    submit->has_pending = false;
+    submit->passed_over = submit->options.restarts;
+    output_note(submit->output,
+                "'%s' is removed, because another signer has sent its event, which is record "
+                "%llu and was %s%s",
+                submit->pending_path, (unsigned long long)record.index,
+                record.event.decision.allowed ? "allowed" : "denied",
+                submit->passed_over ? ""
+                                    : "; to record a further event, run the command again");
+    return true;
 }
 
 bool leftover_rename(struct submit *submit)

@@ -20,5 +20,9 @@ TALLY_NODISCARD enum tally_err leftover_check(struct submit *submit,
                                               const struct tally_outcome *outcome);
 /* Renames OUT.pending to the first free OUT.N.pending, and returns whether that worked. */
 bool leftover_rename(struct submit *submit);
+/* The actor's file outlives an event that the last signer has sent. If OUT.pending is such a
+ * file under a default name, this removes it, says so and returns true. The command must then
+ * return TALLY_E_CONFLICT, and starts again if it can. */
+bool leftover_drop_completed(struct submit *submit);
 
 #endif

@@ -51,6 +51,12 @@ static bool resumed_fails(const struct submit *submit, const struct tally_outcom
     return false;
 }
 
+/* Returns what qualifies the advice to abandon the event by deleting its file. */
+static const char *unless_it_waits(const struct submit *submit)
+{
+    return submit->pending.event.signers_count > 1 ? ", unless it waits on the server" : "";
+}
+
 static enum tally_err refuse_precondition(struct submit *submit,
                                           const struct tally_outcome *outcome)
 {
@@ -74,8 +80,8 @@ static enum tally_err refuse_precondition(struct submit *submit,
                                      submit->pending_path);
     denial_tell(output, submit->client, &denial);
     if (submit->has_pending)
-        output_note(output, "the event is kept in %s; delete that file to abandon the event",
-                    submit->pending_path);
+        output_note(output, "the event is kept in %s; delete that file to abandon the event%s",
+                    submit->pending_path, unless_it_waits(submit));
     output_note(output, "the event was not recorded%s",
                 denial.remedy == NULL && !submit->options.lacks_record_denial
                     ? "; --record-denial records the denied attempt"
@@ -444,6 +450,7 @@ static enum tally_err require_same_event(struct submit *submit, struct bytes eve
         return leftover_pass_over(
             submit, "a different event",
             "delete the file, unless another command must still complete that event");
+    if (leftover_drop_completed(submit)) return TALLY_E_CONFLICT;
     return output_failf(
         submit->output, TALLY_E_CONFLICT,
         "'%s' contains a different event, which may already have been recorded; "
@@ -769,8 +776,8 @@ static enum tally_err send_failed(struct submit *submit, enum tally_err err,
                     "record it twice");
     else
         output_note(output,
-                    "the signed event is kept in %s; delete that file to abandon the event",
-                    submit->pending_path);
+                    "the signed event is kept in %s; delete that file to abandon the event%s",
+                    submit->pending_path, unless_it_waits(submit));
     return err;
 }
 
@@ -778,6 +785,11 @@ static enum tally_err send_failed(struct submit *submit, enum tally_err err,
  * those complete it, this tells the user how to go on. */
 static enum tally_err seek_signatures(struct submit *submit)
 {
+    if (submit->pending.signers_count == 0) {
+        output_note(submit->output, "the event was not sent because signatures are missing; "
+                                    "its first signer gives a key with --key");
+        return TALLY_OK;
+    }
     struct region *region = region_open();
     struct bytes text = pending_encode(&submit->pending, submit->arena);
     struct tally_diag diag = {""};
@@ -846,6 +858,11 @@ static enum tally_err send_pending(struct submit *submit)
                 submit->expects_repeat ? TALLY_OK : leftover_check(submit, &outcome);
 
             if (err != TALLY_OK) return err;
+            if (!submit->options.names_out && !submit->has_own_id &&
+                !event_is_stop(&submit->pending.event))
+                output_note(output, "another signer has recorded this event, so this command "
+                                    "only saves its receipt; if the event was undone since, "
+                                    "run the command again");
             return conclude(submit, submit_receipt_of(submit, &record, deadline_ms));
         }
         const enum tally_err err = seek_signatures(submit);

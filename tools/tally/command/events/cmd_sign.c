@@ -463,15 +463,21 @@ static void print_comment(struct cli *cli, const char *text)
 static enum tally_err describe_documents(struct cosigning *cosigning)
 {
     struct cli *cli = cosigning->cli;
+    const struct batch_file *file = &cosigning->waiting.file;
     const struct document *comment = &cosigning->comment;
-    struct event_documents named;
 
-    if (event_documents(&cosigning->waiting.file.signing.event, cli->arena, &named) != TALLY_OK)
-        return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    for (uint32_t i = 0; i < named.count; i++)
-        if (comment->data == NULL || !hash_equal(&named.items[i].id.hash, &comment->id.hash))
-            cli_note(cli, "the event's %s, %s, is not shown; ask its actor for that document",
-                     named.items[i].role, OUT_HEX(named.items[i].id.hash.bytes));
+    for (uint32_t at = 0; at < file->count; at++) {
+        struct event_documents named;
+
+        if (event_documents(&file->events[at], cli->arena, &named) != TALLY_OK)
+            return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+        for (uint32_t i = 0; i < named.count; i++)
+            if (comment->data == NULL ||
+                !hash_equal(&named.items[i].id.hash, &comment->id.hash))
+                cli_note(cli,
+                         "the event's %s, %s, is not shown; ask its actor for that document",
+                         named.items[i].role, OUT_HEX(named.items[i].id.hash.bytes));
+    }
     if (comment->data == NULL) return TALLY_OK;
     char *text = region_alloc(cli->region, (size_t)comment->size + 1);
 
@@ -591,10 +597,11 @@ static enum tally_err show_waiting(struct cosigning *cosigning)
     cosigning->result =
         file->count > 1 ? cli_keep(cli, json_object()) : describe(cli, &file->events[0]);
     if (cosigning->result == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    if (file->count > 1) return show_several(cli, file, cosigning->result);
     const enum tally_err err = describe_documents(cosigning);
 
-    return err == TALLY_OK ? dry_run(cli, &file->events[0], cosigning->result) : err;
+    if (err != TALLY_OK) return err;
+    return file->count > 1 ? show_several(cli, file, cosigning->result)
+                           : dry_run(cli, &file->events[0], cosigning->result);
 }
 
 static enum tally_err sign_waiting(struct cosigning *cosigning)
