@@ -139,7 +139,8 @@ def ownership(site: Site) -> None:
     config.chmod(0o640)
     for sub in "first", "second":
         subprocess.run(["tally", "account", "block", "--sub=" + sub, site.config], umask=0o077, check=True)
-        site.table.expect("the group and mode", (ACCOUNTS.stat().st_gid, ACCOUNTS.stat().st_mode & 0o777), (group, 0o640))
+        status = ACCOUNTS.stat()
+        site.table.expect("the group and mode", (status.st_gid, status.st_mode & 0o777), (group, 0o640))
     ACCOUNTS.unlink()
 
 
