@@ -170,6 +170,13 @@ def events_that_cannot_wait() -> None:
     sh("alice", "env -u TALLY_KEY tally append ../unsigned.json --ack=committed", SIGNERS, "first signer")
 
 
+def one_change_of_a_member_follows_another() -> None:
+    """Both events have the same default receipt."""
+    line = good("tallyd", "setup", "--name=n9", f"--address={ADDRESS.partition(':')[0]}").out.splitlines()[-1]
+    for change in (f"add {line}", "remove n9"):
+        sh("bob", suggested(sh("alice", f"tally cluster {change} --with=../bob.pub", SIGNERS))[0])
+
+
 def a_stop_waits_with_its_comment() -> None:
     line = "tally revoke assistant/1 --cause=safety --comment='It leaks prompts.' --with=../carol.pub"
     sh("carol", suggested(sh("bob", line, SIGNERS))[0], says="It leaks prompts.")
@@ -217,6 +224,7 @@ def main() -> None:
                 a_passkey_joins()
                 refusals()
                 any_event_waits_on_the_server()
+                one_change_of_a_member_follows_another()
                 a_stop_waits_with_its_comment()
                 signatures_from_a_file_and_the_server_are_combined()
                 events_that_cannot_wait()

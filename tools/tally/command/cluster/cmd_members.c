@@ -223,21 +223,25 @@ static enum tally_err change_run(struct cli *cli, const char *member,
 {
     char subject[LIMIT_SUBJECT_SIZE + 1];
     struct tally_diag diag = {""};
-    struct change change = {.cli = cli, .now.name = member};
 
     (void)snprintf(subject, sizeof subject, "member/%s", member);
-    enum tally_err err =
-        options_open_quiet(cli, subject, EVENT_LEDGER_MEMBER_CHANGED, 0, &change.submit);
+    for (;;) {
+        struct change change = {.cli = cli, .now.name = member};
+        enum tally_err err =
+            options_open_quiet(cli, subject, EVENT_LEDGER_MEMBER_CHANGED, 0, &change.submit);
 
-    if (err == TALLY_OK) {
-        err = publication_stolen_keys(change.submit.client, &change.stolen_keys, &diag);
-        if (err != TALLY_OK) (void)cluster_fail(cli->output, err, &diag);
+        /* The member's previous change may have left its .pending file (submit/leftover.h). */
+        change.submit.options.restarts = true;
+        if (err == TALLY_OK) {
+            err = publication_stolen_keys(change.submit.client, &change.stolen_keys, &diag);
+            if (err != TALLY_OK) (void)cluster_fail(cli->output, err, &diag);
+        }
+        if (err == TALLY_OK) err = change_refresh(&change);
+        if (err == TALLY_OK) err = submit_status(&change.submit, command(&change));
+        members_free(&change.now);
+        submit_close(&change.submit);
+        if (!change.submit.passed_over) return err;
     }
-    if (err == TALLY_OK) err = change_refresh(&change);
-    if (err == TALLY_OK) err = submit_status(&change.submit, command(&change));
-    members_free(&change.now);
-    submit_close(&change.submit);
-    return err;
 }
 
 /* ---- add, promote and remove ------------------------------------------------------------- */
