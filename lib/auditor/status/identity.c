@@ -24,9 +24,10 @@ static enum tally_err match_key(void *context, const char *owner, struct bytes k
     struct tally_hash id;
 
     pubkey_id(key, &id);
-    if (hash_equal(&id, lookup->key_id))
-        lookup->identity.owner = region_strdup(lookup->region, owner);
-    return TALLY_OK;
+    if (!hash_equal(&id, lookup->key_id)) return TALLY_OK;
+    lookup->identity.owner = region_strdup(lookup->region, owner);
+    lookup->identity.public_key = arena_copy(region_arena(lookup->region), key);
+    return lookup->identity.public_key.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 static enum tally_err take_keys(void *lookup, const struct history_event *item)
@@ -34,18 +35,26 @@ static enum tally_err take_keys(void *lookup, const struct history_event *item)
     return event_each_key(&item->event, match_key, lookup);
 }
 
-enum tally_err identity_owner(struct cluster cluster, const struct tally_hash *key_id,
-                              struct region *region, const char **ret_owner,
-                              struct tally_diag *diag)
+static enum tally_err find_key(struct cluster cluster, struct lookup *lookup,
+                               struct tally_diag *diag)
 {
     /* The last match wins, so a root key that is also enrolled gets its principal. */
     static const enum event_type types[] = {EVENT_ROOT_ROTATED, EVENT_LEDGER_GENESIS,
                                             EVENT_KEY_ENROLLED, EVENT_KEY_ROTATED};
-    struct lookup lookup = {.key_id = key_id, .region = region};
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; i < COUNT(types) && err == TALLY_OK; i++)
-        err = history_scan_type(cluster, types[i], take_keys, &lookup, diag);
+        err = history_scan_type(cluster, types[i], take_keys, lookup, diag);
+    return err;
+}
+
+enum tally_err identity_owner(struct cluster cluster, const struct tally_hash *key_id,
+                              struct region *region, const char **ret_owner,
+                              struct tally_diag *diag)
+{
+    struct lookup lookup = {.key_id = key_id, .region = region};
+    const enum tally_err err = find_key(cluster, &lookup, diag);
+
     *ret_owner = lookup.identity.owner;
     return err;
 }
@@ -162,7 +171,7 @@ enum tally_err identity_read(struct cluster cluster, const struct tally_hash *ke
                              struct tally_diag *diag)
 {
     struct lookup lookup = {.key_id = key_id, .region = region};
-    enum tally_err err = identity_owner(cluster, key_id, region, &lookup.identity.owner, diag);
+    enum tally_err err = find_key(cluster, &lookup, diag);
 
     if (err != TALLY_OK) return err;
     if (text_same(lookup.identity.owner, IDENTITY_ROOT))

@@ -19,7 +19,8 @@ struct identity_role {
 
 struct identity {
     const char *owner; /* principal/<id> or IDENTITY_ROOT; NULL: the key was never enrolled */
-    uint64_t ended_index; /* the record that revoked or replaced the key; 0: none did */
+    struct bytes public_key; /* with an `owner` */
+    uint64_t ended_index;    /* the record that revoked or replaced the key; 0: none did */
     bool is_suspended;
     bool has_compromises; /* some key of the ledger is compromised, so a grant may not count */
     struct identity_role *roles; /* those that are not revoked, including expired ones */

@@ -21,7 +21,7 @@ from runner.http_api import sandbox
 from runner.soft_passkey import SoftPasskey
 from support import Result, check, good
 
-INVALID, CONFLICT, DENIED, SIGNERS = 1, 13, 16, 25
+INVALID, NOT_FOUND, CONFLICT, DENIED, SIGNERS = 1, 7, 13, 16, 25
 ADDRESS = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3)) + ":7800"
 ONBOARD = "tally principal onboard --principal={0} --public-key=../{0}.pub --roles=approver,deployer"
 
@@ -207,6 +207,20 @@ def files_work_without_the_server(tag: str) -> None:
         check(before != after == records(), line)
 
 
+def a_signer_is_named_without_a_file() -> None:
+    line = newcomer("n1") + " --with="
+    sh("alice", line + "bob.pub", NOT_FOUND, "name the signer as principal/NAME")
+    sh("alice", line + "principal/nobody", NOT_FOUND, "it is not registered")
+    (command,) = suggested(sh("alice", line + "principal/bob", SIGNERS, "missing from bob"))
+    sh("bob", command, says=good("tally", "key", "show", "n1.pub", "--json").json()["key_id"])
+    grant = "tally role grant --principal=n1 --role=author --with="
+    (command,) = suggested(sh("alice", grant + "principal/bob", SIGNERS, "missing from bob"))
+    sh("bob", command)
+    sh("alice", "tally key revoke --principal=n1 --public-key=../n1.pub --with=../bob")
+    sh("alice", grant.replace("author", "evaluator") + "principal/n1", SIGNERS, "it has no valid key")
+    sh("alice", grant.replace("author", "evaluator") + "../n1.pub", SIGNERS, "revoked")
+
+
 def main() -> None:
     with sandbox():
         config = {"cluster": [os.environ["TALLY_CLUSTER"]], "trust": os.environ["TALLY_TRUST"], "listen": ADDRESS}
@@ -229,6 +243,7 @@ def main() -> None:
                 signatures_from_a_file_and_the_server_are_combined()
                 events_that_cannot_wait()
                 the_actor_repeats_nothing()
+                a_signer_is_named_without_a_file()
             finally:
                 server.terminate()
         down = sh("alice", ONBOARD.format("p4") + " --with=../bob.pub --timeout=1", SIGNERS, "has not taken")

@@ -141,8 +141,8 @@ TALLY_NODISCARD enum tally_err options_open_quiet(struct cli *cli, const char *s
 #define SIGNERS_WITH                                                                           \
     OPTION_TEXT("with", "FILE[,FILE]",                                                         \
                 "keys of additional signers: a secret key signs immediately, and the owner "   \
-                "of a FILE.pub signs later; FILE:MEANING sets the signature's meaning "        \
-                "(default approve)")
+                "of a FILE.pub, or principal/NAME, signs later; FILE:MEANING sets the "        \
+                "signature's meaning (default approve)")
 
 #define SIGNERS_AS_ROOT                                                                        \
     OPTION_FLAG("as-root",                                                                     \

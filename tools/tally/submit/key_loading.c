@@ -2,7 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "auditor/status/staff.h"
 #include "base/fail.h"
+#include "base/text/text.h"
 #include "client/job/signer_client.h"
 #include "crypto/keys/job_key.h"
 #include "crypto/keys/public_file.h"
@@ -29,8 +31,57 @@ enum tally_err signers_load_own(const char *path, struct user_key *ret_key,
                 variable != NULL && strstr(variable, path) != NULL ? " or TALLY_KEY" : "");
 }
 
-enum tally_err signers_load(struct output *output, const char *option, char *text,
-                            struct signer *signer)
+/* Finds the key with which a principal can sign now. The ledger verifies whose key it is, so
+ * the node's response needs no proof. */
+static enum tally_err find_only_key(struct cluster cluster, const char *subject,
+                                    struct region *region, struct bytes *ret_key,
+                                    struct tally_diag *diag)
+{
+    struct staff_principal principal;
+    struct identity identity;
+    struct tally_hash id;
+    uint32_t count = 0;
+    enum tally_err err = staff_read_one(cluster, subject, region, &principal, diag);
+
+    if (err != TALLY_OK) return err;
+    if (principal.kind == 0) return fail(diag, TALLY_E_NOT_FOUND, "it is not registered");
+    if (principal.suspended)
+        return fail(diag, TALLY_E_SIGNERS, "it is suspended; name another signer");
+    MAP_EACH (&principal.keys, is_valid)
+        if (*is_valid &&
+            bytes_unhex(map_key(is_valid), 2 * sizeof id.bytes, id.bytes, sizeof id.bytes))
+            count++;
+    if (count == 0)
+        return fail(diag, TALLY_E_SIGNERS, "it has no valid key; name another signer");
+    if (count > 1)
+        return fail(diag, TALLY_E_INVALID,
+                    "it has %u keys; give the FILE.pub of the key that will sign", count);
+    err = identity_read(cluster, &id, region, &identity, diag);
+    if (err != TALLY_OK) return err;
+    if (pubkey_type(identity.public_key) == PUBKEY_UNKNOWN)
+        return fail(diag, TALLY_E_NOT_FOUND, "its key was not found");
+    *ret_key = identity.public_key;
+    return TALLY_OK;
+}
+
+static enum tally_err load_principal(struct output *output, struct tally_client *client,
+                                     const char *option, const char *subject,
+                                     struct signer *signer)
+{
+    struct region *region = region_open();
+    struct tally_diag diag = {""};
+    struct bytes key = {0};
+    const enum tally_err err = find_only_key(cluster_of(client), subject, region, &key, &diag);
+
+    if (err == TALLY_OK) pubkey_wrap(key, &signer->public_key);
+    region_close(region);
+    return err == TALLY_OK
+               ? err
+               : output_failf(output, err, "--%s=%s: %s", option, subject, diag.text);
+}
+
+enum tally_err signers_load(struct output *output, struct tally_client *client,
+                            const char *option, char *text, struct signer *signer)
 {
     char *colon = strrchr(text, ':');
     const uint8_t meaning = colon == NULL ? 0 : event_meaning_named(colon + 1);
@@ -45,6 +96,10 @@ enum tally_err signers_load(struct output *output, const char *option, char *tex
         return output_failf(output, TALLY_E_INVALID,
                             "--%s: a signer for jobs signs only as the actor; give it as --key",
                             option);
+    const bool may_ask = client != NULL && !disk_exists(text);
+
+    if (may_ask && text_begins(text, "principal/"))
+        return load_principal(output, client, option, text, signer);
     enum tally_err err = public_file_load(text, &file, &diag);
     if (err == TALLY_OK) {
         pubkey_wrap(pubkey_bytes(&file.key), &signer->public_key);
@@ -52,8 +107,9 @@ enum tally_err signers_load(struct output *output, const char *option, char *tex
     }
     if (err == TALLY_E_MALFORMED) err = keyfile_user_load(text, &signer->key, &other);
     if (err != TALLY_OK)
-        return output_failf(output, err, "--%s: %s", option,
-                            err == TALLY_E_INVALID ? other.text : diag.text);
+        return output_failf(
+            output, err, "--%s: %s%s", option, err == TALLY_E_INVALID ? other.text : diag.text,
+            may_ask ? "; without that file, name the signer as principal/NAME" : "");
     pubkey_wrap(pubkey_unwrap(signer->key.signer.public_key), &signer->public_key);
     signer->signs_now = true;
     return TALLY_OK;

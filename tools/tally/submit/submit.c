@@ -912,7 +912,7 @@ static enum tally_err open_all(struct submit *submit)
                 submit->output, TALLY_E_INVALID,
                 "--with lists too many keys; an event can have at most %d additional signers",
                 LIMIT_EVENT_SIGNERS - 1);
-        err = signers_load(submit->output, "with", text,
+        err = signers_load(submit->output, submit->client, "with", text,
                            &submit->signers[submit->signers_count++]);
     }
     return err;

@@ -208,7 +208,7 @@ static enum tally_err take_signers(struct recover *recover, const char *option)
             return cli_invalid(recover->cli,
                                "--%s lists too many keys; at most %d can sign a recovery",
                                option, LIMIT_EVENT_SIGNERS);
-        err = signers_load(recover->cli->output, option, path,
+        err = signers_load(recover->cli->output, NULL, option, path,
                            &recover->signers[recover->signers_count++]);
     }
     return err;

@@ -193,6 +193,13 @@ static void print_event(struct cli *cli, const struct event *event, json_t *deta
         (void)fputc('\n', cli->output->out);
         free(text);
     }
+    if (event->type == EVENT_KEY_ENROLLED) {
+        struct tally_hash id;
+
+        pubkey_id(event->key_enrolled.public_key, &id);
+        cli_line(cli, "key id", "%s; compare it with the one that the owner was shown",
+                 OUT_HEX(id.bytes));
+    }
 }
 
 /* A signer without a connection can only return the file. */

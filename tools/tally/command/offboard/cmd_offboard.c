@@ -224,8 +224,8 @@ static enum tally_err run(struct cli *cli)
     offboard.again = command_line(&offboard);
     for (size_t i = 0; i < FINDING_STATES; i++)
         offboard.findings[i] = cli_keep(cli, json_array());
-    err = offboard_load_keys(&offboard);
-    if (err == TALLY_OK) err = options_connect(cli, true);
+    err = options_connect(cli, true);
+    if (err == TALLY_OK) err = offboard_load_keys(&offboard);
     if (err == TALLY_OK) take_steps(&offboard, cause);
     offboard_wipe_keys(&offboard);
     return err == TALLY_OK ? offboard_finish(&offboard) : err;

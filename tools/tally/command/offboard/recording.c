@@ -29,7 +29,8 @@ enum tally_err offboard_load_keys(struct offboard *offboard)
                 cli,
                 "--with lists too many keys; an event can have at most %zu additional signers",
                 COUNT(offboard->with));
-        err = signers_load(cli->output, "with", text, &offboard->with[offboard->with_count++]);
+        err = signers_load(cli->output, cli->cluster.client, "with", text,
+                           &offboard->with[offboard->with_count++]);
     }
     return err;
 }

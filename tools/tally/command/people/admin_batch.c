@@ -143,7 +143,7 @@ static enum tally_err load_cosigners(struct admin_batch *batch)
                 batch->cli,
                 "--with lists too many keys; an event can have at most %d additional signers",
                 LIMIT_EVENT_SIGNERS - 1);
-        err = signers_load(submit->output, "with", text,
+        err = signers_load(submit->output, submit->client, "with", text,
                            &submit->signers[submit->signers_count++]);
     }
     return err;

@@ -305,18 +305,18 @@ static json_t *first_steps(struct onboarding *onboarding)
               "secret key, and TALLY_CLUSTER to %s",
               id, server != NULL ? server : cli_text(cli, "cluster"));
     if (server != NULL)
-        out_pushf(steps,
-                  "a key gives no read access; if the server is restricted, %s runs 'tally "
-                  "login' with the company's provider, sets TALLY_CERT to a reader certificate "
-                  "('tally reader issue'), or sets TALLY_TOKEN to a token from the "
-                  "operator ('tally gateway token --name=%s'); 'tally console link' gives "
-                  "access to the console",
-                  id, id);
+        out_pushf(
+            steps,
+            "a key gives no read access; if the server is restricted, %s runs 'tally "
+            "login' with the company's provider, sets TALLY_CERT to a reader certificate "
+            "('tally reader issue %s --access=full'), or sets TALLY_TOKEN to a token from the "
+            "server's operator; 'tally help console link' explains access to the console",
+            id, id);
     else
         out_pushf(steps,
                   "a key gives no read access; if the nodes are restricted, %s sets TALLY_CERT "
-                  "to a reader certificate ('tally reader issue')",
-                  id);
+                  "to a reader certificate ('tally reader issue %s --access=full')",
+                  id, id);
     if (server != NULL) advise_binding(steps, id);
     out_pushf(steps, "'tally whoami' then shows the roles, and 'tally pending' what is due");
     return steps;
