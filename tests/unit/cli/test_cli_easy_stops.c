@@ -66,6 +66,7 @@ START_TEST(a_repeated_declaration_completes_the_signed_event)
 
     ck_assert_msg(cli_run("%s", declare) == TALLY_E_SIGNERS, "%s", cli_run_err);
     ck_assert_int_eq(cli_run("sign --key=everyone d.pending"), 0);
+    ledger_cluster.run.chain.time_ms = clock_wall_ms();
     if (_i == 1) team_do("admin", "principal suspend --principal=eve --cause=compromise");
     ck_assert_msg(cli_run("%s", declare) == 0, "%s", cli_run_err);
 }
