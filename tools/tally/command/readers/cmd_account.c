@@ -284,10 +284,9 @@ static enum tally_err run_block(struct cli *cli)
                     "the server's configuration (default: /etc/tally-server/server.yaml if "   \
                     "it exists, or else server/server.yaml)"),                                 \
         CLI_JSON
-#define ACCOUNT_EXITS                                                                          \
-    {TALLY_E_INVALID, "the server has no such issuer, or --sub is invalid"},                   \
-        {TALLY_E_IO, "the accounts file cannot be read or written"},                           \
-        {TALLY_E_CORRUPT, "the accounts file is damaged"}
+#define EXIT_INVALID {TALLY_E_INVALID, "the server has no such issuer, or --sub is invalid"}
+#define EXIT_CORRUPT {TALLY_E_CORRUPT, "the accounts file is damaged"}
+#define EXIT_IO      {TALLY_E_IO, "the accounts file cannot be read or written"}
 
 static const struct cli_option bind_options[] = {
     OPTION_TEXT("principal", "NAME", "the principal to whom the account belongs",
@@ -295,8 +294,10 @@ static const struct cli_option bind_options[] = {
     ACCOUNT_OPTIONS(true),
 };
 static const struct cli_exit bind_exits[] = {
-    ACCOUNT_EXITS,
+    EXIT_INVALID,
+    EXIT_CORRUPT,
     {TALLY_E_NOT_FOUND, "the ledger has no such principal, or the configuration is missing"},
+    EXIT_IO,
     {TALLY_E_CONFLICT, "the account is bound to another principal"},
 };
 const struct cli_command command_account_bind = {
@@ -321,7 +322,7 @@ static const struct cli_option erase_options[] = {
     OPTION_TEXT("principal", "NAME", "erase the bindings of this principal"),
     ACCOUNT_OPTIONS(false),
 };
-static const struct cli_exit erase_exits[] = {ACCOUNT_EXITS};
+static const struct cli_exit erase_exits[] = {EXIT_INVALID, EXIT_CORRUPT, EXIT_IO};
 const struct cli_command command_account_erase = {
     .name = "account erase",
     CLI_OPTIONS(erase_options),
@@ -341,7 +342,9 @@ static const struct cli_option block_options[] = {
     ACCOUNT_OPTIONS(true),
 };
 static const struct cli_exit block_exits[] = {
-    ACCOUNT_EXITS,
+    EXIT_INVALID,
+    EXIT_CORRUPT,
+    EXIT_IO,
     {TALLY_E_CONFLICT, "--lift names an account whose binding was erased"},
 };
 const struct cli_command command_account_block = {
