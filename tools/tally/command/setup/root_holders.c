@@ -75,9 +75,9 @@ enum tally_err root_holders_read(struct cli *cli, struct root_holders *ret_holde
         if (err != TALLY_OK) return err;
     }
     const uint32_t count = ret_holders->count;
+    const bool is_founders = cli_flag(cli, "founder") && count < 2;
 
-    if (cli_flag(cli, "production") && !cli_flag(cli, "founder") &&
-        (count < 2 || threshold < 2))
+    if (cli_flag(cli, "production") && !is_founders && (count < 2 || threshold < 2))
         return cli_invalid(cli, "--production requires several root keys, of which at least "
                                 "two must sign together; each holder runs 'tally keygen "
                                 "--passphrase', and you pass, for example, "
