@@ -79,11 +79,16 @@ def three_sites():
         answer = status(machines, {"n2-n3"}, at_risk)
         check(not any(node["reachable"] for node in answer["other_nodes"]), "the followers responded")
         check(answer["failures_tolerated"] == 0 and answer["unknown"] == "", answer)
-        text = machines.ask("n1", "tally cluster status --timeout=1s").stdout
+        one_way = "the link between n2 and n3 is down: n2 cannot connect to n3, although n3 connects to n2"
+
+        def report():
+            text = machines.ask("n1", "tally cluster status --timeout=1s").stdout
+            return text if one_way in text else None
+
+        text = until(report, "n3 has connected to n2")
         for line in (
             "3 of 3 voters are available, but the failure of n1 can stop the ledger",
             "repair the link between n2 and n3",
-            "the link between n2 and n3 is down: n2 cannot connect to n3, although n3 connects to n2",
         ):
             check(line in text, text)
         check(re.search(r"(?m)^n2 +\d+\.\d +- +down$", text), text)
