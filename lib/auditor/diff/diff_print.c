@@ -13,6 +13,7 @@
 #include <sys/ioctl.h>
 
 #include "artifact/texts.h"
+#include "artifact/weights/classify.h"
 #include "auditor/diff/diff_typed.h"
 #include "auditor/diff/diff_words.h"
 #include "base/count.h"
@@ -35,8 +36,9 @@ enum {
     ROWS_MAX = 400,
     TENSOR_ROWS_MAX = 10,
     FILES_MAX = 200,
-    INPUTS_MAX = 8,  /* of a folded review */
-    VALUE_MAX = 300, /* characters of a hyper-parameter */
+    CHECKPOINT_FILES_MAX = 8, /* more are only counted */
+    INPUTS_MAX = 8,           /* of a folded review */
+    VALUE_MAX = 300,          /* characters of a hyper-parameter */
 };
 
 struct printer {
@@ -581,9 +583,26 @@ static size_t rows_for(const struct printer *printer, const struct diff_file *fi
     return min_u64(max_u64(rows, least), FILE_ROWS_MAX);
 }
 
+/* Is it a file of a training checkpoint, of which a review could show no text? */
+static bool is_checkpoint(const struct diff_file *file)
+{
+    return classify_is_checkpoint(file->path) && !file->has_new_path &&
+           !file->content.hunks.present && !file->content.keys.present;
+}
+
+/* Returns the number of files that one line about checkpoints replaces. */
+static size_t count_folded(const struct printer *printer, const struct diff_files *files)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < files->count; i++) count += is_checkpoint(&files->items[i]);
+    return printer->form == DIFF_REVIEW && count > CHECKPOINT_FILES_MAX ? count : 0;
+}
+
 static void print_files(struct printer *printer, const struct diff_files *files)
 {
-    const size_t count = files->count - count_renamed(files);
+    const size_t folded = count_folded(printer, files);
+    const size_t count = files->count - count_renamed(files) - folded;
     const bool too_many = printer->form == DIFF_REVIEW && count > FILES_MAX;
     const size_t most = too_many ? FILES_MAX : count;
     size_t done = 0;
@@ -593,9 +612,17 @@ static void print_files(struct printer *printer, const struct diff_files *files)
             const struct diff_file *file = &files->items[i];
 
             if (file->has_new_path || pass_of(file, too_many) != pass) continue;
+            if (folded > 0 && is_checkpoint(file)) continue;
             done++;
             print_file(printer, file, rows_for(printer, file, count, count - done));
         }
+    }
+    if (folded > 0) {
+        char words[DIFF_LINE_SIZE];
+
+        (void)snprintf(words, sizeof words,
+                       "%zu files of training checkpoints differ; to see them", folded);
+        put_command(printer, "cut", words, "");
     }
     if (too_many) put_command(printer, "cut", "more files differ; to see all", "");
 }

@@ -39,6 +39,7 @@
 #include "client/workflow/register/data_sources.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/register.h"
+#include "client/workflow/register/run_output.h"
 #include "client/workflow/register/same_weights.h"
 #include "client/workflow/remote.h"
 #include "client/workflow/result_file.h"
@@ -410,7 +411,7 @@ static enum tally_err hash_directory(struct workflow_run *run, const char *path,
         *ret_hash = whole.root;
     tally_manifest_free(&whole);
     if (run->manifest.files == NULL && (is_served || run->row->type == EVENT_RUN_COMPLETED))
-        run->manifest = manifest; /* for take_served(), and the list beside the receipt */
+        run->manifest = manifest; /* for take_served(), and the saved file lists */
     else
         tally_manifest_free(&manifest);
     return TALLY_OK;
@@ -920,6 +921,9 @@ static enum tally_err make_event(struct workflow_run *run)
     }
     if (err == TALLY_OK) err = report_path_take(run);
     if (err == TALLY_OK) err = take_options(run);
+    if (err == TALLY_OK && run->row->type == EVENT_RUN_COMPLETED &&
+        run->context->remote == NULL && !context_flag(run->context, "dry-run"))
+        run_output_save(run);
     if (err == TALLY_OK && run->row->take != NULL) err = run->row->take(run);
     /* A node of an older release would only report an undefined value. */
     if (err == TALLY_OK && strstr(out_text_in(run->payload, "cause"), "_FAIRNESS") != NULL &&

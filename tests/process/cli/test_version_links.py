@@ -163,6 +163,8 @@ def the_file_list_of_a_run_proves_edited_folders() -> None:
 def an_unproven_run_is_never_recorded() -> None:
     model("u")
     train("u/r1", "u1")
+    for saved in Path(os.environ["XDG_DATA_HOME"], "tally/outputs").iterdir():
+        saved.unlink()  # as on another machine
     adapter("u-other")
     Path("u1/adapter_config.json").write_text('{"peft_type": "LORA"}')
     for folder in "u1", "u-other":

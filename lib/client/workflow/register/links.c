@@ -17,6 +17,7 @@
 #include "base/text/text.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/register/origins.h"
+#include "client/workflow/register/run_output.h"
 #include "client/workflow/remote.h"
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
@@ -44,6 +45,8 @@ struct linker {
     bool has_copies;       /* another version has its weights, even if that one is retracted */
     struct history copies; /* those that are not retracted, the oldest first */
     struct link link;
+    struct tally_hash output;      /* of the run that --run names, if the folder differs */
+    struct run_output_match match; /* of the folder with that output */
     const char *advice; /* the option that a warning has suggested for a source, or NULL */
 };
 
@@ -198,7 +201,10 @@ static enum tally_err link_named_run(struct linker *linker)
             return take_over(linker, found);
     }
     if (err != TALLY_OK || !named.has_root) return err;
-    linker->link.is_likely = !copy_names_run(linker, name);
+    linker->output = named.root;
+    if (!linker->origins.is_remote)
+        linker->match = run_output_compare(subject, &named.root, &run->manifest, run->arena);
+    linker->link.is_likely = !linker->match.is_same && !copy_names_run(linker, name);
     return take_over(linker, name);
 }
 
@@ -491,7 +497,13 @@ static void warn_of_link(const struct linker *linker, const char *options)
     const struct link *link = &linker->link;
     const enum kind kind = (enum kind)linker->version.version_registered.kind;
 
-    if (linker->version.version_registered.run[0] != '\0')
+    if (link->is_likely && linker->match.changed != NULL)
+        context_note(context,
+                     "the weights in %.200s are not in the recorded output of %s; record the "
+                     "run that made them, or replace --run with their own inputs (that run "
+                     "had these inputs: %s)",
+                     linker->match.changed, link->origin, options);
+    else if (linker->version.version_registered.run[0] != '\0')
         context_note(context,
                      "the folder is not the recorded output of %s; if it has that run's "
                      "weights, replace --run with the run's inputs: %s",
@@ -587,12 +599,15 @@ static enum tally_err decide(struct linker *linker)
         declares = false; /* the ledger's denial is better than the loss of an input */
     } else if (!link->is_likely) {
         declares = names_run || (!link->is_unsafe && !may_change_others(linker));
-    } else if (linker->run->context->ask != NULL) {
+    } else if (linker->run->context->ask != NULL && linker->match.changed == NULL) {
         err = ask(linker, options, &declares);
         if (err != TALLY_OK || (!declares && !names_run)) return err;
     }
     if (!declares) {
         warn_of_link(linker, options);
+        if (names_run && link->is_likely && !linker->match.has_list &&
+            !linker->origins.is_remote)
+            run_output_tell_missing(linker->run->context, &linker->output);
         if (event_subject_kind(link->origin, NULL) == SUBJECT_VERSION)
             linker->advice = arena_strdup(linker->run->arena, options);
         return TALLY_OK;

@@ -1,6 +1,6 @@
 /* A run records only the manifest root of its output. A folder is therefore proved to contain
  * that output by leaving files out until the roots are equal. After a file was edited, only the
- * list beside the run's receipt proves that the weights are the same.
+ * saved file list (run_output.h) proves that the weights are the same.
  *
  * A registration holds no file names, so the format of a version is read from the checksums of
  * its paths (differences.h). */
@@ -10,11 +10,9 @@
 #include <string.h>
 
 #include "artifact/file_names.h"
-#include "artifact/formats/pickle.h"
 #include "artifact/kind.h"
 #include "artifact/manifest.h"
 #include "artifact/texts.h"
-#include "artifact/weights/classify.h"
 #include "base/count.h"
 #include "base/text/text.h"
 #include "client/read/mistakes.h"
@@ -22,7 +20,7 @@
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/forms/forms.h"
 #include "client/workflow/register/differences.h"
-#include "client/workflow/register/receipt_list.h"
+#include "client/workflow/register/run_output.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
 
@@ -87,15 +85,14 @@ struct roots {
     uint32_t count;
 };
 
-static bool may_be_added(const char *path)
+static bool may_be_added(const struct tally_manifest *folder, const char *path)
 {
-    return !faults_are_weights(path) && !kind_is_standard_name(path) &&
-           pickle_by_name(path) == PICKLE_NONE;
+    return !run_output_is_weights(folder, path) && !kind_is_standard_name(path);
 }
 
-static bool is_documentation(const char *path)
+static bool is_documentation(const struct tally_manifest *folder, const char *path)
 {
-    return may_be_added(path) &&
+    return may_be_added(folder, path) &&
            (texts_rank(path) == TEXT_DOCUMENTATION ||
             file_name_matches(path,
                               "*.md *.png *.jpg *.jpeg *.gif *.svg *.pdf .gitattributes"));
@@ -111,8 +108,8 @@ static uint32_t choose_optional(const struct tally_manifest *folder, uint32_t *b
         for (size_t i = 0; i < folder->files_count; i++) {
             const char *path = folder->files[i].path;
             const bool fits = pass == 0   ? strcmp(path, "README.md") == 0
-                              : pass == 1 ? is_documentation(path)
-                                          : may_be_added(path);
+                              : pass == 1 ? is_documentation(folder, path)
+                                          : may_be_added(folder, path);
 
             if (fits && bits[i] == 0 && count < OPTIONAL_MAX &&
                 (count == 0 || folder->files_count << (count + 1) <= HASHED_MAX))
@@ -140,9 +137,10 @@ static enum tally_err list_roots(const struct tally_manifest *folder, struct are
         for (size_t i = 0; i < folder->files_count; i++) {
             const char *path = folder->files[i].path;
 
-            if (subset == subsets ? is_documentation(path) : (bits[i] & subset) != 0) continue;
+            if (subset == subsets ? is_documentation(folder, path) : (bits[i] & subset) != 0)
+                continue;
             kept[count++] = folder->files[i];
-            has_weights = has_weights || !may_be_added(path);
+            has_weights = has_weights || !may_be_added(folder, path);
         }
         if (has_weights) manifest_root(kept, count, &roots->items[roots->count++]);
     }
@@ -154,29 +152,6 @@ static bool has_output_among(void *context, const struct history_event *item)
     const struct roots *roots = context;
 
     return hash_among(&item->event.run_completed.output_root, roots->items, roots->count);
-}
-
-/* Does the run's file list have all weights of the folder? */
-static bool lists_weights(const struct event *completed, const struct tally_manifest *folder,
-                          struct arena *arena)
-{
-    struct tally_manifest list;
-    bool has_weights = false;
-
-    if (receipt_list_read(completed, &completed->run_completed.output_root, arena, &list) !=
-        TALLY_OK)
-        return false;
-    for (size_t i = 0; i < folder->files_count; i++) {
-        const struct tally_manifest_file *file = &folder->files[i];
-        const struct tally_manifest_file *listed = manifest_find(&list, file->path);
-        const bool is_weights =
-            faults_are_weights(file->path) || pickle_by_name(file->path) != PICKLE_NONE;
-
-        if (!is_weights || classify_is_auxiliary(folder, file->path)) continue;
-        if (listed == NULL || !hash_equal(&listed->digest, &file->digest)) return false;
-        has_weights = true;
-    }
-    return has_weights;
 }
 
 enum tally_err origins_outputs(const struct origins *origins,
@@ -199,9 +174,13 @@ enum tally_err origins_outputs(const struct origins *origins,
                        ret_completed);
     uint32_t kept = 0;
 
-    for (uint32_t i = 0; err == TALLY_OK && i < ret_completed->count; i++)
-        if (lists_weights(&ret_completed->events[i].event, folder, origins->arena))
-            ret_completed->events[kept++] = ret_completed->events[i];
+    for (uint32_t i = 0; err == TALLY_OK && i < ret_completed->count; i++) {
+        const struct event *completed = &ret_completed->events[i].event;
+        const struct run_output_match match = run_output_compare(
+            completed->subject, &completed->run_completed.output_root, folder, origins->arena);
+
+        if (match.is_same) ret_completed->events[kept++] = ret_completed->events[i];
+    }
     ret_completed->count = kept;
     return err;
 }

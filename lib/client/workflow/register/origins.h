@@ -17,7 +17,7 @@ struct origins {
     struct tally_diag *diag;     /* may be NULL */
     const struct event *version; /* its registration, which need not be recorded */
     uint64_t before;             /* only the records below this index count; 0: all */
-    bool is_remote;              /* the files beside local receipts must not be read */
+    bool is_remote;              /* local file lists must not be read */
 };
 
 /* Find the start of a run of the version's model. *ret_started is NULL if there is none. */

@@ -34,6 +34,7 @@
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/links.h"
 #include "client/workflow/register/prompts.h"
+#include "client/workflow/register/run_output.h"
 #include "client/workflow/remote.h"
 #include "client/workflow/workflow.h"
 #include "crypto/hash.h"
@@ -794,7 +795,9 @@ static enum tally_err inspect_directory(struct workflow_run *run, struct adapter
     const bool has_output = ask_about_run(run, &made) && made.has_root;
     enum tally_err err = workflow_folder(run, "adapter", has_output ? made.root.bytes : NULL);
 
-    return err == TALLY_OK ? inspect_files(run, adapter, view) : err;
+    if (err == TALLY_OK) err = inspect_files(run, adapter, view);
+    if (err == TALLY_OK) run_output_tell_checkpoints(run);
+    return err;
 }
 
 /* ---- the event --------------------------------------------------------------------------- */
