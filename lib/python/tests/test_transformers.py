@@ -41,6 +41,24 @@ def test_a_run_is_on_record_from_start_to_end(adapter, ledger, start):
     assert effort["compute_flop"] == {"value": 12, "exponent": 17}
 
 
+def test_a_model_card_is_written_after_the_run(adapter, ledger, start, tmp_path):
+    folder = shutil.copytree(adapter.folder, tmp_path / "trained")
+    weights = folder / "adapter_model.safetensors"
+    weights.write_bytes(weights.read_bytes()[:-8] + b"new card")
+    (folder / "README.md").write_text("# Template")
+    (tmp_path / "cards.csv").write_text("id\ncard\n")
+    data = ledger.command("dataset register", tmp_path / "cards.csv", dataset="cards")
+    with Run(ledger, "scorer/card", base="tiny-llama", method="lora", trained_on="cards") as run:
+        start(run)
+        run.complete(folder)
+    (folder / "README.md").write_text("# Scores loan applications")
+    receipt = ledger.register(
+        folder, model="scorer", version="card", base="base/tiny-llama", run="card"
+    )
+    reference = {"rel": "REL_TRAINED_ON", "event_hash": data.record["event"]["event_hash"]}
+    assert reference in receipt.record["event"]["event"]["refs"]
+
+
 def test_a_delegated_service_records_a_run_alone(adapter, ledger, service, start):
     name, key = service
     terms = {"scope": "model/scorer", "events": "train", "expires": "1d"}

@@ -795,9 +795,7 @@ static enum tally_err inspect_directory(struct workflow_run *run, struct adapter
     const bool has_output = ask_about_run(run, &made) && made.has_root;
     enum tally_err err = workflow_folder(run, "adapter", has_output ? made.root.bytes : NULL);
 
-    if (err == TALLY_OK) err = inspect_files(run, adapter, view);
-    if (err == TALLY_OK) run_output_tell_checkpoints(run);
-    return err;
+    return err == TALLY_OK ? inspect_files(run, adapter, view) : err;
 }
 
 /* ---- the event --------------------------------------------------------------------------- */
@@ -923,6 +921,7 @@ enum tally_err register_make(struct workflow_run *run)
         (void)json_object_del(run->payload, "config"); /* of an inspection */
     }
     if (err == TALLY_OK) note_findings_in_files(run->context, base, &adapter, &view);
+    if (err == TALLY_OK && run->context->remote == NULL) run_output_tell_checkpoints(run);
     if (err == TALLY_OK) err = set_refs(run, base, NULL);
     if (err == TALLY_OK) err = set_payload(run, base, &adapter, kind);
     return err == TALLY_OK ? links_take(run) : err;
