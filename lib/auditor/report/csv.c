@@ -10,12 +10,10 @@
 
 #include "base/count.h"
 #include "base/text/inert.h"
+#include "base/text/text.h"
 
-/* Spreadsheets evaluate a cell as a formula if it starts with one of these characters, even
- * after spaces. */
-#define FORMULA_STARTS "=+-@"
-#define DIGITS         "0123456789"
-#define TRUNCATED      " [truncated]"
+#define DIGITS    "0123456789"
+#define TRUNCATED " [truncated]"
 
 /* The limits of Excel. Texts are measured in UTF-16 code units. */
 enum { CELL_UNITS_MAX = 32767, CONSTANT_UNITS_MAX = 255, NUMBER_DIGITS_MAX = 15 };
@@ -54,11 +52,17 @@ static void put(struct csv *csv, const char *text)
 
 /* ---- text ---- */
 
-static bool begins_with(const char *text, const char *skipped, const char *characters)
+/* Spreadsheets evaluate a cell as a formula if it starts with one of these signs, even after
+ * spaces. In East Asian locales, the full-width forms count too. */
+static bool begins_formula(const char *text, const char *skipped)
 {
-    const char first = text[strspn(text, skipped)];
+    static const char *const signs[] = {
+        "=", "+", "-", "@", "\xef\xbc\x9d", "\xef\xbc\x8b", "\xef\xbc\x8d", "\xef\xbc\xa0"};
 
-    return first != '\0' && strchr(characters, first) != NULL;
+    text += strspn(text, skipped);
+    for (size_t i = 0; i < COUNT(signs); i++)
+        if (text_begins(text, signs[i])) return true;
+    return false;
 }
 
 /* A spreadsheet that expects another separator than the file has disregards the quotation marks
@@ -67,7 +71,7 @@ static bool precedes_formula(const struct csv *csv, const char *at)
 {
     const char *separators = csv->form == CSV_EXCEL ? ",;\n" : ";\n";
 
-    return strchr(separators, *at) != NULL && begins_with(at + 1, " \"", FORMULA_STARTS);
+    return strchr(separators, *at) != NULL && begins_formula(at + 1, " \"");
 }
 
 /* Writes the text for the inside of a quoted field. For Excel, it truncates a text that might
@@ -125,7 +129,7 @@ static bool may_be_converted(const char *text)
  * an apostrophe can follow each comma. */
 static void put_text(struct csv *csv, const char *text)
 {
-    const bool is_formula = begins_with(text, " ", FORMULA_STARTS "\n");
+    const bool is_formula = begins_formula(text, " ") || text[strspn(text, " ")] == '\n';
     const bool is_converted = csv->form == CSV_EXCEL && may_be_converted(text);
 
     if (is_converted && !is_formula && strlen(text) <= CONSTANT_UNITS_MAX / 2) {

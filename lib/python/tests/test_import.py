@@ -250,11 +250,12 @@ def test_a_plan_survives_libreoffice(site, tmp_path):
 
 def test_any_text_is_guarded_and_restored():
     generator = random.Random(1)
+    signs = "=+-@\uff1d\uff0b\uff0d\uff20"
     for _ in range(5000):
-        text = "".join(generator.choices("=+-@';\t\n\" a1", k=generator.randrange(7)))
+        text = "".join(generator.choices(signs + "';\t\n\" a1", k=generator.randrange(7)))
         cell = table.guarded(text)
         assert table.unguarded(cell) == text
-        assert not any(part.lstrip(' "').startswith(tuple("=+-@")) for part in cell.split(";"))
+        assert not any(part.lstrip(' "').startswith(tuple(signs)) for part in cell.split(";"))
 
 
 def test_files_that_change_after_the_plan_are_not_recorded_with_its_base(site, ledger):

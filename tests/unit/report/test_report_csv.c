@@ -39,6 +39,11 @@ static const struct {
 } cases[] = {
     {CSV_TEXT, "", ""},
     {CSV_TEXT, "production", "production"},
+    {CSV_TEXT, "\uff1dx", "'?x"},
+    {CSV_TEXT, " \uff0bx", "' ?x"},
+    {CSV_TEXT, "\uff0d1", "'?1"},
+    {CSV_TEXT, "x;\uff20y,\uff1dz", "x;'?y,'?z"},
+    {CSV_TEXT, "\uff21x", "?x"},
     {CSV_TEXT, "model/m/version/1", "model/m/version/1"},
     {CSV_TEXT, "1.10", "=\"1.10\""},
     {CSV_TEXT, "3/4", "=\"3/4\""},

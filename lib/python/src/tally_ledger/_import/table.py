@@ -14,10 +14,11 @@ from ..errors import InvalidError
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
-# A spreadsheet evaluates a cell that begins with one of =+-@. If it expects another delimiter than
-# the file has, a cell can also begin after a semicolon, a tab or a line break.
-_FORMULA = re.compile(r"""(^|[;\t\n])(?=[ "]*[-=+@'])""")
-_GUARD = re.compile(r"""(^|[;\t\n])'(?=[ "]*[-=+@'])""")
+# A spreadsheet evaluates a cell that begins with one of =+-@ or their full-width forms. If it
+# expects another delimiter than the file has, a cell can also begin after a semicolon, a tab or a
+# line break.
+_FORMULA = re.compile(r"""(^|[;\t\n])(?=[ "]*[-=+@'\uff1d\uff0b\uff0d\uff20])""")
+_GUARD = re.compile(r"""(^|[;\t\n])'(?=[ "]*[-=+@'\uff1d\uff0b\uff0d\uff20])""")
 _MONTHS = (
     "january february march april may june july august september october november december "
     "januar februar mrz mai juni juli oktober dezember"
