@@ -14,8 +14,6 @@
 
 enum { NO_COLUMN = -1 };
 
-#define FEATURE_TITLES "feature feature_name column column_name variable variable_name"
-
 static const char attribute_titles[] =
     "attribute attribute_name attr sensitive_attribute sensitive_attr sensitive_feature "
     "protected_attribute protected_attr protected_class protected_feature characteristic "
@@ -121,11 +119,14 @@ static bool fits_event(const char *group)
  * of all samples and a spreadsheet's error stay as they are, for table.c to recognise. */
 static const char *join(struct reader *reader, const char *attribute, const char *label)
 {
-    const bool is_overall = reader_word_in("overall all", attribute);
+    const bool is_overall =
+        reader_word_in("overall all", attribute) || table_is_total(attribute);
 
     if (reader_word_in("overall all", label) || (label[0] == '#' && strpbrk(label, "!?")))
         return label;
     if (label[0] == '\0') return is_overall || attribute[0] == '\0' ? label : NULL;
+    if (attribute[0] == '\0' && table_is_total(label)) return label;
+    if (table_is_total(attribute) && !table_is_total(label)) return NULL;
     if (is_overall || (text_begins(label, attribute) && label[strlen(attribute)] == '='))
         return label;
     const char *group = reader_text(reader, "%s=%s", attribute, label);
@@ -221,8 +222,9 @@ static bool is_unreadable(struct reader *as_written)
     return as_written->err != TALLY_OK;
 }
 
-void attributes_read(struct reader *reader, const struct table *table, const char *suite)
+void attributes_read(struct reader *reader, const struct table *written, const char *suite)
 {
+    const struct table plain = thousands_remove(reader, written), *table = &plain;
     const struct columns columns = find_columns(table);
     const bool applies = !reader->omits_attributes && columns.attribute != NO_COLUMN;
     const struct rewritten merged =

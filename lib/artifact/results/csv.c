@@ -113,6 +113,10 @@ static void add_row(struct reader *reader, struct table *table, struct table_row
         table->count = 0;
     const uint32_t width = table->count == 0 ? row.count : table->rows[0].count;
 
+    /* A footnote, such as "* fewer than 10 people", explains a gap. */
+    if (reader->allows_gaps && table->count > 1 && all < width && row.count == 1 &&
+        (strchr("*<", row.cells[0][0]) != NULL || strncasecmp(row.cells[0], "note", 4) == 0))
+        return;
     if (table->count > 0 && (row.count > width || all < width))
         reader_fail(reader, TALLY_E_INVALID, "line %u has %u cells, but line %u has %u%s",
                     row.line, all, table->rows[0].line, width,

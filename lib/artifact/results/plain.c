@@ -626,7 +626,9 @@ static void add_labelled(struct reader *reader, const char *suite, struct elemen
 
         if (item.key[0] != '\0' && item.kind == JSON_KIND_OBJECT && has_named_numbers(item))
             add_group(reader, suite, item, group);
-        else if (item.key[0] != '\0' && metric[0] != '\0' && is_value(reader, item))
+        else if (item.key[0] != '\0' && metric[0] != '\0' &&
+                 (is_value(reader, item) ||
+                  (reader->allows_gaps && item.kind == JSON_KIND_STRING)))
             reader_add(reader, reader_task(reader, suite), metric, group,
                        element_text(reader, item));
         else

@@ -240,7 +240,7 @@ void reader_add(struct reader *reader, struct results_task *task, const char *na
     const struct number number = number_parse(written);
     struct results_metric metric = {.name = name, .group = group, .kind = number.kind};
 
-    if (!number.valid)
+    if (!number.valid && !reader->allows_gaps)
         reader_fail(reader, TALLY_E_INVALID,
                     "the value of %.128s is '%.60s', which is not a number", name, written);
     if (task == NULL || !count_value(reader)) return;

@@ -11,12 +11,15 @@
 #include "base/bytes.h"
 #include "base/text/json_scan.h"
 
+#define FEATURE_TITLES "feature feature_name column column_name variable variable_name"
+
 struct reader {
     struct arena *arena;
     struct results *results;
     const char *select;    /* the value of --select, or NULL */
     const char *path;      /* of the file */
     bool omits_attributes; /* see results_read_without_attributes() */
+    bool allows_gaps;      /* see results_read_with_gaps() */
     bool lists_features;   /* each row is a feature, which can have a name such as loan_total */
     enum tally_err err;
     uint32_t values;  /* added so far, to all tasks */
@@ -192,6 +195,10 @@ const char *selector_name(struct reader *reader, const char **at);
 void table_read(struct reader *reader, const struct table *table, const char *suite);
 /* Return whether table_read() can tell rows apart by the numbers in a column of this title. */
 bool table_may_label_rows(const char *title);
+/* Return whether a label, such as "Total" or "sex=Grand Total:", stands for all samples. */
+bool table_is_total(const char *label);
+/* Return a copy of the table whose counts, such as "1,187", have no thousands separators. */
+struct table thousands_remove(struct reader *reader, const struct table *table);
 /* table_read(), which also names each group after its attribute if a column has that. The
  * results must have no task yet. */
 void attributes_read(struct reader *reader, const struct table *table, const char *suite);

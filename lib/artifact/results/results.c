@@ -215,6 +215,20 @@ enum tally_err results_read_without_attributes(const char *path, const char *sel
     return read_path(reader, select_name);
 }
 
+enum tally_err results_read_with_gaps(const char *path, const char *select,
+                                      const char *select_name, bool omits_attributes,
+                                      struct arena *arena, struct results *ret_results)
+{
+    const struct reader reader = {.arena = arena,
+                                  .results = ret_results,
+                                  .select = select,
+                                  .path = path,
+                                  .omits_attributes = omits_attributes,
+                                  .allows_gaps = true};
+
+    return read_path(reader, select_name);
+}
+
 /* ---- output folders -------------------------------------------------------------------- */
 
 /* The harness writes FOLDER/MODEL/FILE, and lighteval FOLDER/results/OWNER/MODEL/FILE. */

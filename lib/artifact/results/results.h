@@ -81,6 +81,7 @@ struct results {
     const char *choice;         /* why only one of the tasks is about the version, or NULL */
     bool certain;          /* it is a tool's file, or has "metrics", or "metric" and "value" */
     bool needs_attributes; /* results_read_without_attributes() cannot read the file */
+    bool was_unreadable;   /* release 0.7.0 refused its total or its thousands separators */
     struct results_task *tasks;
     uint32_t tasks_count;          /* at least 1, unless the format is RESULTS_OTHER */
     struct tally_hash file_digest; /* of the bytes that were parsed; zero for an archive */
@@ -114,6 +115,13 @@ TALLY_NODISCARD enum tally_err results_read_without_attributes(const char *path,
                                                                const char *select_name,
                                                                struct arena *arena,
                                                                struct results *ret_results);
+/* The same for a failure: a cell such as "*" or "<10", or a total that may be a sum, is a
+ * missing value and no error. The results must never be recorded as a pass. */
+TALLY_NODISCARD enum tally_err results_read_with_gaps(const char *path, const char *select,
+                                                      const char *select_name,
+                                                      bool omits_attributes,
+                                                      struct arena *arena,
+                                                      struct results *ret_results);
 /* Keep those metrics of one task, with all their groups, that `select` names. Does nothing if
  * it is NULL or has been applied. Errors, with `why`: TALLY_E_INVALID, TALLY_E_TOO_LARGE. */
 TALLY_NODISCARD enum tally_err results_narrow(struct results *results, uint32_t index,

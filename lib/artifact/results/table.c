@@ -5,6 +5,7 @@
  * under that layout. People write these tables in spreadsheets, so whatever could change the
  * meaning of a value is refused or remarked on: totals and averages, empty or merged labels,
  * and a separator that could mark thousands. Every row has the width of the header. */
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -12,6 +13,7 @@
 #include "artifact/results/free_text.h"
 #include "artifact/results/reader.h"
 #include "base/assert.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 enum { NO_COLUMN = -1 };
@@ -100,11 +102,6 @@ static bool is_ambiguous(const struct layout *layout, const char *cell)
 
 enum { WORD_SIZE = 32 };
 
-static bool means_overall(const char *label)
-{
-    return reader_word_in("overall all", label);
-}
-
 static bool is_label(const struct layout *layout, int column)
 {
     return column == layout->group || layout->roles[column] == ROLE_LABEL;
@@ -126,6 +123,48 @@ static const char *word_of(const char *label, char to[WORD_SIZE])
     for (char *c = to; *c != '\0'; c++)
         if (*c == ' ' || *c == '-') *c = '_';
     return to;
+}
+
+bool table_is_total(const char *label)
+{
+    const char *remark = strchr(label, '(');
+    char word[WORD_SIZE];
+
+    /* "Total (n=9)" covers all samples, but "Total (women)" does not. */
+    if (remark != NULL && strncasecmp(remark, "(n=", 3) != 0 &&
+        strncasecmp(remark, "(n =", 4) != 0 && strcasecmp(remark, "(all)") != 0)
+        return false;
+    return reader_word_in("total totals grand_total overall_total gesamt gesamtergebnis "
+                          "insgesamt totale totaal \xe5\x90\x88\xe8\xae\xa1 "
+                          "\xe5\x90\x88\xe8\xa8\x88",
+                          word_of(label, word));
+}
+
+/* A feature can have the name "total". As the overall value, it would hide the others. */
+static bool is_total(const struct layout *layout, int column, const char *label)
+{
+    return table_is_total(label) && !layout->reader->lists_features &&
+           !reader_word_in(FEATURE_TITLES, cell_at(layout, 0, column));
+}
+
+static bool means_overall(const struct layout *layout, int column, const char *label)
+{
+    return reader_word_in("overall all", label) || is_total(layout, column, label);
+}
+
+/* Returns whether a label of the row is a total, and none names a group. */
+static bool is_total_row(const struct layout *layout, uint32_t row)
+{
+    bool found = false;
+
+    for (int column = 0; column < layout->width; column++) {
+        const char *cell = cell_at(layout, row, column);
+
+        if (!is_label(layout, column) || cell[0] == '\0') continue;
+        if (!means_overall(layout, column, cell)) return false;
+        found |= is_total(layout, column, cell);
+    }
+    return found;
 }
 
 static bool is_sum(const char *word)
@@ -167,8 +206,12 @@ static void check_label(const struct layout *layout, uint32_t row, int column)
     char word[WORD_SIZE];
     const char *last = strrchr(word_of(cell, word), '_');
 
-    if (is_sum(word) || is_mean(word) ||
-        (!layout->reader->lists_features && last != NULL && is_sum(last + 1)))
+    if (is_total(layout, column, cell))
+        layout->reader->results->was_unreadable = true;
+    else if (layout->reader->allows_gaps && table_is_total(cell))
+        return; /* as a feature, it can prove a breach, and hides none */
+    else if (is_sum(word) || is_mean(word) ||
+             (!layout->reader->lists_features && last != NULL && is_sum(last + 1)))
         reader_fail(layout->reader, TALLY_E_INVALID,
                     "%s is labelled '%s', which may be a %s of the other rows; remove it, or "
                     "label it 'overall' if it has the values for all samples",
@@ -178,7 +221,7 @@ static void check_label(const struct layout *layout, uint32_t row, int column)
                     "%s has '%s', which is a failed measurement and not a group; correct it, "
                     "or remove its column",
                     row_name(layout, row), cell);
-    else if (may_be_statistic(word) && !means_overall(cell))
+    else if (may_be_statistic(word) && !means_overall(layout, column, cell))
         reader_note(layout->reader,
                     "%s is read as the group '%s'; if it summarises the other rows, remove it "
                     "or label it 'overall'",
@@ -245,12 +288,13 @@ static const char *group_of(const struct layout *layout, uint32_t row)
 {
     const char *group = cell_at(layout, row, layout->group);
 
-    if (means_overall(group)) return "";
+    if (means_overall(layout, layout->group, group) || is_total_row(layout, row)) return "";
     for (int column = 0; column < layout->width; column++) {
         const char *title = cell_at(layout, 0, column);
         const char *cell = cell_at(layout, row, column);
 
-        if (layout->roles[column] != ROLE_LABEL || means_overall(cell)) continue;
+        if (layout->roles[column] != ROLE_LABEL || means_overall(layout, column, cell))
+            continue;
         if (cell[0] != '\0')
             group =
                 reader_text(layout->reader, "%s%s%s%s%s", group, group[0] == '\0' ? "" : ",",
@@ -302,6 +346,71 @@ static bool is_outside_groups(const struct results_task *task, const char *name)
         all_whole && total > 0 && (plain_is_count(name) || (sum > 0 && sum % total == 0));
 
     return has_overall && has_groups && (overall < low || (overall > high && !is_count));
+}
+
+static bool title_has(const char *title, const char *words)
+{
+    for (const char *at = title; *at != '\0'; at++) {
+        const size_t size = strcspn(at, " _-()");
+
+        if (size > 0 && text_word_in(words, at, size)) return true;
+        at += size > 0 ? size - 1 : 0;
+    }
+    return false;
+}
+
+/* A spreadsheet adds up rates as readily as counts. Returns the overall value of a metric if it
+ * is large enough to be such a sum, which is right only for counts and shares. */
+static struct results_metric *find_summed(const struct results_task *task, const char *name)
+{
+    struct results_metric *overall = NULL;
+    double low = 0, high = 0;
+    uint32_t groups = 0;
+    bool all_whole = true;
+
+    for (uint32_t i = 0; i < task->metrics_count; i++) {
+        struct results_metric *metric = &task->metrics[i];
+        uint64_t whole = 0;
+
+        if (metric->kind != RESULTS_FINITE || strcmp(metric->name, name) != 0) continue;
+        const double value = fabs(strtod(metric->number, NULL));
+
+        all_whole &= plain_whole_number(metric->number, &whole);
+        if (metric->group[0] == '\0') {
+            overall = metric;
+            continue;
+        }
+        if (groups++ == 0 || value < low) low = value;
+        if (value > high) high = value;
+    }
+    const bool is_rate =
+        title_has(name, "rate ratio acc accuracy recall precision f1 auc score "
+                        "tpr fpr tnr fnr pct percent %");
+
+    if (overall == NULL || groups < 2 || high <= 0 || plain_is_count(name) ||
+        (all_whole && high > 1 && !is_rate) || title_has(name, "share proportion anteil"))
+        return NULL;
+    return fabs(strtod(overall->number, NULL)) >= high + low / 2 ? overall : NULL;
+}
+
+static void check_total(const struct layout *layout, uint32_t row, int column,
+                        const struct results_task *task, const char *name)
+{
+    struct results_metric *summed = find_summed(task, name);
+    const char *label = "";
+
+    if (summed == NULL) return;
+    for (int other = layout->width - 1; other >= 0; other--)
+        if (is_label(layout, other) && table_is_total(cell_at(layout, row, other)))
+            label = cell_at(layout, row, other);
+    if (layout->reader->allows_gaps)
+        *summed = (struct results_metric){
+            .name = summed->name, .group = "", .kind = RESULTS_MISSING, .number = ""};
+    else
+        reader_fail(layout->reader, TALLY_E_INVALID,
+                    "%s is labelled '%s', and its %.128s of %s may be a sum of the other rows; "
+                    "remove it, or label it 'overall' if it has the values for all samples",
+                    row_name(layout, row), label, name, cell_at(layout, row, column));
 }
 
 /* Returns the label that made a row overall, unless that is the word "overall". */
@@ -397,7 +506,7 @@ static struct content content_of(const struct layout *layout, int column)
         uint64_t whole = 0;
 
         content.varies |= strcmp(cell, cell_at(layout, layout->first, column)) != 0;
-        if (means_overall(cell)) {
+        if (means_overall(layout, column, cell)) {
             content.overall = true;
         } else if (!number.valid) {
             content.text = true;
@@ -669,6 +778,17 @@ static void find_columns(struct layout *layout)
 
 /* ---- rows ------------------------------------------------------------------------------ */
 
+/* A table can repeat the same total below each attribute. */
+static bool has_overall(const struct results_task *task, const char *name, const char *written)
+{
+    const struct number number = number_parse(written);
+
+    for (uint32_t i = 0; i < task->metrics_count; i++)
+        if (task->metrics[i].group[0] == '\0' && strcmp(task->metrics[i].name, name) == 0)
+            return strcmp(task->metrics[i].number, number.text) == 0;
+    return false;
+}
+
 static void add_cell(const struct layout *layout, uint32_t row, int column, const char *name,
                      const char *group, struct results_task *task)
 {
@@ -676,7 +796,9 @@ static void add_cell(const struct layout *layout, uint32_t row, int column, cons
     const char *cell = cell_at(layout, row, column);
     const struct number number = parse_cell(cell);
 
-    if (!number.valid)
+    if (reader->allows_gaps && name[0] != '\0' && (!number.valid || is_ambiguous(layout, cell)))
+        reader_add(reader, task, name, group, "");
+    else if (!number.valid)
         reader_fail(
             reader, TALLY_E_INVALID,
             "%s: the value of %.128s is '%.60s', which is not a number; write it "
@@ -695,7 +817,8 @@ static void add_cell(const struct layout *layout, uint32_t row, int column, cons
                     "%s has the number '%s' in place of a metric name; if it is the label of a "
                     "group, add a header such as group,auc",
                     row_name(layout, row), name);
-    else
+    else if (group[0] != '\0' || !is_total_row(layout, row) ||
+             !has_overall(task, name, number.text))
         reader_add(reader, task, name, group, number.text);
 }
 
@@ -790,6 +913,19 @@ static void check_merged(const struct layout *layout, uint32_t row, const char *
                                     "value; if it is a merged cell, repeat the label");
 }
 
+static void check_totals(const struct layout *layout, const char *suite)
+{
+    for (uint32_t row = layout->first;
+         layout->reader->err == TALLY_OK && row < layout->table->count; row++) {
+        const struct results_task *task =
+            is_total_row(layout, row) ? task_of(layout, row, suite) : NULL;
+
+        for (int column = 0; task != NULL && column < layout->width; column++)
+            if (holds_values(layout, column))
+                check_total(layout, row, column, task, metric_name(layout, row, column));
+    }
+}
+
 static void check_overall_rows(const struct layout *layout, const char *suite)
 {
     for (uint32_t row = layout->first;
@@ -828,5 +964,6 @@ void table_read(struct reader *reader, const struct table *table, const char *su
     for (int column = 0; column < layout.width; column++) /* also after an error in a row */
         if (layout.roles[column] != ROLE_NAMED || column == layout.value)
             apply_signs(&layout, column, suite);
+    check_totals(&layout, suite);
     check_overall_rows(&layout, suite);
 }

@@ -109,7 +109,16 @@ static bool binds(const struct limit *limit)
     return limit != NULL && limit->rule != NULL;
 }
 
-/* The measured values are sorted by name, and come before the derived ones. */
+static bool misses(const struct threshold *threshold, struct decimal value)
+{
+    const struct metric metric = {threshold->name, threshold->group, value};
+
+    return thresholds_judge(&(struct thresholds){1, threshold},
+                            &(struct metrics){.count = 1, .items = &metric}, NULL,
+                            NULL) == THRESHOLD_MISSED;
+}
+
+/* The measured values of one name are adjacent, and come before the derived ones. */
 static bool begins_metric(const struct group_values *values, uint32_t i)
 {
     return !values->items[i].is_derived &&
@@ -165,14 +174,15 @@ static enum tally_err add_worst(const struct work *work, const char *name)
 }
 
 /* A report that lacks the metric of a limit is a breach, whatever its groups show. */
-static enum tally_err add_monitored(const struct work *work)
+static enum tally_err add_limited(const struct work *work)
 {
     struct group_values *values = work->values;
     const bool is_failure = values->is_failure;
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; err == TALLY_OK && i < values->count; i++)
-        if (begins_metric(values, i)) err = add_worst(work, values->items[i].metric.name);
+        if (work->limits->is_monitoring && begins_metric(values, i))
+            err = add_worst(work, values->items[i].metric.name);
     for (uint32_t i = 0; err == TALLY_OK && i < work->count; i++) {
         const char *name = work->items[i].threshold.name;
 
@@ -181,6 +191,41 @@ static enum tally_err add_monitored(const struct work *work)
             err = group_values_derive(values, name);
     }
     return err;
+}
+
+/* Returns whether the true value misses the limit if this one does. */
+static bool can_prove(const struct group_value *value, enum threshold_kind kind)
+{
+    if (value->open_side == 0) return true;
+    if (kind == THRESHOLD_AT_LEAST || kind == THRESHOLD_MAX_DROP) return value->open_side < 0;
+    return kind != THRESHOLD_MAX_GAP && value->open_side > 0;
+}
+
+/* Leaves out each statistic over only some groups that could miss a limit which the true value
+ * meets, unless it proves the miss of another limit. */
+static void drop_weak_bounds(const struct work *work)
+{
+    for (uint32_t i = 0; i < work->values->count; i++) {
+        struct group_value *value = &work->values->items[i];
+        bool misleads = false, proves = false;
+
+        for (uint32_t k = 0; value->open_side != 0 && k < work->count; k++) {
+            const struct limit *limit = &work->items[k];
+            const enum threshold_kind kind = limit->threshold.kind;
+
+            if (!limit->may_apply || strcmp(limit->threshold.name, value->metric.name) != 0 ||
+                (kind != THRESHOLD_MAX_GAP &&
+                 strcmp(limit->threshold.group, value->metric.group) != 0))
+                continue;
+            const bool is_missed = misses(&limit->threshold, value->metric.value);
+
+            if (can_prove(value, kind))
+                proves |= is_missed && binds(limit);
+            else
+                misleads |= is_missed || kind > THRESHOLD_AT_MOST;
+        }
+        value->is_left_out |= misleads && !proves;
+    }
 }
 
 /* Sets *ret_misses if a value misses a limit under its present or its former name. */
@@ -192,6 +237,7 @@ static enum tally_err judge(const struct work *work, bool *ret_misses)
     struct metrics known = {.items = items};
 
     if (items == NULL) return TALLY_E_NO_MEMORY;
+    drop_weak_bounds(work);
     for (uint32_t i = 0; i < values->count; i++) {
         const struct group_value *value = &values->items[i];
 
@@ -219,11 +265,10 @@ static enum tally_err complete_report(const struct work *work)
     partial.context = &quiet;
     partial.is_partial = partial.is_failure = true;
     trial.values = &partial;
-    enum tally_err err = add_monitored(&trial);
+    enum tally_err err = add_limited(&trial);
 
     if (err == TALLY_OK) err = judge(&trial, &work->values->is_failure);
-    return err == TALLY_OK ? add_monitored(work)
-                           : context_fail(work->values->context, err, NULL);
+    return err == TALLY_OK ? add_limited(work) : context_fail(work->values->context, err, NULL);
 }
 
 /* ---- gaps across attributes -------------------------------------------------------------- */
@@ -263,15 +308,6 @@ static void warn_of_gaps(const struct work *work)
 }
 
 /* ---- values that no limit will judge ----------------------------------------------------- */
-
-static bool misses(const struct threshold *threshold, struct decimal value)
-{
-    const struct metric metric = {threshold->name, threshold->group, value};
-
-    return thresholds_judge(&(struct thresholds){1, threshold},
-                            &(struct metrics){.count = 1, .items = &metric}, NULL,
-                            NULL) == THRESHOLD_MISSED;
-}
 
 /* Returns whether the limit is the first of its name that is in force for this result. */
 static bool is_first_in_force(const struct work *work, const struct limit *limit)
@@ -433,6 +469,29 @@ static enum tally_err add_former_names(const struct work *work)
     return err;
 }
 
+struct near_name group_limits_respell(const struct group_limits *limits,
+                                      struct group_values *values)
+{
+    struct work work = {.limits = limits, .values = values};
+    const struct policy *policy = limits->policy != NULL ? limits->policy : limits->pending;
+    struct wanted_names wanted = {0};
+
+    if (limits->is_unknown || collect(&work, policy, true) != TALLY_OK)
+        return (struct near_name){0};
+    for (uint32_t i = 0; i < work.count; i++) {
+        const struct limit *limit = &work.items[i];
+
+        if (limit->may_apply && binds(limit) &&
+            limit->threshold.kind != THRESHOLD_MIN_SAMPLES &&
+            ARENA_APPEND(values->arena, wanted.items, wanted.count, limit->threshold.name) !=
+                TALLY_OK)
+            return (struct near_name){0};
+    }
+    const struct near_name near = metric_names_respell(wanted, values);
+
+    return limits->policy != NULL ? near : (struct near_name){0};
+}
+
 bool group_limits_missed(const struct group_limits *limits, const struct group_values *values,
                          uint64_t samples)
 {
@@ -452,7 +511,7 @@ bool group_limits_missed(const struct group_limits *limits, const struct group_v
         if (!limits->is_monitoring) limit->may_apply &= limit->is_required && !has_too_few;
         limit->may_apply &= binds(limit);
     }
-    if (limits->is_monitoring && add_monitored(&work) != TALLY_OK) return false;
+    if (add_limited(&work) != TALLY_OK) return false;
     return judge(&work, &is_missed) == TALLY_OK && is_missed;
 }
 
@@ -464,7 +523,10 @@ enum tally_err group_limits_apply(const struct group_limits *limits,
 
     if (err == TALLY_OK) err = collect(&work, limits->pending, false);
     if (err == TALLY_OK && limits->is_monitoring) err = complete_report(&work);
+    if (err == TALLY_OK && !limits->is_monitoring && values->is_partial)
+        err = add_limited(&work);
     if (err != TALLY_OK) return err;
+    drop_weak_bounds(&work);
     warn_of_gaps(&work);
     warn_of_unjudged(&work);
     shorten(&work);

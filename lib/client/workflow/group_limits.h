@@ -11,6 +11,7 @@
 #define WORKFLOW_GROUP_LIMITS_H
 
 #include "client/workflow/group_values.h"
+#include "client/workflow/metric_names.h"
 #include "governance/policy/policy.h"
 
 /* Who will read the values. Everything is borrowed. */
@@ -28,6 +29,9 @@ struct group_limits {
 /* Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY. The list can still be too long. */
 enum tally_err group_limits_apply(const struct group_limits *limits,
                                   struct group_values *values);
+/* metric_names_respell() for the limits that are in force for the subject. */
+struct near_name group_limits_respell(const struct group_limits *limits,
+                                      struct group_values *values);
 /* Return whether the values, even with gaps, miss an absolute limit of the policy in force. Of
  * a rule's conditions, only `subjects` is considered. `samples` is 0 if it is unknown. */
 bool group_limits_missed(const struct group_limits *limits, const struct group_values *values,

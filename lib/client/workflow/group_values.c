@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/assert.h"
 #include "base/count.h"
@@ -169,6 +170,23 @@ struct request {
     bool exists;   /* the list has a metric of that name */
 };
 
+/* Returns the only metric with groups whose name differs from `wanted` in case, or NULL. */
+static const char *find_in_other_case(const struct group_values *values, const char *wanted)
+{
+    const char *found = NULL;
+
+    for (uint32_t i = 0; i < values->count; i++) {
+        const struct group_value *value = &values->items[i];
+
+        if (value->is_derived || strcasecmp(value->metric.name, wanted) != 0) continue;
+        if (strcmp(value->metric.name, wanted) == 0 ||
+            (found != NULL && strcmp(found, value->metric.name) != 0))
+            return NULL;
+        if (!value->is_left_out && value->metric.group[0] != '\0') found = value->metric.name;
+    }
+    return found;
+}
+
 static struct request request_of(const struct group_values *values, const char *name)
 {
     struct request request = {.name = name};
@@ -189,7 +207,16 @@ static struct request request_of(const struct group_values *values, const char *
             value->metric.group[0] != '\0' && group_values_means(metric, value->metric.name))
             request.metric = value->metric.name;
     }
+    if (request.is_valid && request.metric == NULL)
+        request.metric = find_in_other_case(values, metric);
     return request;
+}
+
+size_t group_values_metric_size(const char *name)
+{
+    for (size_t i = 0; i < COUNT(suffixes); i++)
+        if (text_ends(name, suffixes[i])) return strlen(name) - strlen(suffixes[i]);
+    return strlen(name);
 }
 
 bool group_values_can_derive(const struct group_values *values, const char *name)
@@ -317,6 +344,25 @@ static enum tally_err derive(struct group_values *values, const char *name)
     return add(values, &request, "", values->items[extreme].metric.value);
 }
 
+/* A further group can only raise a maximum or a gap, and only lower a minimum or a ratio. */
+static enum tally_err derive_bound(struct group_values *values, const char *name)
+{
+    const struct command_context quiet = {.say = NULL};
+    const enum statistic statistic = request_of(values, name).statistic;
+    const uint32_t before = values->count;
+    struct group_values exact = *values;
+
+    exact.context = &quiet;
+    exact.is_partial = exact.is_failure = false;
+    if (derive(&exact, name) == TALLY_OK) return derive(values, name);
+    const enum tally_err err = derive(values, name);
+
+    for (uint32_t i = before; i < values->count; i++)
+        values->items[i].open_side =
+            statistic == STATISTIC_MAX || statistic == STATISTIC_GAP ? 1 : -1;
+    return err;
+}
+
 /* A metric's name can contain commas, so only a comma after a statistic separates two names. */
 static size_t name_size(const char *names)
 {
@@ -339,7 +385,7 @@ enum tally_err group_values_derive(struct group_values *values, const char *name
         char name[NAME_SIZE + 1];
 
         (void)snprintf(name, sizeof name, "%.*s", (int)size, at);
-        const enum tally_err err = derive(values, name);
+        const enum tally_err err = (values->is_partial ? derive_bound : derive)(values, name);
 
         at += size;
         if (err != TALLY_OK || *at == '\0') return err;

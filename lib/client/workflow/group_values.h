@@ -18,6 +18,9 @@ struct group_value {
     const char *former_group; /* as in struct results_metric */
     bool is_left_out;         /* of the event, as a value that is missing or not finite is */
     bool is_derived;
+    /* Of a statistic over only some groups: 1 if the true value can be higher, and -1 if it can
+     * be lower. It is 0 for an exact value. */
+    int open_side;
 };
 
 struct group_values {
@@ -52,6 +55,8 @@ bool group_values_means(const char *wanted, const char *name);
 /* Return whether a name has the form METRIC/STATISTIC, where the list has groups of METRIC but
  * no metric of that whole name. */
 bool group_values_can_derive(const struct group_values *values, const char *name);
+/* Return the size of METRIC in a name of the form METRIC/STATISTIC, or else of the name. */
+size_t group_values_metric_size(const char *name);
 /* Append the statistics that `names`, the value of --derive, lists. */
 enum tally_err group_values_derive(struct group_values *values, const char *names);
 

@@ -392,7 +392,8 @@ static enum tally_err take_screened(struct report *report,
     report->take_file = take_file;
     report->file.owner = report;
     if (!context_flag(report->run->context, "attach")) {
-        report->file.turns_out_failed = turns_out_failed;
+        if (!workflow_has(report->run, "metrics"))
+            report->file.turns_out_failed = turns_out_failed;
         if (!report->file.is_for_remote) report->file.find_limits = find_limits;
     }
     return take_file(report);
@@ -423,9 +424,9 @@ static const char *why_attached(struct report *report)
     const struct history_event *found = NULL;
     json_t *list = NULL;
 
-    if (!trial.results.needs_attributes || !trial.may_attach || trial.select != NULL ||
-        trial.derive != NULL || !workflow_has(run, "suite") ||
-        !workflow_has(run, "suite_digest"))
+    if (!(trial.results.needs_attributes || trial.results.was_unreadable) ||
+        !trial.may_attach || trial.select != NULL || trial.derive != NULL ||
+        !workflow_has(run, "suite") || !workflow_has(run, "suite_digest"))
         return NULL;
     if (workflow_has(run, "metrics")) return "the metrics are typed";
     trial.context = &quiet;
@@ -434,6 +435,9 @@ static const char *why_attached(struct report *report)
     const enum tally_err err = result_values_metrics(&trial, &list);
 
     json_decref(list);
+    if (err != TALLY_OK && !trial.is_failure && report->file.turns_out_failed != NULL &&
+        turns_out_failed(report))
+        return NULL;
     if (err != TALLY_OK) return "its values cannot be recorded; leave out --result to see why";
     if (context_flag(run->context, "once") &&
         search_first(run->cluster, &earlier, run->arena, &found, &run->diag) == TALLY_OK &&
@@ -484,6 +488,42 @@ static enum tally_err take_evaluation_file(struct report *report)
     return err;
 }
 
+/* Gives the names of --metrics the policy's spelling. A stop does not wait for the policy. */
+static enum tally_err respell_typed(const struct report *report)
+{
+    struct workflow_run *run = report->run;
+    const json_t *typed = json_object_get(run->payload, "metrics");
+    struct group_values list = {.context = run->context,
+                                .path = OPTION_WORDS(run->context, "--metrics"),
+                                .arena = run->arena};
+    const struct result_values file = {.suite = out_text_in(run->payload, "suite")};
+    enum tally_err err = TALLY_OK;
+
+    if (report->file.is_failure || report->file.is_for_remote) return TALLY_OK;
+    JSON_EACH (typed, item) {
+        const json_t *value = json_object_get(item, "value");
+        const struct metric metric = {
+            arena_strdup(run->arena, out_text_in(item, "name")),
+            arena_strdup(run->arena, out_text_in(item, "group")),
+            {out_number_in(value, "value"), (int32_t)out_number_in(value, "exponent")}};
+
+        if (err == TALLY_OK)
+            err = group_values_append(&list, (struct group_value){.metric = metric});
+    }
+    if (err != TALLY_OK) return err;
+    const struct group_limits limits = result_limits_find(run, &file);
+    const struct near_name near = group_limits_respell(&limits, &list);
+
+    if (near.found != NULL &&
+        !group_limits_missed(&limits, &list, context_number(run->context, "samples", 0)))
+        return metric_names_refuse(&list, near);
+    for (uint32_t i = 0; i < list.count; i++)
+        if (json_object_set_new(json_array_get(typed, i), "name",
+                                json_string(list.items[i].metric.name)) != 0)
+            return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    return TALLY_OK;
+}
+
 /* A released node would only report that such an event is malformed. */
 static enum tally_err check_typed_level(struct workflow_run *run, const char *field)
 {
@@ -502,6 +542,7 @@ enum tally_err take_evaluation(struct workflow_run *run)
 {
     struct report report = report_of(run, "result", "RESULT_FAILED RESULT_INCONCLUSIVE",
                                      "--result=failed or --result=inconclusive");
+    const bool has_typed = workflow_has(run, "metrics");
     enum tally_err err = check_typed_level(run, "result");
 
     if (err == TALLY_OK) err = check_options(&report);
@@ -509,6 +550,7 @@ enum tally_err take_evaluation(struct workflow_run *run)
         err = take_screened(&report, take_evaluation_file);
     if (err == TALLY_OK) err = check_complete(&report);
     if (err == TALLY_OK) err = default_verdict(&report, "result", "RESULT_MEASURED");
+    if (err == TALLY_OK && has_typed) err = respell_typed(&report);
     arena_close(report.file.arena);
     return err;
 }
@@ -563,6 +605,10 @@ static enum tally_err take_monitoring_file(struct report *report)
                          report->file.path);
     }
     report->file.context = run->context;
+    if (typed && report->file.has_near_name)
+        return context_failf(run->context, err,
+                             "%s misspells a metric of the policy; rename it",
+                             report->file.path);
     return typed ? TALLY_OK : err;
 }
 
@@ -574,6 +620,7 @@ enum tally_err take_monitoring(struct workflow_run *run)
 
     if (err == TALLY_OK) err = take_version(run);
     if (err == TALLY_OK) err = check_options(&report);
+    if (err == TALLY_OK && workflow_has(run, "metrics")) err = respell_typed(&report);
     if (err == TALLY_OK &&
         (workflow_has(run, "metrics") || context_flag(run->context, "attach")))
         attach(&report);

@@ -90,7 +90,8 @@ struct group_limits result_limits_find(struct workflow_run *run,
         cluster_set_terms(run->cluster, (struct client_terms){STOP_TIMEOUT_MS, terms.fresh});
     enum tally_err err = read_policies(run, &limits);
 
-    if (err == TALLY_OK && limits.suite != NULL && has_former_groups(file->task))
+    if (err == TALLY_OK && limits.suite != NULL && file->task != NULL &&
+        has_former_groups(file->task))
         err = read_baseline(run, &limits);
     cluster_set_terms(run->cluster, terms);
     limits.is_unknown = err != TALLY_OK || (monitors && limits.kind == 0);

@@ -285,6 +285,22 @@ static enum tally_err refuse_incomplete(const struct result_values *values, cons
                   ". If the run is complete, type its values with --metrics and --attach"));
 }
 
+/* A cell that is no number refuses the file only if the other values prove no failure. */
+static bool reads_with_gaps(struct result_values *values, const char *select_name)
+{
+    struct results rest = {0};
+
+    if (values->results.format == RESULTS_TOOL ||
+        (values->is_failure && values->may_attach && values->select == NULL) ||
+        results_read_with_gaps(values->path, values->select, select_name, values->is_for_remote,
+                               values->arena, &rest) != TALLY_OK ||
+        rest.format == RESULTS_OTHER || !fails(values))
+        return false;
+    context_note(values->context, "%s: %s", values->path, values->results.why);
+    values->results = rest;
+    return true;
+}
+
 enum tally_err result_values_read(struct result_values *values)
 {
     if (arena_open(RESULTS_MEMORY_MAX, &values->arena) != TALLY_OK)
@@ -295,6 +311,10 @@ enum tally_err result_values_read(struct result_values *values)
         (values->is_for_remote ? results_read_without_attributes : results_read_selected)(
             values->path, values->select, select_name, values->arena, results);
 
+    if ((err == TALLY_E_INVALID ||
+         (err == TALLY_OK && results->format == RESULTS_OTHER && !values->is_failure)) &&
+        reads_with_gaps(values, select_name))
+        return TALLY_OK;
     if (err == TALLY_OK) return err;
     const bool unreadable = values->may_attach && values->select == NULL &&
                             (err == TALLY_E_INVALID || err == TALLY_E_TOO_LARGE);
@@ -537,20 +557,26 @@ static bool can_derive(const struct result_values *values, const struct group_va
 }
 
 /* Adds what --derive and the limits ask for. */
-static enum tally_err derive_values(const struct result_values *values,
-                                    struct group_values *list)
+static enum tally_err derive_values(struct result_values *values, struct group_values *list)
 {
     enum tally_err err = TALLY_OK;
     bool has_groups = false;
 
+    for (uint32_t i = 0; i < list->count; i++)
+        has_groups |= list->items[i].metric.group[0] != '\0';
+    const bool has_limits = values->find_limits != NULL && (has_groups || !values->is_failure);
+    const struct group_limits limits = has_limits ? values->find_limits(values->owner, values)
+                                                  : (struct group_limits){.is_unknown = true};
+    const struct near_name near = group_limits_respell(&limits, list);
+
+    values->has_near_name = near.found != NULL && !fails(values);
+    if (values->has_near_name) return metric_names_refuse(list, near);
+    list->is_partial = values->omits_faults;
     list->is_failure = values->is_failure || values->omits_faults ||
                        (!can_derive(values, list) && fails(values));
     if (values->derive != NULL) err = group_values_derive(list, values->derive);
-    for (uint32_t i = 0; i < list->count; i++)
-        has_groups |= list->items[i].metric.group[0] != '\0';
-    if (err != TALLY_OK || !has_groups || values->find_limits == NULL) return err;
-    const struct group_limits limits = values->find_limits(values->owner, values);
-
+    if (err != TALLY_OK || !has_groups || !has_limits) return err;
+    (void)group_limits_respell(&limits, list); /* for the names of --derive */
     return group_limits_apply(&limits, list);
 }
 

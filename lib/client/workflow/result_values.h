@@ -32,14 +32,15 @@ struct result_values {
     /* Asked before a fault that a failure may have is refused, such as free text or NaN; may be
      * NULL. If the other values fail, it sets `is_failure` and returns true. */
     bool (*turns_out_failed)(void *owner);
-    /* Asked if the selected task has groups; may be NULL. */
+    /* Asked unless the result is a failure without groups; may be NULL. */
     struct group_limits (*find_limits)(void *owner, const struct result_values *values);
     void *owner;
 
     struct arena *arena;
     struct results results;
     const struct results_task *task; /* the selected one, which has the test digest */
-    struct group_values list;        /* of that task, as far as it was read */
+    bool has_near_name;       /* a metric was refused, because the policy has a similar name */
+    struct group_values list; /* of that task, as far as it was read */
 };
 
 /* Parse the file. If it is no result file, `results.format` is RESULTS_OTHER and `results.why`

@@ -36,6 +36,8 @@ RULES = """
   - {id: 2904, require: second_signer, events: [monitoring.reported], subjects: [endpoint/signed], clauses: [
       {approvals: {count: 1, role: [approver]}}]}
   - {id: 2905, require: accurate, events: [stage.transitioned], subjects: [model/scorer], clauses: [
+      {evidence: {kind: quality, suite: bounds, metrics: [{name: r/ratio, at_least: 0.5}, {name: r/gap, at_most: 0.45},
+          {name: r/min, at_least: 0.15, at_most: 0.6}, {name: r/max, at_least: 0.4, at_most: 0.85}]}},
       {evidence: {kind: quality, suite: faulty, min_samples: 100, metrics: [{name: acc, at_least: 0.8}]}}]}
 """
 ROWS = (("sex", "F", "0.73"), ("sex", "M", "0.74"), ("disabled", "Yes", "0.5"), ("disabled", "No", "0.6"))
@@ -75,7 +77,7 @@ def csv(header, pattern="{},{},{}", rows=ROWS):
 
 
 def is_breach(line, table):
-    return "breach" in done(f"{line} --dry-run", table).text
+    return "the ledger counts this report as" in done(f"{line} --dry-run", table).text
 
 
 def layouts():
@@ -244,6 +246,73 @@ def faults_beside_a_bad_value():
     done(signed, "x,psi\nIda Flint,0.5\nb,0.1")
 
 
+def gaps():
+    """A table with a gap is a failure exactly if the other values prove one, and it has no statistic."""
+    seeded = random.Random(132)
+    line = "evaluate scorer/2 --key=alice --category=quality --suite=bounds"
+    for gap in ("", "n/a", "-", "*", "<10", "NaN", "suppressed") * 3:
+        low, high = sorted(Decimal(seeded.randint(1, 9)) / 10 for _ in range(2))
+        table = f"attribute,group,n,r\nsex,F,900,{low}\nsex,M,800,{high}\nsex,X,{seeded.choice((7, gap))},{gap}"
+        table += seeded.choice(("", "\n* Fewer than 10 people"))
+        derive = seeded.choice(("", "--derive=r/ratio,r/gap,r/min,r/max"))
+        result = tally(f"{line} {derive} --draft", table)
+        if low / high < 0.5 or high - low > 0.45 or low < 0.15 or high > 0.85:
+            check("_FAILED" in result.out and '"r/' not in result.out, f"{table}: {result.text}")
+        else:
+            check(result.status == 1, f"{table}: {result.text}")
+    for gap in "*", "<0.01":
+        check(is_breach(DRIFT, f"feature,psi\nincome,0.5\nage,{gap}"), gap)
+        refused(DRIFT, f"feature,psi\nincome,0.1\nage,{gap}", "not a number")
+        nested = json.dumps({"psi": {"income": 0.5, "age": gap}})
+        check(is_breach(f"{DRIFT} --select=psi/*", nested), nested)
+    typed = f"{line} --tests=p.yaml --result=passed --draft"
+    check("_FAILED" in done(typed, "sex,r\nf,0.1\nm,0.8\nx,*").out, "a typed pass hid the failure")
+    check(not values(typed.removesuffix(" --draft"), "sex,r\nf,0.5\nm,0.5\nx,*"), "the table was not attached")
+
+
+def spellings():
+    quality = "evaluate scorer/2 --key=alice --category=quality --suite=faulty --samples=100 --tests=p.yaml"
+    for value, breach in ("0.1", False), ("0.3", True):
+        for table in f"feature,PSI\nincome,{value}\nage,0", f"metric,value\nPsi,{value}":
+            check(("psi", "") in values(DRIFT, table) and is_breach(DRIFT, table) == breach, table)
+        check(is_breach(f"{DRIFT} --metrics=PSI={value}", "notes") == breach, value)
+    check(set(values(DRIFT, "psi,PSI\n0.1,0.5")) == {("psi", ""), ("PSI", "")}, "an exact name lost")
+    check(list(values(f"{quality} --metrics=ACC=0.9", None)) == [("acc", "")], "a typed name")
+    for derive in "rate/ratio", "RATE/ratio":
+        got = values(f"{EVALUATE} --suite=fifths --derive={derive}", "sex,Rate\nf,1\nm,1")
+        check(("rate/ratio", "") in got, f"{derive}: {got}")
+    for name in "psi_score", "PSI (30d)", "P.S.I.":
+        refused(DRIFT, f"feature,{name}\nincome,0.1\nage,0", f"'{name}', but the policy limits 'psi'")
+        refused(f"{DRIFT} '--metrics={name}=0.1'", "notes", f"'{name}'")
+    refused(DRIFT, "PSI,Psi\n0.1,0.1", "exactly one")
+    refused(f"{DRIFT} --outcome=within", "metric,value\npsi_score,0.1", "psi_score")
+    check(("acc_norm", "") in values(quality, "acc_norm\n0.9"), "another metric was refused")
+    bounds = quality.replace("faulty", "bounds")
+    refused(f"{bounds} --metrics=r_min=0.5,r/max=0.5", None, "'r_min'")
+    done(f"{bounds} --metrics=r_min=0.5,r/max=0.9 --draft")
+    check("_FAILED" in done(f"{bounds} --draft", "r_min,r/max\n0.5,0.9").out, "a near miss hid a failure")
+
+
+def totals_and_counts():
+    rows = 'attribute,group,n,r\nsex,F,"1,187",0.4\nsex,M,813,0.5\n'
+    want = {("n", "sex=F"): 1187, ("n", "sex=M"): 813, ("n", ""): 2000}
+    want |= {("r", group): Decimal(value) for group, value in (("sex=F", "0.4"), ("sex=M", "0.5"), ("", "0.44"))}
+    for label in "sex,Total", "Total,", ",TOTAL", "Total,Total", "all,Grand Total:", "sex,Total (n=2000)":
+        got = values(EVALUATE, f'{rows}{label},"2,000",0.44')
+        check(got == want, f"{label}: {got}")
+        refused(EVALUATE, f'{rows}{label},"2,000",0.9', "overall")
+    twice = f"{rows}sex,Total,2000,0.44\nage,old,1000,0.44\nage,young,1000,0.44\nage,Total,2000,0.44"
+    check(values(EVALUATE, twice)["r", ""] == Decimal("0.44"), "a total for each attribute")
+    refused(EVALUATE, f"{rows}sex,Total (women),1187,0.4", "sum of the other rows")
+    refused(DRIFT, "feature,psi\nincome,0.1\ntotal,0.01", "sum of the other rows")
+    check(is_breach(DRIFT, "feature,psi\nincome,0.5\ntotal,0.01"), "a feature named 'total' hid a breach")
+    check(values(EVALUATE, 'metric,value\nr,0.5\nn,"1,234,567"')["n", ""] == 1234567, "a long table")
+    for table in "sex;n\nf;1,187\nm;813", 'sex,r\nf,"1,187"\nm,0.5', 'sex,loss\nf,"1,187"\nm,2':
+        refused(EVALUATE, table, "decimals or thousands")
+    typed = f"{EVALUATE} --suite=typed --tests=p.yaml --metrics=x=1"
+    check(list(values(typed, f"{rows}sex,Total,2000,0.44")) == [("x", "")], "typed metrics were refused")
+
+
 def former_names():
     old = f"{EVALUATE} --suite=old"
     got = values(old, csv("attribute,group,tnr"))
@@ -326,7 +395,8 @@ def main():
                 done(line)
             for test in (layouts, statistics, monitoring, former_names, gaps_across_attributes, unjudged_values):
                 test()
-            faults_beside_a_bad_value()
+            for test in (faults_beside_a_bad_value, gaps, spellings, totals_and_counts):
+                test()
         finally:
             os.chdir("/")
             good(TALLY, "sandbox", "stop", f"--dir={home}/sandbox")
