@@ -94,6 +94,8 @@ static enum tally_err read_passes(struct review_work work, struct review **ret_r
 
     if (err == TALLY_OK) err = review_list(&work, review);
     own.only_concerns |= query->summarised && is_list(query, review);
+    if (err == TALLY_OK && is_list(query, review))
+        err = review_group_conversions(&work, review);
     if (err == TALLY_OK) err = choose_store(&work);
     if (err == TALLY_OK && query->with_documents)
         review->names = review_names_open(cluster_of(work.client), work.store);

@@ -145,6 +145,12 @@ struct review_heading {
     size_t votes_count;
 };
 
+/* Requests for one environment, which a command with --conversions answers together. */
+struct review_group {
+    const char *source; /* MODEL/VERSION that the command names; it may have no request */
+    size_t count;       /* at least 2; they are adjacent in the review */
+};
+
 /* A request that can still be completed. */
 struct review_request {
     struct review_heading heading;
@@ -160,6 +166,7 @@ struct review_request {
     bool has_metrics; /* otherwise `metrics` is empty */
     struct review_metrics metrics;
     struct review_discussion discussion;
+    const struct review_group *group; /* or NULL; only a list of a `brief` query has groups */
 
     /* These take several queries each, so they are all NULL in a brief review. */
     struct dossier *facts;               /* of the requested version */
@@ -191,7 +198,7 @@ struct review_duty {
 };
 
 struct review {
-    struct review_request *requests; /* the oldest first */
+    struct review_request *requests; /* the oldest first, but a group stays together */
     size_t requests_count;
     struct review_stuck *stuck; /* the oldest first */
     size_t stuck_count;

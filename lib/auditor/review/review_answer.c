@@ -235,10 +235,36 @@ static void print_entry(struct output *output, const struct review_request *requ
     region_close(region);
 }
 
+void review_answer_print_group(struct output *output, const struct review_request *first)
+{
+    const struct review_group *group = first->group;
+    const char *environment = first->heading.environment;
+    bool may_vote = false, may_promote = true;
+
+    for (size_t i = 0; i < group->count; i++) {
+        may_vote |= first[i].turn == REVIEW_WAITS && first[i].votes_missing > 0;
+        may_promote &= first[i].votes_missing == 0 && count_shortfalls(&first[i]) == 0;
+    }
+    out_line(output, "group", "the next %zu requests are for forms of %s", group->count,
+             group->source);
+    if (may_vote || may_promote)
+        out_line(output, may_vote ? "  answer" : "  next",
+                 "tally %s %s --conversions --environment=%s", may_vote ? "approve" : "promote",
+                 group->source, environment);
+}
+
 void review_answer_print_list(struct output *output, const struct review *review)
 {
-    for (int concerned = 1; concerned >= 0; concerned--)
-        for (size_t i = 0; i < review->requests_count; i++)
-            if (has_concerns(&review->requests[i]) == concerned)
-                print_entry(output, &review->requests[i]);
+    for (int concerned = 1; concerned >= 0; concerned--) {
+        for (size_t at = 0, count = 0; at < review->requests_count; at += count) {
+            const struct review_request *first = &review->requests[at];
+            bool has_any = false;
+
+            count = first->group == NULL ? 1 : first->group->count;
+            for (size_t i = 0; i < count; i++) has_any |= has_concerns(&first[i]);
+            if (has_any != concerned) continue;
+            if (first->group != NULL) review_answer_print_group(output, first);
+            for (size_t i = 0; i < count; i++) print_entry(output, &first[i]);
+        }
+    }
 }

@@ -15,7 +15,10 @@ void review_answer_print(struct output *output, const struct review_request *req
 void review_answer_print_runs(struct output *output, const struct dossier *facts);
 /* Print the totals of a review. */
 void review_answer_print_totals(struct output *output, const struct review *review);
-/* Print a short entry for each request, first for those with a stop or a warning. */
+/* Print the heading of the group that begins with `first`, and its commands. */
+void review_answer_print_group(struct output *output, const struct review_request *first);
+/* Print a short entry for each request, first for those with a stop or a warning. A group stays
+ * together. */
 void review_answer_print_list(struct output *output, const struct review *review);
 
 #endif

@@ -635,6 +635,8 @@ static void print_all(struct output *output, const struct review *review)
         const struct review_request *request = &review->requests[i];
 
         if (i > 0) out_line(output, NULL, "%s", "");
+        if (request->group != NULL && (i == 0 || request[-1].group != request->group))
+            review_answer_print_group(output, request);
         if (request->facts != NULL)
             print_page(output, request);
         else

@@ -35,6 +35,9 @@ TALLY_NODISCARD enum tally_err review_read_past(
 
 /* Fill in the lists of a review from the node's list of requests (review_list.c). */
 TALLY_NODISCARD enum tally_err review_list(struct review_work *work, struct review *review);
+/* Set the `group` of the requests, and reorder them (review_groups.c). */
+TALLY_NODISCARD enum tally_err review_group_conversions(const struct review_work *work,
+                                                        struct review *review);
 /* Add the warnings that follow from a request's `metrics` and `demands` (review_units.c). */
 void review_warn_of_units(const struct review_work *work, struct review_request *request);
 /* Add `facts`, `last_approval`, `active` and `diff` to a request, with the warnings that follow

@@ -5,6 +5,7 @@ exactly the forms that it leaves running. Method: models in several formats in a
 import hashlib
 import json
 import os
+import re
 import shutil
 import struct
 import sys
@@ -281,6 +282,33 @@ def undeclared_forms():
     tally("revoke d/1 --key=bob --with=carol --cause=safety", says="revoke d/1-gguf --cause=safety --with=")
 
 
+def pending_groups():
+    """Each group has exactly the forms of one version in one environment, and its command votes for them."""
+    for version, source in ("1", ""), ("2", ""), ("1-a", "1"), ("2-a", "2"), ("1-b", "1-a"), ("3", ""), ("2-b", "2-a"):
+        add(f"g/{version}", source and f"--converts=g/{source}", "whole" if source else "adapter")
+        if version != "2":
+            tally(f"request g/{version} --key=alice {PRODUCTION}")
+    tally("environment register staging --kind=staging --key=alice --with=bob")
+    tally("request g/1-a --key=alice --environment=staging")
+    listing = f"pending --key=bob {PRODUCTION}"
+    expected = ["g/1 --conversions", "g/1", "g/1-a", "g/1-b", "g/2-a --conversions", "g/2-a", "g/2-b", "g/3"]
+    piped = tally(listing).out
+    listed = re.findall(r"tally (?:approve|pending) (g/\S+(?: --conversions)?)", piped)
+    check(listed == expected, piped)
+    check("--conversions" not in tally(f"{listing} --json").out, "JSON has a group")
+    check(tally("pending --key=bob").out.count("the next 3 requests are for forms of g/1\n") == 1, "environments are mixed")
+    shown = at_terminal(TALLY, *listing.split()).text
+    for command in re.findall(r"tally (approve g/.*)", piped):
+        check(command in shown, shown)
+        asked = tally(command, "--key=bob", status=SIGNERS)
+        tally(command, "--key=bob", re.findall(r"--confirm=\w+", asked.text)[0])
+    left = tally(listing).out
+    check(re.findall(r"model/g/version/(\S+) for", left) == ["3"], left)
+    for command in re.findall(r"tally (promote g/\S+ --conversions.*)", tally(f"pending --key=alice {PRODUCTION}").out):
+        tally(command, "--key=carol")
+    tally(f"check --version=g/2-b {PRODUCTION}")
+
+
 def main():
     with tempfile.TemporaryDirectory() as home:
         facts = good(TALLY, "sandbox", "start", "--json", f"--dir={home}/s").json()
@@ -300,6 +328,7 @@ def main():
             declared_forms()
             other_forms()
             undeclared_forms()
+            pending_groups()
         finally:
             good(TALLY, "sandbox", "stop", f"--dir={home}/s")
 

@@ -334,8 +334,8 @@ static bool is_built_from(const struct forms *forms, const struct form *form,
 
 /* An import into Ollama names the source of the file that it copies, so only its weights link
  * it to that file. */
-static enum tally_err list_conversions(const struct form *first, const struct history *mistakes,
-                                       struct arena *arena, struct conversions *found)
+enum tally_err conversions_select(const struct form *first, const struct history *mistakes,
+                                  struct arena *arena, struct conversions *found)
 {
     const struct forms *forms = &found->forms;
     bool *listed = arena_zalloc(arena, forms->count, sizeof *listed);
@@ -391,7 +391,7 @@ enum tally_err conversions_read(struct cluster cluster, const char *version,
         return fail(diag, TALLY_E_NOT_FOUND,
                     "%s is not registered; 'tally list %s' shows the versions", version,
                     text_last_segment(query.model));
-    return list_conversions(first, &mistakes, arena, found);
+    return conversions_select(first, &mistakes, arena, found);
 }
 
 enum tally_err tally_conversions_list(struct tally_client *client, const char *version,

@@ -94,5 +94,11 @@ TALLY_NODISCARD enum tally_err conversions_read(struct cluster cluster, const ch
                                                 struct arena *arena,
                                                 struct conversions *ret_conversions,
                                                 struct tally_diag *diag);
+/* The same for a graph that is already in `found->forms`, whose other members must be zero.
+ * `mistakes` is the model's, from mistakes_read(). Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err conversions_select(const struct form *first,
+                                                  const struct history *mistakes,
+                                                  struct arena *arena,
+                                                  struct conversions *found);
 
 #endif
