@@ -72,27 +72,46 @@ static enum tally_err read_interval(struct cli *cli, struct report *report)
     return TALLY_OK;
 }
 
+static enum tally_err refuse_kind(struct cli *cli, const char *text,
+                                  enum event_subject_kind given, const char *wanted)
+{
+    const char *word = event_subject_word(given);
+
+    if (cli_has(cli, word))
+        return cli_invalid(cli, "'%s' is not %s; give it as --%s=%s", text, wanted, word, text);
+    if (given == SUBJECT_MODEL)
+        return cli_invalid(cli, "'%s' is not %s; 'tally list %s' shows its versions", text,
+                           wanted, text_last_segment(text));
+    return cli_invalid(cli, "'%s' is not %s", text, wanted);
+}
+
 static enum tally_err read_subject(struct cli *cli, struct report *report)
 {
     static const enum event_subject_kind kinds[] = {SUBJECT_BASE, SUBJECT_DATASET, SUBJECT_CODE,
                                                     SUBJECT_VERSION};
+    const char *subject = cli_text_if_any(cli, "subject"), *option = "subject";
     enum event_subject_kind kind = SUBJECT_VERSION;
-    size_t count = 0;
+    size_t count = subject != NULL;
 
     for (size_t i = 0; i < COUNT(kinds); i++) {
+        if (subject != NULL && event_subject_kind(subject, NULL) == kinds[i]) kind = kinds[i];
         if (!cli_any(cli, event_subject_word(kinds[i]))) continue;
         kind = kinds[i];
+        option = event_subject_word(kind);
         count++;
     }
     if (cli_has(cli, "base") && count != 1)
-        return cli_invalid(cli, "pass exactly one of --base, --dataset, --code and --version");
+        return cli_invalid(cli, "pass exactly one of --base, --dataset, --code and --version, "
+                                "or a subject such as base/NAME");
     if (count == 0) return TALLY_OK;
-    const char *option = event_subject_word(kind), *text = cli_text(cli, option);
+    const char *text = cli_text(cli, option);
     const enum event_subject_kind given = event_subject_kind(text, NULL);
 
     /* Without this check, model/m would be read as version m of a model named "model". */
     if (given != kind && event_subject_fits(SUBJECT_ANY, given))
-        return cli_invalid(cli, "'%s' is not %s", text, event_subject_form(kind));
+        return refuse_kind(cli, text, given,
+                           subject == NULL ? event_subject_form(kind)
+                                           : "a base, a data set, code or a version");
     report->subject = report->subject_buffer;
     return workflow_subject(&cli->context, option, kind, text, report->subject_buffer);
 }
@@ -433,6 +452,10 @@ static const struct cli_option mlbom_options[] = {
                 .required = true),
     LOG_OPTIONS};
 static const struct cli_option derived_options[] = {
+    /* It precedes --version, so that an argument stands for it. */
+    OPTION_TEXT("subject", "S",
+                "list the versions that use this base, data set, code or version, such as "
+                "base/NAME; an argument means the same"),
     OPTION_TEXT("base", "BASE",
                 "list the versions derived from this base model, as NAME or base/NAME"),
     OPTION_TEXT("dataset", "DATASET",
