@@ -671,7 +671,8 @@ static const struct workflow rows[] = {
      .type = EVENT_DATASET_QUARANTINED,
      .found = "manifest_root",
      .more = OPTIONS(RELATED_INCIDENT),
-     .next = "tally dataset release --dataset={dataset} --report=FILE ends the quarantine",
+     .next = "tally dataset release --dataset={dataset} --report=FILE --with=KEY ends the "
+             "quarantine",
      .summary = "quarantine a data set until it is released",
      .example = "loans-2025 --cause=privacy"},
     {.name = "dataset release",
@@ -697,7 +698,7 @@ static const struct workflow rows[] = {
     {.name = "quarantine",
      .type = EVENT_VERSION_QUARANTINED,
      .found = "manifest_root",
-     .next = "tally release {version} --report=FILE ends the quarantine; tally "
+     .next = "tally release {version} --report=FILE --with=KEY ends the quarantine; tally "
              "revoke makes it permanent",
      .more = OPTIONS(WORKFLOW_EMERGENCY),
      .summary = "quarantine a version's weights until they are released",
@@ -852,7 +853,7 @@ static const struct workflow rows[] = {
      .example = "--subject=dataset/loans-2025 --method=destroyed --protocol=protocol.pdf"},
     {.name = "hold place",
      .type = EVENT_HOLD_PLACED,
-     .next = "tally hold release --hold={hold} --order=FILE ends the hold",
+     .next = "tally hold release --hold={hold} --order=FILE --with=KEY ends the hold",
      .summary = "place a legal hold, which forbids erasure within a scope",
      .example = "2026-1 --scope=model/credit-scorer --authority=court --order=order.pdf"},
     {.name = "hold release",

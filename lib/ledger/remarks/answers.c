@@ -459,12 +459,12 @@ static enum tally_err tell_use(struct remarks *remarks, const struct event *use,
         const char *only_in = concerns.items[i].finding->label;
 
         if (concerns.items[i].finding->index != index) continue;
-        remarks_add(
-            remarks,
-            "the review does not end the quarantine of %s (record %llu), so that "
-            "version still may not run%s%s; to end it, run 'tally release --version=%s'",
-            use->subject, (unsigned long long)index, only_in[0] == '\0' ? "" : " in ", only_in,
-            use->subject);
+        remarks_add(remarks,
+                    "the review does not end the quarantine of %s (record %llu), so that "
+                    "version still may not run%s%s; to end it, run 'tally release --version=%s "
+                    "--report=FILE --with=KEY'",
+                    use->subject, (unsigned long long)index, only_in[0] == '\0' ? "" : " in ",
+                    only_in, use->subject);
         break;
     }
     return err;

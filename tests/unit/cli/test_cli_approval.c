@@ -200,7 +200,7 @@ END_TEST
 START_TEST(blocked_bytes)
 {
     cli_as("evaluator", 0, "quarantine --version=m/1 --cause=safety");
-    cli_must_print("next       tally release m/1 --report=FILE ends the quarantine");
+    cli_must_print("next       tally release m/1 --report=FILE --with=KEY ends the quarantine");
     cli_as("author", TALLY_E_DENIED, REQUEST);
     cli_as("approver", 0, "release --version=m/1 --report=report");
     cli_as("approver", TALLY_E_NOT_FOUND, "release --version=m/1 --report=report");
