@@ -447,6 +447,15 @@ static const char *model_of(const char *version, struct texts *texts)
     return texts->subject;
 }
 
+/* A misspelled subject, such as dataset/Loans, is no version of a model named "dataset". */
+static bool is_meant_as_subject(const char *word)
+{
+    char spelling[LIMIT_SUBJECT_SIZE + 1];
+
+    return event_subject_kind(spelling_of_path(word, spelling) ? spelling : word, NULL) !=
+           SUBJECT_NONE;
+}
+
 /* Take a leading argument as --version, --subject, or --model and --version, if it can mean
  * nothing else. The only argument of 'tally check' is always DIR: if a missing directory
  * scorer/7 became a version, the answer would be a yes about files that nobody has read. */
@@ -463,8 +472,7 @@ static bool take_version(struct cli *cli, const char *word, bool alone, struct t
         if (cli_flag(cli, "model")) return false;
         cli_default(cli, "model", model_of(word, texts));
         word = slash + 1;
-    } else if (strcmp(option->name, "subject") == 0 &&
-               event_subject_kind(word, NULL) == SUBJECT_NONE) {
+    } else if (strcmp(option->name, "subject") == 0 && !is_meant_as_subject(word)) {
         (void)snprintf(texts->subject, sizeof texts->subject, "model/%.*s/version%s",
                        (int)(slash - word), word, slash);
         word = texts->subject;
@@ -492,8 +500,9 @@ static int take_argument(struct cli *cli, const char *word, const char *next, bo
     case CLI_SUBJECT_INVALID:
         return usage(cli,
                      "unexpected argument '%s'; the first argument stands for --%s=%s, and a "
-                     "name has 1 to %d of the characters a-z 0-9 . _ -",
-                     word, subject->name, subject->argument, LIMIT_NAME_SIZE);
+                     "name has 1 to %d of the characters a-z 0-9 . _ -%s",
+                     word, subject->name, subject->argument, LIMIT_NAME_SIZE,
+                     cli_subject_remedy(cli->command, word, (char[SPELLING_REMEDY_SIZE]){0}));
     case CLI_SUBJECT_PATH:
         return usage(cli,
                      "unexpected argument '%s', which can be a name or %s; give the name as "

@@ -13,6 +13,7 @@
 #include "base/text/text.h"
 #include "cli/cli_help.h"
 #include "client/workflow/defaults/defaults.h"
+#include "client/workflow/subject_remedy.h"
 #include "client/workflow/workflow.h"
 
 struct subject {
@@ -83,6 +84,12 @@ static bool is_name(const struct cli_command *command, const char *word)
     if (text_same(command->name, "base status") && find_is_hub_id(word, false)) return true;
     return workflow_subject(&(struct command_context){0}, "", subject_of(command).kind, word,
                             subject) == TALLY_OK;
+}
+
+const char *cli_subject_remedy(const struct cli_command *command, const char *word,
+                               char to[SPELLING_REMEDY_SIZE])
+{
+    return workflow_subject_remedy(subject_of(command).kind, word, to);
 }
 
 static bool is_root(const char *word)

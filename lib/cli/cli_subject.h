@@ -6,6 +6,7 @@
 #ifndef CLI_CLI_SUBJECT_H
 #define CLI_CLI_SUBJECT_H
 
+#include "base/text/spelling.h"
 #include "cli/cli.h"
 
 /* Return the option that a name as an argument can replace, or NULL. The option for a version
@@ -26,6 +27,10 @@ enum cli_subject_reading {
  * NULL. */
 enum cli_subject_reading cli_subject_read(const struct cli *cli, const char *word,
                                           const char *next);
+
+/* Return the remedy for an argument that is CLI_SUBJECT_INVALID, or "". */
+const char *cli_subject_remedy(const struct cli_command *command, const char *word,
+                               char to[SPELLING_REMEDY_SIZE]);
 
 /* Return whether the command's subject is by default the model of its version. */
 bool cli_subject_follows_version(const struct cli_command *command);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/text/spelling.h"
 #include "config/policy_yaml.h"
 #include "formats/event/event_types.h"
 
@@ -126,7 +127,8 @@ static const char *take_name(struct work *work, const struct raw_rule *raw,
                      "the value");
     if (name == NULL || !policy_yaml_given(name)) return NULL;
     if (!event_segment_valid(name->text))
-        config_fault(work->config, name->location, "'%.60s': %s", name->text, segment_remedy);
+        config_fault(work->config, name->location, "'%.60s': %s%s", name->text, segment_remedy,
+                     NAME_REMEDY(name->text));
     return name->text;
 }
 
@@ -279,7 +281,8 @@ enum tally_err policy_config_read(struct config *config, struct arena *arena,
     put_names(&work, &raw.environments, "environment", &work.environments);
     put_rules(&work, &raw.rules, &file);
     if (policy_yaml_given(&raw.name) && !event_segment_valid(raw.name.text))
-        config_fault(config, raw.name.location, "'%.60s': %s", raw.name.text, segment_remedy);
+        config_fault(config, raw.name.location, "'%.60s': %s%s", raw.name.text, segment_remedy,
+                     NAME_REMEDY(raw.name.text));
     file.policy.keep_withdrawn_ms = policy_yaml_span(config, &raw.keep_withdrawn);
     if (policy_yaml_given(&raw.keep_withdrawn) && file.policy.keep_withdrawn_ms == 0)
         file.policy.keep_withdrawn_ms = 1; /* the encoding reserves 0 for the default */

@@ -13,6 +13,7 @@
 
 #include "base/count.h"
 #include "base/text/duration.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "config/metrics_yaml.h"
 #include "formats/event/event_types.h"
@@ -145,7 +146,8 @@ const char *const *policy_yaml_sorted(struct config *config, const struct config
         const struct config_text *text = &texts->items[i];
 
         if (text->text[0] != '\0' && !valid(text->text))
-            config_fault(config, text->location, "'%.60s': %s", text->text, remedy);
+            config_fault(config, text->location, "'%.60s': %s%s", text->text, remedy,
+                         NAME_REMEDY(valid == event_segment_valid ? text->text : NULL));
         for (uint32_t k = 0; k < i; k++)
             if (text->text[0] != '\0' && strcmp(texts->items[k].text, text->text) == 0)
                 config_fault(config, text->location, "'%.60s' appears twice", text->text);
@@ -364,7 +366,8 @@ static void put_evidence(struct config *config, const struct raw_evidence *raw,
         .exclude_author = raw->exclude_author.value != 0};
     if (suite[0] != '\0' && !event_segment_valid(suite))
         config_fault(config, raw->suite.location,
-                     "'%.60s': a name may contain only a-z 0-9 . _ -", suite);
+                     "'%.60s': a name may contain only a-z 0-9 . _ -%s", suite,
+                     NAME_REMEDY(suite));
     if (to->test_data != 0 && to->kind > POLICY_EVIDENCE_ROBUSTNESS)
         config_fault(config, raw->test_data.location,
                      "only evaluations have test data; remove 'test_data' from this clause");
@@ -423,7 +426,8 @@ static void put_field(struct config *config, const struct raw_field *raw, struct
     *to = (struct policy_field_need){.name = name};
     if (name[0] != '\0' && !event_segment_valid(name))
         config_fault(config, raw->name.location,
-                     "'%.60s': a name may contain only a-z 0-9 . _ -", name);
+                     "'%.60s': a name may contain only a-z 0-9 . _ -%s", name,
+                     NAME_REMEDY(name));
     for (uint32_t i = 0; i < 4; i++) {
         if (numbers[i]->location.line == 0) continue;
         found++;

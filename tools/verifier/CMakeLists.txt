@@ -100,7 +100,7 @@ tally_objects(shared
   lib/base/{alloc,arena,assert,buffer,bytes,err,map,work}.c
   lib/base/os/{clock,disk,file,scratch,window}.c
   lib/base/text/{base64,decimal,duration,encoding,inert,json_scan,json_tree,lines,moment,out_values}.c
-  lib/base/text/{leak*,redact,text,visible}.c
+  lib/base/text/{leak*,redact,spelling,text,visible}.c
   lib/program/{allocated,region}.c
   lib/crypto/{hash,p256_range,pubkey,secret,sign,verified,vkey,webauthn}.c
   lib/formats/{event,event/json,event/rows,merkle,note,receipt,record,state_tree}/*.c
@@ -109,7 +109,7 @@ tally_objects(shared
   lib/artifact/{adapter,prompt_layers,texts}.c
   lib/artifact/formats/{gguf,inflate,onnx,pickle,safetensors,zip}.c
   lib/governance/{authority,eligibility,eligibility/legacy,policy,proof,rule_table,state,state/legacy}/*.c
-  lib/client/{command_context,older/wording,read/cause_json,workflow/workflow,workflow/workflow_documents,read/names}.c
+  lib/client/{command_context,older/wording,read/cause_json,workflow/workflow,workflow/workflow_documents,workflow/workflow_subject,read/names}.c
   lib/client/workflow/register/{adapter_text,contents,data_files,description,differences,folder,prompts,register}.c
   lib/client/documents/{document,documents}.c
   lib/gate/check/{cache,gate,gate_files,identities,kept,known_stops,layers,result}.c

@@ -7,6 +7,7 @@
  * recorded twice, unless the options may contradict them. Nothing is signed, sent or stored
  * here. */
 #include "client/workflow/workflow.h"
+#include "base/text/spelling.h"
 #include "client/read/minutes.h"
 
 #include <ctype.h>
@@ -168,40 +169,6 @@ bool workflow_option_at(const struct workflow *row, size_t n,
 
 /* ---- values: subjects -------------------------------------------------------------------- */
 
-enum tally_err workflow_subject(const struct command_context *context, const char *option,
-                                enum event_subject_kind kind, const char *text,
-                                char ret_subject[LIMIT_SUBJECT_SIZE + 1])
-{
-    const bool below_model = kind == SUBJECT_VERSION || kind == SUBJECT_RUN;
-    const char *form = event_subject_form(kind);
-    const char *slash = strchr(text, '/');
-    const char *why = "";
-    char subject[2 * LIMIT_SUBJECT_SIZE];
-
-    if (event_subject_fits(kind, event_subject_kind(text, NULL)) ||
-        (event_subject_fits(kind, SUBJECT_INCIDENT) && text_begins(text, "incident/")))
-        (void)snprintf(subject, sizeof subject, "%s", text);
-    else if (below_model && slash != NULL)
-        (void)snprintf(subject, sizeof subject, "model/%.*s/%s/%s", (int)(slash - text), text,
-                       event_subject_word(kind), slash + 1);
-    else
-        (void)snprintf(subject, sizeof subject, "%.*s/%s", (int)strcspn(form, "/"), form, text);
-    if (text_begins(subject, "incident/")) { /* ticket systems write ids in capitals */
-        for (char *c = subject; *c != '\0'; c++)
-            if (*c >= 'A' && *c <= 'Z') *c = (char)(*c - 'A' + 'a');
-    }
-    if (!event_subject_fits(kind, event_subject_kind(subject, &why)))
-        return context_failf(
-            context, TALLY_E_INVALID, "--%s=%.200s: the value must be %s%s%s%s", option, text,
-            kind == SUBJECT_VERSION ? "MODEL/VERSION or "
-            : below_model           ? "MODEL/RUN or "
-                                    : "",
-            kind == SUBJECT_ANY ? "a subject, such as model/credit-scorer" : form,
-            why[0] == '\0' ? "" : ": ", why);
-    memcpy(ret_subject, subject, strlen(subject) + 1); /* a subject fits */
-    return TALLY_OK;
-}
-
 const char *workflow_bare_name(enum event_subject_kind kind, const char *text)
 {
     return text != NULL && event_subject_kind(text, NULL) == kind ? strrchr(text, '/') + 1
@@ -247,11 +214,19 @@ static enum tally_err text_value(struct workflow_run *run, const struct event_fi
     }
     if (field->form == FORM_TEXT) /* it may be too long to repeat */
         return context_failf(run->context, TALLY_E_MALFORMED, "--%s: %s", option, diag.text);
-    return context_failf(run->context, TALLY_E_MALFORMED, "--%s=%.200s: %s", option, text,
-                         strchr(text, ',') == NULL
-                             ? diag.text
-                             : "the option accepts one value, not a list; give one value in "
-                               "each command");
+    if (strchr(text, ',') != NULL)
+        return context_failf(run->context, TALLY_E_MALFORMED,
+                             "--%s=%.200s: the option accepts one value, not a list; give one "
+                             "value in each command",
+                             option, text);
+    char spelling[LIMIT_SUBJECT_SIZE + 1], remedy[SPELLING_REMEDY_SIZE] = "";
+    const bool is_spelled = field->form == FORM_SEGMENT ? spelling_of_name(text, spelling)
+                                                        : spelling_of_path(text, spelling);
+
+    if (is_spelled && event_field_check_text(field, spelling, NULL) == TALLY_OK)
+        (void)spelling_remedy(spelling, remedy);
+    return context_failf(run->context, TALLY_E_MALFORMED, "--%s=%.200s: %s%s", option, text,
+                         diag.text, remedy);
 }
 
 /* ---- values: enum values ----------------------------------------------------------------- */

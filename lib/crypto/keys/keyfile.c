@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/fail.h"
+#include "base/text/spelling.h"
 #include "crypto/keys/job_key.h"
 #include "crypto/keys/key_source.h"
 #include "crypto/keys/passphrase.h"
@@ -36,8 +37,8 @@ enum tally_err keyfile_name_check(const char *name, struct tally_diag *diag)
     if (keyfile_name_valid(name)) return TALLY_OK;
     return fail(diag, TALLY_E_INVALID,
                 "'%.80s' is not a valid name; use 1 to %d characters from a-z 0-9 . _ -, "
-                "and do not start with a dot or a dash",
-                name, LIMIT_NAME_SIZE);
+                "and do not start with a dot or a dash%s",
+                name, LIMIT_NAME_SIZE, NAME_REMEDY(name));
 }
 
 enum tally_err keyfile_user_create(const char *path, const char *name, struct tally_diag *diag)

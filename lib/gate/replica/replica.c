@@ -29,6 +29,7 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
@@ -167,8 +168,8 @@ static enum tally_err check_arguments(struct plan *plan, struct tally_diag *diag
 
     if (replica->name == NULL || !event_segment_valid(replica->name))
         tally_diag_set(diag,
-                       "invalid replica name '%.80s': use 1 to 64 characters of [a-z0-9._-]",
-                       replica->name == NULL ? "" : replica->name);
+                       "invalid replica name '%.80s': use 1 to 64 characters of [a-z0-9._-]%s",
+                       replica->name == NULL ? "" : replica->name, NAME_REMEDY(replica->name));
     else if (replica->signer == NULL)
         tally_diag_set(diag, "no signer was given; a replica needs a key to record with");
     else if (replica->roots_count > TALLY_REPLICA_ROOTS_MAX)

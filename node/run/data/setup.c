@@ -11,6 +11,7 @@
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "crypto/keys/keyfile.h"
 #include "formats/event/event_types.h"
@@ -232,8 +233,8 @@ enum tally_err setup_line(const struct node_config *config, const char *site,
     enum tally_err err = address == NULL ? TALLY_OK : check_address(address, diag);
 
     if (err == TALLY_OK && site != NULL && !event_segment_valid(site))
-        err = fail(diag, TALLY_E_INVALID, "invalid site name '%.80s': use only a-z 0-9 . _ -",
-                   site);
+        err = fail(diag, TALLY_E_INVALID, "invalid site name '%.80s': use only a-z 0-9 . _ -%s",
+                   site, NAME_REMEDY(site));
     if (err == TALLY_OK && address == NULL && node_config_everywhere(config->peer_listen))
         err = fail(diag, TALLY_E_INVALID,
                    "%s is a wildcard address; use --address to give the address at which "

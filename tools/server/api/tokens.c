@@ -16,6 +16,7 @@
 #include "base/os/watched_file.h"
 #include "base/text/duration.h"
 #include "base/text/moment.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
@@ -301,8 +302,8 @@ enum tally_err tokens_add(const char *path, const char *name, const char *person
     if (!event_segment_valid(name))
         return fail(diag, TALLY_E_INVALID,
                     "the name of a token must have 1 to %d of the characters a-z, 0-9, '.', "
-                    "'_' and '-'",
-                    LIMIT_NAME_SIZE);
+                    "'_' and '-'%s",
+                    LIMIT_NAME_SIZE, NAME_REMEDY(name));
     secret_random(secret, sizeof secret);
     (void)snprintf(ret_token, TOKEN_SIZE, TOKEN_PREFIX "%s", out_hex(secret, hex));
     secret_wipe(secret, sizeof secret);

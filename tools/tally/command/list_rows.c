@@ -7,6 +7,7 @@
 
 #include "auditor/log/cluster.h"
 #include "base/os/file.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "client/read/catalog.h"
 #include "client/workflow/forms/forms.h"
@@ -159,8 +160,9 @@ enum tally_err list_rows_of_conversions(struct cli *cli, struct cluster cluster,
 
     *ret_rows = (struct list_rows){0};
     if (environment != NULL && !event_segment_valid(environment))
-        return cli_invalid(cli, "--environment=%.200s: the value must name one environment",
-                           environment);
+        return cli_invalid(cli, "--environment=%.200s: the value must name one environment%s",
+                           environment,
+                           NAME_REMEDY(strchr(environment, ',') == NULL ? environment : NULL));
     enum tally_err err = workflow_subject(&cli->context, "version", SUBJECT_VERSION,
                                           cli_text(cli, "version"), version);
 

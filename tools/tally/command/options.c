@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/os/file.h"
 #include "base/text/duration.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
 #include "client/read/minutes.h"
@@ -56,10 +57,10 @@ enum tally_err options_person(struct cli *cli, char ret_name[LIMIT_NAME_SIZE + 1
 
     (void)snprintf(ret_name, LIMIT_NAME_SIZE + 1, "%s", name);
     if (!cli_flag(cli, "for") || event_segment_valid(name)) return TALLY_OK;
-    return cli_invalid(
-        cli,
-        "--for=%s is not the name of a principal; use 1 to %d of the characters a-z 0-9 . _ -",
-        text, LIMIT_NAME_SIZE);
+    return cli_invalid(cli,
+                       "--for=%s is not the name of a principal; use 1 to %d of the characters "
+                       "a-z 0-9 . _ -%s",
+                       text, LIMIT_NAME_SIZE, NAME_REMEDY(name));
 }
 
 enum tally_err options_load_key(struct cli *cli)

@@ -25,6 +25,7 @@
 #include "base/map.h"
 #include "base/os/clock.h"
 #include "base/text/inert.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "client/read/demands.h"
 #include "client/sign_batch.h"
@@ -314,7 +315,8 @@ static enum tally_err read_standing(struct list *list, struct row *row, struct t
     struct demands demands;
 
     if (!event_segment_valid(row->environment))
-        return fail(diag, TALLY_E_INVALID, "this is not the name of an environment");
+        return fail(diag, TALLY_E_INVALID, "this is not the name of an environment%s",
+                    NAME_REMEDY(row->environment));
     enum tally_err err = demands_read(cluster_of(list->submit.client), &query, &list->policy,
                                       list->scratch, &demands, diag);
 

@@ -7,6 +7,7 @@
 #include "auditor/explain/builtin_policies.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "config/genesis_config.h"
 #include "config/policy_config.h"
@@ -21,12 +22,12 @@
 #include "governance/policy/policy_renewal.h"
 
 static const char segment_rule[] =
-    "'%.80s' is not a valid name; use only a-z 0-9 . _ -, and not dots alone";
+    "'%.80s' is not a valid name; use only a-z 0-9 . _ -, and not dots alone%s";
 
 static void check_segment(struct config *config, const struct config_text *text)
 {
     if (text->text != NULL && !event_segment_valid(text->text))
-        config_fault(config, text->location, segment_rule, text->text);
+        config_fault(config, text->location, segment_rule, text->text, NAME_REMEDY(text->text));
 }
 
 /* Reads public key files, and adds their faults to `config`. NULL if memory runs out. */
@@ -64,7 +65,8 @@ static void build_member(struct config *config, const struct genesis_config_memb
 
     check_segment(config, &from->site);
     if (from->name.text != NULL && !keyfile_name_valid(from->name.text))
-        config_fault(config, from->name.location, segment_rule, from->name.text);
+        config_fault(config, from->name.location, segment_rule, from->name.text,
+                     NAME_REMEDY(from->name.text));
     if (from->name.text == NULL || from->site.text == NULL || from->key.text == NULL) return;
     if (keyfile_node_public_load(from->key.text, &keys, &diag) != TALLY_OK) {
         config_fault(config, from->key.location, "cannot load the node's public key file: %s",

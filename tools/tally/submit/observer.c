@@ -9,6 +9,7 @@
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/duration.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
@@ -215,8 +216,8 @@ static enum tally_err prepare(struct observer *observer, const struct observer_o
 
     if (options->replica != NULL && !event_segment_valid(options->replica))
         return output_failf(observer->output, TALLY_E_INVALID,
-                            "--replica=%s: use 1 to 64 characters of [a-z0-9._-]",
-                            options->replica);
+                            "--replica=%s: use 1 to 64 characters of [a-z0-9._-]%s",
+                            options->replica, NAME_REMEDY(options->replica));
     enum tally_err err = read_interval(observer);
 
     if (err != TALLY_OK) return err;

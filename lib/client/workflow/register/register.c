@@ -24,6 +24,7 @@
 #include "base/os/disk.h"
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "client/command_context.h"
 #include "client/read/history.h"
@@ -473,10 +474,12 @@ static const char *name_in_model(const char *model, enum event_subject_kind kind
     else
         (void)snprintf(prefix, sizeof prefix, "%s/", model);
     if (!text_begins(text, prefix)) return text;
-    return event_segment_valid(text + strlen(prefix)) ? text + strlen(prefix) : text;
+    const char *name = text + strlen(prefix);
+
+    return name[0] != '\0' && strchr(name, '/') == NULL ? name : text;
 }
 
-/* Return the names in the options. An invalid value is returned unchanged. */
+/* Return the names in the options. They may be invalid. */
 static struct register_names register_names(const struct command_context *context)
 {
     const char *model = workflow_bare_name(SUBJECT_MODEL, context_text(context, "model"));
@@ -499,8 +502,8 @@ static enum tally_err check_name(const struct command_context *context, const ch
             option, context_text(context, option), option, model, model);
     return context_failf(
         context, invalid,
-        "--%s=%.200s is not a valid name; use a-z 0-9 . _ - (at most %d characters)", option,
-        context_text(context, option), LIMIT_NAME_SIZE);
+        "--%s=%.200s is not a valid name; use a-z 0-9 . _ - (at most %d characters)%s", option,
+        context_text(context, option), LIMIT_NAME_SIZE, NAME_REMEDY(name));
 }
 
 static enum tally_err check_converts(const struct command_context *context)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/count.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "client/workflow/defaults/defaults.h"
 #include "formats/event/event_types.h"
@@ -62,8 +63,8 @@ enum tally_err attest_check_refuse_options(struct cli *cli, bool is_check)
     if (name != NULL && !event_segment_valid(name))
         return cli_invalid(cli,
                            "--check=%.100s is not a name; use 1 to %d lower-case letters, "
-                           "digits, '.', '_' and '-'",
-                           name, LIMIT_NAME_SIZE);
+                           "digits, '.', '_' and '-'%s",
+                           name, LIMIT_NAME_SIZE, NAME_REMEDY(name));
     return TALLY_OK;
 }
 

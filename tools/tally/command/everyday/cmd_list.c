@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "client/read/catalog_json.h"
 #include "client/workflow/workflow.h"
@@ -248,6 +249,9 @@ static enum tally_err run_list(struct cli *cli)
     if (cli->arguments_count > 0) {
         const char *name = workflow_bare_name(SUBJECT_MODEL, cli->arguments[0]);
 
+        if (!event_segment_valid(name) && strchr(name, '/') == NULL)
+            return cli_invalid(cli, "'%s' is not the name of a model%s", name,
+                               NAME_REMEDY(name));
         if (!event_segment_valid(name))
             return cli_invalid(
                 cli, "'%s' is not the name of a model; for a version, use 'tally show'", name);

@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "client/workflow/workflow.h"
@@ -51,8 +52,8 @@ static enum tally_err run_invite(struct cli *cli)
         return cli_invalid(
             cli,
             "--principal=%.80s is not a valid id; use at most %d of the characters "
-            "a-z 0-9 . _ -",
-            principal, LIMIT_NAME_SIZE);
+            "a-z 0-9 . _ -%s",
+            principal, LIMIT_NAME_SIZE, NAME_REMEDY(principal));
     /* An access link has a query. It is a secret, so the messages do not repeat the URL. */
     if (!(strchr(text, '?') != NULL ? http_url_parse : http_url_parse_base)(text, &url))
         return cli_invalid(

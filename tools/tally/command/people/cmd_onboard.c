@@ -9,6 +9,7 @@
 #include "auditor/status/staff.h"
 #include "base/os/clock.h"
 #include "base/text/duration.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/notes.h"
@@ -43,7 +44,8 @@ static enum tally_err read_grants(struct onboarding *onboarding)
 
     while (text_part(&roles, part, sizeof part)) {
         if (keyfile_name_check(part, NULL) != TALLY_OK)
-            return cli_invalid(cli, "--roles: '%.100s' is not the name of a role", part);
+            return cli_invalid(cli, "--roles: '%.100s' is not the name of a role%s", part,
+                               NAME_REMEDY(part));
         (void)out_insert_sorted(onboarding->roles, part);
     }
     while (text_part(&scopes, part, sizeof part)) {

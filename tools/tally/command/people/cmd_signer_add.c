@@ -9,6 +9,7 @@
 #include "auditor/status/staff.h"
 #include "base/os/clock.h"
 #include "base/text/duration.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "client/read/validity.h"
 #include "client/workflow/defaults/defaults.h"
@@ -49,7 +50,8 @@ static enum tally_err read_roles(struct setup *setup)
 
     while (text_part(&roles, role, sizeof role)) {
         if (keyfile_name_check(role, NULL) != TALLY_OK)
-            return cli_invalid(cli, "--roles: '%.100s' is not the name of a role", role);
+            return cli_invalid(cli, "--roles: '%.100s' is not the name of a role%s", role,
+                               NAME_REMEDY(role));
         (void)out_insert_sorted(setup->roles, role);
     }
     if (json_array_size(setup->roles) <= ROLES_MAX) return TALLY_OK;

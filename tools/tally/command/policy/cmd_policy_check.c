@@ -8,6 +8,7 @@
 #include "auditor/explain/policy_findings.h"
 #include "auditor/explain/policy_idle.h"
 #include "auditor/explain/policy_load.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "client/command_context.h"
@@ -313,8 +314,8 @@ static enum tally_err take_options(struct judge *judge)
     if (judge->suite != NULL && !event_segment_valid(judge->suite))
         return cli_invalid(judge->cli,
                            "--suite=%.64s: a suite has at most %d of the characters a-z, 0-9, "
-                           "'.', '_' and '-'",
-                           judge->suite, LIMIT_NAME_SIZE);
+                           "'.', '_' and '-'%s",
+                           judge->suite, LIMIT_NAME_SIZE, NAME_REMEDY(judge->suite));
     return cli_subject(judge->cli, SUBJECT_MODEL, &judge->model);
 }
 

@@ -18,6 +18,7 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "crypto/secret.h"
 #include "formats/event/event_types.h"
@@ -285,8 +286,8 @@ enum tally_err reader_folder_issue(struct reader_folder *folder, struct issued *
     char file[PATH_SIZE];
 
     if (!event_segment_valid(reader->name))
-        return fail(diag, TALLY_E_INVALID, "invalid name '%s': use only a-z 0-9 . _ -",
-                    reader->name);
+        return fail(diag, TALLY_E_INVALID, "invalid name '%s': use only a-z 0-9 . _ -%s",
+                    reader->name, NAME_REMEDY(reader->name));
     if (disk_exists(out))
         return fail(diag, TALLY_E_CONFLICT,
                     "%.140s already exists; choose another file with --out", out);

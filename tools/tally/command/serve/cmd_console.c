@@ -1,5 +1,6 @@
 /* `tally console`: the preset of the server that serves the web console, and its links. */
 
+#include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
@@ -152,7 +153,8 @@ static enum tally_err run_link(struct cli *cli)
             url);
     if (!keyfile_name_valid(name))
         return cli_invalid(
-            cli, "--for=%s is not a valid name; use only the characters a-z 0-9 . _ -", name);
+            cli, "--for=%s is not a valid name; use only the characters a-z 0-9 . _ -%s", name,
+            NAME_REMEDY(name));
     if (cli_flag(cli, "scope") &&
         scope_read(cli_text(cli, "scope"), link.scope, &diag) != TALLY_OK)
         return cli_fail(cli, TALLY_E_INVALID, &diag);
