@@ -268,6 +268,110 @@ def a_whole_model_has_a_likely_source() -> None:
     register("w/5 --base=llama --trained-on=loans w5", {"dataset/loans"})  # trained in full
 
 
+def carrier(folder: str, **carried: str) -> None:
+    adapter(folder)
+    for subfolder, source in carried.items():
+        shutil.copytree(source, Path(folder, subfolder.replace("_", "-")))
+
+
+def a_carried_version_is_an_input() -> None:
+    model("dpo")
+    for name in "a", "b":
+        adapter(f"k{name}")
+        register(f"dpo/{name} --base=llama k{name}", set())
+        promote(f"dpo/{name}")
+    carriers = {
+        "ref": ({"ref": "ka"}, {"dpo/a"}),
+        "sibling": ({"start": "ka"}, {"dpo/a"}),
+        "checkpoint": ({"checkpoint_5": "ka"}, {"dpo/a"}),
+        "both": ({"one": "ka", "two": "kb"}, {"dpo/a", "dpo/b"}),
+    }
+    for name, (carried, inputs) in carriers.items():
+        carrier(f"k{name}", **carried)
+        register(f"dpo/{name} --base=llama k{name}", inputs, "a subfolder holds the weights of model/dpo/version/a")
+    shutil.copytree("kref", "ktop", ignore=shutil.ignore_patterns("ref"))
+    carrier("knext", ref="ktop")
+    register("dpo/next --base=llama knext", {"dpo/ref"})
+    carrier("kdpo", ref="ka")
+    by("ada", "run start --run=dpo/dpo --base=llama --method=lora --hyper-parameters=ka/adapter_config.json")
+    by("ada", "run complete --run=dpo/dpo --output-root=kdpo --flop=1e15")
+    register("dpo/dpo --base=llama --run=dpo kdpo", {"dpo/a"})
+    register("dpo/top --base=llama ktop", set())
+    for name in "ref", "sibling", "next", "top":
+        promote(f"dpo/{name}")
+    check(may_run("dpo/ref", "kref") and may_run("dpo/next", "knext") and may_run("dpo/top", "ktop"), "all are approved")
+    for name in "ref", "checkpoint", "both", "dpo":
+        by("bo", f"revoke dpo/{name} --cause=safety --with=keys/cem")
+    for name in "ref", "next", "top":
+        check(not may_run(f"dpo/{name}", f"k{name}"), f"dpo/{name} has the revoked weights")
+    for name in "a", "b", "sibling":
+        check(may_run(f"dpo/{name}", f"k{name}"), f"dpo/{name} was not made from a revoked version")
+    by("bo", "revoke dpo/a --cause=safety --with=keys/cem")
+    check(not may_run("dpo/sibling", "ksibling"), "a stop of the carried version reaches its carrier")
+
+
+def a_carrier_is_no_conversion() -> None:
+    model("form")
+    adapter("xn1")
+    register("form/1 --base=llama xn1", set())
+    for name, option in ("found", ""), ("named", "--merges=form/1"):
+        carrier(f"xn{name}", ref="xn1")
+        register(f"form/{name} --base=llama {option} xn{name}", {"form/1"})
+    whole("xnmerged")
+    shutil.copytree("xn1", "xnmerged/adapter")
+    register("form/merged --converts=form/1 xnmerged", {"form/1"})
+    by("ada", "request form/1 --conversions --environment=production", "new weights beside")
+    requested = good("tally", "pending", "--json").out
+    check("form/version/merged" in requested, requested)
+    check("form/version/found" not in requested and "form/version/named" not in requested, requested)
+    by("ada", "request form/found --environment=production")
+    review = good("tally", "pending", "form/found").out
+    check("source   model/form/version/1" in review and "conversion" not in review, review)
+
+
+def loaded_weights_stay_the_folders_own() -> None:
+    model("parts")
+    configurations = {
+        "modules.json": '[{"path": ""}, {"path": "part"}]',
+        "model_index.json": '{"part": ["diffusers", "UNet2DModel"]}',
+        "model.safetensors.index.json": '{"weight_map": {"0.lm_head.weight": "part/model.safetensors"}}',
+        "no-top-level-weights": "",
+        "base-at-the-top": "",
+    }
+    for number, (file, text) in enumerate(configurations.items()):
+        part, folder = f"xo{number}", f"xo{number}-all"
+        whole(part)
+        register(f"parts/{number} --base=llama {part}", set())
+        promote(f"parts/{number}")
+        whole(folder)
+        shutil.copytree(part, f"{folder}/part")
+        Path(folder, file).write_text(text)
+        if file == "no-top-level-weights":
+            Path(folder, "model.safetensors").rename(f"{folder}/part/more.safetensors")
+        if file == "base-at-the-top":
+            shutil.copy("llama/model.safetensors", folder)
+        is_copy = file == "base-at-the-top"
+        says = "" if is_copy else f"also stops model/parts/version/{number}"
+        register(f"parts/{number}-all --base=llama {folder}", set(), says, warns=not is_copy)
+        by("bo", f"revoke parts/{number}-all --cause=safety --with=keys/cem")
+        check(not may_run(f"parts/{number}", part), file)
+
+
+def other_carried_weights_get_a_warning() -> None:
+    model("late")
+    model("foreign")
+    adapter("xq1")
+    register("foreign/1 --base=llama xq1", set())
+    carrier("xp1", ref="xq1")
+    register("late/1 --base=llama xp1", set(), "model/foreign/version/1, which belongs to another model", warns=True)
+    adapter("p-start")
+    carrier("xp2", ref="p-start")
+    register("late/2 --base=llama xp2", set(), "ref/adapter_model.safetensors", warns=True)
+    register("late/start --base=llama p-start", set(), "a stop of model/late/version/2 also stops", warns=True)
+    carrier("xp3", ref="p-start")
+    register("late/3 --base=llama xp3", {"late/start"})
+
+
 def main() -> None:
     people = " ".join(f"{name}:{ROLES}" for name in ("ada", "bo", "cem"))
     with Cluster(nodes=1, options=[f"--policy={SOURCE}/tools/policies/small.yaml", "--people=" + people]) as cluster:
@@ -284,6 +388,10 @@ def main() -> None:
         a_retracted_claim_stays_retracted()
         a_likely_conversion_needs_a_person()
         a_whole_model_has_a_likely_source()
+        a_carried_version_is_an_input()
+        a_carrier_is_no_conversion()
+        loaded_weights_stay_the_folders_own()
+        other_carried_weights_get_a_warning()
 
 
 main()

@@ -18,6 +18,7 @@
 #include "client/workflow/defaults/defaults.h"
 #include "crypto/hash.h"
 #include "formats/event/canon.h"
+#include "formats/event/json/event_json.h"
 #include "formats/event/prompts.h"
 
 enum { FIELD_OF_CONFIG = 3, FIELD_OF_SCHEMA = 1 }; /* of VersionRegistered and ConfigView */
@@ -56,6 +57,28 @@ static enum tally_err add_inputs(struct arena *arena, struct form *form,
         if (ref->rel == REL_TRAINED_ON) err = add_ref(arena, &form->data, &ref->event_hash);
         if (ref->rel == source_rel) err = add_ref(arena, &form->sources, &ref->event_hash);
     }
+    return err;
+}
+
+enum tally_err forms_add_carried(const struct event *version, struct arena *arena,
+                                 struct form_refs *refs)
+{
+    const struct event_artifact *own = event_own_artifact(version);
+    enum tally_err err = TALLY_OK;
+
+    if (own == NULL || own->digests_count < 2) return TALLY_OK;
+    json_t *tree = event_json_tree(version->bytes, arena);
+    const json_t *artifact = out_find(json_object_get(tree, "artifacts"), "role", own->role);
+
+    if (tree == NULL) return TALLY_E_NO_MEMORY;
+    JSON_EACH (json_object_get(artifact, "aliases"), alias) {
+        struct tally_hash hash;
+
+        if (err == TALLY_OK && out_is(alias, "kind", FORMS_ALIAS_CARRIED) &&
+            out_hash_in(alias, "digest", &hash))
+            err = add_ref(arena, refs, &hash);
+    }
+    json_decref(tree);
     return err;
 }
 
@@ -149,8 +172,12 @@ static enum tally_err add_version(struct reading *reading, const struct history_
         form.schema == NULL || (run != NULL && form.run == NULL) ||
         add_inputs(arena, &form, event, REL_MERGES) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
-    const enum tally_err err = read_weights(reading, event, &form.weights);
+    enum tally_err err = read_weights(reading, event, &form.weights);
 
+    if (err == TALLY_OK && form.sources.count == 1)
+        err = forms_add_carried(event, arena, &form.carried);
+    for (uint32_t i = 0; form.schema[0] != '\0' && i < artifact->primary_count; i++)
+        if (err == TALLY_OK) err = add_ref(arena, &form.primary, &artifact->digests[i]);
     if (err != TALLY_OK) return err;
     if (event->version_registered.merged_count > 1)
         form.difference = "it merges several versions";
@@ -248,11 +275,27 @@ bool form_adds_data(const struct form *form, const struct form *other)
     return false;
 }
 
+/* A caller of the HTTP API names a carried adapter as a merged version, without the alias. */
+static bool carries_source(const struct form *form)
+{
+    const struct form *source = form->source;
+
+    if (form->carried.count > 0) return true;
+    if (source == NULL || form->kind != KIND_MERGE || form->primary.count < 2 ||
+        hash_equal(&form->weights, &source->weights))
+        return false;
+    for (uint32_t i = 0; i < source->primary.count; i++)
+        if (hash_among(&source->primary.items[i], form->primary.items, form->primary.count))
+            return true;
+    return false;
+}
+
 static const char *difference_of(const struct form *form)
 {
     if (form->run != NULL) return "a training run made it";
     if (form->sources.count > 1) return "it merges several versions";
     if (form->is_prompts) return "it adds prompts";
+    if (carries_source(form)) return "it has new weights beside those of that version";
     if (form->source == NULL) return NULL;
     if (form->kind == KIND_DISTILLED && form->source->kind != KIND_DISTILLED)
         return "it is distilled";

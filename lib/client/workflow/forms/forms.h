@@ -17,6 +17,14 @@ struct form_refs {
     uint32_t count;
 };
 
+/* The kind of alias that holds the hash of an input's registration, if the folder has that
+ * input's weights in a subfolder and loads others. */
+#define FORMS_ALIAS_CARRIED "carried"
+
+/* Add the hashes of a registration's aliases of that kind. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err forms_add_carried(const struct event *version,
+                                                 struct arena *arena, struct form_refs *refs);
+
 /* A registered version. */
 struct form {
     const char *subject, *model, *base;
@@ -29,6 +37,8 @@ struct form {
     enum kind kind;
     bool is_prompts, is_hosted;
     struct form_refs sources, data; /* that the registration or the run names */
+    struct form_refs carried;       /* see FORMS_ALIAS_CARRIED */
+    struct form_refs primary;       /* its primary digests, if it has a `schema` */
 
     /* Each of these is an earlier version, or NULL. */
     const struct form *source;   /* its only source version, if the graph has that */

@@ -16,6 +16,7 @@
 #include "artifact/kind.h"
 #include "base/text/text.h"
 #include "client/workflow/defaults/defaults.h"
+#include "client/workflow/register/carried.h"
 #include "client/workflow/register/origins.h"
 #include "client/workflow/register/run_output.h"
 #include "client/workflow/remote.h"
@@ -347,7 +348,7 @@ static enum tally_err declare(struct workflow_run *run, const struct link *link)
         err =
             find_add_ref(run, link->refs[i].rel == REL_MERGES ? "REL_MERGES" : "REL_TRAINED_ON",
                          &link->refs[i].event_hash, true);
-    (void)json_object_del(run->payload, "run");
+    if (link->origin != NULL) (void)json_object_del(run->payload, "run");
     return err;
 }
 
@@ -387,6 +388,16 @@ static bool may_change_others(const struct linker *linker)
     json_decref(trial.event);
     if (err == TALLY_OK && with[0] != '\0') err = foresee(linker->run, &without);
     return err != TALLY_OK || !text_same(with, without);
+}
+
+bool links_sources_change_others(struct workflow_run *run, const struct tally_hash *sources,
+                                 uint32_t count)
+{
+    struct linker linker = {.run = run};
+
+    for (uint32_t i = 0; i < count; i++)
+        if (add_ref(&linker.link, REL_MERGES, &sources[i]) != TALLY_OK) return true;
+    return may_change_others(&linker);
 }
 
 /* ---- telling the author ------------------------------------------------------------------ */
@@ -672,6 +683,12 @@ enum tally_err links_take(struct workflow_run *run)
                                                                : repeat(&linker);
         if (err == TALLY_OK) (void)read_version(&linker);
     }
+    if (err == TALLY_OK)
+        err = linker.prior == NULL || linker.origins.is_remote
+                  ? carried_take(run, &linker.origins)
+                  : carried_repeat(run, linker.prior);
+    if (err == TALLY_OK && linker.version.version_registered.kind != KIND_ADAPTER)
+        (void)read_version(&linker);
     if (err == TALLY_OK) warn_if_untraced(&linker);
     run->diag.text[0] = '\0';
     return err;

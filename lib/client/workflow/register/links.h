@@ -19,4 +19,8 @@ TALLY_NODISCARD enum tally_err links_take(struct workflow_run *run);
 TALLY_NODISCARD enum tally_err links_find(struct workflow_run *run, const struct event *version,
                                           const char **ret_origin);
 
+/* Could naming these registrations as sources change an approved version? A dry run decides. */
+bool links_sources_change_others(struct workflow_run *run, const struct tally_hash *sources,
+                                 uint32_t count);
+
 #endif
