@@ -155,7 +155,8 @@ static const struct {
     const char *text, *report;
 } faults[] = {
     {"name: A\nroles: [x, x]\nrules: []\n",
-     "p.yaml:1:7: 'A': a name must consist of at most 64 characters from a-z 0-9 . _ -\n"
+     "p.yaml:1:7: 'A': a name must consist of at most 64 characters from a-z 0-9 . _ -; write "
+     "'a' instead\n"
      "p.yaml:2:12: 'x' appears twice\n"},
     {HEAD "  - {id: 1, permit: a}\n",
      "p.yaml:5:10: 'id' must be between 1024 and 65535, not 1\n"},
