@@ -19,6 +19,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
+#include "client/workflow/register/known_weights.h"
 #include "crypto/hash.h"
 #include "output/out.h"
 #include "program/allocated.h"
@@ -26,7 +27,8 @@
 struct comparison {
     struct version_pair pair;
     struct erasure_index erasures[2];
-    bool restricted; /* the document store is not read */
+    uint64_t indexes[2]; /* of the records of the registrations */
+    bool restricted;     /* the document store is not read */
 };
 
 /* Returns {state: "unknown", reason, side}. */
@@ -411,12 +413,59 @@ static json_t *weights_json(const struct comparison *comparison)
     return weights;
 }
 
+/* Returns the sentence for an approver, or NULL if the registration declares the weights. */
+static json_t *warning_of_known(const struct known_weights *known)
+{
+    const char *holder = known->holder->event.subject;
+
+    if (known->is_declared) return NULL;
+    if (known->converted != NULL)
+        return json_sprintf("the version is converted from %s, whose weights are identical to "
+                            "those of %s, so it contains no fine-tune",
+                            known->converted, holder);
+    return json_sprintf("the weights are identical to those of %s, which was registered "
+                        "earlier; no training or merge has changed them",
+                        holder);
+}
+
+/* Says in `weights` whose weights the version has, if they were registered before it. */
+static enum tally_err add_known(struct records records, const struct comparison *comparison,
+                                json_t *weights)
+{
+    const struct origins origins = {.cluster = records.cluster,
+                                    .arena = records.arena,
+                                    .diag = records.diag,
+                                    .version = comparison->pair.sides[SIDE_TO].registered,
+                                    .before = comparison->indexes[SIDE_TO]};
+    struct known_weights known;
+    const enum tally_err err = known_weights_find(&origins, &known);
+
+    if (err != TALLY_OK || known.holder == NULL) return err;
+    const char *holder = known.holder->event.subject;
+
+    out_put(weights, "known",
+            json_pack("{s:s, s:o*}", "subject", holder, "warning", warning_of_known(&known)));
+    if (out_is(weights, "state", "same") && !text_begins(holder, "base/")) return TALLY_OK;
+    json_t *qualifier =
+        json_sprintf("%s; they are %sthose of %s", out_text_in(weights, "qualifier"),
+                     known.converted != NULL ? "converted from " : "", holder);
+
+    out_put(weights, "text",
+            json_sprintf("%s%s",
+                         out_is(weights, "state", "added")
+                             ? "known weights"
+                             : phrase_of(out_text_in(weights, "state")),
+                         json_string_value(allocated(qualifier))));
+    out_put(weights, "qualifier", qualifier);
+    return TALLY_OK;
+}
+
 /* ---- the diff ---------------------------------------------------------------------------- */
 
 /* Reads the registration that a SIDE or a dossier names, with the erasures of its documents. */
 static enum tally_err open_side(struct records records, const struct documents *store,
                                 const json_t *named, struct erasure_index *erasures,
-                                struct version_side *side)
+                                uint64_t *ret_index, struct version_side *side)
 {
     const char *version = out_text_in(named, "version");
     const struct event *registered = NULL;
@@ -431,6 +480,9 @@ static enum tally_err open_side(struct records records, const struct documents *
         !hash_equal(&hash, &registered->hash) || event_artifact(registered, "adapter") == NULL)
         return fail(records.diag, TALLY_E_NOT_FOUND,
                     "the node that answered has no registration of %s", version);
+    for (uint32_t i = 0; i < history.count; i++)
+        if (hash_equal(&history.events[i].event.hash, &hash))
+            *ret_index = history.events[i].index;
     err = versions_open_side(registered, store, erasures, side);
     return err == TALLY_OK && side->is_prompts && side->contents != NULL
                ? records_of_source(records, registered, &side->source)
@@ -449,7 +501,7 @@ static enum tally_err open_comparison(struct records records, const struct diff_
     *comparison = (struct comparison){.restricted = query->restricted};
     for (int i = SIDE_TO; i >= SIDE_FROM && named[i] != NULL && err == TALLY_OK; i--)
         err = open_side(records, store, named[i], &comparison->erasures[i],
-                        &comparison->pair.sides[i]);
+                        &comparison->indexes[i], &comparison->pair.sides[i]);
     return err == TALLY_OK ? versions_compare(&comparison->pair, records.arena) : err;
 }
 
@@ -520,6 +572,7 @@ enum tally_err diff_read(struct records records, const struct diff_query *query,
                          "hosted", hosted_of(from->hosted, to->hosted), "runs_on", runs_on);
         err = diff == NULL ? TALLY_E_NO_MEMORY : diff_add_inputs(records, query, diff);
     }
+    if (err == TALLY_OK) err = add_known(records, &own, json_object_get(diff, "weights"));
     if (err == TALLY_OK) err = diff_add_training(records, query, diff);
     json_decref(runs_on);
     close_comparison(&own);

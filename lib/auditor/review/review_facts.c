@@ -179,6 +179,15 @@ static enum tally_err warn_of_base(const struct review_work *work,
     return TALLY_OK;
 }
 
+static void warn_of_known_weights(const struct review_work *work,
+                                  struct review_request *request)
+{
+    const json_t *known = json_object_get(json_object_get(request->diff, "weights"), "known");
+    const char *text = out_text_or_null(known, "warning");
+
+    if (text != NULL) warn(work, request, "known_weights", region_strdup(work->region, text));
+}
+
 /* Returns the version whose prompts run in the environment now, or NULL. */
 static const char *version_in_use(const struct review_request *request)
 {
@@ -246,6 +255,7 @@ enum tally_err review_add_facts(const struct review_work *work, struct review_re
 
     for (size_t i = 0; i < COUNT(steps) && err == TALLY_OK; i++)
         err = cluster_tolerate(work->records.cluster, steps[i](work, request));
+    if (err == TALLY_OK) warn_of_known_weights(work, request);
     if (err == TALLY_OK) warn_of_misses(work, request);
     return err;
 }

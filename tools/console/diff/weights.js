@@ -112,7 +112,8 @@ export async function checkWeights(from, to, told, sameFiles, faults) {
   };
   // The browser words the state itself, and does not check what a server adds to that phrase.
   const qualifier = String(told?.qualifier ?? '');
-  const verdict = possible ? { state: told.state, text: PHRASES[told.state] + qualifier } : { state, text: own[state] };
+  const phrase = told?.state === 'added' && told.known ? 'known weights' : PHRASES[told?.state];
+  const verdict = possible ? { state: told.state, text: phrase + qualifier } : { state, text: own[state] };
   const isPlain = !possible || (qualifier === '' && (state !== 'same' || sameFiles));
   const listed = told?.tensors !== undefined || verdict.state === 'different';
   return {

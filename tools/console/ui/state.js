@@ -148,7 +148,7 @@ export function severityBadge(severity, closed = false) {
 }
 
 /** The warnings that name a hosted model, a file or a base, whose underscores and slashes must stay. */
-const VERBATIM = new Set(['hosted', 'movable_identifier', 'stopped_prompts', 'other_base']);
+const VERBATIM = new Set(['hosted', 'movable_identifier', 'stopped_prompts', 'other_base', 'known_weights']);
 
 /** @typedef {{type: string, text: string, index?: number}} Warning */
 

@@ -78,10 +78,14 @@ SCHEMA(tensors, "DiffTensors", "How the tensors differ.", SHOWN,
        NUMBER("to_count", "The number of new tensors.", MAYBE),
        NUMBER("other_values", "The number of tensors that differ only in their values.", MAYBE),
        LIST("changes", &tensor, "The other tensors that differ.", MAYBE));
+SCHEMA(known, "DiffKnownWeights", "An earlier registration of the new version's weights.",
+       TEXT("subject", "The oldest base or version with these weights."),
+       TEXT("warning", "The warning for approvers. An import has none.", MAYBE));
 SCHEMA(weights, "DiffWeights", "How the weights differ.",
        TEXT("state", "This is same, different, added, none or unknown."),
        TEXT("text", "The same for people, with any qualification."),
        TEXT("qualifier", "The end of `text` that qualifies the state. It can be empty.", MAYBE),
+       PART("known", &known, "It is present if the weights were registered before.", MAYBE),
        PART("tensors", &tensors, "The tensors, unless the state is same or none.", MAYBE));
 SCHEMA(hosted, "DiffHosted", "The identifiers of hosted models.",
        TEXT("state", "This is same or different."), TEXT("from", "The old identifier.", MAYBE),

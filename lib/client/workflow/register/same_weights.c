@@ -6,7 +6,9 @@
 #include "base/text/text.h"
 #include "client/read/mistakes.h"
 #include "client/workflow/defaults/defaults.h"
+#include "client/workflow/register/known_weights.h"
 #include "client/workflow/register/prompts.h"
+#include "client/workflow/register/register.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
 
@@ -27,6 +29,10 @@ struct owners {
     MAP_OF(bool) models; /* the other models concerned */
     const char *first;   /* the oldest base with these weights, or else such a version */
     uint32_t read_count;
+    const struct event *version;
+    bool has_copy; /* any subject has some of the weights */
+    struct known_weights known;
+    struct false_input claim;
     bool has_more; /* further models are or may be concerned */
 };
 
@@ -125,6 +131,7 @@ static enum tally_err visit_base(void *context, const struct history_event *item
 
     *ret_stop = false;
     if (!has_own_weights(owners, &item->event)) return TALLY_OK;
+    owners->has_copy = true;
     const enum tally_err err = is_retracted(owners, subject, &retracted);
 
     if (err != TALLY_OK || retracted) return err;
@@ -137,10 +144,12 @@ static enum tally_err visit_base(void *context, const struct history_event *item
 static enum tally_err visit_copy(void *context, const struct history_event *item,
                                  bool *ret_stop)
 {
+    struct owners *owners = context;
+
     *ret_stop = false;
-    return has_own_weights(context, &item->event)
-               ? add_model(context, item->event.subject, ret_stop)
-               : TALLY_OK;
+    if (!has_own_weights(owners, &item->event)) return TALLY_OK;
+    owners->has_copy = true;
+    return add_model(owners, item->event.subject, ret_stop);
 }
 
 static enum tally_err visit_user(void *context, const struct history_event *item,
@@ -208,6 +217,60 @@ static void warn(const struct owners *owners)
                      owners->first);
 }
 
+static bool names_origin(const struct event *version)
+{
+    return version->version_registered.run[0] != '\0' || event_ref(version, REL_MERGES) != NULL;
+}
+
+/* Other warnings advise registering the same files again to add a run or a source. */
+static bool adds_origin(const struct event *version, const struct event *holder)
+{
+    if (holder->type != EVENT_VERSION_REGISTERED || holder->version_registered.run[0] != '\0')
+        return false;
+    return version->version_registered.run[0] != '\0' ||
+           (names_origin(version) && !names_origin(holder));
+}
+
+/* Say what warn() leaves out: weights of the same model, and a conversion of the base. */
+static void tell_known(const struct owners *owners)
+{
+    const struct command_context *context = owners->run->context;
+    const struct known_weights *known = &owners->known;
+
+    if (known->holder == NULL || known->is_declared) return;
+    if (known->converted != NULL)
+        context_note(context,
+                     "warning: %s is converted from %s, whose weights are identical to those "
+                     "of %s, so it contains no fine-tune",
+                     owners->run->subject, known->converted, known->holder->event.subject);
+    else if (!text_same(owners->first, known->holder->event.subject))
+        context_note(
+            context,
+            "%sthe weights are identical to those of %s, and approvers will be told so; "
+            "if you expected other weights, check the step that wrote the files",
+            adds_origin(owners->version, &known->holder->event) ? "" : NOTE_WARNING_LABEL,
+            known->holder->event.subject);
+}
+
+#define FALSE_INPUT "the weights are identical to those of %s, %s, so %s did not make them"
+
+static const char *relation_of(const struct false_input *claim)
+{
+    return claim->is_ancestor ? "with which the work began" : "which has another origin";
+}
+
+static enum tally_err refuse(const struct owners *owners)
+{
+    const struct false_input *claim = &owners->claim;
+
+    return context_failf(
+        owners->run->context, TALLY_E_INVALID,
+        FALSE_INPUT "; repeat the training, merge or conversion and register "
+                    "its output, or register these files without that input%s",
+        claim->holder, relation_of(claim), claim->input,
+        claim->is_ancestor ? "" : "; if the earlier registration is wrong, retract it first");
+}
+
 static enum tally_err search(struct owners *owners)
 {
     struct workflow_run *run = owners->run;
@@ -220,10 +283,18 @@ static enum tally_err search(struct owners *owners)
         event_decode(encoded, owners->arena, event, NULL) != TALLY_OK ||
         event_is_hosted(event) || event_is_prompts(event))
         return TALLY_OK;
+    owners->version = event;
     owners->artifact = event_own_artifact(event);
-    const enum tally_err err = find_own(owners, event);
+    const struct origins origins = {
+        .cluster = run->cluster, .arena = owners->arena, .diag = &run->diag, .version = event};
+    enum tally_err err = find_own(owners, event);
 
-    return err == TALLY_OK ? find_owners(owners) : err;
+    if (err == TALLY_OK) err = find_owners(owners);
+    if (err != TALLY_OK) return err;
+    if (!owners->has_copy) return known_weights_find_converted(&origins, &owners->known);
+    err = known_weights_find(&origins, &owners->known);
+    return err == TALLY_OK ? known_weights_judge(&origins, &owners->known, &owners->claim)
+                           : err;
 }
 
 enum tally_err same_weights_tell(struct workflow_run *run)
@@ -236,6 +307,15 @@ enum tally_err same_weights_tell(struct workflow_run *run)
     enum tally_err err = arena_open(0, &owners.arena);
 
     if (err == TALLY_OK) err = search(&owners);
+    /* An event that the caller has built, or that may be recorded, only causes a warning. */
+    if (owners.claim.input != NULL && run->row == &workflow_register && run->earlier == NULL) {
+        err = refuse(&owners);
+        arena_close(owners.arena);
+        return err;
+    }
+    if (owners.claim.input != NULL)
+        context_note(context, "warning: " FALSE_INPUT, owners.claim.holder,
+                     relation_of(&owners.claim), owners.claim.input);
     if (err != TALLY_OK)
         context_note(context, "warning: cannot tell which other models have these weights: %s",
                      tally_err_text(err));
@@ -243,6 +323,7 @@ enum tally_err same_weights_tell(struct workflow_run *run)
     const bool is_shared = owners.first != NULL;
 
     if (is_shared) warn(&owners);
+    tell_known(&owners);
     arena_close(owners.arena);
     if (!is_shared || run->earlier != NULL || context->ask == NULL ||
         workflow_ask(run, "Findings against this version can stop other models. Register it?"))

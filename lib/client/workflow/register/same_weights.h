@@ -9,7 +9,8 @@
 #include "client/workflow/workflow.h"
 
 /* Call it when the version's event is complete. It asks a person if the context can. Errors,
- * reported: TALLY_E_SIGNERS if the answer is not yes. A failed search only causes a warning. */
+ * reported: TALLY_E_INVALID if the hashes disprove an input (known_weights.h), TALLY_E_SIGNERS
+ * if the answer is not yes. A failed search only causes a warning. */
 TALLY_NODISCARD enum tally_err same_weights_tell(struct workflow_run *run);
 
 #endif
