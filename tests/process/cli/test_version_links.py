@@ -296,7 +296,7 @@ def a_carried_version_is_an_input() -> None:
     by("ada", "run start --run=dpo/dpo --base=llama --method=lora --hyper-parameters=ka/adapter_config.json")
     by("ada", "run complete --run=dpo/dpo --output-root=kdpo --flop=1e15")
     register("dpo/dpo --base=llama --run=dpo kdpo", {"dpo/a"})
-    register("dpo/top --base=llama ktop", set())
+    register("dpo/top --base=llama ktop", set(), "those of model/dpo/version/ref", warns=True)
     for name in "ref", "sibling", "next", "top":
         promote(f"dpo/{name}")
     check(may_run("dpo/ref", "kref") and may_run("dpo/next", "knext") and may_run("dpo/top", "ktop"), "all are approved")
