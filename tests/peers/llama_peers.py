@@ -30,9 +30,9 @@ def base_model() -> Path:
     return generated_file(HERE / "llama_model.py", *CONVERTER)
 
 
-def trainer() -> Path:
-    """Return the bin folder of a Python with PyTorch for the CPU, and PEFT."""
-    return conda_package(PYTORCH, "python=3.12", "pip", from_pypi=TRAINER)
+def trainer(*more: str) -> Path:
+    """Return the bin folder of a Python with PyTorch for the CPU, PEFT and `more` packages from PyPI."""
+    return conda_package(PYTORCH, "python=3.12", "pip", from_pypi=(*TRAINER, *more))
 
 
 def random_adapters(*files: str) -> None:
@@ -40,9 +40,14 @@ def random_adapters(*files: str) -> None:
     good(python_packages(*CONVERTER) / "python", HERE / "llama_adapter.py", *files)
 
 
+def is_isolated() -> bool:
+    """Return whether `isolate` has restarted this script."""
+    return sys.argv[-1] == "--isolated"
+
+
 def isolate() -> None:
     """Restart this script in a network namespace that has only loopback, or skip it. Download everything first."""
-    if sys.argv[-1] != "--isolated":
+    if not is_isolated():
         words = unshare("--net")
         sys.exit(subprocess.call([*words, sys.executable, *sys.argv, "--isolated"]) if words else 77)
     good("ip", "link", "set", "lo", "up")

@@ -63,6 +63,15 @@ def _entry(*key: str) -> Iterator[Path]:
         yield folder
 
 
+def _unpack(folder: Path) -> None:
+    """Replace the entry's tar.gz archive with the folder `files`, and mark the entry as complete."""
+    archive = max(folder.glob("*.tar.gz"))
+    (folder / "files").mkdir(exist_ok=True)
+    _install("tar", "-xf", archive, "--strip-components=1", cwd=folder / "files")
+    archive.unlink()
+    (folder / "complete").touch()
+
+
 def use_go() -> None:
     """Put a recent Go without cgo on PATH, and download what lib/go needs.
 
@@ -128,6 +137,16 @@ def python_packages(*requirements: str) -> Path:
         return programs
 
 
+def python_source(name: str, version: str) -> Path:
+    """Return the unpacked source package of a project on PyPI. pip prepares its metadata, but compiles nothing."""
+    pip = python_packages("pip==26.2.1") / "pip"
+    with _entry("source", name, version) as folder:
+        if not (folder / "complete").exists():
+            _download(pip, "download", "--no-deps", f"--no-binary={name}", f"--dest={folder}", f"{name}=={version}")
+            _unpack(folder)
+        return folder / "files"
+
+
 def npm_package(requirement: str) -> Path:
     """Return the folder with the programs of the package `NAME@VERSION`. Skip if Node.js is too old for it."""
     with _entry("npm", requirement) as folder:
@@ -176,9 +195,5 @@ def maven_archive(artifact: str) -> Path:
         if not (folder / "complete").exists():
             goal = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy"
             _install("mvn", "-B", goal, f"-Dartifact={artifact}:tar.gz", f"-DoutputDirectory={folder}", cwd=folder)
-            archive = max(folder.glob("*.tar.gz"))
-            (folder / "files").mkdir(exist_ok=True)
-            _install("tar", "-xf", archive, "--strip-components=1", cwd=folder / "files")
-            archive.unlink()
-            (folder / "complete").touch()
+            _unpack(folder)
         return folder / "files"
