@@ -22,7 +22,7 @@ import time
 from collections.abc import Iterator
 
 SOURCE = os.environ.get("TALLY_SOURCE_DIR") or os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-BIN = os.environ.get("TALLY_BIN_DIR") or os.path.join(SOURCE, "build", "release", "bin")
+BIN = os.path.abspath(os.environ.get("TALLY_BIN_DIR") or os.path.join(SOURCE, "build", "release", "bin"))
 # Where the nodes are sanitized and commands are not what is tested, TALLY_COMMANDS has a `tally` that starts faster.
 os.environ["PATH"] = os.pathsep.join([*filter(None, [os.environ.get("TALLY_COMMANDS")]), BIN, os.environ["PATH"]])
 # The default document store must not be in the home folder.
