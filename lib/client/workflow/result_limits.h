@@ -8,7 +8,8 @@
 #include "client/workflow/workflow.h"
 
 /* The file needs a selected task or a typed suite. The result lives in the run's arena. The
- * number of requests is fixed, and one that fails only sets `is_unknown`, because the result may be a stop. */
+ * number of requests is fixed, and one that fails only sets `is_unknown`, because the result
+ * may be a stop. */
 struct group_limits result_limits_find(struct workflow_run *run,
                                        const struct result_values *file);
 
