@@ -104,9 +104,18 @@ static struct table_row read_row(struct cursor *cursor, uint32_t *ret_all)
     return row;
 }
 
+/* Some programs omit the empty cells at the end of a row. If the file ends within the row, it
+ * may be truncated, so the last value is not used either. */
+static void fill_row(struct reader *reader, struct table_row *row, uint32_t *all,
+                     uint32_t width, bool is_cut)
+{
+    if (is_cut && *all > 1) row->cells[*all - 1] = "";
+    while (*all < width && reader->err == TALLY_OK) READER_APPEND(reader, row->cells, *all, "");
+}
+
 /* Adds a row below the header, or replaces a header that turns out to be a title. */
 static void add_row(struct reader *reader, struct table *table, struct table_row row,
-                    uint32_t all, bool titled)
+                    uint32_t all, bool titled, bool is_cut)
 {
     if (table->count == 1 && table->rows[0].count == 1 && (titled || row.count > 1) &&
         (row.cells[0][0] == '\0' || !number_parse(row.cells[0]).valid))
@@ -117,6 +126,7 @@ static void add_row(struct reader *reader, struct table *table, struct table_row
     if (reader->allows_gaps && table->count > 1 && all < width && row.count == 1 &&
         (strchr("*<", row.cells[0][0]) != NULL || strncasecmp(row.cells[0], "note", 4) == 0))
         return;
+    if (reader->allows_gaps && all < width) fill_row(reader, &row, &all, width, is_cut);
     if (table->count > 0 && (row.count > width || all < width))
         reader_fail(reader, TALLY_E_INVALID, "line %u has %u cells, but line %u has %u%s",
                     row.line, all, table->rows[0].line, width,
@@ -150,7 +160,7 @@ struct table csv_split(struct reader *reader, struct bytes text, bool titled)
 
         if (row.count == 0 || (table.count == 0 && strncmp(row.cells[0], "# ", 2) == 0))
             continue;
-        add_row(reader, &table, row, all, titled);
+        add_row(reader, &table, row, all, titled, strchr("\r\n", cursor.at[-1]) == NULL);
     }
     return table;
 }

@@ -12,6 +12,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "artifact/object.h"
 #include "base/text/text.h"
@@ -648,6 +649,22 @@ static size_t longest_selector(const struct results_task *task, const char *at)
     return longest;
 }
 
+/* Returns a name that the selector selects if case is ignored. Returns NULL if there is none,
+ * or if the task has the selector in several spellings. */
+static const char *in_other_case(const struct results_task *task, const char *at, size_t size)
+{
+    const char *found = NULL;
+
+    for (uint32_t i = 0; size > 0 && i < task->metrics_count; i++) {
+        const char *name = task->metrics[i].name;
+
+        if (strncasecmp(at, name, size) != 0 || strchr("/,", name[size]) == NULL) continue;
+        if (found != NULL && strncmp(found, name, size) != 0) return NULL;
+        found = name;
+    }
+    return found;
+}
+
 static void fail_unknown(struct reader *reader, const struct results_task *task, const char *at)
 {
     char names[NAMES_SIZE];
@@ -672,13 +689,22 @@ static const char *keep_selected(struct reader *reader, const struct results_tas
                                  const char *at, struct results_task *kept)
 {
     const char *name = longest_selector(task, at) > 0 ? NULL : selector_name(reader, &at);
-    const size_t size = longest_selector(task, at);
+    size_t size = longest_selector(task, at);
+    const char *selector = at;
 
-    if (size == 0) fail_unknown(reader, task, at);
+    if (size == 0) {
+        size = strcspn(at, ",");
+        selector = in_other_case(task, at, size);
+        if (name == NULL) name = reader_text(reader, "%.*s", (int)size, at);
+    }
+    if (selector == NULL) {
+        fail_unknown(reader, task, at);
+        return at;
+    }
     for (uint32_t i = 0; reader->err == TALLY_OK && i < task->metrics_count; i++) {
         const struct results_metric *metric = &task->metrics[i];
 
-        if (!selects(at, size, metric->name)) continue;
+        if (!selects(selector, size, metric->name)) continue;
         reader_add(reader, kept,
                    name == NULL ? metric->name
                                 : reader_text(reader, "%s%s", name, metric->name + size),

@@ -265,6 +265,10 @@ def gaps():
         refused(DRIFT, f"feature,psi\nincome,0.1\nage,{gap}", "not a number")
         nested = json.dumps({"psi": {"income": 0.5, "age": gap}})
         check(is_breach(f"{DRIFT} --select=psi/*", nested), nested)
+    for table in "sex,r\nf,0.1\nx\nm,0.8", "sex,n,r,note\nf,9,0.1\nm,9,0.8\nx,7,,small":
+        check("_FAILED" in done(f"{line} --draft", table).out, f"a short row hid the failure: {table}")
+    for table in "sex,n,r\nf,9,0.5\nx,7\nm,9,0.5", "sex,r,n\nf,0.5,9\nm,0.5,9\nx,0.":
+        refused(line, table, "cells")
     typed = f"{line} --tests=p.yaml --result=passed --draft"
     check("_FAILED" in done(typed, "sex,r\nf,0.1\nm,0.8\nx,*").out, "a typed pass hid the failure")
     check(not values(typed.removesuffix(" --draft"), "sex,r\nf,0.5\nm,0.5\nx,*"), "the table was not attached")
@@ -275,6 +279,7 @@ def spellings():
     for value, breach in ("0.1", False), ("0.3", True):
         for table in f"feature,PSI\nincome,{value}\nage,0", f"metric,value\nPsi,{value}":
             check(("psi", "") in values(DRIFT, table) and is_breach(DRIFT, table) == breach, table)
+        check(is_breach(f"{DRIFT} --select=psi", f"feature,PSI,ks\nincome,{value},0\nage,0,0") == breach, value)
         check(is_breach(f"{DRIFT} --metrics=PSI={value}", "notes") == breach, value)
     check(set(values(DRIFT, "psi,PSI\n0.1,0.5")) == {("psi", ""), ("PSI", "")}, "an exact name lost")
     check(list(values(f"{quality} --metrics=ACC=0.9", None)) == [("acc", "")], "a typed name")
@@ -284,6 +289,7 @@ def spellings():
     for name in "psi_score", "PSI (30d)", "P.S.I.":
         refused(DRIFT, f"feature,{name}\nincome,0.1\nage,0", f"'{name}', but the policy limits 'psi'")
         refused(f"{DRIFT} '--metrics={name}=0.1'", "notes", f"'{name}'")
+    refused(f"{DRIFT} --select=psi", "PSI,Psi\n0.1,0.1", "but the metrics are")
     refused(DRIFT, "PSI,Psi\n0.1,0.1", "exactly one")
     refused(f"{DRIFT} --outcome=within", "metric,value\npsi_score,0.1", "psi_score")
     check(("acc_norm", "") in values(quality, "acc_norm\n0.9"), "another metric was refused")
