@@ -488,6 +488,23 @@ static enum tally_err take_evaluation_file(struct report *report)
     return err;
 }
 
+static enum tally_err list_metrics(const struct workflow_run *run, struct group_values *list)
+{
+    enum tally_err err = TALLY_OK;
+
+    JSON_EACH (json_object_get(run->payload, "metrics"), item) {
+        const json_t *value = json_object_get(item, "value");
+        const struct metric metric = {
+            arena_strdup(run->arena, out_text_in(item, "name")),
+            arena_strdup(run->arena, out_text_in(item, "group")),
+            {out_number_in(value, "value"), (int32_t)out_number_in(value, "exponent")}};
+
+        if (err == TALLY_OK)
+            err = group_values_append(list, (struct group_value){.metric = metric});
+    }
+    return err;
+}
+
 /* Gives the names of --metrics the policy's spelling. A stop does not wait for the policy. */
 static enum tally_err respell_typed(const struct report *report)
 {
@@ -497,19 +514,10 @@ static enum tally_err respell_typed(const struct report *report)
                                 .path = OPTION_WORDS(run->context, "--metrics"),
                                 .arena = run->arena};
     const struct result_values file = {.suite = out_text_in(run->payload, "suite")};
-    enum tally_err err = TALLY_OK;
 
     if (report->file.is_failure || report->file.is_for_remote) return TALLY_OK;
-    JSON_EACH (typed, item) {
-        const json_t *value = json_object_get(item, "value");
-        const struct metric metric = {
-            arena_strdup(run->arena, out_text_in(item, "name")),
-            arena_strdup(run->arena, out_text_in(item, "group")),
-            {out_number_in(value, "value"), (int32_t)out_number_in(value, "exponent")}};
+    const enum tally_err err = list_metrics(run, &list);
 
-        if (err == TALLY_OK)
-            err = group_values_append(&list, (struct group_value){.metric = metric});
-    }
     if (err != TALLY_OK) return err;
     const struct group_limits limits = result_limits_find(run, &file);
     const struct near_name near = group_limits_respell(&limits, &list);
@@ -522,6 +530,34 @@ static enum tally_err respell_typed(const struct report *report)
                                 json_string(list.items[i].metric.name)) != 0)
             return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     return TALLY_OK;
+}
+
+/* A remote caller compares the event with its request, so the names must stay as they are. A
+ * healthy report with a misspelled name would be a breach, and is therefore refused. */
+static enum tally_err check_remote_names(const struct report *report)
+{
+    struct workflow_run *run = report->run;
+    const struct command_context quiet = {.say = NULL};
+    struct group_values list = {.context = &quiet, .path = "the report", .arena = run->arena};
+
+    if (list_metrics(run, &list) != TALLY_OK)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    if (report->file.is_failure || list.count == 0) return TALLY_OK;
+    const struct group_limits limits = result_limits_find(run, &report->file);
+    const json_t *given = json_object_get(run->payload, "metrics");
+    struct near_name near = group_limits_respell(&limits, &list);
+
+    for (uint32_t i = 0; limits.policy != NULL && near.found == NULL && i < list.count; i++) {
+        const char *name = out_text_in(json_array_get(given, i), "name");
+
+        if (strcmp(name, list.items[i].metric.name) != 0)
+            near = (struct near_name){.wanted = list.items[i].metric.name, .found = name};
+    }
+    if (near.found == NULL ||
+        group_limits_missed(&limits, &list, context_number(run->context, "samples", 0)))
+        return TALLY_OK;
+    list.context = run->context;
+    return metric_names_refuse(&list, near);
 }
 
 /* A released node would only report that such an event is malformed. */
@@ -626,6 +662,7 @@ enum tally_err take_monitoring(struct workflow_run *run)
         attach(&report);
     else if (err == TALLY_OK)
         err = take_screened(&report, take_monitoring_file);
+    if (err == TALLY_OK && report.file.is_for_remote) err = check_remote_names(&report);
     if (err == TALLY_OK)
         err = default_verdict(&report, "outcome", "MONITORING_OUTCOME_MEASURED");
     arena_close(report.file.arena);

@@ -226,9 +226,9 @@ def a_replaced_miss_is_not_skipped(sidecar: Sidecar) -> None:
 
 
 def an_ended_breach_is_a_conflict(sidecar: Sidecar) -> None:
-    def report(number: int, endpoint: str, psi: str, status: int = 200, root: str = "a") -> Any:
+    def report(number: int, endpoint: str, psi: str, status: int = 200, root: str = "a", name: str = "psi") -> Any:
         options = {"endpoint": endpoint, "kind": "drift", "root": digest(root), "report": digest(f"r{number}")}
-        options |= {"from": f"2020-01-{number:02}", "to": f"2020-02-{number:02}", "metrics": f"psi={psi}"}
+        options |= {"from": f"2020-01-{number:02}", "to": f"2020-02-{number:02}", "metrics": f"{name}={psi}"}
         body = {"event_id": f"019b7a3e-5c00-7d41-8a56-{number:012}", "options": options}
         return sidecar.ask("/v1/commands/monitor", body, status).get("index")
 
@@ -244,6 +244,9 @@ def an_ended_breach_is_a_conflict(sidecar: Sidecar) -> None:
     check(report(3, "east", "0.1") == healthy, "a good report was taken for a stop")
     report(5, "west", "0.1")
     report(4, "east", "0.6", 409)
+    for name in "PSI", "psi_score":  # a healthy report must not become a breach by its spelling
+        report(6, "west", "0.1", 400, name=name)
+    report(6, "west", "0.5", name="PSI")
 
 
 def main(cluster: Cluster) -> None:
