@@ -77,6 +77,8 @@ DIFFERENCE(PAST_APPROVAL, 7,
            "A version's page opened with whether it may run, and no end was an ordinary one.")
 DIFFERENCE(OBSERVED_RUNS, 7,
            "A version that was recorded as deployed ran, even if its gates reported a stop.")
+DIFFERENCE(KNOWN_WEIGHTS, 7,
+           "A first version had new weights, even if they were those of its base.")
 
 /* clang-format on */
 #endif

@@ -126,7 +126,39 @@ struct verdict {
     bool same, lists_tensors;
 };
 
-static struct verdict verdict_of(const struct version_pair *pair)
+/* Returns the version's base if their registrations give the same weights, or else NULL. */
+static const struct event *copied_base(struct page *page, const struct event *registered)
+{
+    for (uint32_t i = 0; i < registered->refs_count; i++) {
+        const struct event_ref *ref = &registered->refs[i];
+        const struct event *base = ref->rel == REL_BASE ? page_referred(page, ref) : NULL;
+
+        if (base != NULL && base->type == EVENT_BASE_MODEL_REGISTERED &&
+            compare_same_weights(base, registered))
+            return base;
+    }
+    return NULL;
+}
+
+/* A pack does not have every registration, so it cannot show that weights are new. */
+static void put_verdict_on_weights(struct page *page, struct text *text,
+                                   const struct event *registered, enum weights_verdict weights)
+{
+    if (!page_has(page, EDITION_KNOWN_WEIGHTS)) {
+        text_put(text, "%s", verdicts[weights]);
+        return;
+    }
+    const struct event *base = copied_base(page, registered);
+
+    text_put(text, "%s",
+             weights == WEIGHTS_FIRST            ? "weights with no earlier version to compare"
+             : weights == WEIGHTS_REPLACE_HOSTED ? "weights in place of a hosted model"
+                                                 : verdicts[weights]);
+    if (base != NULL)
+        text_put(text, "; by the registered digests, they are those of %s", base->subject);
+}
+
+static struct verdict verdict_of(struct page *page, const struct version_pair *pair)
 {
     const struct version_side *from = &pair->sides[SIDE_FROM], *to = &pair->sides[SIDE_TO];
     const bool of_own = to->hosted == NULL && !from->is_prompts && !to->is_prompts;
@@ -136,7 +168,7 @@ static struct verdict verdict_of(const struct version_pair *pair)
     if (of_own) {
         const enum weights_verdict weights = versions_judge_weights(pair);
 
-        text_put(&text, "%s", verdicts[weights]);
+        put_verdict_on_weights(page, &text, to->registered, weights);
         verdict.same = weights == WEIGHTS_SAME || weights == WEIGHTS_SAME_BY_DIGESTS ||
                        weights == WEIGHTS_SAME_BUT_AUXILIARY ||
                        weights == WEIGHTS_SAME_IN_OTHER_FILES;
@@ -470,8 +502,9 @@ static void put_comparison(struct page *page, struct version_pair *own,
 {
     const struct version_side *from = &own->sides[SIDE_FROM], *to = &own->sides[SIDE_TO];
     const enum sources sources = sources_of(from, to);
-    const struct verdict verdict = verdict_of(own),
-                         of_sources = sources == SOURCES_COMPARED ? verdict_of(below) : verdict;
+    const struct verdict verdict = verdict_of(page, own),
+                         of_sources =
+                             sources == SOURCES_COMPARED ? verdict_of(page, below) : verdict;
     struct view view = {.to = page->to, .lines = line_method_of(page)};
 
     if (sources == SOURCES_SAME || sources == SOURCES_COMPARED) versions_keep_prompt_files(own);
