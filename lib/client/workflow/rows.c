@@ -327,7 +327,7 @@ static const struct workflow rows[] = {
      .found = "effort",
      .more = effort,
      .find = find_effort,
-     .next = "tally register --run={run} registers the output as a version",
+     .next = "tally register MODEL/VERSION --run={run} DIR registers the output",
      .summary = "record the output of a training run and the compute that it used",
      .example = "credit-scorer/r12 --output-root=./adapter --flop=1.2e18 --duration=3h20m"},
     {.name = "run fail",

@@ -24,7 +24,7 @@ def by(person: str, line: str) -> Result:
 def refused(line: str, holder: str, claimed: str) -> None:
     for option in "--dry-run", "--ack=committed":
         result = run("tally", "register", *line.split(), option, "--key=keys/ada")
-        words = f"identical to those of {holder},", f"{claimed} did not make them", "without that input"
+        words = f"identical to those of {holder},", f"{claimed} did not make them", "repeat the training"
         check(result.status == 1 and all(each in result.text for each in words), f"{line}\n{result.text}")
 
 
@@ -112,6 +112,14 @@ def imports_and_corrections_are_accepted() -> None:
     by("ada", "register other/corrected --converts=other/late early.gguf")
 
 
+def a_pack_names_the_base() -> None:
+    by("bo", "approve m/untuned")
+    by("ada", "promote m/untuned")
+    good("tally", "report", "pack", "--version=m/untuned", "--out=pack")
+    page = "".join(file.read_text(encoding="utf-8") for file in Path("pack").glob("*.html"))
+    check("new weights" not in page and "are those of base/llama" in page, "the pack hides the copy")
+
+
 def main() -> None:
     people = " ".join(f"{name}:{ROLES}" for name in ("ada", "bo", "cem"))
     with Cluster(nodes=1, options=[f"--policy={SOURCE}/tools/policies/small.yaml", "--people=" + people]) as cluster:
@@ -122,6 +130,7 @@ def main() -> None:
         a_disproved_lineage_is_refused()
         other_copies_are_told()
         imports_and_corrections_are_accepted()
+        a_pack_names_the_base()
 
 
 main()

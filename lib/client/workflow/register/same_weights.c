@@ -266,8 +266,11 @@ static enum tally_err refuse(const struct owners *owners)
     return context_failf(
         owners->run->context, TALLY_E_INVALID,
         FALSE_INPUT "; repeat the training, merge or conversion and register "
-                    "its output, or register these files without that input%s",
+                    "its output%s%s",
         claim->holder, relation_of(claim), claim->input,
+        /* A stop of a base's copy would stop every version on that base. */
+        text_begins(claim->holder, "base/") ? ""
+                                            : ", or register these files without that input",
         claim->is_ancestor ? "" : "; if the earlier registration is wrong, retract it first");
 }
 
