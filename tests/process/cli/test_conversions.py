@@ -296,7 +296,8 @@ def pending_groups():
     listed = re.findall(r"tally (?:approve|pending) (g/\S+(?: --conversions)?)", piped)
     check(listed == expected, piped)
     check("--conversions" not in tally(f"{listing} --json").out, "JSON has a group")
-    check(tally("pending --key=bob").out.count("the next 3 requests are for forms of g/1\n") == 1, "environments are mixed")
+    everything = tally("pending --key=bob").out
+    check(everything.count("the next 3 requests are for forms of g/1\n") == 1, "environments are mixed")
     shown = at_terminal(TALLY, *listing.split()).text
     for command in re.findall(r"tally (approve g/.*)", piped):
         check(command in shown, shown)

@@ -299,7 +299,7 @@ def a_carried_version_is_an_input() -> None:
     register("dpo/top --base=llama ktop", set(), "those of model/dpo/version/ref", warns=True)
     for name in "ref", "sibling", "next", "top":
         promote(f"dpo/{name}")
-    check(may_run("dpo/ref", "kref") and may_run("dpo/next", "knext") and may_run("dpo/top", "ktop"), "all are approved")
+    check(may_run("dpo/ref", "kref") and may_run("dpo/next", "knext") and may_run("dpo/top", "ktop"), "all may run")
     for name in "ref", "checkpoint", "both", "dpo":
         by("bo", f"revoke dpo/{name} --cause=safety --with=keys/cem")
     for name in "ref", "next", "top":
