@@ -32,7 +32,7 @@ static const char *behind(const char *text, const char *prefix)
     return strncasecmp(text, prefix, size) == 0 ? text + size : NULL;
 }
 
-static bool has_model_name(const char *path)
+bool classify_has_model_name(const char *path)
 {
     static const char ends[] =
         ".skops .npz .npy .keras .hdf5 .tflite .ubj .xgb .bst .cbm .pmml .nemo .mlmodel "
@@ -287,7 +287,7 @@ static bool is_model_archive(int fd, uint64_t size)
         char name[256];
 
         (void)snprintf(name, sizeof name, "%.*s", (int)entry.name.size, entry.name.data);
-        found = has_model_name(name) || strcmp(name, "schema.json") == 0;
+        found = classify_has_model_name(name) || strcmp(name, "schema.json") == 0;
     }
     zip_close(&zip);
     return found;
@@ -317,7 +317,8 @@ static enum tally_err classify_content(int fd, const struct tally_manifest_file 
 
     if (!file_read_at(fd, first, start.size, 0)) return TALLY_E_IO;
     *ret_class = tensors_may_start(start) ? CLASS_TENSORS : CLASS_MODEL;
-    if (*ret_class == CLASS_TENSORS || has_model_name(file->path) || starts_as_model(start) ||
+    if (*ret_class == CLASS_TENSORS || classify_has_model_name(file->path) ||
+        starts_as_model(start) ||
         (bytes_begin_with(start, bytes_of("PK\3\4", 4)) && is_model_archive(fd, file->size)))
         return TALLY_OK;
     const enum tally_err err = pickle_by_content(fd, file->size, &pickle);
@@ -349,8 +350,10 @@ bool classify_is_model_text(const char *path, struct bytes content)
 
     if (start.size == 0) return false;
     /* A prompt or a template can mention a learner's attributes, and approvers must see it. */
-    if (start.data[0] == '{') return has_model_name(path) || starts_as_xgboost_json(start);
-    return has_model_name(path) || starts_as_model(start) || pickle_starts_as_text(content);
+    if (start.data[0] == '{')
+        return classify_has_model_name(path) || starts_as_xgboost_json(start);
+    return classify_has_model_name(path) || starts_as_model(start) ||
+           pickle_starts_as_text(content);
 }
 
 enum tally_err classify_file(int root, const char *location,

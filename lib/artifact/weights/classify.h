@@ -33,6 +33,8 @@ TALLY_NODISCARD enum tally_err classify_has_weights(const char *location,
 /* Does a text file with this path and content count as weights, as XGBoost's model.json
  * does? */
 bool classify_is_model_text(const char *path, struct bytes content);
+/* Does the name indicate a format that can hold weights? */
+bool classify_has_model_name(const char *path);
 /* Is it a README, a licence, a model card or the like? */
 bool classify_is_documentation(const char *path);
 /* Is it a README, a licence, a model card or an image for one, which the behaviour digest

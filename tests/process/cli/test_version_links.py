@@ -372,6 +372,78 @@ def other_carried_weights_get_a_warning() -> None:
     register("late/3 --base=llama xp3", {"late/start"})
 
 
+def carried_weights_hide_no_known_ones() -> None:
+    model("kn")
+    for name in "old", "start", "tuned":
+        adapter(f"kn-{name}")
+        register(f"kn/{name} --base=llama kn-{name}", set())
+    for name in "old", "tuned":
+        shutil.copytree("kn-start", f"kn-{name}/ref")
+    by("ada", "register kn/again --base=llama kn-tuned", "model/kn/version/tuned")
+    known = good("tally", "diff", "kn/start", "kn/again", "--json").out
+    check("identical to those of model/kn/version/tuned" in known, known)
+    by("ada", "register kn/false --base=llama --merges=kn/start kn-old", "model/kn/version/old", fails=True)
+
+
+def a_carried_adapter_hides_no_unchanged_merge() -> None:
+    model("um")
+    adapter("um1")
+    register("um/1 --base=llama um1", set())
+    shutil.copytree("llama", "um-merged")
+    shutil.copytree("um1", "um-merged/adapter")
+    for option in "--merges", "--converts":
+        by("ada", f"register um/2 --base=llama {option}=um/1 um-merged", "base/llama", fails=True)
+
+
+def an_edited_card_hides_no_unchanged_run() -> None:
+    model("ur")
+    adapter("ur1")
+    register("ur/1 --base=llama ur1", set())
+    shutil.copytree("ur1", "ur2")
+    shutil.copytree("ur1", "ur2/ref")
+    by("ada", "run start ur/r --base=model/ur/version/1 --trained-on=loans --method=dpo --hyper-parameters=loans.csv")
+    by("ada", "run complete --run=ur/r --output-root=ur2 --flop=1e15")
+    for _ in "exact", "edited":
+        by("ada", "register ur/2 --base=llama --run=r ur2", "model/ur/version/1", fails=True)
+        Path("ur2/README.md").write_text("# Card")
+
+
+def a_linked_source_is_not_called_missing() -> None:
+    model("wa")
+    adapter("wa1")
+    register("wa/1 --base=llama wa1", set())
+    whole("wa2")
+    shutil.copytree("wa1", "wa2/adapter")
+    said = by("ada", "register wa/2 --base=llama wa2").text
+    check(recorded("wa/2")[1] == {"wa/1"} and "conversion" not in said, said)
+
+
+def subfolders_of_graphs_and_bases_are_loaded() -> None:
+    model("sub")
+    for name in "graph", "base":
+        whole(f"sub-{name}")
+        register(f"sub/{name} --base=llama sub-{name}", set())
+        adapter(f"sub-{name}-all", base="./part" if name == "base" else "llama")
+        shutil.copytree(f"sub-{name}", f"sub-{name}-all/part")
+        if name == "graph":
+            Path("sub-graph-all/model.onnx").write_bytes(b"\x08\x09\x3a\x00")
+        line = f"register sub/{name}-all --base=llama --kind=adapter sub-{name}-all"
+        by("ada", line, f"also stops model/sub/version/{name}")
+        check(not recorded(f"sub/{name}-all")[1], name)
+
+
+def a_changed_model_of_another_format_gets_no_run() -> None:
+    model("xg")
+    adapter("xg1")
+    Path("xg1/head.ubj").write_text("trained")
+    by("ada", "run start xg/r --base=llama --trained-on=open --method=lora --hyper-parameters=loans.csv")
+    unwritable = f"XDG_DATA_HOME={Path('loans.csv').resolve()}"
+    complete = "tally", "run", "complete", "xg/r", "--output-root=xg1", "--flop=1e15", "--key=keys/ada"
+    check("cannot save the folder's file list" in good("env", unwritable, *complete).text, "it is only a warning")
+    Path("xg1/head.ubj").write_text("trained again")
+    by("ada", "register xg/1 --base=llama --run=r xg1", "the weights in head.ubj", fails=True)
+
+
 def main() -> None:
     people = " ".join(f"{name}:{ROLES}" for name in ("ada", "bo", "cem"))
     with Cluster(nodes=1, options=[f"--policy={SOURCE}/tools/policies/small.yaml", "--people=" + people]) as cluster:
@@ -392,6 +464,12 @@ def main() -> None:
         a_carrier_is_no_conversion()
         loaded_weights_stay_the_folders_own()
         other_carried_weights_get_a_warning()
+        carried_weights_hide_no_known_ones()
+        a_carried_adapter_hides_no_unchanged_merge()
+        an_edited_card_hides_no_unchanged_run()
+        a_linked_source_is_not_called_missing()
+        subfolders_of_graphs_and_bases_are_loaded()
+        a_changed_model_of_another_format_gets_no_run()
 
 
 main()

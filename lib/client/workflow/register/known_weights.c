@@ -21,7 +21,7 @@ enum {
 
 struct inquiry {
     const struct origins *origins;
-    struct event_artifact weights; /* the version's, without a bundled copy of its base */
+    struct event_artifact weights; /* the version's, without those that it only carries */
 };
 
 /* The registrations that a version is made from, the nearest first. */
@@ -137,6 +137,48 @@ static bool holds(const struct event *other, const struct event_artifact *ours)
     return true;
 }
 
+/* Does the version load other weights than those of this source, if its folder has both? */
+static bool only_carries(const struct origins *origins, const struct form_refs *marked,
+                         const struct event *source)
+{
+    if (!is_version(source) || !brings_weights(source)) return false;
+    return hash_among(&source->hash, marked->items, marked->count) ||
+           (source->version_registered.kind == KIND_ADAPTER &&
+            origins->version->version_registered.kind != KIND_ADAPTER &&
+            !differences_has_path(origins->version, "adapter_config.json", origins->arena));
+}
+
+/* Remove the digests of carried sources from `weights`, unless none would remain. */
+static enum tally_err leave_out_carried(const struct origins *origins,
+                                        struct event_artifact *weights)
+{
+    struct form_refs marked = {0}, kept = {0};
+    struct lineage named = {.count = 0};
+    uint32_t count = 0;
+    enum tally_err err = forms_add_carried(origins->version, origins->arena, &marked);
+
+    if (err == TALLY_OK) err = add_parents(origins, origins->version, &named);
+    for (uint32_t i = 0; i < named.count; i++)
+        if (only_carries(origins, &marked, named.items[i]))
+            named.items[count++] = named.items[i];
+    for (uint32_t i = 0; i < weights->primary_count && err == TALLY_OK; i++) {
+        bool is_carried = false;
+
+        for (uint32_t k = 0; k < count; k++) {
+            const struct event_artifact *theirs = event_own_artifact(named.items[k]);
+
+            is_carried |=
+                hash_among(&weights->digests[i], theirs->digests, theirs->primary_count);
+        }
+        if (!is_carried)
+            err = ARENA_APPEND(origins->arena, kept.items, kept.count, weights->digests[i]);
+    }
+    if (err != TALLY_OK || kept.count == 0) return err;
+    weights->digests = kept.items;
+    weights->primary_count = weights->digests_count = kept.count;
+    return TALLY_OK;
+}
+
 static enum tally_err begin_inquiry(const struct origins *origins, struct inquiry *ret_inquiry)
 {
     const struct event *version = origins->version;
@@ -147,9 +189,9 @@ static enum tally_err begin_inquiry(const struct origins *origins, struct inquir
     if (ref == NULL || ret_inquiry->weights.primary_count < 2) return TALLY_OK;
     const enum tally_err err = read_event(origins, &ref->event_hash, &base);
 
-    if (err == TALLY_OK)
-        ret_inquiry->weights = form_without_base(version, event_own_artifact(&base->event));
-    return err;
+    if (err != TALLY_OK) return err;
+    ret_inquiry->weights = form_without_base(version, event_own_artifact(&base->event));
+    return leave_out_carried(origins, &ret_inquiry->weights);
 }
 
 /* ---- the holder ---- */

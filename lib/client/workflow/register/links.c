@@ -678,15 +678,23 @@ enum tally_err links_take(struct workflow_run *run)
 
     if (!read_version(&linker)) return TALLY_OK;
     linker.origins.is_remote = remote_is_confined(run->context);
-    if (search(&linker)) {
-        err = linker.prior == NULL || linker.origins.is_remote ? decide(&linker)
-                                                               : repeat(&linker);
+    bool has_link = search(&linker);
+    const bool is_new = linker.prior == NULL || linker.origins.is_remote;
+    /* A subfolder may prove the source that would otherwise be a guess. */
+    const bool is_guess = has_link && is_new && linker.link.is_likely &&
+                          event_subject_kind(linker.link.origin, NULL) == SUBJECT_VERSION;
+
+    if (is_guess) {
+        err = carried_take(run, &linker.origins);
+        has_link = err == TALLY_OK && read_version(&linker) &&
+                   !has_refs_of(&linker.version, &linker.link);
+    }
+    if (has_link) {
+        err = is_new ? decide(&linker) : repeat(&linker);
         if (err == TALLY_OK) (void)read_version(&linker);
     }
-    if (err == TALLY_OK)
-        err = linker.prior == NULL || linker.origins.is_remote
-                  ? carried_take(run, &linker.origins)
-                  : carried_repeat(run, linker.prior);
+    if (err == TALLY_OK && !is_guess)
+        err = is_new ? carried_take(run, &linker.origins) : carried_repeat(run, linker.prior);
     if (err == TALLY_OK && linker.version.version_registered.kind != KIND_ADAPTER)
         (void)read_version(&linker);
     if (err == TALLY_OK) warn_if_untraced(&linker);

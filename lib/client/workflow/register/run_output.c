@@ -8,7 +8,6 @@
 
 #include "artifact/file_list.h"
 #include "artifact/file_names.h"
-#include "artifact/formats/pickle.h"
 #include "artifact/location.h"
 #include "artifact/manifest.h"
 #include "artifact/weights/classify.h"
@@ -80,7 +79,7 @@ bool run_output_is_weights(const struct tally_manifest *folder, const char *path
                           ".npz .keras .tflite .pb .mlmodel .pte .ptd .engine .plan .nemo "
                           ".distcp"))
         return true;
-    return (faults_are_weights(path) || pickle_by_name(path) != PICKLE_NONE) &&
+    return classify_has_model_name(path) && !faults_ends(path, ".npy") &&
            !classify_is_auxiliary(folder, path);
 }
 
@@ -182,13 +181,13 @@ void run_output_tell_checkpoints(const struct workflow_run *run)
     if (count == 0 || !has_weights) return;
     const char *command = move_command(run);
 
-    /* If another machine completed the run, this list keeps the link after the move. */
+    /* If another machine completed the run, the list of its exact output keeps the link. */
     (void)save(folder, run->arena, &unused);
     context_note(run->context,
                  "the version includes %zu %s in checkpoint-N folders, which approvers must "
                  "review too; to leave them out, move them out of the folder and register it "
-                 "again, as a new version if this one is recorded; --run still gives it the "
-                 "run's inputs",
+                 "again, as a new version if this one is recorded; on the machine that "
+                 "completed the run, --run still gives it the run's inputs",
                  count, count == 1 ? "file" : "files");
     if (command != NULL) context_note(run->context, "to move the checkpoints: %s", command);
 }

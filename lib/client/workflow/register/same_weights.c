@@ -274,6 +274,18 @@ static enum tally_err refuse(const struct owners *owners)
         claim->is_ancestor ? "" : "; if the earlier registration is wrong, retract it first");
 }
 
+static enum tally_err judge_with_run(struct owners *owners, struct origins origins)
+{
+    struct event claimed = *origins.version;
+    struct known_weights known = owners->known;
+
+    claimed.version_registered.run =
+        text_last_segment(context_text(owners->run->context, "run"));
+    origins.version = &claimed;
+    known.is_declared = false;
+    return known_weights_judge(&origins, &known, &owners->claim);
+}
+
 static enum tally_err search(struct owners *owners)
 {
     struct workflow_run *run = owners->run;
@@ -296,6 +308,10 @@ static enum tally_err search(struct owners *owners)
     if (err != TALLY_OK) return err;
     if (!owners->has_copy) return known_weights_find_converted(&origins, &owners->known);
     err = known_weights_find(&origins, &owners->known);
+    /* After an edit of the folder, the event names the run's inputs in place of the run. */
+    if (err == TALLY_OK && run->row == &workflow_register &&
+        event->version_registered.run[0] == '\0' && context_text(run->context, "run") != NULL)
+        return judge_with_run(owners, origins);
     return err == TALLY_OK ? known_weights_judge(&origins, &owners->known, &owners->claim)
                            : err;
 }
