@@ -201,7 +201,7 @@ bool table_is_total(const char *label);
 struct table thousands_remove(struct reader *reader, const struct table *table);
 /* table_read(), which also names each group after its attribute if a column has that. The
  * results must have no task yet. */
-void attributes_read(struct reader *reader, const struct table *table, const char *suite);
+void attributes_read(struct reader *reader, const struct table *written, const char *suite);
 
 /* ---- the parsers ----------------------------------------------------------------------- */
 

@@ -234,7 +234,7 @@ static enum tally_err find_holder(struct inquiry *inquiry,
                          origins->diag);
     if (err == TALLY_OK && found.count > 0)
         err = mistakes_remove(origins->cluster, origins->arena, &found, origins->diag);
-    if (err == TALLY_OK && found.count > 0) *ret_holder = &found.events[0];
+    if (err == TALLY_OK && found.count > 0) *ret_holder = found.events;
     return err;
 }
 

@@ -149,11 +149,14 @@ static enum tally_err run_edit(struct cli *cli, const char *subject, edit_step *
                          path);
     enum tally_err err = server_config_load(cli->output, path, &config);
 
-    edit.oidc = server_config_settings(config)->access.oidc;
-    if (err == TALLY_OK && edit.oidc == NULL)
-        err = cli_invalid(
+    if (err == TALLY_OK) edit.oidc = server_config_settings(config)->access.oidc;
+    if (edit.oidc == NULL) {
+        server_config_close(config);
+        if (err != TALLY_OK) return err;
+        return cli_invalid(
             cli, "'%s' has no sign-in, so there are no accounts; add 'access.oidc'", path);
-    if (err == TALLY_OK) err = take_account(&edit);
+    }
+    err = take_account(&edit);
     if (err == TALLY_OK && cli->command == &command_account_bind)
         err = check_principal(cli, server_config_settings(config), subject);
     if (err == TALLY_OK) err = change_file(&edit, path, step);
