@@ -188,13 +188,18 @@ static void add_read_access(struct report *report, const struct read_credentials
             ? "restricted at the end of the log: the nodes require a reader certificate"
             : "open at the end of the log: anyone who reaches a node reads it, unless the "
               "node's configuration has 'readers'";
-    report->unseen = region_printf(
-        report->region,
-        "reader certificates %s, tokens %s, bound accounts %s, revoked tokens, access links, "
-        "sign-ins, and whomever the configuration of a node or server admits",
-        unseen_files(report, all->authorities, "(pass --authority)"),
-        unseen_files(report, all->token_files, "(pass --tokens)"),
-        unseen_files(report, all->account_files, "(pass --accounts)"));
+    /* Without an accounts file, "sign-ins" covers the bound accounts. */
+    const char *accounts =
+        all->account_files == NULL
+            ? ""
+            : region_printf(report->region, "bound accounts outside %s, ", all->account_files);
+
+    report->unseen =
+        region_printf(report->region,
+                      "reader certificates %s, tokens %s, %srevoked tokens, access links, "
+                      "sign-ins, and whomever the configuration of a node or server admits",
+                      unseen_files(report, all->authorities, "(pass --authority)"),
+                      unseen_files(report, all->token_files, "(pass --tokens)"), accounts);
 }
 
 /* Keeps only the spans that overlap the interval. */
