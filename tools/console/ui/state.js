@@ -7,6 +7,7 @@
 import { askJson } from '../api.js';
 import { whenSeen } from '../receipts.js';
 import { inert } from './inert.js';
+import { plainProse } from './names.js';
 import { badge, h } from './ui.js';
 import { counted, said, word } from './words.js';
 
@@ -148,16 +149,23 @@ export function severityBadge(severity, closed = false) {
 }
 
 /** The warnings that name a hosted model, a file or a base, whose underscores and slashes must stay. */
-const VERBATIM = new Set(['hosted', 'movable_identifier', 'stopped_prompts', 'other_base', 'known_weights']);
+const VERBATIM = new Set(['hosted', 'movable_identifier', 'stopped_prompts', 'other_base']);
 
 /** @typedef {{type: string, text: string, index?: number}} Warning */
+
+/** @param {string} type @param {string} text */
+function warningText(type, text) {
+  // It names a subject, whose underscores must stay too.
+  if (type === 'known_weights') return h.bdi(inert(plainProse(text)));
+  return VERBATIM.has(type) ? h.bdi(inert(text)) : said(inert(text));
+}
 
 /** @param {Warning} warning */
 export const warningItem = ({ type, text, index }) =>
   h.li(
     h.b(word(type)),
     ': ',
-    VERBATIM.has(type) ? h.bdi(inert(text)) : said(inert(text)),
+    warningText(type, text),
     Boolean(index) && [' ', h.a({ href: `#/record/${index}` }, 'Show record')],
   );
 
