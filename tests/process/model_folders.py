@@ -77,7 +77,10 @@ FOLDERS = {
     "sklearn": Folder({"model.pkl": PICKLE}, "full", pickle=True),
     "mlx-full": Folder(MLX | {"adapter_config.json": text(fine_tune_type="full", lora_parameters={"rank": 2})}, "full"),
     "whole": Folder(WHOLE, "full"),
-    "whole-with-adapter": Folder(WHOLE | below("speech", LORA), "full"),
+    # The adapter has weights of its own, because only a client that reads the folder names a carried version.
+    "whole-with-adapter": Folder(
+        WHOLE | below("speech", LORA | {"adapter_model.safetensors": tensors("speech.lora_A.weight")}), "full"
+    ),
     "shards": Folder(INDEX | {"model-2.safetensors": tensors("b")}, "full"),
     "quantised": Folder(WHOLE | {"config.json": text(model_type="llama", quantization={"bits": 4})}, "quantised"),
     "mergekit": Folder(WHOLE | {"mergekit_config.yml": b"merge_method: linear\n"}, "merge"),
