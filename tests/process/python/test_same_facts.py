@@ -185,7 +185,8 @@ def register_all(way: str) -> Outcomes:
 
 def comparable(way: str, notes: list[str]) -> set[str]:
     """The notes without the way's name, and with options as the HTTP API writes them. Those that name other versions of
-    `scorer` depend on how many ways have run."""
+    `scorer` depend on how many ways have run, and the advice on checkpoints needs the folder's path."""
+    notes = [note for note in notes if not re.search("in checkpoint-N folders|to move the checkpoints", note)]
     notes = [re.sub(r"with \S+( = )?(scorer/|MODEL/VERSION).*", "with a source", note) for note in notes]
     texts = (re.sub(rf"[.@]{way}\b", "", note) for note in notes if "scorer/" not in note)
     return {re.sub(r"--([a-z-]+)(=?)", lambda m: f"'{m[1]}'{m[2] and ' = '}", note) for note in texts}
