@@ -27,7 +27,7 @@ ONBOARD = "tally principal onboard --principal={0} --public-key=../{0}.pub --rol
 
 
 def sh(person: str, line: str, status: int = 0, says: str = "") -> Result:
-    folder = Path(person + " at home")
+    folder = Path(person + " workspace")
     folder.mkdir(exist_ok=True)
     variables = os.environ | {"TALLY_KEY": str(Path(person).resolve())}
     done = subprocess.run(
@@ -61,7 +61,7 @@ def a_person_joins() -> None:
     planned = sh("alice", line + " --dry-run --json").json()
     types = [step["event"] for step in planned["events"]]
     check(types == ["principal.registered", "key.enrolled", *["role.granted"] * 4, "principal.named"], planned)
-    check(not waiting("bob") and not list(Path("alice at home").glob("*p1*")), "the dry run has left something")
+    check(not waiting("bob") and not list(Path("alice workspace").glob("*p1*")), "the dry run has left something")
     (command,) = suggested(sh("alice", line, SIGNERS, "read access"))
     again = sh("alice", line + " --json", SIGNERS).json()
     check(again["on_server"] and again["next"] == command and not again["complete"], again)
@@ -189,15 +189,15 @@ def signatures_from_a_file_and_the_server_are_combined() -> None:
     line = "tally role grant p1 --role=author --with=../bob.pub,../carol.pub --out=three"
     (command,) = suggested(sh("alice", line, SIGNERS))
     sh("bob", command, says="not in force")
-    sh("carol", "tally sign '../alice at home/three.pending'")
+    sh("carol", "tally sign '../alice workspace/three.pending'")
     sh("alice", line + " && tally verify three")
 
 
 def files_work_without_the_server(tag: str) -> None:
     for line in commands(tag):
         (command,) = suggested(sh("alice", line + " --with=../bob.pub", SIGNERS, "leaves only a file"))
-        for file in Path("alice at home").glob("*.pending"):
-            shutil.copy(file, "bob at home")
+        for file in Path("alice workspace").glob("*.pending"):
+            shutil.copy(file, "bob workspace")
         (append,) = suggested(sh("bob", command))
         before = records()
         sh("bob", append)
@@ -227,7 +227,7 @@ def main() -> None:
         config |= {"documents": {"folder": "documents"}, "state": "state", "access": {"tokens": "tokens"}}
         Path("server.yaml").write_text(json.dumps(config), encoding="utf-8")
         good("tally", "gateway", "token", "unused", "--tokens=tokens", "--access=full")
-        Path("bob at home").mkdir()
+        Path("bob workspace").mkdir()
         files_work_without_the_server("f1")
         os.environ["TALLY_DOCUMENTS"] = f"http://{ADDRESS}/"
         with subprocess.Popen(["tally", "serve", "--config=server.yaml"], stdout=subprocess.PIPE) as server:
