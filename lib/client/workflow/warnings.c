@@ -27,7 +27,7 @@ void warnings_tell_units(const struct workflow_run *run, const struct event *eve
 
 static void tell_forms(const struct workflow_run *run, const struct warnings_query *query)
 {
-    json_t *forms = running_forms(run->cluster, query->event, query->is_recorded);
+    json_t *forms = running_forms(run->cluster, query->event, query->is_recorded, NULL);
     const char *remark = out_text_or_null(forms, "remark");
 
     JSON_EACH (json_object_get(forms, "items"), item)

@@ -282,6 +282,23 @@ def undeclared_forms():
     tally("revoke d/1 --key=bob --with=carol --cause=safety", says="revoke d/1-gguf --cause=safety --with=")
 
 
+def weights_of_a_base():
+    """A finding against a version with its base's weights stops the other versions on that base, live or not."""
+    gguf("shared.gguf", "full")
+    tally("base register --key=alice --base=shared shared.gguf")
+    add("f/1", "--base=shared", "adapter")
+    add("f/1-onnx", "--base=shared", "adapter")
+    add("f/1-mlx", "", "adapter")
+    tally("register f/1-gguf --key=alice --base=shared shared.gguf")
+    for version in "f/1", "f/1-onnx", "f/1-mlx":
+        approve_all(version)
+    tally(f"endpoint register f-eu --key=alice --with=bob --kind=online {PRODUCTION}")
+    tally("deploy start f/1-onnx --key=carol --endpoint=f-eu")
+    tally("deploy activate f-eu --key=carol --root=folders/f/1-onnx")
+    items = left_running("quarantine f/1-gguf --key=bob --cause=safety")
+    check(relations(items) == {"f/1-mlx": "likely"} and not runs("f/1") and not runs("f/1-onnx"), items)
+
+
 def pending_groups():
     """Each group has exactly the forms of one version in one environment, and its command votes for them."""
     for version, source in ("1", ""), ("2", ""), ("1-a", "1"), ("2-a", "2"), ("1-b", "1-a"), ("3", ""), ("2-b", "2-a"):
@@ -329,6 +346,7 @@ def main():
             declared_forms()
             other_forms()
             undeclared_forms()
+            weights_of_a_base()
             pending_groups()
         finally:
             good(TALLY, "sandbox", "stop", f"--dir={home}/s")

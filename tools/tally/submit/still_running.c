@@ -22,13 +22,13 @@ static void warn_of_form(const struct submit *submit, const json_t *item)
     json_decref(values);
 }
 
-static json_t *tell(const struct submit *submit)
+static json_t *tell(const struct submit *submit, const struct tally_ask_result *foreseen)
 {
     struct output *output = submit->output;
 
     (void)fflush(output->out); /* the outcome must not wait for the search */
     json_t *forms = running_forms(cluster_of(submit->client), &submit->pending.event,
-                                  !submit->options.dry_run);
+                                  !submit->options.dry_run, foreseen);
     const char *remark = out_text_or_null(forms, "remark");
 
     JSON_EACH (json_object_get(forms, "items"), item) warn_of_form(submit, item);
@@ -36,14 +36,15 @@ static json_t *tell(const struct submit *submit)
     return forms;
 }
 
-void still_running_print(const struct submit *submit)
+void still_running_print(const struct submit *submit, const struct tally_ask_result *foreseen)
 {
-    json_decref(tell(submit));
+    json_decref(tell(submit, foreseen));
 }
 
-void still_running_add_json(json_t *object, const struct submit *submit)
+void still_running_add_json(json_t *object, const struct submit *submit,
+                            const struct tally_ask_result *foreseen)
 {
-    json_t *forms = tell(submit);
+    json_t *forms = tell(submit, foreseen);
 
     if (forms != NULL) out_put(object, "forms", forms);
 }

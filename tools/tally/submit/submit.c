@@ -118,7 +118,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
                       "subject", event->subject, "warnings", submit->warnings);
 
         if (result->outcome.allowed) declaration_add_json(object, submit->client, event);
-        if (result->outcome.allowed) still_running_add_json(object, submit);
+        if (result->outcome.allowed) still_running_add_json(object, submit, result);
         if (result->outcome.allowed) data_users_add_json(object, submit);
         if (json_object_update_new(object, preview_json(&preview)) == 0 &&
             (submit->extra == NULL || json_object_update_missing(object, submit->extra) == 0))
@@ -130,7 +130,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
                  out_actor(event->actor));
         err = preview_print(output, &preview);
         if (result->outcome.allowed) declaration_print(output, submit->client, event);
-        if (result->outcome.allowed) still_running_print(submit);
+        if (result->outcome.allowed) still_running_print(submit, result);
         if (result->outcome.allowed) data_users_print(submit);
     }
     return err == TALLY_OK ? preview_status(output, &preview) : output_fail(output, err, NULL);

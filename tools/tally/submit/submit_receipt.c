@@ -342,7 +342,7 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
     (void)json_object_set(object, "effects", submit->effects);
     if (outcome->allowed) out_set_text(object, "next", submit->next);
     if (outcome->allowed) declaration_add_json(object, submit->client, &submit->pending.event);
-    if (outcome->allowed) still_running_add_json(object, submit);
+    if (outcome->allowed) still_running_add_json(object, submit, NULL);
     if (outcome->allowed) data_users_add_json(object, submit);
     if (submit->extra != NULL) (void)json_object_update_missing(object, submit->extra);
     return out_json(submit->output, object);
@@ -413,7 +413,7 @@ static void print_allowed(struct submit *submit, const struct tally_outcome *out
         print_sequel(submit, &summary);
     }
     declaration_print(submit->output, submit->client, &submit->pending.event);
-    still_running_print(submit);
+    still_running_print(submit, NULL);
     data_users_print(submit);
     region_close(region);
 }
@@ -437,7 +437,7 @@ static enum tally_err print_outcome(struct submit *submit, const struct tally_ou
                                                 ? submit->causes_parts
                                                 : (struct denial_why){.count = 0}});
     if (submit->options.is_step) {
-        if (outcome->allowed) still_running_print(submit); /* it prints only warnings */
+        if (outcome->allowed) still_running_print(submit, NULL); /* it prints only warnings */
         return outcome->allowed ? TALLY_OK : TALLY_E_DENIED;
     }
     if (submit->quiet && outcome->allowed && output->json) return TALLY_OK;

@@ -1,7 +1,8 @@
 /* related.h finds the candidates, and a node says whether each may run. After a recorded stop
  * of a version, that answer alone decides. Otherwise the versions that the rules will reach are
  * left out first: a dry run has stopped nothing, withdrawn data have a grace period, and a base
- * can have too many versions to ask about each. */
+ * can have too many versions to ask about each. That prediction misses some of the rules,
+ * so a forecast also leaves out what the node's dry run stops. */
 #include "client/workflow/forms/running.h"
 
 #include <jansson.h>
@@ -20,6 +21,7 @@
 #include "client/workflow/forms/likely.h"
 #include "client/workflow/forms/related.h"
 #include "formats/event/event_values.h"
+#include "formats/event/fact_kinds.h"
 #include "formats/event/outcome.h"
 
 enum { SEARCH_MS = 3000, ITEMS_MAX = 64, PROMOTIONS_MAX = 256, TEXT_SIZE = 2048 };
@@ -35,6 +37,8 @@ struct listing {
     struct history_event input; /* the registration of a base or a data set; or zeros */
     MAP_OF(bool) bases;         /* on which other forms of the stopped adapters run */
     json_t *items;
+    const struct tally_ask_result *foreseen; /* the dry run of a forecast; or NULL */
+    bool has_asked;                          /* for `foreseen`, which the listing then owns */
 };
 
 static const struct {
@@ -66,7 +70,61 @@ static bool is_about_version(const struct event *stop)
            stop->type == EVENT_VERSION_RETIRED || stop->type == EVENT_APPROVAL_WITHDRAWN;
 }
 
+/* ---- the dry run of a forecast ---- */
+
+/* A form is worth a warning even if the dry run fails. */
+static void foresee(struct listing *listing)
+{
+    if (listing->foreseen != NULL || listing->has_asked) return;
+    listing->has_asked = true;
+    if (cluster_foresee(listing->cluster, listing->stop->bytes, true, &listing->foreseen,
+                        NULL) != TALLY_OK)
+        listing->foreseen = NULL;
+}
+
+/* The effects cover the versions that are live, and the remarks cover the others. */
+static bool is_foreseen_to_stop(const struct tally_ask_result *foreseen, const char *version,
+                                const char *environment)
+{
+    if (foreseen == NULL) return false;
+    for (size_t i = 0; i < foreseen->remarks_count; i++) {
+        const struct tally_remark_facts *facts = &foreseen->remark_facts[i];
+
+        if (facts->stops && text_same(facts->kind, REMARK_APPROVAL_CHANGE) &&
+            text_same(facts->subject, version) && text_same(facts->environment, environment))
+            return true;
+    }
+    for (size_t i = 0; foreseen->effects != NULL && i < foreseen->effects->items_count; i++) {
+        const struct tally_serving *item = &foreseen->effects->items[i].item;
+
+        if (item->next_answer != NULL && item->next_answer->check.answer != TALLY_OK &&
+            text_same(item->version, version) && text_same(item->environment, environment))
+            return true;
+    }
+    return false;
+}
+
+/* Can the dry run stop a version without naming it? An older node names none in its remarks. */
+static bool is_partial(const struct tally_ask_result *foreseen)
+{
+    const struct tally_effects *effects = foreseen == NULL ? NULL : foreseen->effects;
+
+    if (effects == NULL || !effects->complete || effects->total > effects->items_count)
+        return true;
+    for (size_t i = 0; i < foreseen->remarks_count; i++)
+        if (foreseen->remark_facts[i].stops && foreseen->remark_facts[i].subject[0] == '\0')
+            return true;
+    return false;
+}
+
 /* ---- one item ---- */
+
+static const char *running_phrase(const struct listing *listing)
+{
+    if (listing->is_recorded) return "may still run in";
+    return is_partial(listing->foreseen) ? "might still be allowed to run in"
+                                         : "would still be allowed to run in";
+}
 
 bool running_repeats_stop(const struct event *stop)
 {
@@ -104,10 +162,7 @@ static enum tally_err add_item(struct listing *listing, const char *subject,
              SHORT(stopped));
     if (json_array_size(environments) == 0) text_put(&text, "is not revoked");
     for (size_t i = 0; i < json_array_size(environments); i++)
-        text_put(&text, "%s %s",
-                 i > 0                  ? ","
-                 : listing->is_recorded ? "may still run in"
-                                        : "would still be allowed to run in",
+        text_put(&text, "%s %s", i > 0 ? "," : running_phrase(listing),
                  json_string_value(json_array_get(environments, i)));
     text_put(&text, "; to stop it, run: %s", command == NULL ? "" : json_string_value(command));
     json_t *item = json_pack("{s:s, s:s, s:s, s:o, s:o, s:s}", "subject", subject, "relation",
@@ -142,7 +197,12 @@ static enum tally_err add_if_running(struct listing *listing, const char *versio
     const bool may_run = result->answer == TALLY_OK;
 
     cluster.calls->free_result(result);
-    return !may_run || out_insert_sorted(running, environment) ? TALLY_OK : TALLY_E_NO_MEMORY;
+    if (!may_run) return TALLY_OK;
+    if (!listing->is_recorded) {
+        foresee(listing);
+        if (is_foreseen_to_stop(listing->foreseen, version, environment)) return TALLY_OK;
+    }
+    return out_insert_sorted(running, environment) ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
 /* Asks about each environment for which the version was promoted. */
@@ -279,12 +339,17 @@ static enum tally_err list_all(struct listing *listing)
                 FORMS_RECORDS_MAX);
 }
 
-json_t *running_forms(struct cluster cluster, const struct event *event, bool is_recorded)
+json_t *running_forms(struct cluster cluster, const struct event *event, bool is_recorded,
+                      const struct tally_ask_result *foreseen)
 {
     if (!is_about_version(event) && !is_about_input(event)) return NULL;
     const struct client_terms terms = cluster_terms(cluster);
-    struct listing listing = {cluster, event, is_recorded, clock_monotonic_ms() + SEARCH_MS,
-                              .items = json_array()};
+    struct listing listing = {cluster,
+                              event,
+                              is_recorded,
+                              clock_monotonic_ms() + SEARCH_MS,
+                              .items = json_array(),
+                              .foreseen = foreseen};
     enum tally_err err = arena_open(0, &listing.arena);
 
     cluster_set_terms(
@@ -293,6 +358,8 @@ json_t *running_forms(struct cluster cluster, const struct event *event, bool is
     if (err == TALLY_OK) err = list_all(&listing);
     cluster_set_terms(cluster, terms);
     arena_close(listing.arena);
+    if (listing.has_asked && listing.foreseen != NULL)
+        cluster.calls->free_result(listing.foreseen);
     json_t *remark =
         err == TALLY_OK
             ? NULL
@@ -317,7 +384,7 @@ enum tally_err tally_forms_running(struct tally_client *client, const void *even
     if (err == TALLY_OK) err = event_decode(bytes_of(event, size), arena, &decoded, diag);
     if (err == TALLY_OK) {
         json_t *list = is_about_version(&decoded) || is_about_input(&decoded)
-                           ? running_forms(cluster, &decoded, is_recorded)
+                           ? running_forms(cluster, &decoded, is_recorded, NULL)
                            : json_pack("{s:b, s:[]}", "complete", 1, "items");
 
         *ret_json = json_tree_text(list, JSON_COMPACT);
