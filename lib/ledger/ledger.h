@@ -395,6 +395,8 @@ TALLY_NODISCARD enum tally_err ledger_validity(struct store *store, struct arena
                                                uint64_t now_ms, struct validity_page *ret_page,
                                                struct tally_diag *diag);
 
+struct overlay;
+
 /* Limits the searches of a dry run. */
 struct ledger_effects_options {
     struct answer_reads *answer_reads; /* from ledger_answer_reads(); NULL: use no cache */
@@ -404,6 +406,9 @@ struct ledger_effects_options {
      * replay, which has no lists of records; otherwise NULL. */
     bool (*ever_deployed)(void *context, const char *endpoint);
     void *context;
+    /* NULL, or a zeroed overlay (effects/overlay.h) for one event. ledger_ask() fills it, in
+     * its arena, so that ledger_effects() decides the event again only after a flush. */
+    struct overlay *decided;
 };
 
 /* Evaluate an event as a dry run, assuming that all required signers have signed it. This uses

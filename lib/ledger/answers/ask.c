@@ -1,7 +1,9 @@
 /* Evaluates a client's event against the rules as a dry run.
  *
  * The decision comes from the functions that apply uses, and nothing is written. It reads the
- * store while blocks are flushed, so it is repeated until no flush came between its reads. */
+ * store while blocks are flushed, so it is repeated until no flush came between its reads.
+ * The remarks and the effects share that decision, unless a block is flushed before they
+ * begin. */
 
 #include "base/count.h"
 #include "base/fail.h"
@@ -267,6 +269,25 @@ static enum tally_err decide_now(struct store *store, struct govern *govern,
     return precondition_failure_alone(&facts->facts, verdict, arena, ret_precondition_failure);
 }
 
+/* Apply the decision to an overlay, and find the remarks on an allowed event. */
+static enum tally_err follow_decision(struct store *store, const struct applied *applied,
+                                      const struct ledger_effects_options *options,
+                                      struct govern *govern, const struct batch *batch,
+                                      struct facts *facts, struct ledger_event_result *result)
+{
+    struct ledger_effects_options shared = {.decided = NULL};
+    struct overlay own;
+
+    if (options != NULL) shared = *options;
+    if (shared.decided == NULL) shared.decided = &own;
+    const enum tally_err err = overlay_of_decision(
+        store, applied, govern, batch->events, result->allowed ? facts : NULL, shared.decided);
+
+    /* After any other error, the remarks try again, and report it if it recurs. */
+    if (err == TALLY_E_NO_MEMORY || !result->allowed) return err;
+    return remarks_find(store, &shared, govern, batch, facts, result);
+}
+
 enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time_ms,
                           const struct ledger_effects_options *options, struct arena *arena,
                           struct ledger_event_result *ret_result,
@@ -297,9 +318,9 @@ enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time
                             (after.block == before.block ||
                              (result == TALLY_OK && event_retracts_registration(batch.events)));
 
-        if (stable && result == TALLY_OK && ret_result->outcome == LEDGER_RECORDED &&
-            ret_result->allowed)
-            result = remarks_find(store, options, &govern, &batch, facts, ret_result);
+        if (stable && result == TALLY_OK && ret_result->outcome == LEDGER_RECORDED)
+            result =
+                follow_decision(store, &before, options, &govern, &batch, facts, ret_result);
         govern_close(&govern);
         if (stable) return result;
     }

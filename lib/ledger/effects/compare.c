@@ -388,8 +388,8 @@ enum tally_err ledger_effects(struct store *store, struct bytes event, uint64_t 
         comparison->later = pairs;
         comparison->list = (struct effect_list){.copier.arena = arena};
         arena_reset(comparison->overlay_arena);
-        err = overlay_build(store, &batch, time_ms, comparison->overlay_arena,
-                            &comparison->overlay, diag);
+        err = overlay_build(store, &batch, comparison->options.decided, time_ms,
+                            comparison->overlay_arena, &comparison->overlay, diag);
         if (err == TALLY_OK) err = compare_all(comparison, diag);
     }
     for (size_t i = 0; i < COUNT(arenas); i++) arena_close(*arenas[i]);

@@ -168,10 +168,69 @@ static enum tally_err apply_allowed(struct govern *govern, const struct applied 
     return err == TALLY_OK ? govern_change(govern, event, facts) : err;
 }
 
+static struct entries entries_of(struct building *building)
+{
+    return (struct entries){.get = get_pending,
+                            .put = put_pending,
+                            .keys = list_keys,
+                            .context = building,
+                            .arena = building->stored.arena,
+                            .diag = building->stored.diag};
+}
+
+/* govern->entries must be entries_of(building). */
+static enum tally_err fill_overlay(struct building *building, struct govern *govern,
+                                   const struct event *event, struct facts *facts)
+{
+    struct overlay *overlay = building->overlay;
+    const struct governance before = facts->governance;
+    struct governance after;
+    enum tally_err err = apply_allowed(govern, &building->applied, event, facts);
+
+    if (err == TALLY_OK) err = governance_get(&govern->entries, &after);
+    if (err != TALLY_OK) return err;
+    if (after.newest != before.newest && after.effective_ms > overlay->time_ms)
+        overlay->later_ms = after.effective_ms;
+    return find_readable(overlay, before.level, govern->entries.arena);
+}
+
+/* The facts point into themselves, so the original is changed and the copy restores it. */
+static enum tally_err fill_and_restore(struct building *building, struct govern *govern,
+                                       const struct event *event, struct facts *facts)
+{
+    struct facts *unchanged = arena_alloc(govern->entries.arena, sizeof *unchanged);
+
+    if (unchanged == NULL) return TALLY_E_NO_MEMORY;
+    *unchanged = *facts;
+    govern->entries = entries_of(building);
+    const enum tally_err err = fill_overlay(building, govern, event, facts);
+
+    govern->entries = building->stored;
+    *facts = *unchanged;
+    return err;
+}
+
+enum tally_err overlay_of_decision(struct store *store, const struct applied *applied,
+                                   struct govern *govern, const struct event *event,
+                                   struct facts *facts, struct overlay *ret_overlay)
+{
+    struct building building = {.overlay = ret_overlay,
+                                .store = store,
+                                .stored = govern->entries,
+                                .applied = *applied,
+                                .outlasts_flushes = event_retracts_registration(event)};
+
+    *ret_overlay = (struct overlay){.time_ms = govern->time_ms, .block = applied->block};
+    const enum tally_err err =
+        facts == NULL ? TALLY_OK : fill_and_restore(&building, govern, event, facts);
+
+    ret_overlay->is_reusable = err == TALLY_OK;
+    return err;
+}
+
 static enum tally_err decide_and_apply(struct building *building, struct govern *govern,
                                        const struct batch *batch)
 {
-    struct overlay *overlay = building->overlay;
     struct arena *arena = govern->entries.arena;
     struct facts *facts = arena_zalloc(arena, 1, sizeof *facts);
     struct decide_verdict *verdict = arena_zalloc(arena, 1, sizeof *verdict);
@@ -181,19 +240,11 @@ static enum tally_err decide_and_apply(struct building *building, struct govern 
         err = govern_gather(govern, batch, batch->events, facts);
     if (err != TALLY_OK) return err;
     decide(&facts->facts, batch->events, verdict);
-    if (!verdict->allowed) return TALLY_OK;
-    const struct governance before = facts->governance;
-    struct governance after;
-
-    err = apply_allowed(govern, &building->applied, batch->events, facts);
-    if (err == TALLY_OK) err = governance_get(&govern->entries, &after);
-    if (err != TALLY_OK) return err;
-    if (after.newest != before.newest && after.effective_ms > overlay->time_ms)
-        overlay->later_ms = after.effective_ms;
-    return find_readable(overlay, before.level, arena);
+    return verdict->allowed ? fill_overlay(building, govern, batch->events, facts) : TALLY_OK;
 }
 
-enum tally_err overlay_build(struct store *store, const struct batch *batch, uint64_t time_ms,
+enum tally_err overlay_build(struct store *store, const struct batch *batch,
+                             const struct overlay *decided, uint64_t time_ms,
                              struct arena *arena, struct overlay *ret_overlay,
                              struct tally_diag *diag)
 {
@@ -206,18 +257,18 @@ enum tally_err overlay_build(struct store *store, const struct batch *batch, uin
     bool known = false;
     enum tally_err err = ledger_read_applied(store, &building.applied, diag);
 
+    if (err == TALLY_OK && decided != NULL && decided->is_reusable &&
+        decided->block == building.applied.block) {
+        *ret_overlay = *decided;
+        return TALLY_OK;
+    }
     if (time_ms < building.applied.time_ms) time_ms = building.applied.time_ms;
     *ret_overlay = (struct overlay){.time_ms = time_ms};
     if (err == TALLY_OK) err = ledger_ingress(store, batch, arena, &known, &earlier, diag);
     if (err != TALLY_OK || known) return err;
     err = govern_open(&govern);
     if (err != TALLY_OK) return err;
-    govern.entries = (struct entries){.get = get_pending,
-                                      .put = put_pending,
-                                      .keys = list_keys,
-                                      .context = &building,
-                                      .arena = arena,
-                                      .diag = diag};
+    govern.entries = entries_of(&building);
     govern.ledger_id = batch->events->ledger_id;
     govern.index = building.applied.size;
     govern.time_ms = time_ms;

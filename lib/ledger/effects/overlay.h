@@ -11,6 +11,9 @@
 #include "store/store.h"
 
 struct answer_reads;
+struct applied;
+struct facts;
+struct govern;
 
 struct overlay_write {
     struct entry_key key;
@@ -26,13 +29,23 @@ struct overlay {
     uint32_t readable_count;
     uint64_t time_ms;  /* of the event's record */
     uint64_t later_ms; /* when a delayed policy that the event publishes takes effect; or 0 */
+    bool is_reusable;  /* overlay_of_decision() has completed it */
+    uint64_t block;    /* if so, the last block of the state on which it was decided */
 };
 
-/* Decide the batch's only event and apply it. Errors: those of ledger_ask(); TALLY_E_BUSY if a
- * block was flushed meanwhile. */
+/* Apply an event that `govern` has decided on the stored state at `applied`. `facts` are those
+ * of the decision, or NULL if it is a denial. They and `govern` are restored afterwards, except
+ * for the lists that the facts point to. The overlay lives in govern's arena. Errors: those of
+ * overlay_build(), after which the overlay is not reusable. */
+TALLY_NODISCARD enum tally_err overlay_of_decision(
+    struct store *store, const struct applied *applied, struct govern *govern,
+    const struct event *event, struct facts *facts, struct overlay *ret_overlay);
+/* Decide the batch's only event and apply it. `decided` is NULL or an earlier overlay of that
+ * event, which is borrowed instead if it is reusable and no block has been flushed since.
+ * Errors: those of ledger_ask(); TALLY_E_BUSY if a block was flushed meanwhile. */
 TALLY_NODISCARD enum tally_err overlay_build(struct store *store, const struct batch *batch,
-                                             uint64_t time_ms, struct arena *arena,
-                                             struct overlay *ret_overlay,
+                                             const struct overlay *decided, uint64_t time_ms,
+                                             struct arena *arena, struct overlay *ret_overlay,
                                              struct tally_diag *diag);
 /* The write with this key, or NULL. */
 const struct overlay_write *overlay_find(const struct overlay *overlay,

@@ -717,8 +717,8 @@ static enum tally_err find_remarks(struct remarks *remarks, const struct batch *
                     "root keys can appoint others with --as-root");
     if (err == TALLY_OK) err = remarks_of_grant(remarks);
     if (err == TALLY_OK)
-        err = overlay_build(remarks->store, batch, remarks->govern->time_ms, before->arena,
-                            &overlay, before->diag);
+        err = overlay_build(remarks->store, batch, remarks->options.decided,
+                            remarks->govern->time_ms, before->arena, &overlay, before->diag);
     if (err != TALLY_OK || overlay.count == 0) return err; /* it may be denied by now */
     view->overlay = &overlay;
     view->stored = before;

@@ -21,6 +21,7 @@
 #include "crypto/hash.h"
 #include "formats/event/fact_kinds.h"
 #include "governance/state/subject.h"
+#include "ledger/effects/overlay.h"
 #include "ledger/read/search.h"
 #include "program/allocated.h"
 #include "program/region.h"
@@ -70,6 +71,7 @@ struct query {
     struct served_request *request;
     struct rpc_response *response;
     struct tally_diag *diag;
+    struct overlay *decided; /* of a dry run: what its decision passes on to its effects */
 };
 
 /* ---- responding and waiting ---- */
@@ -533,7 +535,7 @@ enum tally_err serve_find_subject(struct run *run, struct served_request *reques
     response->subject.has_manifest_root = !hash_is_zero(&subject.manifest_root);
     response->subject.index = subject.head_index;
     response->subject.events = subject.events;
-    return trap_run(read_lapsed, &(struct query){run, request, response, diag}, diag);
+    return trap_run(read_lapsed, &(struct query){run, request, response, diag, NULL}, diag);
 }
 
 /* ---- dry runs ---- */
@@ -549,11 +551,13 @@ static bool expired(void *deadline_ms)
     return clock_monotonic_ms() >= *(const uint64_t *)deadline_ms;
 }
 
-static struct ledger_effects_options search_until(const struct run *run, void *deadline_ms)
+static struct ledger_effects_options search_until(const struct query *query, void *deadline_ms)
 {
-    return (struct ledger_effects_options){.answer_reads = ledger_answer_reads(run->ledger),
+    return (struct ledger_effects_options){.answer_reads =
+                                               ledger_answer_reads(query->run->ledger),
                                            .expired = expired,
-                                           .context = deadline_ms};
+                                           .context = deadline_ms,
+                                           .decided = query->decided};
 }
 
 static enum tally_err find_decision(void *context)
@@ -562,7 +566,7 @@ static enum tally_err find_decision(void *context)
     struct rpc_response *response = query->response;
     struct ledger_event_result result = {0};
     uint64_t deadline_ms = clock_monotonic_ms() + REMARKS_MS;
-    const struct ledger_effects_options options = search_until(query->run, &deadline_ms);
+    const struct ledger_effects_options options = search_until(query, &deadline_ms);
     const enum tally_err err = ledger_ask(
         query->run->store, query->request->rpc.event, clock_wall_ms(), &options,
         region_arena(query->request->region), &result, &response->ask.slip, query->diag);
@@ -598,7 +602,7 @@ static enum tally_err find_effects(void *context)
     struct region *region = query->request->region;
     struct tally_effects *effects = region_alloc(region, sizeof *effects);
     uint64_t deadline_ms = clock_monotonic_ms() + EFFECTS_MS;
-    const struct ledger_effects_options options = search_until(query->run, &deadline_ms);
+    const struct ledger_effects_options options = search_until(query, &deadline_ms);
     const enum tally_err err =
         ledger_effects(query->run->store, query->request->rpc.event, clock_wall_ms(), &options,
                        region_arena(region), effects, query->diag);
@@ -610,7 +614,8 @@ static enum tally_err find_effects(void *context)
 static enum tally_err dry_run(struct run *run, struct served_request *request,
                               struct rpc_response *response, struct tally_diag *diag)
 {
-    struct query query = {run, request, response, diag};
+    struct overlay decided = {.is_reusable = false};
+    struct query query = {run, request, response, diag, &decided};
     enum tally_err err = trial_ask(run->trials, request->rpc.event, clock_wall_ms(),
                                    region_arena(request->region), diag);
 
@@ -720,7 +725,7 @@ static void dispatch(struct run *run, struct served_request *request)
     case RPC_LIVE:
     case RPC_VALIDITY:
     case RPC_APPROVALS:
-        err = trap_run(read_list, &(struct query){run, request, &response, &diag}, &diag);
+        err = trap_run(read_list, &(struct query){run, request, &response, &diag, NULL}, &diag);
         break;
     }
     if (!serve_if_error(run, request, err, &diag)) serve_answer(request, &response);

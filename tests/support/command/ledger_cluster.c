@@ -1,4 +1,5 @@
 #include "support/command/ledger_cluster.h"
+#include "ledger/effects/overlay.h"
 
 #include <string.h>
 
@@ -303,16 +304,17 @@ static enum tally_err validity(struct tally_client *client, const struct validit
     return ledger_validity(run->store, arena, query, run->chain.time_ms, page, diag);
 }
 
-static enum tally_err ask(struct tally_client *client, const uint8_t *event, size_t event_size,
-                          const struct tally_ask_result **ret_result, struct tally_diag *diag)
+static enum tally_err decide_event(const uint8_t *event, size_t event_size,
+                                   struct overlay *decided,
+                                   const struct tally_ask_result **ret_result,
+                                   struct tally_diag *diag)
 {
     struct ledger_run *run = &ledger_cluster.run;
     struct tally_ask_result *result = must_alloc(sizeof *result);
     struct ledger_event_result said = {0};
-    const struct ledger_effects_options options = {.answer_reads =
-                                                       ledger_answer_reads(run->ledger)};
+    const struct ledger_effects_options options = {
+        .answer_reads = ledger_answer_reads(run->ledger), .decided = decided};
 
-    (void)client;
     ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
     const enum tally_err err =
         ledger_ask(run->store, bytes_of(event, event_size), run->chain.time_ms, &options, arena,
@@ -337,17 +339,26 @@ static enum tally_err ask(struct tally_client *client, const uint8_t *event, siz
     return TALLY_OK;
 }
 
+static enum tally_err ask(struct tally_client *client, const uint8_t *event, size_t event_size,
+                          const struct tally_ask_result **ret_result, struct tally_diag *diag)
+{
+    (void)client;
+    return decide_event(event, event_size, NULL, ret_result, diag);
+}
+
 static enum tally_err effects(struct tally_client *client, const uint8_t *event,
                               size_t event_size, const struct tally_ask_result **ret_result,
                               struct tally_diag *diag)
 {
     struct ledger_run *run = &ledger_cluster.run;
-    const struct ledger_effects_options options = {.answer_reads =
-                                                       ledger_answer_reads(run->ledger)};
+    struct overlay decided = {.is_reusable = false};
+    const struct ledger_effects_options options = {
+        .answer_reads = ledger_answer_reads(run->ledger), .decided = &decided};
     struct tally_ask_result *result = must_alloc(sizeof *result);
     struct tally_effects *found = must_alloc(sizeof *found);
-    const enum tally_err err = ask(client, event, event_size, ret_result, diag);
+    const enum tally_err err = decide_event(event, event_size, &decided, ret_result, diag);
 
+    (void)client;
     if (err != TALLY_OK) return err;
     *result = **ret_result;
     result->effects = found;

@@ -3,7 +3,7 @@
  *   TALLY_FAULT_RULES=KIND:STEP:TEXT[,...]
  *
  * KIND is `error` (TALLY_E_INVALID), `unreadable` (TALLY_E_CORRUPT from a decoder),
- * `assert`, `overrun` or `held` (see hold()). STEP is one of:
+ * `assert`, `overrun`, `held` (see hold()) or `counted` (see count()). STEP is one of:
  *   gather  before an event is decided
  *   change  after an allowed event has changed the state
  *   apply   the same, but not in a trial or a dry run
@@ -40,8 +40,21 @@ static enum tally_err hold(void)
     return TALLY_E_INVALID;
 }
 
+/* Append one byte to the file that TALLY_FAULT_COUNT names, and cause no fault. */
+static enum tally_err count(void)
+{
+    const char *path = getenv("TALLY_FAULT_COUNT");
+    const int fd = path == NULL ? -1 : open(path, O_WRONLY | O_APPEND | O_CLOEXEC);
+
+    if (fd < 0) return TALLY_OK;
+    (void)!write(fd, ".", 1);
+    (void)close(fd);
+    return TALLY_OK;
+}
+
 static enum tally_err cause(const char *kind, const struct entries *entries)
 {
+    if (strcmp(kind, "counted") == 0) return count();
     if (strcmp(kind, "held") == 0) return entries->checks_writes ? hold() : TALLY_OK;
     if (strcmp(kind, "unreadable") == 0) return entry_damaged(entries, "planted value");
     if (strcmp(kind, "error") == 0) return TALLY_E_INVALID;

@@ -4,6 +4,8 @@
 #include <check.h>
 #include <stdio.h>
 
+#include "base/work.h"
+#include "ledger/effects/overlay.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_run.h"
@@ -66,6 +68,38 @@ START_TEST(recorded_before)
     ck_assert_int_eq(ask_spec(spec), TALLY_OK);
     ck_assert(said.outcome == LEDGER_REPEATED && !said.allowed && !slip);
     ck_assert_uint_eq(said.index, index);
+}
+END_TEST
+
+/* Returns the work that the rules do for the event's effects. */
+static uint64_t work_of_effects(struct bytes event, struct overlay *decided)
+{
+    const struct ledger_effects_options options = {.decided = decided};
+    const uint64_t start = work_done();
+    struct tally_effects effects;
+
+    ck_assert_int_eq(
+        ledger_effects(run.store, event, 0, &options, run.fixture.arena, &effects, NULL),
+        TALLY_OK);
+    return work_done() - start;
+}
+
+START_TEST(a_flush_ends_the_reuse_of_a_decision)
+{
+    const struct fixture_spec spec = {.type = EVENT_MODEL_CREATED, .who = FIXTURE_AUTHOR};
+    const struct fixture_spec other = {.type = EVENT_MODEL_CREATED, .who = FIXTURE_NOBODY};
+    const struct bytes event = fixture_event(&run.fixture, &spec);
+    struct overlay decided = {.is_reusable = false};
+    const struct ledger_effects_options options = {.decided = &decided};
+
+    ck_assert_int_eq(ledger_flush(run.ledger, NULL), TALLY_OK);
+    ck_assert_int_eq(
+        ledger_ask(run.store, event, 0, &options, run.fixture.arena, &said, &slip, NULL),
+        TALLY_OK);
+    ck_assert_uint_lt(work_of_effects(event, &decided), work_of_effects(event, NULL));
+    (void)ledger_run_event(&run, &other, NULL);
+    ck_assert_int_eq(ledger_flush(run.ledger, NULL), TALLY_OK);
+    ck_assert_uint_eq(work_of_effects(event, &decided), work_of_effects(event, NULL));
 }
 END_TEST
 
@@ -166,6 +200,7 @@ int main(void)
     tcase_add_checked_fixture(all, setup, teardown);
     tcase_add_test(all, errors_of_an_append);
     tcase_add_test(all, recorded_before);
+    tcase_add_test(all, a_flush_ends_the_reuse_of_a_decision);
     tcase_add_test(all, more_signers_than_parties);
     tcase_add_loop_test(all, any_event, 0, 6);
     suite_add_tcase(suite, all);
