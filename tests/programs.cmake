@@ -63,7 +63,7 @@ set(threaded test_audit_files test_client test_client_connect test_dialer test_d
   test_client_reads test_trust_holder)
 # These replace functions or start themselves again, so each is a program of its own.
 set(separate test_client_connect test_gate test_memory_budget test_no_memory test_state_tree_keeper test_store_kill
-  test_store_sync test_tile_folder test_trial test_policy_inputs)
+  test_store_sync test_tile_folder test_trial test_policy_inputs test_input_reads)
 
 # tally_suites(program sources library...) links several test_NAME.c into one program. Each gets the target test_NAME, and
 # the symbolic link bin/test_NAME that runs it.
@@ -134,6 +134,8 @@ target_link_options(test_client_connect PRIVATE
   -Wl,--wrap=getaddrinfo,--wrap=nng_aio_abort,--wrap=nng_aio_result,--wrap=nng_sleep_aio)
 target_link_options(test_trial PRIVATE -Wl,--wrap=govern_gather,--wrap=govern_change)
 target_link_options(test_policy_inputs PRIVATE -Wl,--wrap=strcmp)
+target_link_options(test_input_reads PRIVATE
+  -Wl,--wrap=licence_of_content,--wrap=licence_of_subject,--wrap=class_of_subject)
 target_link_options(test_gate PRIVATE -Wl,--wrap=remote_log_status)
 set_target_properties(test_store_sync PROPERTIES ENABLE_EXPORTS ON) # librocksdb then calls its fdatasync, too
 

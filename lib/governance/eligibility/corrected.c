@@ -28,20 +28,17 @@ enum tally_err corrected_licences(const struct entries *entries,
                                   const struct stated_licence *stated,
                                   struct corrected_licences *ret_licences)
 {
-    struct stated_licence own = {.index = 0};
+    struct corrections kept = stated->corrections;
     bool replaced = false;
-    enum tally_err err =
-        stated->index == 0 ? TALLY_OK : licence_of_subject(entries, stated->subject, &own);
-    struct corrections kept = own.corrections;
+    enum tally_err err = drop_replaced(entries, &kept, &replaced);
 
     *ret_licences = (struct corrected_licences){.index = 0};
-    if (err == TALLY_OK) err = drop_replaced(entries, &kept, &replaced);
     if (err != TALLY_OK) return err;
     if (replaced) ret_licences->index = kept.items[0].index;
     err = names_add(entries->arena, replaced ? &ret_licences->former : &ret_licences->texts,
                     stated->text);
-    for (uint32_t i = 0; i < own.corrections.count && err == TALLY_OK; i++) {
-        const struct correction *correction = &own.corrections.items[i];
+    for (uint32_t i = 0; i < stated->corrections.count && err == TALLY_OK; i++) {
+        const struct correction *correction = &stated->corrections.items[i];
 
         err = names_add(entries->arena,
                         correction->index < ret_licences->index ? &ret_licences->former

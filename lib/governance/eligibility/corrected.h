@@ -13,6 +13,7 @@ struct corrected_licences {
     struct names former; /* that the correction in the record `index` replaced */
     uint64_t index;      /* 0: none replaced any */
 };
+/* `stated` must have the corrections of its subject, even if it is the licence of content. */
 TALLY_NODISCARD enum tally_err corrected_licences(const struct entries *entries,
                                                   const struct stated_licence *stated,
                                                   struct corrected_licences *ret_licences);

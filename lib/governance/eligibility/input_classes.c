@@ -553,6 +553,7 @@ enum tally_err input_classes_needed(const struct input_classes *classes, uint32_
         if (step == 1) err = indexes_add(graph->entries->arena, ret_records, all[at++].index);
         step = 1;
     }
+    for (uint32_t i = 0; i < count; i++) all[i].statement->distrusted &= ~all[i].bit;
     return err;
 }
 

@@ -48,7 +48,8 @@ TALLY_NODISCARD enum tally_err input_classes_find(const struct entries *entries,
                                                   struct input_classes *ret_classes);
 
 /* Find the corrections without which the subject could have a class in `refused`. That is a set
- * of 1 << class, in which bit 0 stands for an unknown class. Call it at most once. */
+ * of 1 << class, in which bit 0 stands for an unknown class. It changes the private graph
+ * while it runs, and can be called again. */
 TALLY_NODISCARD enum tally_err input_classes_needed(const struct input_classes *classes,
                                                     uint32_t refused,
                                                     struct indexes *ret_records);

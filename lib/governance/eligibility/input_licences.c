@@ -1,7 +1,68 @@
+/* The generations of a data set share most of their keys, and many keys have their licence from
+ * the same subject. One search therefore reads the entry of each key and subject only once. */
 #include "governance/eligibility/input_licences.h"
 
 #include "base/work.h"
 #include "governance/eligibility/corrected.h"
+
+struct known_licence {
+    struct stated_licence stated;        /* `subject` is NULL until it has been read */
+    struct corrected_licences corrected; /* has no texts until it is needed */
+};
+
+struct search {
+    const struct entries *entries;
+    MAP_OF(struct known_licence) of_subjects;
+    struct known_licence *of_keys; /* by the numbers of the provenance's keys */
+    struct input_licences *found;
+};
+
+/* ---- reading ---- */
+
+static enum tally_err read_subject(struct search *search, const char *subject,
+                                   struct known_licence **ret_licence)
+{
+    struct known_licence *known =
+        MAP_PUT(search->entries->arena, &search->of_subjects, subject);
+
+    *ret_licence = known;
+    if (known == NULL) return TALLY_E_NO_MEMORY;
+    if (known->stated.subject != NULL) return TALLY_OK;
+    return licence_of_subject(search->entries, subject, &known->stated);
+}
+
+/* Get the first licence of the item's key at this position. */
+static enum tally_err read_key(const struct search *search, const struct provenance_item *item,
+                               uint32_t position, struct known_licence **ret_licence)
+{
+    struct known_licence *known = &search->of_keys[item->key_numbers[position]];
+
+    work_compare(1);
+    *ret_licence = known;
+    if (known->stated.subject != NULL) return TALLY_OK;
+    return licence_of_content(search->entries, &item->registration.keys.items[position],
+                              &known->stated);
+}
+
+/* Only the entry of the subject that stated a licence has its corrections. */
+static enum tally_err correct(struct search *search, struct known_licence *licence)
+{
+    if (licence->corrected.texts.count > 0) return TALLY_OK;
+    struct stated_licence stated = licence->stated;
+
+    stated.corrections = (struct corrections){.count = 0};
+    if (stated.index != 0) {
+        struct known_licence *own;
+        const enum tally_err err = read_subject(search, stated.subject, &own);
+
+        if (err != TALLY_OK) return err;
+        stated.corrections = own->stated.corrections;
+    }
+    work_charge(stated.corrections.count * sizeof *stated.corrections.items);
+    return corrected_licences(search->entries, &stated, &licence->corrected);
+}
+
+/* ---- collecting ---- */
 
 /* Add a licence of the item, unless the item has it already. */
 static enum tally_err add_text(struct arena *arena, const struct provenance_item *item,
@@ -19,65 +80,69 @@ static enum tally_err add_text(struct arena *arena, const struct provenance_item
                                                 .stated_by = stated_by});
 }
 
-static enum tally_err add(const struct entries *entries, const struct provenance_item *item,
-                          const struct stated_licence *stated, struct input_licences *to)
+static enum tally_err add(struct search *search, const struct provenance_item *item,
+                          struct known_licence *licence)
 {
-    struct corrected_licences found;
-    enum tally_err err = corrected_licences(entries, stated, &found);
+    const struct corrected_licences *corrected = &licence->corrected;
+    const char *stated_by = licence->stated.subject;
+    struct arena *arena = search->entries->arena;
+    struct input_licences *to = search->found;
+    enum tally_err err = correct(search, licence);
 
-    for (uint32_t i = 0; i < found.texts.count && err == TALLY_OK; i++)
-        err = add_text(entries->arena, item, found.texts.items[i], stated->subject, to);
-    for (uint32_t i = 0; i < found.former.count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < corrected->texts.count && err == TALLY_OK; i++)
+        err = add_text(arena, item, corrected->texts.items[i], stated_by, to);
+    for (uint32_t i = 0; i < corrected->former.count && err == TALLY_OK; i++) {
         const struct policy_licence former = {item->subject, item->what == ITEM_DATA,
-                                              found.former.items[i], stated->subject};
+                                              corrected->former.items[i], stated_by};
 
-        err = ARENA_APPEND(entries->arena, to->former, to->former_count,
-                           (struct former_licence){former, found.index});
+        work_charge(sizeof *to->former);
+        err = ARENA_APPEND(arena, to->former, to->former_count,
+                           (struct former_licence){former, corrected->index});
     }
     return err;
 }
 
 /* A registration without a licence is completed by later ones of all of its own content. */
-static enum tally_err add_input(const struct entries *entries,
-                                const struct provenance_item *item, struct input_licences *to)
+static enum tally_err add_input(struct search *search, const struct provenance_item *item)
 {
     const struct registration *registration = &item->registration;
     /* An identifier implies its base even if that is retracted, but only for its findings. */
     const bool is_mistaken = registration->hosted != NULL && !registration_counts(registration);
-    struct stated_licence own, first;
-    enum tally_err err = licence_of_subject(entries, item->subject, &own);
+    struct known_licence *own, *first;
+    enum tally_err err = read_subject(search, item->subject, &own);
 
     if (err != TALLY_OK) return err;
-    const bool is_left_to_content = own.index == 0 && registration->own_count > 0;
+    const bool is_left_to_content = own->stated.index == 0 && registration->own_count > 0;
 
-    if (!is_mistaken && !is_left_to_content) err = add(entries, item, &own, to);
+    if (!is_mistaken && !is_left_to_content) err = add(search, item, own);
     for (uint32_t i = 0; i < registration->keys.count && err == TALLY_OK; i++) {
         const bool is_own = i < registration->own_count;
 
-        err = licence_of_content(entries, &registration->keys.items[i], &first);
+        err = read_key(search, item, i, &first);
         if (err != TALLY_OK) return err;
-        if (is_mistaken && first.index == 0) continue;
-        const bool was_stated_earlier = first.index != 0 && first.index < registration->index;
+        const uint64_t index = first->stated.index;
 
-        if (is_own || was_stated_earlier) err = add(entries, item, &first, to);
+        if (is_mistaken && index == 0) continue;
+        const bool was_stated_earlier = index != 0 && index < registration->index;
+
+        if (is_own || was_stated_earlier) err = add(search, item, first);
     }
     return err;
 }
 
 /* The weights of a base keep their licence when they are registered again as a version. */
-static enum tally_err add_version(const struct entries *entries,
-                                  const struct provenance_item *item, struct input_licences *to)
+static enum tally_err add_version(struct search *search, const struct provenance_item *item)
 {
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < item->registration.keys.count && err == TALLY_OK; i++) {
-        struct stated_licence first;
+        struct known_licence *first;
 
         if (strcmp(item->contents[i].first, item->subject) == 0) continue; /* none is older */
-        err = licence_of_content(entries, &item->registration.keys.items[i], &first);
-        if (err == TALLY_OK && first.index < item->registration.index &&
-            bytes_begin_with(text_bytes(first.subject), text_bytes("base/")))
-            err = add(entries, item, &first, to);
+        err = read_key(search, item, i, &first);
+        if (err == TALLY_OK && first->stated.index < item->registration.index &&
+            bytes_begin_with(text_bytes(first->stated.subject), text_bytes("base/")))
+            err = add(search, item, first);
     }
     return err;
 }
@@ -86,15 +151,19 @@ enum tally_err input_licences_find(const struct entries *entries,
                                    const struct provenance *provenance,
                                    struct input_licences *ret_licences)
 {
+    struct search search = {.entries = entries, .found = ret_licences};
     enum tally_err err = TALLY_OK;
 
     *ret_licences = (struct input_licences){.count = 0};
+    search.of_keys =
+        arena_zalloc(entries->arena, provenance->keys_count, sizeof *search.of_keys);
+    if (search.of_keys == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++) {
         const struct provenance_item *item = &provenance->items[i];
 
         if (!provenance_by_makers(item)) continue;
-        err = item->what == ITEM_VERSION ? add_version(entries, item, ret_licences)
-                                         : add_input(entries, item, ret_licences);
+        err =
+            item->what == ITEM_VERSION ? add_version(&search, item) : add_input(&search, item);
     }
     return err;
 }

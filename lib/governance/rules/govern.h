@@ -70,6 +70,11 @@ struct usage {
     uint8_t tier;                 /* ancestry_tier() where it applies; otherwise 0 */
     struct names authors;         /* of an approval: ancestry_authors() */
     bool cleared;                 /* as in struct concerns */
+    /* Of the provenance, once a view has needed them. Every view of an event is built on the
+     * state before the event, so the later ones share them, whatever their policy. */
+    bool has_licences, has_classes;
+    struct input_licences licences;
+    struct input_classes classes;
 };
 
 /* A signature of the event by an enrolled key. */

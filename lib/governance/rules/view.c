@@ -767,7 +767,7 @@ static enum tally_err put_findings(struct view_maker *maker)
     if (asks(maker, ASKS_INPUTS | ASKS_STATES))
         err = usage_gather_subject(maker->event, maker->facts);
     if (err == TALLY_OK && (asks(maker, ASKS_LICENCES) || is_reviewed(maker)))
-        err = input_licences_find(maker->entries, &usage->provenance, licences);
+        err = usage_licences(maker->facts, licences);
     view->licences = licences->items;
     view->licences_count = licences->count;
     view->base = usage->base;
@@ -791,8 +791,7 @@ static enum tally_err put_class(struct view_maker *maker)
         return TALLY_OK;
     enum tally_err err = usage_gather_subject(maker->event, maker->facts);
 
-    if (err == TALLY_OK)
-        err = input_classes_find(maker->entries, &maker->facts->usage.provenance, &to->classes);
+    if (err == TALLY_OK) err = usage_classes(maker->facts, &to->classes);
     if (err == TALLY_OK) input_classes_view(&to->classes.value, &to->view);
     return err;
 }

@@ -98,6 +98,30 @@ enum tally_err usage_gather_subject(const struct event *event, struct facts *fac
     return describe_subject(event, facts, &concerns);
 }
 
+enum tally_err usage_licences(struct facts *facts, struct input_licences *ret_licences)
+{
+    struct usage *usage = &facts->usage;
+    enum tally_err err = TALLY_OK;
+
+    if (!usage->has_licences)
+        err = input_licences_find(facts->entries, &usage->provenance, &usage->licences);
+    usage->has_licences = err == TALLY_OK;
+    *ret_licences = usage->licences;
+    return err;
+}
+
+enum tally_err usage_classes(struct facts *facts, struct input_classes *ret_classes)
+{
+    struct usage *usage = &facts->usage;
+    enum tally_err err = TALLY_OK;
+
+    if (!usage->has_classes)
+        err = input_classes_find(facts->entries, &usage->provenance, &usage->classes);
+    usage->has_classes = err == TALLY_OK;
+    *ret_classes = usage->classes;
+    return err;
+}
+
 /* ---- facts for the built-in rules ---- */
 
 static const uint32_t unusable_input =

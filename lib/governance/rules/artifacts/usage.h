@@ -25,4 +25,11 @@ govern_step usage_gather_subject;
 TALLY_NODISCARD enum tally_err usage_describe(const struct concerns *concerns,
                                               enum usage_sees sees, struct facts *facts);
 
+/* Get the licences or the classes of facts->usage.provenance. Only the first call for an event
+ * reads them, so do not call these after a write, or on tentative entries. */
+TALLY_NODISCARD enum tally_err usage_licences(struct facts *facts,
+                                              struct input_licences *ret_licences);
+TALLY_NODISCARD enum tally_err usage_classes(struct facts *facts,
+                                             struct input_classes *ret_classes);
+
 #endif
