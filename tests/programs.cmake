@@ -135,7 +135,7 @@ target_link_options(test_client_connect PRIVATE
 target_link_options(test_trial PRIVATE -Wl,--wrap=govern_gather,--wrap=govern_change)
 target_link_options(test_policy_inputs PRIVATE -Wl,--wrap=strcmp)
 target_link_options(test_input_reads PRIVATE
-  -Wl,--wrap=licence_of_content,--wrap=licence_of_subject,--wrap=class_of_subject)
+  -Wl,--wrap=licence_of_content,--wrap=licence_of_subject,--wrap=class_of_subject,--wrap=test_data_load)
 target_link_options(test_gate PRIVATE -Wl,--wrap=remote_log_status)
 set_target_properties(test_store_sync PROPERTIES ENABLE_EXPORTS ON) # librocksdb then calls its fdatasync, too
 

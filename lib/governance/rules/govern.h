@@ -75,6 +75,12 @@ struct usage {
     bool has_licences, has_classes;
     struct input_licences licences;
     struct input_classes classes;
+    uint32_t measured_count;
+    struct measured_on { /* what training_data_find() found for a result */
+        struct tally_hash list;
+        uint32_t number;
+        const char *training_data;
+    } *measured;
 };
 
 /* A signature of the event by an enrolled key. */

@@ -20,10 +20,8 @@
 #include "governance/authority/person.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/corrected.h"
-#include "governance/eligibility/input_licences.h"
 #include "governance/eligibility/premises.h"
 #include "governance/eligibility/stopped_data.h"
-#include "governance/eligibility/training_data.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_monitor.h"
 #include "governance/rules/artifacts/input_evidence.h"
@@ -199,14 +197,14 @@ static enum tally_err gather_baselines(struct view_maker *maker)
 }
 
 /* Add the data of the result that was added last, which has this number. */
-static enum tally_err put_test_data(struct view_maker *maker, const struct test_data_list *list,
+static enum tally_err put_test_data(struct view_maker *maker, const struct tally_hash *results,
+                                    const struct test_data_list *list,
                                     const struct result *stored, uint32_t number)
 {
     struct inquiry inquiry = facts_inquiry(maker->facts);
     struct policy_result *to = &maker->to->results[maker->to->view.results_count - 1];
     enum tally_err err =
-        training_data_find(maker->entries, maker->facts->governance.level,
-                           &maker->facts->usage.provenance, list, number, &to->training_data);
+        usage_training_data(maker->facts, results, list, number, &to->training_data);
 
     to->names_data = number < list->count && list->items[number].named;
     if (err != TALLY_OK || to->retracted || to->of_other_model) return err;
@@ -269,7 +267,7 @@ enum tally_err view_add_results(struct view_maker *maker, const struct tally_has
         maker->to->view.results_count++;
         maker->to->view.evaluators |= maker->to->results[at].behind;
         err = put_origin(maker, &stored, model);
-        if (err == TALLY_OK) err = put_test_data(maker, &tested, &stored, number);
+        if (err == TALLY_OK) err = put_test_data(maker, list, &tested, &stored, number);
     }
     return err;
 }

@@ -9,6 +9,7 @@
 #include "governance/rules/people/retrial.h"
 #include "governance/state/classes.h"
 #include "governance/state/licences.h"
+#include "governance/state/test_data.h"
 #include "support/check_main.h"
 #include "support/ledger/stage_run.h"
 #include "support/ledger/trust_run.h"
@@ -21,13 +22,14 @@ static struct ledger_run *const run = &stages.run;
 /* ---- the counters ---- */
 
 static struct reads {
-    uint32_t content_licences, subject_licences, classes;
+    uint32_t content_licences, subject_licences, classes, test_data;
 } reads;
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): names that the linker makes */
 __typeof__(licence_of_content) __real_licence_of_content, __wrap_licence_of_content;
 __typeof__(licence_of_subject) __real_licence_of_subject, __wrap_licence_of_subject;
 __typeof__(class_of_subject) __real_class_of_subject, __wrap_class_of_subject;
+__typeof__(test_data_load) __real_test_data_load, __wrap_test_data_load;
 
 enum tally_err __wrap_licence_of_content(const struct entries *entries,
                                          const struct tally_hash *content,
@@ -49,6 +51,12 @@ enum tally_err __wrap_class_of_subject(const struct entries *entries, const char
 {
     reads.classes++;
     return __real_class_of_subject(entries, path, ret_stated);
+}
+
+enum tally_err __wrap_test_data_load(const struct entries *entries, struct test_data *data)
+{
+    reads.test_data++;
+    return __real_test_data_load(entries, data);
 }
 /* NOLINTEND(bugprone-reserved-identifier) */
 
@@ -132,18 +140,26 @@ START_TEST(a_promotion_reads_each_entry_once)
     const struct event_ref refs[] = {{REL_BASE, stages.base}, data};
     const struct stage_step step = {
         .who = FIXTURE_EVERYONE, .version = VERSION, .environment = "staging", .root = &root};
+    const struct fixture_spec version = {.type = EVENT_VERSION_REGISTERED,
+                                         .subject = VERSION,
+                                         .manifest_root = &root,
+                                         .refs = refs,
+                                         .refs_count = COUNT(refs)};
+    const struct event_ref evaluated = {REL_EVALUATES, append(version)};
 
-    append((struct fixture_spec){.type = EVENT_VERSION_REGISTERED,
+    append((struct fixture_spec){.type = EVENT_EVALUATION_RECORDED,
                                  .subject = VERSION,
                                  .manifest_root = &root,
-                                 .refs = refs,
-                                 .refs_count = COUNT(refs)});
+                                 .refs = &evaluated,
+                                 .refs_count = 1});
     publish_policies(shapes[_i].policies);
     reads = (struct reads){0};
     ck_assert_uint_eq(stage_run_promote(&stages, step, NULL), 0);
     ck_assert_uint_eq(reads.content_licences, 2); /* of the base and of the data */
     ck_assert_uint_eq(reads.subject_licences, 1 + shapes[_i].generations);
     ck_assert_uint_eq(reads.classes, shapes[_i].generations);
+    /* The answer budget measures a check on tentative entries, which reads them again. */
+    ck_assert_uint_le(reads.test_data, 2);
 }
 END_TEST
 

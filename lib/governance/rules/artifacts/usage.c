@@ -1,7 +1,10 @@
 #include "governance/rules/artifacts/usage.h"
 
+#include "base/work.h"
+#include "crypto/hash.h"
 #include "governance/eligibility/adverse.h"
 #include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/training_data.h"
 
 /* ---- facts for the policy ---- */
 
@@ -120,6 +123,29 @@ enum tally_err usage_classes(struct facts *facts, struct input_classes *ret_clas
     usage->has_classes = err == TALLY_OK;
     *ret_classes = usage->classes;
     return err;
+}
+
+enum tally_err usage_training_data(struct facts *facts, const struct tally_hash *list,
+                                   const struct test_data_list *tested, uint32_t number,
+                                   const char **ret_subject)
+{
+    struct usage *usage = &facts->usage;
+
+    work_compare(usage->measured_count);
+    for (uint32_t i = 0; i < usage->measured_count; i++) {
+        const struct measured_on *known = &usage->measured[i];
+
+        if (known->number != number || !hash_equal(&known->list, list)) continue;
+        *ret_subject = known->training_data;
+        return TALLY_OK;
+    }
+    const enum tally_err err =
+        training_data_find(facts->entries, facts->governance.level, &usage->provenance, tested,
+                           number, ret_subject);
+
+    if (err != TALLY_OK) return err;
+    return ARENA_APPEND(facts->entries->arena, usage->measured, usage->measured_count,
+                        (struct measured_on){*list, number, *ret_subject});
 }
 
 /* ---- facts for the built-in rules ---- */

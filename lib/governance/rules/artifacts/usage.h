@@ -9,6 +9,7 @@
 
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/govern.h"
+#include "governance/state/test_data.h"
 
 /* Which findings the policy sees in the inputs and in the state of the version. */
 enum usage_sees {
@@ -25,11 +26,16 @@ govern_step usage_gather_subject;
 TALLY_NODISCARD enum tally_err usage_describe(const struct concerns *concerns,
                                               enum usage_sees sees, struct facts *facts);
 
-/* Get the licences or the classes of facts->usage.provenance. Only the first call for an event
- * reads them, so do not call these after a write, or on tentative entries. */
+/* These answer questions about facts->usage.provenance. Each answer is kept for the rest of the
+ * event, so do not call them after a write, or on tentative entries. */
 TALLY_NODISCARD enum tally_err usage_licences(struct facts *facts,
                                               struct input_licences *ret_licences);
 TALLY_NODISCARD enum tally_err usage_classes(struct facts *facts,
                                              struct input_classes *ret_classes);
+/* As training_data_find(). `tested` must be what test_data_get() gives for `list`. */
+TALLY_NODISCARD enum tally_err usage_training_data(struct facts *facts,
+                                                   const struct tally_hash *list,
+                                                   const struct test_data_list *tested,
+                                                   uint32_t number, const char **ret_subject);
 
 #endif
