@@ -208,7 +208,7 @@ static void register_vfs(void)
  * whose value is NULL counts as absent. */
 enum statement {
     ROW_GET,
-    ROW_PUT,
+    ROW_PUT, /* with history: only for a key that exists */
     ROW_ERASE,
     ROW_ADD,      /* with history: inserts a row unless the key exists */
     ROW_REMEMBER, /* with history: keeps the row's value if a mark has it */
@@ -435,7 +435,12 @@ static enum tally_err scan_rows(struct store *store, enum store_family family,
 
 /* ---- the SQL --------------------------------------------------------------------------- */
 
-/* With history, a row also has `since`, the newest mark when it was written. Its value belongs
+/* The tables have rowids, so their keys are in a separate index. Without that, large values
+ * would fill the inner pages of the B-tree, and most new keys would split a page. A put updates
+ * an existing row in place, which leaves the index unchanged. Files of releases up to 0.7.0
+ * have the same columns in tables WITHOUT ROWID, so no statement may name the rowid.
+ *
+ * With history, a row also has `since`, the newest mark when it was written. Its value belongs
  * to every later mark, until the key is written again. The table `history` then takes the row
  * if there was such a mark. What a mark contains never changes, so a reader needs no
  * transaction. */
@@ -453,35 +458,33 @@ enum { BUSY_MS = 10 * 1000 }; /* others wait while a connection recovers or ends
     [ROW_SCAN] = "SELECT key, " value " FROM entries WHERE key >= ?1 AND key < ?2 ORDER BY 1", \
     [ROW_SCAN_BACK] =                                                                          \
         "SELECT key, " value " FROM entries WHERE key >= ?1 AND key < ?2 ORDER BY 1 DESC"
-#define ERASE "DELETE FROM entries WHERE key = ?1"
+#define ENTRIES "CREATE TABLE IF NOT EXISTS entries(key BLOB PRIMARY KEY, value BLOB)"
+#define PUT     "INSERT INTO entries VALUES(?1, ?2) ON CONFLICT(key) DO UPDATE SET value = ?2"
+#define ERASE   "DELETE FROM entries WHERE key = ?1"
 
 /* NOLINTBEGIN(bugprone-suspicious-missing-comma): READS() joins literals on purpose */
 static const struct store_dialect plain = {
     .flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
-    .setup = "PRAGMA locking_mode=EXCLUSIVE;" WRITER
-             "CREATE TABLE IF NOT EXISTS entries(key BLOB PRIMARY KEY, value BLOB) "
-             "WITHOUT ROWID",
-    .sql = {READS("value"), [ROW_PUT] = "INSERT OR REPLACE INTO entries VALUES(?1, ?2)",
-            [ROW_ERASE] = ERASE},
+    .setup = "PRAGMA locking_mode=EXCLUSIVE;" WRITER ENTRIES,
+    .sql = {READS("value"), [ROW_PUT] = PUT, [ROW_ERASE] = ERASE},
 };
 static const struct store_dialect temporary = {
     .flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
-    .setup = "PRAGMA journal_mode=OFF; PRAGMA secure_delete=ON; BEGIN;"
-             "CREATE TABLE entries(key BLOB PRIMARY KEY, value BLOB) WITHOUT ROWID",
-    .sql = {READS("value"), [ROW_PUT] = "INSERT OR REPLACE INTO entries VALUES(?1, ?2)",
-            [ROW_ERASE] = ERASE},
+    .setup = "PRAGMA journal_mode=OFF; PRAGMA secure_delete=ON; BEGIN;" ENTRIES,
+    .sql = {READS("value"), [ROW_PUT] = PUT, [ROW_ERASE] = ERASE},
 };
 static const struct store_dialect with_history = {
     .flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
     .setup = WRITER "CREATE TABLE IF NOT EXISTS entries(key BLOB PRIMARY KEY, since INTEGER, "
-                    "value BLOB) WITHOUT ROWID;"
+                    "value BLOB);"
                     "CREATE TABLE IF NOT EXISTS history(key BLOB, since INTEGER, value BLOB, "
-                    "PRIMARY KEY(key, since)) WITHOUT ROWID;"
+                    "PRIMARY KEY(key, since));"
                     "CREATE TABLE IF NOT EXISTS marks(number INTEGER PRIMARY KEY)",
-    .sql = {READS("value"), [ROW_PUT] = "INSERT OR REPLACE INTO entries VALUES(?1, ?3, ?2)",
-            [ROW_ERASE] = ERASE, [ROW_ADD] = "INSERT OR IGNORE INTO entries VALUES(?1, ?3, ?2)",
-            [ROW_REMEMBER] = "INSERT OR IGNORE INTO history "
-                             "SELECT * FROM entries WHERE key = ?1 AND since < ?3"},
+    .sql =
+        {READS("value"), [ROW_PUT] = "UPDATE entries SET since = ?3, value = ?2 WHERE key = ?1",
+         [ROW_ERASE] = ERASE, [ROW_ADD] = "INSERT OR IGNORE INTO entries VALUES(?1, ?3, ?2)",
+         [ROW_REMEMBER] = "INSERT OR IGNORE INTO history "
+                          "SELECT * FROM entries WHERE key = ?1 AND since < ?3"},
 };
 static const struct store_dialect reader = {
     .flags = SQLITE_OPEN_READONLY,
