@@ -5,7 +5,7 @@
  * read it. All sizes are in bytes.
  *
  * A command has no RocksDB. Its temporary replay uses `write_buffers` to cache its entries, and
- * the tables of a report use `block_cache`. */
+ * a quarter as much for pending writes. The tables of a report use `block_cache`. */
 #ifndef STORE_BUDGET_H
 #define STORE_BUDGET_H
 
@@ -19,6 +19,7 @@ struct budget {
     size_t write_buffers; /* RocksDB's memtables, over all column families */
     size_t state_tree;    /* the tree, its retained versions and the copy that is being saved */
     size_t recent_blocks; /* each of the caches of Raft blocks and of decoded batches */
+    size_t value_cache; /* the limit of a ledger's cache of state entries, without its index */
 };
 
 /* Divide `mib` MiB, which must be at least BUDGET_MIB_MIN. */

@@ -28,6 +28,7 @@
 #include "ledger/apply/apply.h"
 #include "ledger/ledger_internal.h"
 #include "ledger/replay/replay_internal.h"
+#include "store/budget.h"
 
 /* ---- Void records ---------------------------------------------------------------------- */
 
@@ -188,6 +189,19 @@ enum tally_err replay_flush(struct ledger_replay *replay, struct tally_diag *dia
     return err;
 }
 
+/* An entry that changes several times between two flushes is stored and hashed once. Nothing
+ * else reads a temporary replay's store, so it waits longer while it has the memory. */
+static bool is_flush_due(const struct ledger_replay *replay)
+{
+    enum { TEMPORARY_FLUSH_RECORDS = 8 * REPLAY_FLUSH_RECORDS };
+    const uint64_t records = replay_size(replay) - replay->flushed;
+
+    if (records < REPLAY_FLUSH_RECORDS) return false;
+    if (replay->kind != REPLAY_TEMPORARY || records >= TEMPORARY_FLUSH_RECORDS) return true;
+    return state_pending_size(replay->ledger->state) + arena_used(replay->ledger->results) >=
+           budget_get().write_buffers / 4;
+}
+
 /* ---- genesis --------------------------------------------------------------------------- */
 
 static enum tally_err push_genesis(struct ledger_replay *replay, const struct replay_item *item,
@@ -339,9 +353,7 @@ static enum tally_err push_next(struct ledger_replay *replay, const struct repla
     err = event ? replay_event(replay, item, diag) : push_single(replay, item, diag);
     if (err != TALLY_OK || replay->pending_count > 0) return err;
     err = replay_pass_mark(replay, diag);
-    if (err != TALLY_OK || replay_size(replay) - replay->flushed < REPLAY_FLUSH_RECORDS)
-        return err;
-    return replay_flush(replay, diag);
+    return err == TALLY_OK && is_flush_due(replay) ? replay_flush(replay, diag) : err;
 }
 
 enum tally_err replay_push(struct ledger_replay *replay, const struct replay_item *item,

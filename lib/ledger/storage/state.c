@@ -18,6 +18,7 @@
 #include "base/fail.h"
 #include "ledger/storage/answer_reads.h"
 #include "ledger/storage/value_cache.h"
+#include "store/budget.h"
 #include "store/store.h"
 
 /* ---- the filter of event ids ----------------------------------------------------------- */
@@ -243,7 +244,8 @@ enum tally_err state_open_sized(struct store *store, enum state_cache_size cache
     state->slots_count = 2 * (size_t)PUTS_FIRST;
     state->puts = calloc(state->puts_capacity, sizeof *state->puts);
     state->slots = calloc(state->slots_count, sizeof *state->slots);
-    state->cache = value_cache_open(cache_size);
+    state->cache = value_cache_open(
+        cache_size, cache_size == STATE_CACHE_FULL ? budget_get().value_cache : 0);
     if (state->puts == NULL || state->slots == NULL || state->cache == NULL ||
         arena_open(0, &state->arena) != TALLY_OK ||
         answer_reads_open(&state->answer_reads) != TALLY_OK ||
@@ -577,6 +579,13 @@ static void clear_puts(struct ledger_state *state)
     state->puts_count = state->written_count = 0;
     memset(state->slots, 0, state->slots_count * sizeof *state->slots);
     arena_reset(state->arena);
+}
+
+size_t state_pending_size(const struct ledger_state *state)
+{
+    return arena_used(state->arena) +
+           state->puts_count * (sizeof *state->puts + 2 * sizeof *state->slots) +
+           arena_used(state->subjects.arena);
 }
 
 void state_discard(struct ledger_state *state)

@@ -27,11 +27,13 @@ TALLY_NODISCARD enum tally_err state_open(struct store *store, struct ledger_sta
 /* The bytes of cached values. A process can have many trials and views at once. */
 enum state_cache_size {
     STATE_CACHE_SMALL = 2 << 20, /* a trial, or a view of the past */
-    STATE_CACHE_FULL = 8 << 20,  /* that of state_open(); store/budget.c allows for it */
+    STATE_CACHE_FULL = 8 << 20,  /* that of state_open(); it grows to its share of the budget */
 };
 TALLY_NODISCARD enum tally_err state_open_sized(struct store *store,
                                                 enum state_cache_size cache_size,
                                                 struct ledger_state **ret_state);
+/* Return about how many bytes the pending writes and the cached subject states take. */
+size_t state_pending_size(const struct ledger_state *state);
 /* Drop the pending writes and all cached values, so that the next reads see the store. */
 void state_discard(struct ledger_state *state);
 enum { RECENT_IDS = 8192 }; /* the filter remembers at least this many */

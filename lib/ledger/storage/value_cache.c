@@ -4,6 +4,9 @@
 #include "ledger/storage/value_cache.h"
 
 #include <stdlib.h>
+#ifdef __linux__
+#include <sys/mman.h>
+#endif
 
 #include "base/assert.h"
 
@@ -20,23 +23,70 @@ struct header {
 };
 
 struct value_cache {
-    size_t size;
+    size_t size, size_max;
     uint64_t oldest, next; /* positions */
     struct slot *slots;
     uint8_t *ring;
 };
 
-struct value_cache *value_cache_open(size_t size)
+static size_t slots_count(size_t size)
+{
+    return size / BYTES_PER_SET * WAYS;
+}
+
+/* Start again with an empty ring. Returns false, and changes nothing, without memory. */
+static bool start_ring(struct value_cache *cache, size_t size)
 {
     ASSERT(size >= 4096 && (size & (size - 1)) == 0);
+    struct slot *slots = calloc(slots_count(size), sizeof *slots);
+    uint8_t *ring = malloc(size);
+
+    if (slots == NULL || ring == NULL) {
+        free(slots);
+        free(ring);
+        return false;
+    }
+    free(cache->slots);
+    free(cache->ring);
+    cache->slots = slots;
+    cache->ring = ring;
+    cache->oldest = cache->next = cache->size = size;
+    return true;
+}
+
+/* Lookups are at random addresses, so with small pages most of them would miss the TLB. */
+static void prefer_huge_pages(void *memory, size_t size)
+{
+#ifdef __linux__
+    enum { HUGE_PAGE = 2 << 20 };
+    const size_t skip = (HUGE_PAGE - (uintptr_t)memory % HUGE_PAGE) % HUGE_PAGE;
+
+    if (size >= skip + HUGE_PAGE)
+        (void)madvise((uint8_t *)memory + skip, (size - skip) / HUGE_PAGE * HUGE_PAGE,
+                      MADV_HUGEPAGE);
+#else
+    (void)memory;
+    (void)size;
+#endif
+}
+
+static void grow(struct value_cache *cache)
+{
+    if (start_ring(cache, cache->size_max)) {
+        prefer_huge_pages(cache->slots, slots_count(cache->size) * sizeof *cache->slots);
+        prefer_huge_pages(cache->ring, cache->size);
+    }
+    cache->size_max = cache->size; /* a failed allocation is not repeated */
+}
+
+struct value_cache *value_cache_open(size_t size, size_t size_max)
+{
     struct value_cache *cache = malloc(sizeof *cache);
 
     if (cache == NULL) return NULL;
-    *cache = (struct value_cache){.size = size, .oldest = size, .next = size};
-    cache->slots = calloc(size / BYTES_PER_SET * WAYS, sizeof *cache->slots);
-    cache->ring = malloc(size);
-    if (cache->slots != NULL && cache->ring != NULL) return cache;
-    value_cache_close(cache);
+    *cache = (struct value_cache){.size_max = size_max};
+    if (start_ring(cache, size)) return cache;
+    free(cache);
     return NULL;
 }
 
@@ -100,6 +150,9 @@ void value_cache_set(struct value_cache *cache, uint64_t hash, struct bytes key,
     const struct header header = {(uint32_t)key.size,
                                   value == NULL ? ABSENT : (uint32_t)value->size};
     const size_t size = sizeof header + key.size + (value == NULL ? 0 : value->size);
+
+    if (cache->size < cache->size_max && cache->next - cache->oldest + size > cache->size)
+        grow(cache);
     struct slot *slot = find_slot(cache, hash);
 
     *slot = (struct slot){.hash = hash};

@@ -1,6 +1,7 @@
 /* value_cache - A cache of the raw values of state entries, and of their absence.
  *
- * Size          Fixed when it is opened. New values displace the oldest ones.
+ * Size          When it is first full, it starts again, empty, at its largest size. After that,
+ *               or if the memory is not available, new values displace the oldest ones.
  * Invalidation  The owner passes every write to value_cache_set(), or clears the cache.
  *
  * The owner also supplies the hash of each key. One thread at a time uses a cache. */
@@ -11,9 +12,10 @@
 
 struct value_cache;
 
-/* `size` is a power of two of at least 4 KiB. The index takes another eighth of that. Returns
- * NULL without memory. */
-struct value_cache *value_cache_open(size_t size);
+/* `size` is a power of two of at least 4 KiB. So is `size_max`, unless it is below `size`, in
+ * which case the cache never grows. The index takes another eighth. Returns NULL without
+ * memory. */
+struct value_cache *value_cache_open(size_t size, size_t size_max);
 void value_cache_close(struct value_cache *cache); /* NULL is accepted */
 void value_cache_clear(struct value_cache *cache);
 

@@ -11,6 +11,7 @@
 #include "ledger/replay/walk_cache.h"
 #include "ledger/storage/entries.h"
 #include "ledger/storage/value_cache.h"
+#include "store/budget.h"
 #include "support/check_main.h"
 #include "support/store_mem.h"
 
@@ -51,11 +52,12 @@ static void teardown(void)
 
 /* ---- raw values ---- */
 
-/* The ring wraps around often, some keys have the same hash, and some values are too large. */
+/* The ring wraps around often, some keys have the same hash, and some values are too large.
+ * In the second run, the cache grows. */
 START_TEST(a_hit_is_the_newest_value)
 {
     enum { KEYS = 60, HASHES = 50, ABSENT = 300, UNKNOWN, TURNS = 100000 };
-    struct value_cache *cache = value_cache_open(4096);
+    struct value_cache *cache = value_cache_open(4096, (size_t)4096 << _i);
     uint8_t values[KEYS][ABSENT];
     size_t sizes[KEYS], hits = 0, wrong = 0;
     unsigned seed = 1;
@@ -109,6 +111,43 @@ START_TEST(a_long_lineage_of_large_entries_stays_cached)
                  value.size == sizeof large;
     }
     ck_assert_uint_gt(found, ENTRIES / 2);
+}
+END_TEST
+
+/* The store has only empty values, so each empty result is a read from the store. */
+START_TEST(the_budget_decides_whether_a_wide_ledger_stays_cached)
+{
+    enum { ENTRIES = 6000, NIGHTS = 2 };
+    static const uint8_t large[4000];
+    struct ledger_state *wide = NULL;
+    size_t store_reads = 0;
+
+    budget_set(budget_divide(_i == 0 ? BUDGET_MIB_MIN : BUDGET_MIB_DEFAULT));
+    enum tally_err err = state_open(store, &wide);
+
+    budget_set(budget_divide(BUDGET_MIB_DEFAULT));
+    for (uint64_t i = 0; i < (uint64_t)NIGHTS * ENTRIES && err == TALLY_OK; i++) {
+        const struct entry_key *key = KEY_OF_NUMBER('O', "", i % ENTRIES, 8);
+        const struct store_put empty = {
+            .family = STORE_STATE, .key = codec_bytes(key), .value = bytes_of("", 0)};
+
+        err = state_set(wide, STORE_STATE, empty.key, bytes_of(large, sizeof large));
+        if (err == TALLY_OK) err = state_flush(wide, NULL);
+        if (err == TALLY_OK) err = store_put(store, &empty, 1, NULL);
+    }
+    for (uint64_t i = 0; i < ENTRIES && err == TALLY_OK; i++) {
+        struct bytes value = {0};
+
+        err = state_get(wide, STORE_STATE, codec_bytes(KEY_OF_NUMBER('O', "", i, 8)),
+                        pending.arena, &value, NULL);
+        store_reads += value.size == 0;
+    }
+    state_close(wide);
+    ck_assert_int_eq(err, TALLY_OK);
+    if (_i == 0)
+        ck_assert_uint_gt(store_reads, ENTRIES / 2);
+    else
+        ck_assert_uint_lt(store_reads, ENTRIES / 100);
 }
 END_TEST
 
@@ -262,8 +301,9 @@ int main(void)
     TCase *cases = tcase_create("all");
 
     tcase_add_checked_fixture(cases, setup, teardown);
-    tcase_add_test(cases, a_hit_is_the_newest_value);
+    tcase_add_loop_test(cases, a_hit_is_the_newest_value, 0, 2);
     tcase_add_test(cases, a_long_lineage_of_large_entries_stays_cached);
+    tcase_add_loop_test(cases, the_budget_decides_whether_a_wide_ledger_stays_cached, 0, 2);
     tcase_add_test(cases, an_entry_is_hashed_once_for_each_state_root);
     tcase_add_test(cases, a_walk_is_kept_until_one_of_its_entries_is_written);
     tcase_add_test(cases, a_walk_is_kept_only_for_the_stored_registration);

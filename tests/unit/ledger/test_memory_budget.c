@@ -236,14 +236,14 @@ END_TEST
 
 START_TEST(the_shares_fit_in_the_budget)
 {
-    for (size_t mib = BUDGET_MIB_MIN; mib <= 1 << 20; mib *= 2) {
+    for (size_t mib = BUDGET_MIB_MIN; mib <= 1 << 20; mib += mib < 1024 ? 8 : mib) {
         const struct budget budget = budget_divide(mib);
 
         ck_assert_uint_ge(budget.state_tree, 32 << 20);
         ck_assert_uint_le(budget.write_buffers, 256 << 20);
         ck_assert_uint_lt(budget.block_cache + 2 * budget.write_buffers + budget.state_tree +
-                              2 * budget.recent_blocks,
-                          budget.total);
+                              2 * budget.recent_blocks + budget.value_cache / 8 * 9,
+                          budget.total - (98 << 20));
     }
 }
 END_TEST

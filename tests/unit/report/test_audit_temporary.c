@@ -13,6 +13,7 @@
 #include "auditor/log/audit/reconcile.h"
 #include "base/count.h"
 #include "base/os/disk.h"
+#include "ledger/replay/replay_internal.h"
 #include "ledger/storage/state.h"
 #include "store/budget.h"
 #include "store/store_sqlite.h"
@@ -170,6 +171,21 @@ START_TEST(damage_is_no_fault_of_the_log)
 }
 END_TEST
 
+START_TEST(entries_are_flushed_later_if_there_is_memory)
+{
+    static struct random_history history;
+
+    random_history_open(&history, SEED, LONG_BLOCKS);
+    shrink(_i);
+    struct ledger_replay *replay = ledger_run_replay(&history.run.run);
+
+    ck_assert_uint_gt(replay_size(replay), REPLAY_FLUSH_RECORDS);
+    ck_assert_int_eq(replay->flushed >= REPLAY_FLUSH_RECORDS, _i == ENTRIES);
+    replay_close(replay);
+    random_history_close(&history);
+}
+END_TEST
+
 START_TEST(audit_names_the_directory_and_no_record)
 {
     write_log(SEED, BLOCKS);
@@ -245,6 +261,7 @@ int main(void)
     tcase_add_loop_test(tc, same_output_or_a_local_error, 0, COUNT(cases));
     tcase_add_loop_test(tc, disk_fills_at_any_size, ENTRIES, TREE + 1);
     tcase_add_loop_test(tc, damage_is_no_fault_of_the_log, ENTRIES, TREE + 1);
+    tcase_add_loop_test(tc, entries_are_flushed_later_if_there_is_memory, 0, ENTRIES + 1);
     tcase_add_test(tc, audit_names_the_directory_and_no_record);
     tcase_add_test(tc, backup_needs_no_directory);
     tcase_add_test(tc, inventory_removes_the_copy_of_a_killed_one);

@@ -78,6 +78,7 @@ static enum tally_err write_statement(struct output *output, const struct reques
     struct budget budget = budget_get();
 
     budget.state_tree = SIZE_MAX; /* a temporary file would be in memory too */
+    budget.value_cache = 0;       /* the store is in memory, so the cache need not grow */
     budget_set(budget);
     audit_observe(tell_progress, NULL);
     enum tally_err err = report_open(output, &report_statement, &report);
