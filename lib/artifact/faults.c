@@ -634,7 +634,7 @@ static void look_at_gguf(struct search *search, int fd, uint64_t size, const cha
     struct tally_diag why = {""};
     struct gguf_view view;
 
-    if (gguf_visit(fd, size, NULL, &view, &why) != TALLY_OK)
+    if (gguf_read(fd, size, &view, &why) != TALLY_OK)
         add_fault(search, TALLY_E_MALFORMED, path, "%s; download the file again", why.text);
     else if (view.end_unchecked)
         add_fault(search, TALLY_OK, path,

@@ -137,7 +137,7 @@ static void look_at_gguf(struct finding *finding, const struct tally_manifest_fi
     const int fd = open(full, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 
     if (fd < 0) return;
-    if (gguf_visit(fd, file->size, NULL, &view, NULL) == TALLY_OK) {
+    if (gguf_read(fd, file->size, &view, NULL) == TALLY_OK) {
         if (strcmp(view.type, "adapter") == 0) {
             keep(&finding->view->adapter, file->path);
             keep(&finding->view->gguf, file->path);

@@ -423,16 +423,27 @@ static enum tally_err read_ollama(struct walk *walk, struct tally_manifest *mani
 
 /* ---- any location ---------------------------------------------------------------------- */
 
+/* What a manifest's `memory` points to. It is itself in the arena. */
+struct manifest_memory {
+    struct arena *arena;
+    void *attachment;
+};
+
 enum tally_err manifest_read(const struct manifest_options *options,
                              struct tally_manifest *ret_manifest, struct tally_diag *diag)
 {
     struct walk walk = {.how = options->how, .options = options, .diag = diag};
     enum tally_err err = arena_open(0, &walk.arena);
-    struct tally_manifest manifest = {.memory = walk.arena};
 
     if (err != TALLY_OK) return err;
+    struct manifest_memory *memory = arena_zalloc(walk.arena, 1, sizeof *memory);
+    struct tally_manifest manifest = {.memory = memory};
+
     walk.how.root = -1;
-    if (options->only != NULL)
+    if (memory != NULL) memory->arena = walk.arena;
+    if (memory == NULL)
+        err = TALLY_E_NO_MEMORY;
+    else if (options->only != NULL)
         err = read_one(&walk, options->only, &manifest);
     else if (options->copy != NULL || !location_is_virtual(walk.how.directory))
         err = read_folder(&walk, &manifest);
@@ -488,10 +499,27 @@ const struct tally_manifest_file *manifest_find(const struct tally_manifest *man
                    manifest->files_count, sizeof *manifest->files, compare_files);
 }
 
+void *manifest_attach(struct tally_manifest *manifest, size_t size)
+{
+    struct manifest_memory *memory = manifest->memory;
+
+    memory->attachment = arena_zalloc(memory->arena, 1, size);
+    return memory->attachment;
+}
+
+void *manifest_attachment(const struct tally_manifest *manifest)
+{
+    const struct manifest_memory *memory = manifest->memory;
+
+    return memory == NULL ? NULL : memory->attachment;
+}
+
 void tally_manifest_free(struct tally_manifest *manifest)
 {
     if (manifest == NULL) return;
-    arena_close(manifest->memory);
+    const struct manifest_memory *memory = manifest->memory;
+
+    if (memory != NULL) arena_close(memory->arena);
     *manifest = (struct tally_manifest){0};
 }
 

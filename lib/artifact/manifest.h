@@ -37,6 +37,12 @@ TALLY_NODISCARD enum tally_err manifest_read_with(const char *directory,
                                                   struct tally_manifest *ret_manifest,
                                                   struct tally_diag *diag);
 
+/* Gives a manifest from manifest_read() `size` zeroed bytes, which are freed with it. Only
+ * gate/check/kept.c does so, before other threads see the manifest. NULL: no memory. */
+void *manifest_attach(struct tally_manifest *manifest, size_t size);
+/* Those bytes, or NULL if the manifest has none. */
+void *manifest_attachment(const struct tally_manifest *manifest);
+
 /* The file with this path, or NULL. */
 const struct tally_manifest_file *manifest_find(const struct tally_manifest *manifest,
                                                 const char *path);

@@ -3,7 +3,6 @@
 #include "artifact/manifest_hash.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>
 #include <stdbool.h>
@@ -12,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "artifact/file_pass.h"
 #include "artifact/host_hash.h"
 #include "artifact/location.h"
 #include "artifact/stage.h"
@@ -102,11 +102,7 @@ static void claim_end(struct claim_check *check, bool complete)
 
 /* ---- hashing ----------------------------------------------------------------------------- */
 
-enum {
-    READ_SIZE = 256 * 1024,       /* fits a core's cache, so the data is hashed from there */
-    AHEAD_SIZE = 8 * 1024 * 1024, /* read-ahead requested from the kernel */
-    THREADS_PAY_SIZE = 2 * 1024 * 1024 /* below this, threads cost more than they save */
-};
+enum { THREADS_PAY_SIZE = 2 * 1024 * 1024 }; /* below this, threads cost more than they save */
 
 const struct host_hasher *host_hasher;
 
@@ -114,15 +110,17 @@ struct hashing {
     const struct manifest_hash *how;
     struct tally_manifest_file *files;
     size_t count;
-    const struct manifest_reader *reader; /* has `read`; NULL: files are read only once */
+    const struct manifest_reader *reader; /* has `read`; NULL: there is no second reader */
     struct tally_manifest_file **order;   /* biggest first */
     bool threaded;
+    unsigned processors;
     pthread_mutex_t lock; /* guards the fields below */
     pthread_cond_t changed;
     size_t next; /* in `order` */
     unsigned running;
-    uint64_t done; /* bytes */
-    size_t failed; /* the first file that failed; `count`: none */
+    unsigned reserved; /* processors for the second threads of passes */
+    uint64_t done;     /* bytes */
+    size_t failed;     /* the first file that failed; `count`: none */
     enum tally_err err;
     struct tally_diag *diag; /* of that file */
 };
@@ -153,25 +151,6 @@ static bool same_file(const struct stat *a, const struct stat *b)
            a->st_mtim.tv_nsec == b->st_mtim.tv_nsec && a->st_ino == b->st_ino;
 }
 
-/* One call of the second reader. */
-struct second {
-    const struct manifest_reader *reader; /* NULL: there is nothing to do */
-    const char *path;
-    int fd;
-    uint64_t size;
-    enum tally_err err;
-};
-
-static void *read_second(void *context)
-{
-    struct second *second = context;
-
-    if (second->reader != NULL)
-        second->err = second->reader->read(second->reader->context, second->path, second->fd,
-                                           second->size);
-    return NULL;
-}
-
 static struct staged_file *stage_file(struct hashing *hashing, const char *path, mode_t mode)
 {
     const struct manifest_reader *reader = hashing->how->reader;
@@ -185,37 +164,97 @@ static struct staged_file *stage_file(struct hashing *hashing, const char *path,
     return file;
 }
 
-/* Hash a file to its end. Returns 0 or an errno value. */
-static int hash_content(struct hashing *hashing, int fd, const struct stat *status,
-                        uint8_t *buffer, struct tally_manifest_file *file,
-                        struct claim_check *check)
-{
-    struct staged_file *staged = stage_file(hashing, file->path, status->st_mode);
+/* What the blocks of one file are given to. */
+struct content {
+    struct hashing *hashing;
+    struct claim_check *check;
+    struct staged_file *staged; /* or NULL */
     struct hash_state state;
-    uint64_t size = 0, ahead = 0;
+    uint64_t size;
+    bool has_processor;
+};
 
-    hash_begin(&state);
-    for (;;) {
-        if (size + AHEAD_SIZE / 2 >= ahead && ahead < (uint64_t)status->st_size) {
-            (void)posix_fadvise(fd, (off_t)ahead, AHEAD_SIZE, POSIX_FADV_WILLNEED);
-            ahead += AHEAD_SIZE;
-        }
-        const ssize_t got = read(fd, buffer, READ_SIZE);
+static void consume_block(void *context, struct bytes block)
+{
+    struct content *content = context;
 
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0) return errno;
-        if (got == 0) break;
-        hash_update(&state, buffer, (size_t)got);
-        claim_update(check, buffer, (size_t)got);
-        if (staged != NULL)
-            hashing->how->reader->stage->write(staged, bytes_of(buffer, (size_t)got));
-        size += (uint64_t)got;
-        add_done(hashing, (uint64_t)got);
-    }
-    file->size = size;
-    hash_finish(&state, &file->digest);
-    if (staged != NULL) staged->digest = file->digest;
-    return 0;
+    hash_update(&content->state, block.data, block.size);
+    claim_update(content->check, block.data, block.size);
+    if (content->staged != NULL)
+        content->hashing->how->reader->stage->write(content->staged, block);
+}
+
+static void count_block(void *context, uint64_t size)
+{
+    struct content *content = context;
+
+    content->size += size;
+    add_done(content->hashing, size);
+}
+
+static bool reserve_processor(void *context)
+{
+    struct content *content = context;
+    struct hashing *hashing = content->hashing;
+
+    pthread_mutex_lock(&hashing->lock);
+    content->has_processor = hashing->running + hashing->reserved < hashing->processors;
+    if (content->has_processor) hashing->reserved++;
+    pthread_mutex_unlock(&hashing->lock);
+    return content->has_processor;
+}
+
+static void release_processor(struct hashing *hashing)
+{
+    pthread_mutex_lock(&hashing->lock);
+    hashing->reserved--;
+    pthread_mutex_unlock(&hashing->lock);
+}
+
+/* One open file, and the outcome of reading it. */
+struct reading {
+    struct tally_manifest_file *file;
+    int fd;
+    struct stat status;
+    uint8_t *buffer;
+    const struct manifest_reader *reader; /* NULL: there is none, or it has finished */
+    enum tally_err reader_err;
+    int error; /* an errno value, or 0 */
+};
+
+static void run_pass(struct reading *reading, const struct pass_sink *sink)
+{
+    const struct manifest_reader *reader = reading->reader;
+    struct file_pass pass = {.fd = reading->fd,
+                             .size = (uint64_t)reading->status.st_size,
+                             .buffer = reading->buffer,
+                             .sink = sink};
+
+    if (reader != NULL)
+        reading->reader_err = reader->read(reader->context, reading->file->path, &pass);
+    reading->reader = NULL;
+    const int error = file_pass_finish(&pass);
+
+    if (error != 0) reading->error = error;
+}
+
+static void hash_content(struct hashing *hashing, struct reading *reading,
+                         struct claim_check *check)
+{
+    struct tally_manifest_file *file = reading->file;
+    struct content content = {.hashing = hashing,
+                              .check = check,
+                              .staged =
+                                  stage_file(hashing, file->path, reading->status.st_mode)};
+    const struct pass_sink sink = {consume_block, count_block, reserve_processor, &content};
+
+    hash_begin(&content.state);
+    run_pass(reading, &sink);
+    if (content.has_processor) release_processor(hashing);
+    if (reading->error != 0) return;
+    file->size = content.size;
+    hash_finish(&content.state, &file->digest);
+    if (content.staged != NULL) content.staged->digest = file->digest;
 }
 
 /* Selects the file at the host, and returns whether the host hashes it. A stage and a claim
@@ -230,50 +269,43 @@ static bool start_at_host(const struct manifest_hash *how, const char *path, uin
     return host_hasher->start(0, size);
 }
 
-/* If the host takes the file, the second reader does its work meanwhile. */
-static enum host_hashed hash_at_host(struct hashing *hashing, struct second *second,
-                                     struct tally_manifest_file *file)
+/* If the host takes the file, the second reader has a pass of its own meanwhile. */
+static enum host_hashed hash_at_host(struct hashing *hashing, struct reading *reading)
 {
-    if (!start_at_host(hashing->how, file->path, second->size)) return HOST_DECLINED;
-    (void)read_second(second);
-    second->reader = NULL;
-    const enum host_hashed hashed = host_hasher->finish(0, second->size, &file->digest);
+    struct tally_manifest_file *file = reading->file;
+    const uint64_t size = (uint64_t)reading->status.st_size;
 
-    file->size = second->size;
+    if (!start_at_host(hashing->how, file->path, size)) return HOST_DECLINED;
+    run_pass(reading, NULL);
+    const enum host_hashed hashed = host_hasher->finish(0, size, &file->digest);
+
+    file->size = size;
     if (hashed == HOST_HASHED) add_done(hashing, file->size);
     return hashed;
 }
 
-static enum tally_err hash_open_file(struct hashing *hashing, int fd, uint8_t *buffer,
-                                     struct tally_manifest_file *file,
+static enum tally_err hash_open_file(struct hashing *hashing, struct reading *reading,
                                      struct claim_check *check, struct tally_diag *why)
 {
-    struct stat before, after;
-    pthread_t thread;
+    const struct stat *before = &reading->status;
+    struct stat after;
 
-    if (fstat(fd, &before) != 0) return fail(why, TALLY_E_IO, "%s", strerror(errno));
-    if (!S_ISREG(before.st_mode)) return fail(why, TALLY_E_INVALID, "not a regular file");
-    const uint64_t size = (uint64_t)before.st_size;
-    struct second second = {hashing->reader, file->path, fd, size, TALLY_OK};
-    const enum host_hashed hashed = hash_at_host(hashing, &second, file);
-    const bool beside = second.reader != NULL && size >= THREADS_PAY_SIZE &&
-                        pthread_create(&thread, NULL, read_second, &second) == 0;
-    const int error =
-        hashed == HOST_DECLINED ? hash_content(hashing, fd, &before, buffer, file, check) : 0;
+    if (fstat(reading->fd, &reading->status) != 0)
+        return fail(why, TALLY_E_IO, "%s", strerror(errno));
+    if (!S_ISREG(before->st_mode)) return fail(why, TALLY_E_INVALID, "not a regular file");
+    const enum host_hashed hashed = hash_at_host(hashing, reading);
 
-    if (beside)
-        pthread_join(thread, NULL);
-    else
-        (void)read_second(&second);
-    if (error != 0) return fail(why, TALLY_E_IO, "%s", strerror(error));
-    if (fstat(fd, &after) != 0) return fail(why, TALLY_E_IO, "%s", strerror(errno));
-    if (!same_file(&before, &after) || file->size != size || hashed == HOST_FILE_CHANGED)
+    if (hashed == HOST_DECLINED) hash_content(hashing, reading, check);
+    if (reading->error != 0) return fail(why, TALLY_E_IO, "%s", strerror(reading->error));
+    if (fstat(reading->fd, &after) != 0) return fail(why, TALLY_E_IO, "%s", strerror(errno));
+    if (!same_file(before, &after) || reading->file->size != (uint64_t)before->st_size ||
+        hashed == HOST_FILE_CHANGED)
         return fail(why, TALLY_E_MISMATCH,
                     "the file changed while it was being read; try again");
-    if (second.err == TALLY_OK) return TALLY_OK;
-    return fail(why, second.err, "%s",
-                second.err == TALLY_E_IO ? "cannot read the file"
-                                         : "not enough memory to read the file");
+    if (reading->reader_err == TALLY_OK) return TALLY_OK;
+    return fail(why, reading->reader_err, "%s",
+                reading->reader_err == TALLY_E_IO ? "cannot read the file"
+                                                  : "not enough memory to read the file");
 }
 
 /* Keep the failure of the first file in the list, so that the error does not depend on thread
@@ -298,14 +330,16 @@ static void hash_one(struct hashing *hashing, size_t index, uint8_t *buffer)
     enum tally_err err = TALLY_E_NO_MEMORY;
     struct tally_diag why = {"not enough memory to compare the file's digests"};
     const struct manifest_reader *reader = hashing->how->reader;
+    struct reading reading = {.file = file, .fd = fd, .reader = hashing->reader};
     struct claim_check check;
 
+    reading.buffer = buffer;
     if (fd < 0) {
         note_failure(hashing, index, TALLY_E_IO, strerror(errno));
         return;
     }
     if (claim_begin(reader == NULL ? NULL : reader->claims, file->path, &check))
-        err = hash_open_file(hashing, fd, buffer, file, &check, &why);
+        err = hash_open_file(hashing, &reading, &check, &why);
     claim_end(&check, err == TALLY_OK);
     if (err == TALLY_OK) err = check.err;
     if (err != TALLY_OK) note_failure(hashing, index, err, why.text);
@@ -331,7 +365,7 @@ static size_t take_next(struct hashing *hashing)
 static void *work(void *context)
 {
     struct hashing *hashing = context;
-    uint8_t *buffer = malloc(READ_SIZE);
+    uint8_t *buffer = malloc(PASS_BUFFER_SIZE);
 
     if (buffer == NULL)
         note_failure(hashing, 0, TALLY_E_NO_MEMORY, "not enough memory to read the file");
@@ -386,16 +420,23 @@ static void work_on_threads(struct hashing *hashing, unsigned count)
     for (unsigned i = 0; i < started; i++) pthread_join(threads[i], NULL);
 }
 
-/* By default there is one thread per processor, unless there is little to read. */
-static unsigned threads_for(const struct manifest_hash *how, size_t count)
+static unsigned count_processors(void)
 {
-    const unsigned most = (unsigned)min_u64(count, MANIFEST_THREADS_MAX);
     cpu_set_t set;
+
+    if (sched_getaffinity(0, sizeof set, &set) != 0) return MANIFEST_THREADS_MAX;
+    return (unsigned)CPU_COUNT(&set);
+}
+
+/* By default there is one thread per processor, unless there is little to read. */
+static unsigned threads_for(const struct hashing *hashing)
+{
+    const struct manifest_hash *how = hashing->how;
+    const unsigned most = (unsigned)min_u64(hashing->count, MANIFEST_THREADS_MAX);
 
     if (how->threads > 0) return (unsigned)min_u64(most, how->threads);
     if (how->size < THREADS_PAY_SIZE) return 1;
-    if (sched_getaffinity(0, sizeof set, &set) != 0) return most;
-    return (unsigned)min_u64(most, (uint64_t)CPU_COUNT(&set));
+    return (unsigned)min_u64(most, hashing->processors);
 }
 
 enum tally_err manifest_hash(const struct manifest_hash *how, struct tally_manifest_file *files,
@@ -411,13 +452,14 @@ enum tally_err manifest_hash(const struct manifest_hash *how, struct tally_manif
     for (size_t i = 0; i < count; i++) order[i] = &files[i];
     qsort(order, count, sizeof *order, compare_sizes);
     hashing.order = order;
+    hashing.processors = count_processors();
     if (reader != NULL && reader->begin != NULL)
         reader = reader->begin(reader->context, how, files, count);
     if (reader != NULL && reader->read != NULL) hashing.reader = reader;
     for (size_t i = 0; i < count; i++) (void)start_at_host(how, order[i]->path, order[i]->size);
     pthread_mutex_init(&hashing.lock, NULL);
     pthread_cond_init(&hashing.changed, NULL);
-    work_on_threads(&hashing, threads_for(how, count));
+    work_on_threads(&hashing, threads_for(&hashing));
     pthread_cond_destroy(&hashing.changed);
     pthread_mutex_destroy(&hashing.lock);
     free(order);

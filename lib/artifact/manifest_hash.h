@@ -33,14 +33,15 @@ struct claims {
     size_t count;
 };
 
+struct file_pass;
 struct manifest_hash;
 
-/* A second reader of every file. For a large file it runs on a thread of its own while the file
- * is hashed, so the disk is read once, and the check for changes covers both readers. `read` is
- * called from several threads at once and must not move the descriptor's position. It returns
- * TALLY_OK, TALLY_E_IO or TALLY_E_NO_MEMORY. Every field may be NULL. */
+/* A second reader of every file. `read` takes what it needs from the pass that hashes the file
+ * (file_pass.h), so it sees exactly the bytes that the file's digest covers. It is called from
+ * several threads at once, and returns TALLY_OK, TALLY_E_IO or TALLY_E_NO_MEMORY. Every field
+ * may be NULL. */
 struct manifest_reader {
-    enum tally_err (*read)(void *context, const char *path, int fd, uint64_t size);
+    enum tally_err (*read)(void *context, const char *path, struct file_pass *pass);
     void *context;
     /* Called once, with the paths and sizes, before any file is read. It returns the reader
      * whose `read` is then used instead of this one's, or NULL for none. */

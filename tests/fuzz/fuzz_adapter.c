@@ -77,7 +77,7 @@ static void try_pickle(struct bytes bytes)
     ASSERT(write(fd, bytes.data, bytes.size) == (ssize_t)bytes.size);
     ASSERT(pickle_by_content(fd, bytes.size, &kind) == TALLY_OK);
     ASSERT(pickle_text(kind)[0] != '\0');
-    if (gguf_visit(fd, bytes.size, NULL, &view, NULL) == TALLY_OK)
+    if (gguf_read(fd, bytes.size, &view, NULL) == TALLY_OK)
         ASSERT(view.tensors <= bytes.size && strlen(view.type) < sizeof view.type);
     (void)close(fd);
 }

@@ -5,6 +5,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "artifact/file_pass.h"
 #include "artifact/weights/classify.h"
 #include "artifact/weights/tensors.h"
 #include "base/assert.h"
@@ -13,6 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    static uint8_t buffer[PASS_BUFFER_SIZE];
     const int fd = memfd_create("fuzz", MFD_CLOEXEC);
     enum file_class class = CLASS_OTHER;
     struct tensors *tensors = NULL;
@@ -25,9 +27,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                          &class) == TALLY_OK);
     ASSERT(tensors_open(false, &tensors) == TALLY_OK);
     const struct manifest_reader *reader = tensors_reader(tensors);
+    struct file_pass pass = {.fd = fd, .size = size, .buffer = buffer};
 
     /* No content can make the reader fail, for example by leading it out of the file. */
-    ASSERT(reader->read(reader->context, path, fd, size) == TALLY_OK);
+    ASSERT(reader->read(reader->context, path, &pass) == TALLY_OK);
+    ASSERT(file_pass_finish(&pass) == 0 && *tensors_class(tensors, path) == class);
     const struct tensor_file *file = tensors_find(tensors, path);
 
     ASSERT(file == NULL || (class == CLASS_TENSORS && file->count <= size));

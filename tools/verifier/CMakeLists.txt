@@ -105,7 +105,7 @@ tally_objects(shared
   lib/crypto/{hash,p256_range,pubkey,secret,sign,verified,vkey,webauthn}.c
   lib/formats/{event,event/json,event/rows,merkle,note,receipt,record,state_tree}/*.c
   lib/formats/{stops/stop_keys}.c
-  lib/artifact/{faults,file_list,hub,kind,leftovers,location,manifest,manifest_hash,object,ollama,weights/*}.c
+  lib/artifact/{faults,file_list,file_pass,hub,kind,leftovers,location,manifest,manifest_hash,object,ollama,weights/*}.c
   lib/artifact/{adapter,prompt_layers,texts}.c
   lib/artifact/formats/{gguf,inflate,onnx,pickle,safetensors,zip}.c
   lib/governance/{authority,eligibility,eligibility/legacy,policy,proof,rule_table,state,state/legacy}/*.c

@@ -43,9 +43,9 @@ static const uint8_t value_sizes[VALUES] = {1, 1, 2, 2, 4, 4, 4, 1, 0, 0, 8, 8, 
 
 struct reading {
     struct window file;
-    uint32_t width;                       /* of counts and sizes: 4 bytes in version 1 */
-    bool big;                             /* the most significant byte comes first */
-    const struct tensor_visitor *visitor; /* or NULL */
+    uint32_t width;                     /* of counts and sizes: 4 bytes in version 1 */
+    bool big;                           /* the most significant byte comes first */
+    const struct gguf_visitor *visitor; /* if there is one, `file` only has the position */
     struct gguf_view view;
     uint64_t alignment;
     /* These offsets are relative to the data section. */
@@ -57,9 +57,30 @@ struct reading {
     bool newer_types_differ; /* the offsets contradict the table */
 };
 
+/* Copy the next bytes, or skip them if `to` is NULL. */
+static bool take(struct reading *reading, uint8_t *to, uint64_t size)
+{
+    const struct gguf_visitor *visitor = reading->visitor;
+
+    if (visitor != NULL)
+        return window_pass(&reading->file, size) &&
+               visitor->take(visitor->tensors.context, to, size);
+    if (to == NULL) return window_pass(&reading->file, size);
+    for (uint64_t i = 0; i < size; i++) {
+        const int byte = window_byte(&reading->file);
+
+        if (byte < 0) return false;
+        to[i] = (uint8_t)byte;
+    }
+    return true;
+}
+
 static bool take_number(struct reading *reading, uint32_t width, uint64_t *ret_value)
 {
-    if (!window_number(&reading->file, width, ret_value)) return false;
+    uint8_t encoded[8] = {0};
+
+    if (!take(reading, encoded, width)) return false;
+    *ret_value = bytes_little(encoded, sizeof encoded);
     if (reading->big) *ret_value = __builtin_bswap64(*ret_value) >> (64 - 8 * width);
     return true;
 }
@@ -68,15 +89,15 @@ static bool take_number(struct reading *reading, uint32_t width, uint64_t *ret_v
 static bool take_text(struct reading *reading, char *to, size_t to_size)
 {
     uint64_t size = 0;
-    size_t kept = 0;
 
     if (!take_number(reading, reading->width, &size) ||
         size > reading->file.size - reading->file.at)
         return false;
-    for (; kept + 1 < to_size && kept < size; kept++)
-        to[kept] = (char)window_byte(&reading->file);
-    if (to_size > 0) to[kept] = '\0';
-    return window_pass(&reading->file, size - kept);
+    if (to_size == 0) return take(reading, NULL, size);
+    const size_t kept = (size_t)min_u64(size, to_size - 1);
+
+    to[kept] = '\0';
+    return take(reading, (uint8_t *)to, kept) && take(reading, NULL, size - kept);
 }
 
 /* Skip a value, or a list of values that are not lists themselves. */
@@ -89,8 +110,7 @@ static bool pass_value(struct reading *reading, uint64_t type)
         return false;
     if (type >= VALUES) return false;
     if (value_sizes[type] > 0)
-        return count <= reading->file.size &&
-               window_pass(&reading->file, count * value_sizes[type]);
+        return count <= reading->file.size && take(reading, NULL, count * value_sizes[type]);
     for (uint64_t i = 0; i < count; i++)
         if (type != VALUE_TEXT || !take_text(reading, NULL, 0)) return false;
     return true;
@@ -112,13 +132,12 @@ static bool take_value(struct reading *reading, const char *key)
 
 static bool take_pair(struct reading *reading)
 {
-    const struct tensor_visitor *visitor = reading->visitor;
-    const uint64_t at = reading->file.at;
+    const struct gguf_visitor *visitor = reading->visitor;
     char key[KEY_SIZE];
 
+    if (visitor != NULL) visitor->begin_pair(visitor->tensors.context);
     if (!take_text(reading, key, sizeof key) || !take_value(reading, key)) return false;
-    if (visitor != NULL && visitor->visit_pair != NULL)
-        visitor->visit_pair(visitor->context, key, at, reading->file.at - at);
+    if (visitor != NULL) visitor->end_pair(visitor->tensors.context, key);
     return true;
 }
 
@@ -134,7 +153,7 @@ static void visit(const struct reading *reading, struct tensor_entry entry, uint
     if (name == NULL)
         (void)snprintf(numbered, sizeof numbered, "GGML_%llu", (unsigned long long)type);
     entry.dtype = text_bytes(name == NULL ? numbered : name);
-    reading->visitor->visit(reading->visitor->context, &entry);
+    reading->visitor->tensors.visit(reading->visitor->tensors.context, &entry);
 }
 
 /* Forks of llama.cpp have given the newest numbers to types of other sizes. Such a file is
@@ -195,7 +214,7 @@ static bool take_header(struct reading *reading)
 {
     uint64_t version = 0, tensors = 0, pairs = 0;
 
-    if (!window_pass(&reading->file, 4) || !take_number(reading, 4, &version)) return false;
+    if (!take(reading, NULL, 4) || !take_number(reading, 4, &version)) return false;
     reading->big = (version & 0xffff) == 0; /* the same test as in llama.cpp */
     if (reading->big) version = __builtin_bswap32((uint32_t)version);
     if (version < 1 || version > 3) return false;
@@ -211,8 +230,8 @@ static bool take_header(struct reading *reading)
     return true;
 }
 
-enum tally_err gguf_visit(int fd, uint64_t size, const struct tensor_visitor *visitor,
-                          struct gguf_view *ret_view, struct tally_diag *diag)
+static enum tally_err parse(int fd, uint64_t size, const struct gguf_visitor *visitor,
+                            struct gguf_view *ret_view, struct tally_diag *diag)
 {
     struct reading reading = {
         .file = {.fd = fd, .size = size}, .visitor = visitor, .alignment = ALIGNMENT};
@@ -240,4 +259,16 @@ enum tally_err gguf_visit(int fd, uint64_t size, const struct tensor_visitor *vi
     ret_view->last_type = (uint32_t)reading.last.type;
     ret_view->last_at = at + reading.last.at;
     return TALLY_OK;
+}
+
+enum tally_err gguf_read(int fd, uint64_t size, struct gguf_view *ret_view,
+                         struct tally_diag *diag)
+{
+    return parse(fd, size, NULL, ret_view, diag);
+}
+
+enum tally_err gguf_visit(uint64_t size, const struct gguf_visitor *visitor,
+                          struct gguf_view *ret_view)
+{
+    return parse(-1, size, visitor, ret_view, NULL);
 }

@@ -23,9 +23,6 @@ struct tensor_entry {
 struct tensor_visitor {
     void (*visit)(void *context, const struct tensor_entry *entry);
     void *context;
-    /* Receives each GGUF metadata pair: the first 63 bytes of its key, and the position of the
-     * whole pair in the file. It may be NULL. */
-    void (*visit_pair)(void *context, const char *key, uint64_t at, uint64_t size);
 };
 
 #endif

@@ -307,15 +307,14 @@ static bool may_hold_weights(struct bytes start)
     return false;
 }
 
-static enum tally_err classify_content(int fd, const struct tally_manifest_file *file,
-                                       enum file_class *ret_class)
+enum tally_err classify_content(int fd, const struct tally_manifest_file *file,
+                                struct bytes first, enum file_class *ret_class)
 {
-    uint8_t first[START_SIZE] = {0};
-    const struct bytes start =
-        bytes_of(first, file->size < START_SIZE ? (size_t)file->size : START_SIZE);
+    const struct bytes start = bytes_of(first.data, (size_t)min_u64(first.size, START_SIZE));
     enum pickle_kind pickle = PICKLE_NONE;
 
-    if (!file_read_at(fd, first, start.size, 0)) return TALLY_E_IO;
+    *ret_class = CLASS_OTHER;
+    if (start.size == 0) return TALLY_OK;
     *ret_class = tensors_may_start(start) ? CLASS_TENSORS : CLASS_MODEL;
     if (*ret_class == CLASS_TENSORS || classify_has_model_name(file->path) ||
         starts_as_model(start) ||
@@ -359,12 +358,17 @@ bool classify_is_model_text(const char *path, struct bytes content)
 enum tally_err classify_file(int root, const char *location,
                              const struct tally_manifest_file *file, enum file_class *ret_class)
 {
+    uint8_t first[START_SIZE];
+    const struct bytes start = bytes_of(first, (size_t)min_u64(file->size, START_SIZE));
+
     *ret_class = CLASS_OTHER;
     if (file->size == 0) return TALLY_OK;
     const int fd = location_open(root, location, file->path);
 
     if (fd < 0) return TALLY_E_IO;
-    const enum tally_err err = classify_content(fd, file, ret_class);
+    const enum tally_err err = file_read_at(fd, first, start.size, 0)
+                                   ? classify_content(fd, file, start, ret_class)
+                                   : TALLY_E_IO;
 
     (void)close(fd);
     return err;

@@ -24,6 +24,10 @@ enum file_class {
 TALLY_NODISCARD enum tally_err classify_file(int root, const char *location,
                                              const struct tally_manifest_file *file,
                                              enum file_class *ret_class);
+/* The same for an open file, given its first 512 bytes or more, or else all of them. It reads
+ * `fd` only to look for a pickle or a model archive under a name that indicates no model. */
+TALLY_NODISCARD enum tally_err classify_content(int fd, const struct tally_manifest_file *file,
+                                                struct bytes first, enum file_class *ret_class);
 /* Is one of a location's files a model file? Auxiliary files do not count, nor do a NumPy
  * array, which is usually data, and a .zip file, which a server usually unpacks. Errors:
  * TALLY_E_IO, TALLY_E_NO_MEMORY. */

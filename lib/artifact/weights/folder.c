@@ -324,9 +324,8 @@ static enum tally_err fail_changed(const struct folder *folder, const char *path
                 folder->directory, path);
 }
 
-/* Hash the tensors, and confirm that the files are still those of the manifest. All files are
- * read, because one that was replaced while it was classified could otherwise hide tensors.
- * The exception is a remembered tensor file that was also classified as one. */
+/* Fill the table, and confirm that the files are still those of the manifest. A tensor file
+ * that is remembered is not read. */
 static enum tally_err read_tensors(struct folder *folder, struct tensors *tensors,
                                    struct manifest_hash how)
 {
@@ -339,12 +338,12 @@ static enum tally_err read_tensors(struct folder *folder, struct tensors *tensor
 
     if (files == NULL || expected == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < manifest->files_count; i++) {
-        const struct item *item = &folder->items[i];
+        const struct tally_manifest_file *file = &manifest->files[i];
 
-        if (item->class == CLASS_TENSORS && reuse_recall(item->file, tensors)) continue;
-        how.size += item->file->size;
-        expected[count] = item->file->digest;
-        files[count++] = *item->file;
+        if (reuse_recall(file, tensors)) continue;
+        how.size += file->size;
+        expected[count] = file->digest;
+        files[count++] = *file;
     }
     how.root = folder->root;
     how.directory = folder->directory;
@@ -584,6 +583,22 @@ static void add_contents(struct digests *digests, const struct tally_manifest *m
 
 /* ---- the folder ------------------------------------------------------------------------ */
 
+/* A registration may use a manifest with leftovers, which the table's pass has not read. */
+static enum tally_err find_class(const struct folder *folder, struct tensors *tensors,
+                                 struct item *item)
+{
+    const enum file_class *known = tensors_class(tensors, item->file->path);
+
+    if (known != NULL)
+        item->class = *known;
+    else if (classify_file(folder->root, folder->directory, item->file, &item->class) !=
+             TALLY_OK)
+        return fail(folder->diag, TALLY_E_IO,
+                    "%s/%s: the file cannot be read or has changed; try again",
+                    folder->directory, item->file->path);
+    return TALLY_OK;
+}
+
 static enum tally_err add_model(struct folder *folder, struct tensors *tensors)
 {
     const struct tally_manifest *manifest = folder->manifest;
@@ -599,8 +614,11 @@ static enum tally_err add_model(struct folder *folder, struct tensors *tensors)
     for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++) {
         struct item *item = &folder->items[i];
         struct part *part = &folder->behaviour.parts[i];
-        const char *path = item->file->path;
+        const char *path = manifest->files[i].path;
 
+        item->file = &manifest->files[i];
+        err = find_class(folder, tensors, item);
+        if (err != TALLY_OK) return err;
         item->tensors = tensors_find(tensors, path);
         part->label = text_bytes(path);
         part->omitted = item->class == CLASS_OTHER && classify_outside_behaviour(path);
@@ -638,16 +656,6 @@ static enum tally_err compute(struct folder *folder, struct tensors *tensors,
     folder->digests = (struct digests){0};
     folder->items = arena_zalloc(folder->arena, manifest->files_count, sizeof *folder->items);
     if (folder->items == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < manifest->files_count; i++) {
-        struct item *item = &folder->items[i];
-
-        item->file = &manifest->files[i];
-        if (classify_file(folder->root, folder->directory, item->file, &item->class) !=
-            TALLY_OK)
-            return fail(folder->diag, TALLY_E_IO,
-                        "%s/%s: the file cannot be read or has changed; try again",
-                        folder->directory, item->file->path);
-    }
     if (second_pass != NULL) {
         struct reuse_claim claim;
 

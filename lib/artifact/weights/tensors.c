@@ -6,6 +6,9 @@
  * the size of the file. A file that is not a valid tensor file is no error; it has no entry in
  * the table.
  *
+ * Headers and data are taken from the pass that hashes the file for the manifest, so an entry
+ * describes exactly the bytes that the manifest root covers.
+ *
  * Several threads add files at once, under the table's lock. tensors_find() may be called only
  * after they have finished. */
 #include "artifact/weights/tensors.h"
@@ -21,13 +24,13 @@
 #include <tally/verify.h>
 
 #include "artifact/file_names.h"
+#include "artifact/file_pass.h"
 #include "artifact/formats/gguf.h"
 #include "artifact/formats/safetensors.h"
 #include "artifact/host_hash.h"
 #include "base/alloc.h"
 #include "base/count.h"
 #include "base/map.h"
-#include "base/os/file.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -58,28 +61,6 @@ enum {
     SUMMARY_SIZE = 100,
 };
 static const uint64_t exact_max = (UINT64_C(1) << 53) - 1; /* of an integer in JavaScript */
-
-/* Hash a part of a file through a buffer of TENSORS_READ_SIZE bytes. False: a read failed. */
-static bool hash_range(int fd, uint64_t at, uint64_t size, uint8_t *buffer,
-                       struct tally_hash *ret_hash)
-{
-    /* manifest_hash() has selected the file at the host. */
-    const enum host_hashed hashed =
-        host_hasher == NULL ? HOST_DECLINED : host_hasher->finish(at, size, ret_hash);
-    struct hash_state state;
-
-    if (hashed != HOST_DECLINED) return hashed == HOST_HASHED;
-    hash_begin(&state);
-    for (uint64_t done = 0; done < size;) {
-        const size_t part = (size_t)min_u64(size - done, TENSORS_READ_SIZE);
-
-        if (!file_read_at(fd, buffer, part, at + done)) return false;
-        hash_update(&state, buffer, part);
-        done += part;
-    }
-    hash_finish(&state, ret_hash);
-    return true;
-}
 
 static json_t *json_text(struct bytes text)
 {
@@ -234,45 +215,25 @@ static json_t *take_value(struct pair *pair)
     return list;
 }
 
-static bool put_gguf_pair(struct listing *listing, int fd, uint64_t at, uint64_t size,
-                          uint8_t *buffer)
-{
-    struct pair pair = {.reader = bytes_reader(buffer, (size_t)min_u64(size, PAIR_MAX))};
-    uint8_t version[4];
-    struct tally_hash hash;
-
-    if (!file_read_at(fd, version, sizeof version, 4) ||
-        !file_read_at(fd, buffer, pair.reader.size, at))
-        return false;
-    pair.big = version[0] == 0;
-    pair.width = version[pair.big ? 3 : 0] == 1 ? 4 : 8;
-    const struct bytes key = take_text(&pair);
-    if (pair.reader.bad) {
-        listing->metadata_state = "too_large";
-        return true;
-    }
-    json_t *value = take_value(&pair);
-    if (value != NULL && !pair.reader.bad) {
-        add_pair(listing, key, value, (size_t)size);
-        return true;
-    }
-    json_decref(value);
-    if (!hash_range(fd, at, size, buffer + PAIR_MAX, &hash)) return false;
-    add_pair(listing, key, summary(size, &hash), 0);
-    return true;
-}
-
-/* Add the GGUF pair of `size` bytes at `at`, which gguf_visit() has validated. */
-static void listing_add_gguf_pair(struct listing *listing, int fd, uint64_t at, uint64_t size)
+/* Add a valid GGUF pair, given its first PAIR_MAX bytes and the size and hash of all. */
+static void listing_add_gguf_pair(struct listing *listing, struct pair pair, uint64_t size,
+                                  const struct tally_hash *hash)
 {
     if (listing->metadata_state != NULL || listing->err != TALLY_OK) return;
-    uint8_t *buffer = malloc(PAIR_MAX + TENSORS_READ_SIZE);
+    const struct bytes key = take_text(&pair);
 
-    if (buffer == NULL)
-        listing->err = TALLY_E_NO_MEMORY;
-    else if (!put_gguf_pair(listing, fd, at, size, buffer))
-        listing->err = TALLY_E_IO;
-    free(buffer);
+    if (pair.reader.bad) {
+        listing->metadata_state = "too_large";
+        return;
+    }
+    json_t *value = take_value(&pair);
+
+    if (value != NULL && !pair.reader.bad) {
+        add_pair(listing, key, value, (size_t)size);
+        return;
+    }
+    json_decref(value);
+    add_pair(listing, key, summary(size, hash), 0);
 }
 
 /* ---- the listing: the result ----------------------------------------------------------- */
@@ -368,6 +329,7 @@ struct tensors {
     pthread_mutex_t lock; /* protects the fields below */
     struct arena *arena;
     MAP_OF(struct tensor_file) files; /* by path */
+    MAP_OF(enum file_class) classes;  /* by path, also of other files */
     size_t tensors_count;             /* of all files */
 };
 
@@ -383,12 +345,38 @@ struct spans {
     struct span *items;
     size_t count, capacity;
     enum tally_err err; /* TALLY_E_MALFORMED: the file exceeds a limit */
-    int fd;
-    uint8_t *buffer;             /* TENSORS_READ_SIZE bytes */
+    struct file_pass *pass;
+    uint64_t at;     /* of the next byte to take from the pass */
+    uint8_t *buffer; /* PAIR_MAX bytes, for a GGUF file */
+    struct {
+        bool is_open, big;
+        uint32_t width;
+        uint64_t size;
+        struct hash_state state;
+    } pair; /* the GGUF pair that is being taken; `buffer` has its first bytes */
     struct tally_hash *settings; /* one for each metadata pair that counts */
     size_t settings_count, settings_capacity;
     struct listing *listing; /* or NULL */
 };
+
+_Static_assert((int)PADDING_MAX <= (int)PAIR_MAX, "the buffer also holds the end of a tensor");
+
+/* Take the next bytes of the file into `to` and `state`, each of which may be NULL. False: the
+ * file has fewer. */
+static bool take(struct spans *spans, uint64_t size, uint8_t *to, struct hash_state *state)
+{
+    for (uint64_t done = 0; done < size;) {
+        const struct bytes block = file_pass_at(spans->pass, spans->at);
+        const size_t part = (size_t)min_u64(size - done, block.size);
+
+        if (part == 0) return false;
+        if (to != NULL) memcpy(to + done, block.data, part);
+        if (state != NULL) hash_update(state, block.data, part);
+        spans->at += part;
+        done += part;
+    }
+    return true;
+}
 
 /* ---- the header ------------------------------------------------------------------------ */
 
@@ -448,14 +436,44 @@ static struct tally_hash *add_setting(struct spans *spans)
     return spans->err == TALLY_OK ? &spans->settings[spans->settings_count++] : NULL;
 }
 
-static void add_gguf_pair(void *context, const char *key, uint64_t at, uint64_t size)
+static void begin_gguf_pair(void *context)
+{
+    struct spans *spans = context;
+
+    spans->pair.is_open = true;
+    spans->pair.size = 0;
+    hash_begin(&spans->pair.state);
+}
+
+static bool take_gguf_bytes(void *context, uint8_t *to, uint64_t size)
+{
+    struct spans *spans = context;
+
+    if (!spans->pair.is_open) return take(spans, size, to, NULL);
+    const size_t held = (size_t)min_u64(spans->pair.size, PAIR_MAX);
+    const size_t part = (size_t)min_u64(size, PAIR_MAX - held);
+
+    spans->pair.size += size;
+    if (!take(spans, part, spans->buffer + held, &spans->pair.state)) return false;
+    if (to != NULL) memcpy(to, spans->buffer + held, part);
+    return take(spans, size - part, to == NULL ? NULL : to + part, &spans->pair.state);
+}
+
+static void end_gguf_pair(void *context, const char *key)
 {
     struct spans *spans = context;
     struct tally_hash *setting = settings_in_gguf(key) ? add_setting(spans) : NULL;
+    const struct pair pair = {
+        .reader = bytes_reader(spans->buffer, (size_t)min_u64(spans->pair.size, PAIR_MAX)),
+        .width = spans->pair.width,
+        .big = spans->pair.big};
+    struct tally_hash hash;
 
-    if (setting != NULL && !hash_range(spans->fd, at, size, spans->buffer, setting))
-        spans->err = TALLY_E_IO;
-    if (spans->listing != NULL) listing_add_gguf_pair(spans->listing, spans->fd, at, size);
+    spans->pair.is_open = false;
+    hash_finish(&spans->pair.state, &hash);
+    if (setting != NULL) *setting = hash;
+    if (spans->listing != NULL)
+        listing_add_gguf_pair(spans->listing, pair, spans->pair.size, &hash);
 }
 
 static void add_safetensors_pair(struct spans *spans, const struct safetensors_pair *pair)
@@ -481,36 +499,61 @@ bool tensors_may_start(struct bytes start)
             (start.data[8] == '{' && bytes_little(start.data, 8) <= SAFETENSORS_HEADER_MAX));
 }
 
-/* List the tensors. TALLY_E_MALFORMED: it is not a valid tensor file. */
-static enum tally_err read_header(int fd, uint64_t size, struct spans *spans,
-                                  uint64_t *ret_data_at)
+static enum tally_err read_gguf_header(struct spans *spans, struct bytes start,
+                                       uint64_t *ret_data_at)
 {
-    const struct tensor_visitor visitor = {add_span, spans, add_gguf_pair};
-    uint8_t start[START_SIZE];
-    enum tally_err err;
+    const struct gguf_visitor visitor = {
+        {add_span, spans}, take_gguf_bytes, begin_gguf_pair, end_gguf_pair};
+    const uint8_t *version = start.data + 4;
+    struct gguf_view view = {0};
 
-    if (size < sizeof start) return TALLY_E_MALFORMED;
-    if (!file_read_at(fd, start, sizeof start, 0)) return TALLY_E_IO;
-    if (!tensors_may_start(bytes_of(start, sizeof start))) return TALLY_E_MALFORMED;
-    spans->buffer = malloc(TENSORS_READ_SIZE);
+    spans->pair.big = version[0] == 0;
+    spans->pair.width = version[spans->pair.big ? 3 : 0] == 1 ? 4 : 8;
+    spans->buffer = malloc(PAIR_MAX);
     if (spans->buffer == NULL) return TALLY_E_NO_MEMORY;
-    if (gguf_magic(start)) {
-        struct gguf_view view = {0};
+    if (spans->listing != NULL) spans->listing->gguf = true;
+    const enum tally_err err = gguf_visit(spans->pass->size, &visitor, &view);
 
-        if (spans->listing != NULL) spans->listing->gguf = true;
-        err = gguf_visit(fd, size, &visitor, &view, NULL);
-        *ret_data_at = view.data_at;
-    } else {
-        struct safetensors_view view = {0};
-        struct arena *arena = NULL;
+    *ret_data_at = view.data_at;
+    return err;
+}
 
-        err = arena_open(0, &arena);
-        if (err == TALLY_OK) err = safetensors_visit(fd, &visitor, arena, &view, NULL);
-        for (uint32_t i = 0; err == TALLY_OK && i < view.metadata_count; i++)
-            add_safetensors_pair(spans, &view.metadata[i]);
-        arena_close(arena);
-        *ret_data_at = 8 + view.header_size;
-    }
+static enum tally_err read_safetensors_header(struct spans *spans, struct bytes start,
+                                              uint64_t *ret_data_at)
+{
+    const struct tensor_visitor visitor = {add_span, spans};
+    struct safetensors_view view = {0};
+    struct arena *arena = NULL;
+    uint64_t size = 0;
+    enum tally_err err = safetensors_header_size(start.data, spans->pass->size, &size, NULL);
+
+    if (err != TALLY_OK) return err;
+    uint8_t *header = malloc((size_t)size + 1);
+
+    spans->at = 8;
+    *ret_data_at = 8 + size;
+    err = header == NULL ? TALLY_E_NO_MEMORY : arena_open(0, &arena);
+    if (err == TALLY_OK && !take(spans, size, header, NULL)) err = TALLY_E_IO;
+    if (err == TALLY_OK)
+        err = safetensors_parse(bytes_of(header, (size_t)size), spans->pass->size - 8 - size,
+                                &visitor, arena, &view, NULL);
+    free(header);
+    for (uint32_t i = 0; err == TALLY_OK && i < view.metadata_count; i++)
+        add_safetensors_pair(spans, &view.metadata[i]);
+    arena_close(arena);
+    return err;
+}
+
+/* List the tensors. TALLY_E_MALFORMED: it is not a valid tensor file. */
+static enum tally_err read_header(struct spans *spans, uint64_t *ret_data_at)
+{
+    const struct bytes start = file_pass_at(spans->pass, 0);
+
+    if (!tensors_may_start(start)) return TALLY_E_MALFORMED;
+    const enum tally_err err = gguf_magic(start.data)
+                                   ? read_gguf_header(spans, start, ret_data_at)
+                                   : read_safetensors_header(spans, start, ret_data_at);
+
     return err == TALLY_OK ? spans->err : err;
 }
 
@@ -523,24 +566,42 @@ static int compare_spans(const void *a, const void *b)
     return x->at < y->at ? -1 : x->at > y->at;
 }
 
-/* A tensor of an unknown type reaches to `end`, without the zero bytes that may be padding. */
-static bool find_size(int fd, uint64_t at, uint64_t end, uint8_t *buffer, uint64_t *ret_size)
+/* The host hashes tensors only if it also hashes their file, which manifest_hash() has selected
+ * there. The pass then has no sink. */
+static bool is_for_host(const struct spans *spans, const struct span *span)
 {
-    const size_t tail = end - at < PADDING_MAX ? (size_t)(end - at) : PADDING_MAX;
-    size_t kept = tail;
+    return host_hasher != NULL && spans->pass->sink == NULL && !span->size_unknown;
+}
 
-    if (!file_read_at(fd, buffer, tail, end - tail)) return false;
-    while (kept > 0 && buffer[kept - 1] == 0) kept--;
-    *ret_size = end - at - (tail - kept);
+/* A tensor of an unknown type ends before the zero bytes that may be padding. False: a read
+ * failed. */
+static bool hash_data(struct spans *spans, uint64_t at, const struct span *span,
+                      struct tally_hash *ret_hash)
+{
+    const enum host_hashed hashed = is_for_host(spans, span)
+                                        ? host_hasher->finish(at, span->size, ret_hash)
+                                        : HOST_DECLINED;
+    size_t tail = span->size_unknown ? (size_t)min_u64(span->size, PADDING_MAX) : 0;
+    struct hash_state state;
+
+    if (hashed != HOST_DECLINED) return hashed == HOST_HASHED;
+    spans->at = at;
+    hash_begin(&state);
+    if (!take(spans, span->size - tail, NULL, &state) ||
+        !take(spans, tail, spans->buffer, NULL))
+        return false;
+    while (tail > 0 && spans->buffer[tail - 1] == 0) tail--;
+    hash_update(&state, spans->buffer, tail);
+    hash_finish(&state, ret_hash);
     return true;
 }
 
 /* Hash the tensors in file order. Overlapping tensors are TALLY_E_MALFORMED: no loader accepts
  * them, and they would let a small file cause any amount of work. */
-static enum tally_err hash_spans(int fd, uint64_t size, uint64_t data_at, struct spans *spans,
+static enum tally_err hash_spans(struct spans *spans, uint64_t data_at,
                                  struct tensor_file *file)
 {
-    uint8_t *buffer = spans->buffer;
+    const uint64_t size = spans->pass->size;
 
     if (spans->count == 0) return TALLY_OK;
     qsort(spans->items, spans->count, sizeof *spans->items, compare_spans);
@@ -552,15 +613,15 @@ static enum tally_err hash_spans(int fd, uint64_t size, uint64_t data_at, struct
         const uint64_t end = i + 1 < spans->count ? data_at + span[1].at : size;
 
         if (at == end || span->size > end - at) return TALLY_E_MALFORMED;
-        if (span->size_unknown && !find_size(fd, at, end, buffer, &span->size))
-            return TALLY_E_IO;
-        if (host_hasher != NULL) (void)host_hasher->start(at, span->size);
+        if (span->size_unknown) span->size = end - at;
+        if (is_for_host(spans, span)) (void)host_hasher->start(at, span->size);
     }
+    spans->pass->parser_is_busy = true;
     for (size_t i = 0; i < spans->count; i++) {
         const struct span *span = &spans->items[i];
         struct tally_hash data;
 
-        if (!hash_range(fd, data_at + span->at, span->size, buffer, &data)) return TALLY_E_IO;
+        if (!hash_data(spans, data_at + span->at, span, &data)) return TALLY_E_IO;
         tensors_digest(&span->description, &data, &file->digests[i]);
         if (span->listed != NULL &&
             json_object_set_new(span->listed, "data", json_string(OUT_HEX(data.bytes))) != 0)
@@ -578,6 +639,16 @@ void tensors_free_file(struct tensor_file *file)
     free(file->digests);
     free(file->names);
     json_decref(file->header);
+}
+
+static bool add_class(struct tensors *tensors, const char *path, enum file_class class)
+{
+    pthread_mutex_lock(&tensors->lock);
+    enum file_class *entry = MAP_PUT(tensors->arena, &tensors->classes, path);
+
+    if (entry != NULL) *entry = class;
+    pthread_mutex_unlock(&tensors->lock);
+    return entry != NULL;
 }
 
 static bool add_file(struct tensors *tensors, const char *path, struct tensor_file *file)
@@ -620,29 +691,29 @@ bool tensors_add_copy(struct tensors *tensors, const char *path, const struct te
 {
     struct tensor_file copy;
 
-    if (!tensors_copy_file(file, &copy)) return false;
+    if (!add_class(tensors, path, CLASS_TENSORS) || !tensors_copy_file(file, &copy))
+        return false;
     if (add_file(tensors, path, &copy)) return true;
     tensors_free_file(&copy);
     return false;
 }
 
-static enum tally_err read_file(void *context, const char *path, int fd, uint64_t size)
+static enum tally_err read_tensors(struct tensors *tensors, const char *path,
+                                   struct file_pass *pass)
 {
-    struct tensors *tensors = context;
     struct listing listing = {0};
-    struct spans spans = {.fd = fd, .listing = tensors->listed ? &listing : NULL};
+    struct spans spans = {.pass = pass, .listing = tensors->listed ? &listing : NULL};
     struct tensor_file file = {0};
     uint64_t data_at = 0;
-    enum tally_err err = read_header(fd, size, &spans, &data_at);
+    enum tally_err err = read_header(&spans, &data_at);
 
     if (err == TALLY_OK) {
         file = (struct tensor_file){.digests = malloc((spans.count + 1) * sizeof *file.digests),
                                     .names = malloc((spans.count + 1) * sizeof *file.names),
                                     .count = spans.count};
         hash_settings(&spans, &file.settings);
-        err = file.digests == NULL || file.names == NULL
-                  ? TALLY_E_NO_MEMORY
-                  : hash_spans(fd, size, data_at, &spans, &file);
+        err = file.digests == NULL || file.names == NULL ? TALLY_E_NO_MEMORY
+                                                         : hash_spans(&spans, data_at, &file);
     }
     if (err == TALLY_OK && tensors->listed) {
         file.header = listing_finish(&listing);
@@ -656,6 +727,17 @@ static enum tally_err read_file(void *context, const char *path, int fd, uint64_
     free(spans.settings);
     free(spans.items);
     return err == TALLY_E_MALFORMED ? TALLY_OK : err;
+}
+
+static enum tally_err read_file(void *context, const char *path, struct file_pass *pass)
+{
+    const struct tally_manifest_file file = {.path = path, .size = pass->size};
+    enum file_class class = CLASS_OTHER;
+    const enum tally_err err = classify_content(pass->fd, &file, file_pass_at(pass, 0), &class);
+
+    if (err != TALLY_OK) return err;
+    if (!add_class(context, path, class)) return TALLY_E_NO_MEMORY;
+    return read_tensors(context, path, pass);
 }
 
 enum tally_err tensors_open(bool listed, struct tensors **ret_tensors)
@@ -695,4 +777,9 @@ const struct manifest_reader *tensors_reader(struct tensors *tensors)
 const struct tensor_file *tensors_find(struct tensors *tensors, const char *path)
 {
     return MAP_GET(&tensors->files, path);
+}
+
+const enum file_class *tensors_class(struct tensors *tensors, const char *path)
+{
+    return MAP_GET(&tensors->classes, path);
 }

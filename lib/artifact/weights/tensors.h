@@ -11,11 +11,10 @@
 
 #include "artifact/formats/tensor.h"
 #include "artifact/manifest_hash.h"
+#include "artifact/weights/classify.h"
 
 struct json_t;
 struct tensors;
-
-enum { TENSORS_READ_SIZE = 256 * 1024 };
 
 struct tensor_file {
     struct tally_hash *digests; /* of the tensors that have data, in no particular order */
@@ -32,13 +31,16 @@ TALLY_NODISCARD enum tally_err tensors_open(bool listed, struct tensors **ret_te
 bool tensors_are_too_many(const struct tensors *tensors);
 void tensors_close(struct tensors *tensors); /* NULL is accepted */
 
-/* The reader that adds every valid safetensors or GGUF file to the table, whatever its name. It
- * is thread-safe and lives as long as the table. */
+/* The reader that adds every valid safetensors or GGUF file to the table, whatever its name,
+ * and classifies every file. It is thread-safe and lives as long as the table. */
 const struct manifest_reader *tensors_reader(struct tensors *tensors);
 
 /* The entry of a path, or NULL if that is no valid tensor file. The table owns the entry. Call
  * it from one thread, after all reading has ended. */
 const struct tensor_file *tensors_find(struct tensors *tensors, const char *path);
+
+/* The class of a file, or NULL if it was not read. The same conditions apply. */
+const enum file_class *tensors_class(struct tensors *tensors, const char *path);
 
 /* Copy an entry without its header, for the caller or into a table. False: no memory. */
 bool tensors_copy_file(const struct tensor_file *file, struct tensor_file *ret_copy);

@@ -90,16 +90,24 @@ static enum tally_err take_base(struct cli *cli, const char *text, bool accept_n
                       "--gate, --watch and --save-roots accepts a name");
 }
 
+/* What is computed together with a folder's manifest root. */
+enum folder_digests { NO_DIGESTS, BEHAVIOUR_KEY, STRICT_DIGESTS };
+
 static enum tally_err read_folder(struct cli *cli, struct question_artifact *artifact,
-                                  struct tally_stage *stage, bool with_behaviour)
+                                  struct tally_stage *stage, enum folder_digests digests)
 {
     const struct command_context *context = &cli->context;
     struct tally_diag diag = {""};
 
     if (artifact->directory == NULL) return TALLY_OK;
-    const enum tally_err err = tally_gate_read_staged(
-        artifact->directory, stage, context->progress, context->context, &artifact->manifest,
-        with_behaviour ? &artifact->behaviour : NULL, &diag);
+    const enum tally_err err =
+        digests == STRICT_DIGESTS
+            ? tally_gate_read_strict(artifact->directory, stage, context->progress,
+                                     context->context, &artifact->manifest, &diag)
+            : tally_gate_read_staged(artifact->directory, stage, context->progress,
+                                     context->context, &artifact->manifest,
+                                     digests == BEHAVIOUR_KEY ? &artifact->behaviour : NULL,
+                                     &diag);
 
     if (context->progress != NULL) context->progress(context->context, 0, 0);
     if (err != TALLY_OK) return context_fail(context, err, &diag);
@@ -125,12 +133,15 @@ enum tally_err question_read(struct cli *cli, const char *directory, bool accept
     if (base != NULL) question->asked.base_root = question->base.manifest.root.bytes;
     enum tally_err err = take_names(cli, &question->asked.check);
     if (err == TALLY_OK && base != NULL) err = take_base(cli, base, accept_name, question);
-    /* A strict gate reads the tensors itself, and a base has no behaviour to compare. */
+    /* A base has no behaviour to compare, and a hosted model's digests are not from files. */
+    const enum folder_digests of_base = question->asked.strict ? STRICT_DIGESTS : NO_DIGESTS;
+    enum folder_digests of_artifact = question->asked.strict ? STRICT_DIGESTS : BEHAVIOUR_KEY;
+
+    if (cli_flag(cli, "hosted")) of_artifact = NO_DIGESTS;
     if (err == TALLY_OK)
-        err = read_folder(cli, &question->artifact, stages.artifact,
-                          !question->asked.strict && !cli_flag(cli, "hosted"));
+        err = read_folder(cli, &question->artifact, stages.artifact, of_artifact);
     if (err == TALLY_OK) err = take_hosted(cli, question);
-    return err == TALLY_OK ? read_folder(cli, &question->base, stages.base, false) : err;
+    return err == TALLY_OK ? read_folder(cli, &question->base, stages.base, of_base) : err;
 }
 
 enum tally_err question_find_base(struct cli *cli, struct question *question)

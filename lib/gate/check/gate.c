@@ -102,6 +102,14 @@ enum tally_err tally_gate_read_staged(const char *directory, struct tally_stage 
     return err;
 }
 
+enum tally_err tally_gate_read_strict(const char *directory, struct tally_stage *stage,
+                                      tally_manifest_progress *progress, void *context,
+                                      struct tally_manifest *ret_manifest,
+                                      struct tally_diag *diag)
+{
+    return kept_read_folder_afresh(directory, stage, progress, context, ret_manifest, diag);
+}
+
 /* ---- a gate whose only source is one proof --------------------------------------------- */
 
 static enum tally_err decide_from_proof(void *context, const struct tally_gate *gate,

@@ -14,6 +14,7 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -249,8 +250,8 @@ static struct survey survey_files(const char *directory,
     return survey;
 }
 
-/* The root and the digests come from separate reads, so a change between them must not be
- * kept. */
+/* A few files are classified by a separate read (classify_content()), so digests are not kept
+ * if a file has changed meanwhile. */
 static void keep(DIR *folder, const char *directory, const struct tally_manifest *manifest,
                  const struct survey *before, const struct weight_digests *weights)
 {
@@ -264,6 +265,26 @@ static void keep(DIR *folder, const char *directory, const struct tally_manifest
     if (memcmp(before, &after, sizeof after) == 0) write_entry(folder, name, weights);
 }
 
+/* The digests from the pass that gave a manifest its root, which are attached to it. */
+struct fresh {
+    struct tally_hash root;
+    struct survey before;
+    struct weight_digests weights;
+    atomic_bool taken; /* a later strict check must read the files again */
+};
+
+static bool take_fresh(const struct tally_manifest *manifest, const struct survey *now,
+                       struct weight_digests *ret_weights)
+{
+    struct fresh *fresh = manifest_attachment(manifest);
+
+    if (fresh == NULL || !hash_equal(&fresh->root, &manifest->root) ||
+        memcmp(&fresh->before, now, sizeof *now) != 0 || atomic_exchange(&fresh->taken, true))
+        return false;
+    *ret_weights = fresh->weights;
+    return true;
+}
+
 enum tally_err kept_read(const char *directory, const struct tally_manifest *manifest,
                          bool recompute, struct weight_digests *ret_weights,
                          struct tally_diag *diag)
@@ -272,10 +293,12 @@ enum tally_err kept_read(const char *directory, const struct tally_manifest *man
     enum tally_err err = TALLY_OK;
 
     if (recompute || !any_entry(folder, &manifest->root, NULL, read_entry, ret_weights)) {
-        const struct survey before = survey_files(directory, manifest->files,
-                                                  folder == NULL ? 0 : manifest->files_count);
+        const bool compares = folder != NULL || manifest_attachment(manifest) != NULL;
+        const struct survey before =
+            survey_files(directory, manifest->files, compares ? manifest->files_count : 0);
 
-        err = weights_read(directory, manifest, NULL, NULL, ret_weights, diag);
+        if (!take_fresh(manifest, &before, ret_weights))
+            err = weights_read(directory, manifest, NULL, NULL, ret_weights, diag);
         if (err == TALLY_OK) keep(folder, directory, manifest, &before, ret_weights);
     }
     close_folder(folder);
@@ -333,6 +356,51 @@ enum tally_err kept_read_folder(const char *directory, struct tally_stage *stage
             keep(reading.folder, directory, &manifest, &reading.before, ret_weights);
     }
     close_folder(reading.folder);
+    tensors_close(reading.tensors);
+    if (err == TALLY_OK)
+        *ret_manifest = manifest;
+    else
+        tally_manifest_free(&manifest);
+    return err;
+}
+
+static const struct manifest_reader *begin_afresh(void *context,
+                                                  const struct manifest_hash *how,
+                                                  const struct tally_manifest_file *files,
+                                                  size_t count)
+{
+    struct reading *reading = context;
+
+    reading->before = survey_files(how->directory, files, count);
+    return tensors_reader(reading->tensors);
+}
+
+static enum tally_err attach_fresh(const char *directory, const struct reading *reading,
+                                   struct tally_manifest *manifest, struct tally_diag *diag)
+{
+    struct fresh *fresh = manifest_attach(manifest, sizeof *fresh);
+
+    if (fresh == NULL) return TALLY_E_NO_MEMORY;
+    fresh->root = manifest->root;
+    fresh->before = reading->before;
+    atomic_init(&fresh->taken, false);
+    return weights_of_model(directory, manifest, reading->tensors, &fresh->weights, diag);
+}
+
+enum tally_err kept_read_folder_afresh(const char *directory, struct tally_stage *stage,
+                                       tally_manifest_progress *progress, void *context,
+                                       struct tally_manifest *ret_manifest,
+                                       struct tally_diag *diag)
+{
+    struct reading reading = {0};
+    const struct manifest_reader reader = {
+        .context = &reading, .begin = begin_afresh, .stage = stage};
+    struct tally_manifest manifest = {0};
+    enum tally_err err = tensors_open(false, &reading.tensors);
+
+    if (err == TALLY_OK)
+        err = manifest_read_with(directory, &reader, progress, context, &manifest, diag);
+    if (err == TALLY_OK) err = attach_fresh(directory, &reading, &manifest, diag);
     tensors_close(reading.tensors);
     if (err == TALLY_OK)
         *ret_manifest = manifest;

@@ -13,8 +13,14 @@ TALLY_NODISCARD enum tally_err kept_read_folder(
     const char *directory, struct tally_stage *stage, tally_manifest_progress *progress,
     void *context, struct tally_manifest *ret_manifest, struct weight_digests *ret_weights,
     struct tally_diag *diag);
+/* Reads a manifest, and attaches the digests of the same pass to it. It uses no kept digests,
+ * and keeps none. Errors: those of weights_read_folder(). */
+TALLY_NODISCARD enum tally_err kept_read_folder_afresh(
+    const char *directory, struct tally_stage *stage, tally_manifest_progress *progress,
+    void *context, struct tally_manifest *ret_manifest, struct tally_diag *diag);
 /* Works like weights_read(), but reads no file if the digests are kept. With `recompute`, it
- * replaces them instead. */
+ * replaces them instead. The first call that would read the files takes the digests from
+ * kept_read_folder_afresh(), unless a file's inode or change time differs since then. */
 TALLY_NODISCARD enum tally_err kept_read(const char *directory,
                                          const struct tally_manifest *manifest, bool recompute,
                                          struct weight_digests *ret_weights,

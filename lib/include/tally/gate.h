@@ -48,12 +48,19 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_gate_read(const char *directory,
                                                          struct tally_diag *diag);
 
 /* Works like tally_gate_read(), and writes the bytes that it hashes to `stage`. After a yes,
- * call tally_stage_copy(). `ret_behaviour` may be NULL, which saves time for a base model and
- * for a strict question. */
+ * call tally_stage_copy(). `ret_behaviour` may be NULL, which saves time for a base model. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_gate_read_staged(
     const char *directory, struct tally_stage *stage, tally_manifest_progress *progress,
     void *context, struct tally_manifest *ret_manifest, struct tally_hash *ret_behaviour,
     struct tally_diag *diag);
+
+/* Works like tally_gate_read_staged(), for the artifact or the base of a strict question. It
+ * uses no kept digests, but computes the weight digests in the same pass and stores them with
+ * the manifest. The first check that needs them does not read the files again, unless a file's
+ * inode or change time differs by then. `stage` may be NULL. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_gate_read_strict(
+    const char *directory, struct tally_stage *stage, tally_manifest_progress *progress,
+    void *context, struct tally_manifest *ret_manifest, struct tally_diag *diag);
 
 /* What a gate trusts and where it keeps its proofs. Everything is borrowed for the call. */
 struct tally_gate {
@@ -139,7 +146,7 @@ struct tally_gate_result {
  * are missing. A yes whose proof cannot cover them is unverified, unless the trust file forbids
  * that. A strict question also gets TALLY_E_WARNING if the registration lists other digests
  * than the files have, or if a directory that is not copied has ignored files that a loader may
- * use.
+ * use. A manifest from tally_gate_read_strict() saves the first such reading.
  *
  * Strict or not, the answer is TALLY_E_NOT_APPROVED with the reason "wrong_behaviour" if the
  * approved version has a behaviour key and the artifact's files have another.

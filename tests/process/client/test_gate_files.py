@@ -398,7 +398,8 @@ def test_kept_digests(sidecar: Client) -> None:
     approve(sidecar, "m")
     approve(sidecar, "n", **{key: described("n")[key] for key in ("weights", "behaviour")})
     for name in "mn":  # they have the same paths and sizes
-        check(passes(f"check {name} --out=kept.status") == 2, "a first check has another cost")
+        check(passes(f"check {name} --out=kept.status") == 1, "a first check does not read once")
+        check(passes(f"check --strict {name}") == 1, "a strict check does not read once")
         for words in f"check {name}", f"check {CACHE} {name}", f"verify kept.status {name}", f"exec {name} -- true":
             check(passes(words) == 1, f"{words} does not read once")
     try:
@@ -407,6 +408,8 @@ def test_kept_digests(sidecar: Client) -> None:
     except OSError:
         copying = 2
     check(passes("check --copy=m-copy m") == copying, "the copy reads its source again")
+    check(passes("check --strict --copy=m-strict m") == copying, "a strict copy reads its source again")
+    check(passes("exec --strict m -- true") == 1, "a strict start does not read once")
     check(passes("check m-copy") == 1, "the digests depend on the path")
 
     weights = Path("m-copy/adapter_model.safetensors")

@@ -2,11 +2,14 @@
  * seeded random models are written in random ways; small folders cover each rule. */
 #include <check.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "artifact/file_pass.h"
 #include "artifact/manifest.h"
 #include "artifact/weights.h"
 #include "artifact/weights/reuse.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "support/check_main.h"
 #include "support/folder.h"
@@ -158,7 +161,145 @@ START_TEST(unknown_gguf_type)
 }
 END_TEST
 
-/* The file is large enough for the tensors to be hashed on a second thread. */
+/* ---- files of many blocks ------------------------------------------------------------ */
+
+enum { LARGE_TENSORS = 12, LARGE_FILE_MAX = 16 << 20, PADDING_MAX = 65536, ALIGNMENT = 32 };
+
+/* A tensor of bytes. `size` includes the padding that follows it in a GGUF file. */
+struct range {
+    char name[8];
+    size_t at, size;
+};
+
+static void put_little(struct bytes_writer *to, uint64_t value, int width)
+{
+    for (int i = 0; i < width; i++) bytes_put_u8(to, (uint8_t)(value >> 8 * i));
+}
+
+static void put_sized(struct bytes_writer *to, const char *text)
+{
+    put_little(to, strlen(text), 8);
+    bytes_put_text(to, text);
+}
+
+/* The only pair is a setting of `filler` bytes. */
+static void put_gguf_header(struct bytes_writer *to, const struct range *ranges, size_t filler,
+                            uint32_t type, struct tally_hash *ret_settings)
+{
+    struct tally_hash pair;
+
+    bytes_put_text(to, "GGUF");
+    put_little(to, 3, 4);
+    put_little(to, LARGE_TENSORS, 8);
+    put_little(to, 1, 8);
+    const size_t pair_at = to->at;
+
+    put_sized(to, "tokenizer.chat_template");
+    put_little(to, 8, 4);
+    put_little(to, filler, 8);
+    to->at += filler;
+    hash_sha256(to->data + pair_at, to->at - pair_at, &pair);
+    hash_tagged("tally/settings/v1", &pair, sizeof pair, ret_settings);
+    for (int i = LARGE_TENSORS; i-- > 0;) {
+        put_sized(to, ranges[i].name);
+        put_little(to, 1, 4);
+        put_little(to, ranges[i].size, 8);
+        put_little(to, type, 4);
+        put_little(to, ranges[i].at, 8);
+    }
+    to->at += (ALIGNMENT - to->at % ALIGNMENT) % ALIGNMENT;
+}
+
+static void put_safetensors_header(struct bytes_writer *to, const struct range *ranges,
+                                   size_t filler)
+{
+    char text[2048];
+    size_t size = 0;
+
+    for (int i = LARGE_TENSORS; i-- > 0;)
+        size += (size_t)snprintf(
+            text + size, sizeof text - size,
+            "%c\"%.7s\":{\"dtype\":\"I8\",\"shape\":[%zu],\"data_offsets\":[%zu,%zu]}",
+            size == 0 ? '{' : ',', ranges[i].name, ranges[i].size, ranges[i].at,
+            ranges[i].at + ranges[i].size);
+    put_little(to, size + filler + 1, 8);
+    bytes_put_text(to, text);
+    for (size_t i = 0; i < filler; i++) bytes_put_u8(to, ' ');
+    bytes_put_u8(to, '}');
+}
+
+/* The digest as docs/spec/formats.md defines it, from a file in memory. */
+static struct tally_hash defined_digest(const uint8_t *data, const struct range *range,
+                                        bool size_unknown)
+{
+    const struct tensor_entry entry = {.name = text_bytes(range->name),
+                                       .dtype = text_bytes(size_unknown ? "GGML_1000" : "I8"),
+                                       .rank = 1,
+                                       .shape = {range->size}};
+    struct tally_hash description, content, digest;
+    size_t size = range->size;
+
+    while (size_unknown && size > 0 && range->size - size < PADDING_MAX &&
+           data[range->at + size - 1] == 0)
+        size--;
+    tensors_describe(&entry, &description);
+    hash_sha256(data + range->at, size, &content);
+    tensors_digest(&description, &content, &digest);
+    return digest;
+}
+
+/* Headers, tensors and padding end anywhere in a block. Larger files get a second thread. */
+START_TEST(one_pass_gives_the_defined_digests)
+{
+    const bool gguf = _i % 3 != 0, size_unknown = _i % 3 == 2;
+    uint8_t *content = malloc(LARGE_FILE_MAX);
+    struct bytes_writer to = bytes_writer(content, LARGE_FILE_MAX);
+    struct tally_hash expected[LARGE_TENSORS], settings = {{0}}, whole;
+    struct range ranges[LARGE_TENSORS];
+    struct tally_manifest manifest;
+    struct tensors *tensors = NULL;
+    size_t size = 0;
+
+    ck_assert_ptr_nonnull(content);
+    model_seed((uint64_t)_i);
+    for (uint32_t i = 0; i < LARGE_FILE_MAX; i++) content[i] = (uint8_t)(i * 2654435761U >> 24);
+    for (int i = 0; i < LARGE_TENSORS; i++) {
+        ranges[i] = (struct range){.name = {'t', (char)('a' + i)}, .at = size};
+        ranges[i].size = 1 + model_pick(model_pick(3) == 0 ? 64 : 4 * PASS_BLOCK_SIZE);
+        size += ranges[i].size;
+    }
+    const size_t filler = model_pick(3 * PASS_BLOCK_SIZE);
+
+    if (gguf)
+        put_gguf_header(&to, ranges, filler, size_unknown ? 1000 : 24, &settings);
+    else
+        put_safetensors_header(&to, ranges, filler);
+    for (int i = 0; i < LARGE_TENSORS; i++) {
+        const size_t zeros = model_pick(2 * PADDING_MAX) % (ranges[i].size + 1);
+
+        memset(content + to.at + ranges[i].at + ranges[i].size - zeros, 0, zeros);
+        expected[i] = defined_digest(content + to.at, &ranges[i], size_unknown);
+    }
+    model_put("w", content, to.at + size);
+    hash_sha256(content, to.at + size, &whole);
+    free(content);
+    ck_assert_int_eq(tensors_open(_i % 2 == 0, &tensors), 0);
+    ck_assert_int_eq(manifest_read_with(model_path(""), tensors_reader(tensors), NULL, NULL,
+                                        &manifest, NULL),
+                     0);
+    const struct tensor_file *file = tensors_find(tensors, "w");
+
+    ck_assert(hash_equal(&manifest.files[0].digest, &whole));
+    ck_assert(file != NULL && file->count == LARGE_TENSORS);
+    ck_assert(hash_equal(&file->settings, &settings));
+    for (int i = 0; i < LARGE_TENSORS; i++)
+        ck_assert(hash_among(&expected[i], file->digests, file->count));
+    tensors_close(tensors);
+    tally_manifest_free(&manifest);
+}
+END_TEST
+
+/* The file is large enough for a second thread. */
 START_TEST(changed_after_manifest)
 {
     struct tally_manifest manifest;
@@ -219,7 +360,7 @@ START_TEST(a_shared_file_is_read_once)
     weights_reuse_files();
     ck_assert_int_eq(read_shared(0, DATA), TALLY_E_MISMATCH);
     ck_assert_int_eq(read_shared(0, 0), TALLY_OK);
-    ck_assert_int_eq(read_shared(0, HEADER), TALLY_E_MISMATCH);
+    ck_assert_int_eq(read_shared(0, HEADER), TALLY_OK);
     for (int other = 1; other <= 64; other++) {
         ck_assert_int_eq(read_shared(other, 0), TALLY_OK);
         if (other % 32 == 0) ck_assert_int_eq(read_shared(0, DATA), TALLY_OK);
@@ -524,6 +665,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(tc, other_weights, 0, SEEDS);
     tcase_add_test(tc, documented_value);
     tcase_add_test(tc, unknown_gguf_type);
+    tcase_add_loop_test(tc, one_pass_gives_the_defined_digests, 0, 18);
     tcase_add_test(tc, changed_after_manifest);
     tcase_add_test(tc, added_files_hide_nothing);
     tcase_add_loop_test(tc, model_file, 0, sizeof model_files / sizeof model_files[0]);

@@ -295,6 +295,74 @@ START_TEST(digests_of_files_that_changed_are_not_kept)
 }
 END_TEST
 
+static uint64_t bytes_read(void)
+{
+    char line[64] = "";
+    FILE *file = fopen("/proc/self/io", "r");
+
+    ck_assert(file != NULL && fgets(line, sizeof line, file) != NULL);
+    (void)fclose(file);
+    return strtoull(line + strlen("rchar: "), NULL, 10);
+}
+
+START_TEST(a_strict_check_reads_once_and_a_later_one_again)
+{
+    const struct weight_digests expected = read_model();
+    const uint64_t before = bytes_read();
+    struct weight_digests weights;
+
+    tally_manifest_free(&manifest);
+    ck_assert_int_eq(kept_read_folder_afresh(model, NULL, NULL, NULL, &manifest, NULL), 0);
+    for (uint64_t passes = 1; passes <= 2; passes++) {
+        ck_assert_int_eq(kept_read(model, &manifest, true, &weights, NULL), TALLY_OK);
+        ck_assert(are_equal(&weights, &expected));
+        ck_assert_uint_eq((bytes_read() - before) / LARGE, passes);
+    }
+}
+END_TEST
+
+START_TEST(a_strict_check_notices_a_change_after_its_pass)
+{
+    struct weight_digests weights;
+    struct stat before, after;
+
+    ck_assert_int_eq(kept_read_folder_afresh(model, NULL, NULL, NULL, &manifest, NULL), 0);
+    ck_assert_int_eq(stat(weights_file, &before), 0);
+    flip(weights_file, UNSAMPLED_AT);
+    do /* the change time may be coarse */
+        ck_assert_int_eq(chmod(weights_file, 0600) | stat(weights_file, &after), 0);
+    while (memcmp(&before.st_ctim, &after.st_ctim, sizeof after.st_ctim) == 0);
+    ck_assert_int_eq(kept_read(model, &manifest, true, &weights, NULL), TALLY_E_MISMATCH);
+}
+END_TEST
+
+/* Changes the header and the data in the first block, after that block is read. */
+static void rewrite_weights(void *context, uint64_t done, uint64_t total)
+{
+    bool *changed = context;
+
+    (void)done;
+    (void)total;
+    if (*changed) return;
+    *changed = true;
+    flip(weights_file, 10);
+    flip(weights_file, UNSAMPLED_AT);
+}
+
+START_TEST(digests_are_of_the_bytes_that_the_root_covers)
+{
+    const struct weight_digests expected = read_model();
+    struct tally_manifest found;
+    struct weight_digests weights;
+    bool changed = false;
+
+    ck_assert_int_eq(
+        weights_read_folder(model, rewrite_weights, &changed, &found, &weights, NULL), 0);
+    ck_assert(hash_equal(&found.root, &manifest.root) && are_equal(&weights, &expected));
+    tally_manifest_free(&found);
+}
+END_TEST
+
 static void *read_and_forget(void *ret_correct)
 {
     struct weight_digests weights;
@@ -339,6 +407,9 @@ int main(void)
     tcase_add_test(all, a_read_only_home_is_no_error);
     tcase_add_test(all, nothing_is_kept_inside_the_model);
     tcase_add_test(all, digests_of_files_that_changed_are_not_kept);
+    tcase_add_test(all, a_strict_check_reads_once_and_a_later_one_again);
+    tcase_add_test(all, a_strict_check_notices_a_change_after_its_pass);
+    tcase_add_test(all, digests_are_of_the_bytes_that_the_root_covers);
     tcase_add_test(all, concurrent_checks_agree);
     suite_add_tcase(suite, all);
     return check_main(suite);

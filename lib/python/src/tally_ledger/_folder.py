@@ -116,6 +116,8 @@ class Manifest:
         if read is lib.tally_gate_read_staged:
             inputs.append(stage)
             results.append(key if for_gate else ffi.NULL)
+        elif read is lib.tally_gate_read_strict:
+            inputs.append(stage)
         with Progress() as context:
             call(read, *inputs, lib.on_progress, context, *results)
         self.behaviour = bytes(key.bytes)  # zeros if it was not computed
@@ -191,14 +193,20 @@ class Files:
 
 
 def manifests(
-    folder: str | os.PathLike[str], *, for_gate: bool = False, stage: Any = ffi.NULL
+    folder: str | os.PathLike[str],
+    *,
+    for_gate: bool = False,
+    strict: bool = False,
+    stage: Any = ffi.NULL,
 ) -> Iterator[Manifest]:
     """Yield the folder's manifest, then one that includes files left by other programs, if any.
 
     Roots that the first release of Tally recorded include such files, so a lookup tries both.
     With `for_gate`, the same pass computes the behaviour key that a gate needs of an artifact.
+    With `strict`, it instead computes the weight digests for a strict question.
     """
-    manifest = Manifest(folder, lib.tally_gate_read_staged, for_gate=for_gate, stage=stage)
+    read = lib.tally_gate_read_strict if strict else lib.tally_gate_read_staged
+    manifest = Manifest(folder, read, for_gate=for_gate, stage=stage)
     yield manifest
     if manifest.left_out:
         yield Manifest(folder, lib.tally_manifest_read)

@@ -361,7 +361,7 @@ class Question:
                 "pass a folder, or omit that argument of check() or watch() and pass "
                 "root=HEX, version=MODEL/VERSION or hosted=PROVIDER:ID",
             )
-        return manifests(folder, for_gate=not self.struct.strict, stage=self._stage)
+        return manifests(folder, for_gate=True, strict=self.struct.strict, stage=self._stage)
 
     def about(self, artifact: Files | None, base: Files | None = None) -> Question:
         """Set the artifact and the base of the question."""
@@ -431,7 +431,7 @@ class Question:
             # The name is also a hosted identifier. A model in Ollama's store has priority.
             stored = None
             with contextlib.suppress(BY_CODE[lib.TALLY_E_NOT_FOUND], InvalidError):
-                stored = next(manifests(base, stage=self._base_stage))
+                stored = next(manifests(base, strict=self.struct.strict, stage=self._base_stage))
             if stored:
                 self.about(artifact, Files.of(stored, copied=self.base_copied))
                 found = answer(self.struct)
@@ -443,7 +443,8 @@ class Question:
             return answer(self.about(artifact, None if base is None else Files(str(base))).struct)
         if not os.fspath(base):
             raise InvalidError("base is an empty string", "pass a folder or a manifest root")
-        for candidate in manifests(Resolved(base_folder(base)).path, stage=self._base_stage):
+        folder = Resolved(base_folder(base)).path
+        for candidate in manifests(folder, strict=self.struct.strict, stage=self._base_stage):
             self.about(artifact, Files.of(candidate, copied=self.base_copied))
             found = answer(self.struct)
             if found.reason != "other_base":
