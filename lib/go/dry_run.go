@@ -138,6 +138,8 @@ func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) er
 		refusal := denial("the event would be denied, and was not recorded", expected.FailedRules)
 		refusal.HTTPStatus = http.StatusOK
 		return refusal
+	case d.objection.Refusal != "" && d.heedsObjection && d.cosigns == nil && !isUrgent:
+		return errObjection
 	case d.confirm == nil || d.dryRun:
 	case !isUrgent:
 		return d.confirm(d.forecast, slices.Clone(d.notes))
@@ -160,7 +162,10 @@ func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRec
 		request.Files = nil
 		d.notef("the list of files is too long to send, so the search for inputs uses only the event's digests")
 	}
-	var response struct{ Warnings []string }
+	var response struct {
+		objection
+		Warnings []string
+	}
 	var err error
 	if request.Event, err = proto.Marshal(event); err == nil {
 		if d.mayBeStop() && !d.dryRun {
@@ -173,6 +178,9 @@ func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRec
 	switch {
 	case err == nil:
 		d.note(response.Warnings...)
+		if response.Refusal != "" {
+			d.objection = response.objection
+		}
 	case httpStatus(err) == http.StatusNotFound:
 		d.notef("warning: the server is too old to search for warnings, so the command may give more")
 	default:

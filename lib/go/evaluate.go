@@ -39,7 +39,9 @@ type Metric struct {
 	Value float64
 }
 
-// Evaluate records the result of an evaluation.
+// Evaluate records the result of an evaluation. If a metric lacks the policy's spelling, the error
+// matches [ErrInvalid], unless the result is a failure. A failing value whose name differs only in
+// case is also recorded under the policy's name.
 func (w *Writer) Evaluate(ctx context.Context, e Evaluation, opts ...WriteOption) (Result, error) {
 	if e.Category == tallypb.Category_CATEGORY_UNSPECIFIED || e.Suite == "" || e.Tests.IsZero() {
 		return Result{}, errorf(ErrInvalid, "the evaluation of %s needs Category, Suite and Tests", e.Version)
@@ -59,7 +61,7 @@ func (w *Writer) Evaluate(ctx context.Context, e Evaluation, opts ...WriteOption
 		Samples:       e.Samples,
 		MeasuredModel: e.MeasuredModel,
 	}
-	d := &draft{event: &tallypb.Event{
+	d := &draft{heedsObjection: true, event: &tallypb.Event{
 		Subject:       version.Event.Subject,
 		ClaimedTimeMs: draftedMs,
 		Payload:       &tallypb.Event_EvaluationRecorded{EvaluationRecorded: payload},

@@ -44,7 +44,8 @@ const levelAuthors = 8 // the feature level from which a registration can name a
 
 // Register records a version, with the facts that "tally register" reads from its files. It sends
 // the model card, the small text files and the lists of files and tensors to the server's
-// document store, so that approvers can read them.
+// document store, so that approvers can read them. If the weights of other versions disprove an
+// input, the error matches [ErrInvalid].
 func (w *Writer) Register(ctx context.Context, r Registration, opts ...WriteOption) (Result, error) {
 	subject, err := versionSubject(r.Version)
 	if err != nil {
@@ -69,6 +70,7 @@ func (w *Writer) Register(ctx context.Context, r Registration, opts ...WriteOpti
 	payload := d.event.GetVersionRegistered()
 	payload.BaseModel, payload.Run, payload.Kind = from.base, r.Run, cmp.Or(payload.Kind, from.kind)
 	payload.Authors = authors
+	d.heedsObjection = true
 	return w.record(ctx, d, opts)
 }
 

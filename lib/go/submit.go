@@ -103,7 +103,7 @@ func (c *Client) Submit(ctx context.Context, event *SignedEvent) (Result, error)
 // send signs and submits a stamped copy of the draft's event. As the command does, it records
 // nothing if only a precondition fails.
 func (w *Writer) send(ctx context.Context, d *draft, event *tallypb.Event) (Result, error) {
-	if err := w.preview(ctx, d, d.withCommitments(event)); err != nil || d.dryRun {
+	if err := w.vet(ctx, d, event); err != nil || d.dryRun {
 		return Result{}, err
 	}
 	documents := w.attach(ctx, d, event)

@@ -117,6 +117,8 @@ type draft struct {
 	isStop     bool            // a typed call has built a stop
 	incident   string          // the subject that the caller named for a stop, found or not
 
+	heedsObjection bool // a typed call has built an event that the command can refuse
+
 	once      bool
 	byPromote bool // Promote has built it, so Once applies
 	dryRun    bool
@@ -124,9 +126,10 @@ type draft struct {
 	save      func(*SignedEvent) error
 	cosigns   *SignedEvent
 
-	notes    []string
-	forecast Forecast
-	warned   bool // the server was asked for warnings
+	notes     []string
+	forecast  Forecast
+	objection objection
+	warned    bool // the server was asked for warnings
 }
 
 // note adds the notes that are new.

@@ -376,6 +376,78 @@ static bool turns_out_failed(void *owner)
     return true;
 }
 
+/* ---- the names of the payload's metrics -------------------------------------------------- */
+
+static enum tally_err list_metrics(const struct workflow_run *run, struct group_values *list)
+{
+    enum tally_err err = TALLY_OK;
+
+    JSON_EACH (json_object_get(run->payload, "metrics"), item) {
+        const json_t *value = json_object_get(item, "value");
+        const struct metric metric = {
+            arena_strdup(run->arena, out_text_in(item, "name")),
+            arena_strdup(run->arena, out_text_in(item, "group")),
+            {out_number_in(value, "value"), (int32_t)out_number_in(value, "exponent")}};
+
+        if (err == TALLY_OK)
+            err = group_values_append(list, (struct group_value){.metric = metric});
+    }
+    return err;
+}
+
+/* Gives the metrics the policy's spelling. A stop does not wait for the policy. */
+static enum tally_err respell(const struct report *report, const char *source)
+{
+    struct workflow_run *run = report->run;
+    const json_t *typed = json_object_get(run->payload, "metrics");
+    struct group_values list = {.context = run->context, .path = source, .arena = run->arena};
+    const struct result_values file = {.suite = out_text_in(run->payload, "suite")};
+    const uint64_t samples = (uint64_t)out_number_in(run->payload, "samples");
+
+    if (report->file.is_failure || json_array_size(typed) == 0) return TALLY_OK;
+    const enum tally_err err = list_metrics(run, &list);
+
+    if (err != TALLY_OK) return err;
+    const struct group_limits limits = result_limits_find(run, &file);
+    const struct near_name near = group_limits_respell(&limits, &list);
+
+    if (near.found != NULL && !group_limits_missed(&limits, &list, samples))
+        return metric_names_refuse(&list, near);
+    for (uint32_t i = 0; i < list.count; i++)
+        if (json_object_set_new(json_array_get(typed, i), "name",
+                                json_string(list.items[i].metric.name)) != 0)
+            return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    return TALLY_OK;
+}
+
+/* A remote caller compares the event with its request, so names stay as they are if that loses
+ * no stop. A report with a misspelled name is a breach, so a healthy one is refused. */
+static enum tally_err check_remote_names(const struct report *report)
+{
+    struct workflow_run *run = report->run;
+    const struct command_context quiet = {.say = NULL};
+    struct group_values list = {.context = &quiet, .path = "the report", .arena = run->arena};
+
+    if (list_metrics(run, &list) != TALLY_OK)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    if (report->file.is_failure || list.count == 0) return TALLY_OK;
+    const struct group_limits limits = result_limits_find(run, &report->file);
+    const json_t *given = json_object_get(run->payload, "metrics");
+    struct near_name near = group_limits_respell(&limits, &list);
+
+    for (uint32_t i = 0; limits.policy != NULL && near.found == NULL && i < list.count; i++) {
+        const char *name = out_text_in(json_array_get(given, i), "name");
+
+        if (strcmp(name, list.items[i].metric.name) != 0)
+            near = (struct near_name){.wanted = list.items[i].metric.name, .found = name};
+    }
+    if (near.found == NULL ||
+        group_limits_missed(&limits, &list, context_number(run->context, "samples", 0)))
+        return TALLY_OK;
+    list.context = run->context;
+    return metric_names_refuse(&list, near);
+}
+
 /* ---- reading the file of a command ------------------------------------------------------- */
 
 static struct group_limits find_limits(void *owner, const struct result_values *file)
@@ -482,82 +554,11 @@ static enum tally_err take_evaluation_file(struct report *report)
             report->file.path);
     err = take_metrics(report);
     if (err == TALLY_OK) err = take_test(report);
+    if (err == TALLY_OK && report->file.is_for_remote) err = respell(report, report->file.path);
     if (err == TALLY_OK) err = take_measured_model(run, &report->file);
     if (!level_has(report->file.level, FEATURE_RESULT_TOOL_AND_REPORT))
         (void)json_object_del(run->payload, "report_digest");
     return err;
-}
-
-static enum tally_err list_metrics(const struct workflow_run *run, struct group_values *list)
-{
-    enum tally_err err = TALLY_OK;
-
-    JSON_EACH (json_object_get(run->payload, "metrics"), item) {
-        const json_t *value = json_object_get(item, "value");
-        const struct metric metric = {
-            arena_strdup(run->arena, out_text_in(item, "name")),
-            arena_strdup(run->arena, out_text_in(item, "group")),
-            {out_number_in(value, "value"), (int32_t)out_number_in(value, "exponent")}};
-
-        if (err == TALLY_OK)
-            err = group_values_append(list, (struct group_value){.metric = metric});
-    }
-    return err;
-}
-
-/* Gives the names of --metrics the policy's spelling. A stop does not wait for the policy. */
-static enum tally_err respell_typed(const struct report *report)
-{
-    struct workflow_run *run = report->run;
-    const json_t *typed = json_object_get(run->payload, "metrics");
-    struct group_values list = {.context = run->context,
-                                .path = OPTION_WORDS(run->context, "--metrics"),
-                                .arena = run->arena};
-    const struct result_values file = {.suite = out_text_in(run->payload, "suite")};
-
-    if (report->file.is_failure || report->file.is_for_remote) return TALLY_OK;
-    const enum tally_err err = list_metrics(run, &list);
-
-    if (err != TALLY_OK) return err;
-    const struct group_limits limits = result_limits_find(run, &file);
-    const struct near_name near = group_limits_respell(&limits, &list);
-
-    if (near.found != NULL &&
-        !group_limits_missed(&limits, &list, context_number(run->context, "samples", 0)))
-        return metric_names_refuse(&list, near);
-    for (uint32_t i = 0; i < list.count; i++)
-        if (json_object_set_new(json_array_get(typed, i), "name",
-                                json_string(list.items[i].metric.name)) != 0)
-            return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    return TALLY_OK;
-}
-
-/* A remote caller compares the event with its request, so the names must stay as they are. A
- * healthy report with a misspelled name would be a breach, and is therefore refused. */
-static enum tally_err check_remote_names(const struct report *report)
-{
-    struct workflow_run *run = report->run;
-    const struct command_context quiet = {.say = NULL};
-    struct group_values list = {.context = &quiet, .path = "the report", .arena = run->arena};
-
-    if (list_metrics(run, &list) != TALLY_OK)
-        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    if (report->file.is_failure || list.count == 0) return TALLY_OK;
-    const struct group_limits limits = result_limits_find(run, &report->file);
-    const json_t *given = json_object_get(run->payload, "metrics");
-    struct near_name near = group_limits_respell(&limits, &list);
-
-    for (uint32_t i = 0; limits.policy != NULL && near.found == NULL && i < list.count; i++) {
-        const char *name = out_text_in(json_array_get(given, i), "name");
-
-        if (strcmp(name, list.items[i].metric.name) != 0)
-            near = (struct near_name){.wanted = list.items[i].metric.name, .found = name};
-    }
-    if (near.found == NULL ||
-        group_limits_missed(&limits, &list, context_number(run->context, "samples", 0)))
-        return TALLY_OK;
-    list.context = run->context;
-    return metric_names_refuse(&list, near);
 }
 
 /* A released node would only report that such an event is malformed. */
@@ -586,7 +587,8 @@ enum tally_err take_evaluation(struct workflow_run *run)
         err = take_screened(&report, take_evaluation_file);
     if (err == TALLY_OK) err = check_complete(&report);
     if (err == TALLY_OK) err = default_verdict(&report, "result", "RESULT_MEASURED");
-    if (err == TALLY_OK && has_typed) err = respell_typed(&report);
+    if (err == TALLY_OK && has_typed)
+        err = respell(&report, OPTION_WORDS(run->context, "--metrics"));
     arena_close(report.file.arena);
     return err;
 }
@@ -656,7 +658,8 @@ enum tally_err take_monitoring(struct workflow_run *run)
 
     if (err == TALLY_OK) err = take_version(run);
     if (err == TALLY_OK) err = check_options(&report);
-    if (err == TALLY_OK && workflow_has(run, "metrics")) err = respell_typed(&report);
+    if (err == TALLY_OK && workflow_has(run, "metrics") && !report.file.is_for_remote)
+        err = respell(&report, OPTION_WORDS(run->context, "--metrics"));
     if (err == TALLY_OK &&
         (workflow_has(run, "metrics") || context_flag(run->context, "attach")))
         attach(&report);

@@ -5,6 +5,7 @@
 #include "base/text/out_values.h"
 #include "client/read/history.h"
 #include "client/workflow/defaults/defaults.h"
+#include "formats/event/outcome.h"
 
 /* For each lookup about a result that may be a stop. */
 enum { STOP_TIMEOUT_MS = 2000 };
@@ -97,4 +98,35 @@ struct group_limits result_limits_find(struct workflow_run *run,
     limits.is_unknown = err != TALLY_OK || (monitors && limits.kind == 0);
     run->diag.text[0] = '\0';
     return limits;
+}
+
+enum tally_err result_limits_spelling(struct workflow_run *run, const struct event *evaluation,
+                                      struct result_spelling *ret_spelling)
+{
+    static const struct command_context quiet = {.say = NULL};
+    const struct metrics *given = &evaluation->metrics;
+    struct group_values *list = &ret_spelling->respelled;
+    struct group_limits limits = {.kind = evaluation->judged.kind,
+                                  .suite = evaluation->judged.suite,
+                                  .subject = evaluation->subject};
+
+    *ret_spelling = (struct result_spelling){
+        .respelled = {.context = &quiet, .path = "", .arena = run->arena}};
+    if (given->count == 0 || evaluation->judged.verdict == RESULT_FAILED ||
+        evaluation->judged.verdict == RESULT_INCONCLUSIVE)
+        return TALLY_OK;
+    enum tally_err err = read_policies(run, &limits);
+
+    for (uint32_t i = 0; i < given->count && err == TALLY_OK; i++)
+        err = group_values_append(list, (struct group_value){.metric = given->items[i]});
+    if (err != TALLY_OK || limits.policy == NULL) return err;
+    struct near_name near = group_limits_respell(&limits, list);
+
+    for (uint32_t i = 0; near.found == NULL && i < list->count; i++)
+        if (strcmp(given->items[i].name, list->items[i].metric.name) != 0)
+            near = (struct near_name){list->items[i].metric.name, given->items[i].name};
+    ret_spelling->near = near;
+    ret_spelling->is_missed =
+        near.found != NULL && group_limits_missed(&limits, list, given->samples);
+    return TALLY_OK;
 }

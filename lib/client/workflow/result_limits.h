@@ -13,4 +13,17 @@
 struct group_limits result_limits_find(struct workflow_run *run,
                                        const struct result_values *file);
 
+/* How the metrics of a finished evaluation differ from the policy in force. */
+struct result_spelling {
+    struct near_name near;         /* the first difference; both are NULL if there is none */
+    struct group_values respelled; /* the event's metrics in order, with the policy's case */
+    bool is_missed;                /* those values miss an absolute limit */
+};
+
+/* The result lives in the run's arena. A failed or inconclusive result has no difference.
+ * Errors, not reported: TALLY_E_NO_MEMORY, and those of the client. */
+TALLY_NODISCARD enum tally_err result_limits_spelling(struct workflow_run *run,
+                                                      const struct event *evaluation,
+                                                      struct result_spelling *ret_spelling);
+
 #endif

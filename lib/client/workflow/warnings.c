@@ -10,6 +10,7 @@
 #include "client/workflow/register/links.h"
 #include "client/workflow/register/register.h"
 #include "client/workflow/register/same_weights.h"
+#include "client/workflow/result_limits.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
@@ -51,7 +52,8 @@ static void tell_of_outcome(const struct workflow_run *run, const struct warning
 }
 
 static enum tally_err tell_of_version(struct workflow_run *run,
-                                      const struct warnings_query *query)
+                                      const struct warnings_query *query,
+                                      const char **ret_refusal)
 {
     const struct event *event = query->event;
     const json_t *config = json_object_get(run->payload, "config");
@@ -64,7 +66,30 @@ static enum tally_err tell_of_version(struct workflow_run *run,
                              out_text_in(config, "base_name"));
     const enum tally_err err = links_take(run);
 
-    return err == TALLY_OK ? same_weights_tell(run) : err;
+    return err == TALLY_OK ? same_weights_tell(run, ret_refusal) : err;
+}
+
+static enum tally_err tell_of_spelling(struct workflow_run *run, const struct event *evaluation,
+                                       struct warnings_objection *objection)
+{
+    struct result_spelling spelling;
+    const enum tally_err err = result_limits_spelling(run, evaluation, &spelling);
+
+    if (err != TALLY_OK)
+        context_note(run->context,
+                     "warning: cannot compare the metrics' names with the policy: %s",
+                     tally_err_text(err));
+    if (spelling.near.found == NULL) return TALLY_OK;
+    objection->respelled = spelling.respelled;
+    objection->refusal =
+        arena_printf(run->arena,
+                     "the result has the metric '%s', but the policy limits '%s', so that "
+                     "value is not judged; use the policy's spelling for exactly one metric, "
+                     "or leave '%s' out if it is another",
+                     spelling.near.found, spelling.near.wanted, spelling.near.found);
+    if (objection->refusal == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    context_note(run->context, "warning: %s", objection->refusal);
+    return TALLY_OK;
 }
 
 /* Put the run into the state in which a workflow has built the event. */
@@ -89,14 +114,19 @@ static enum tally_err take_event(struct workflow_run *run, const struct warnings
     return TALLY_OK;
 }
 
-enum tally_err warnings_tell(struct workflow_run *run, const struct warnings_query *query)
+enum tally_err warnings_tell(struct workflow_run *run, const struct warnings_query *query,
+                             struct warnings_objection *ret_objection)
 {
     const enum event_type type = query->event->type;
     const struct workflow row = {.name = "", .type = type};
     enum tally_err err = take_event(run, query);
 
+    *ret_objection = (struct warnings_objection){.refusal = NULL};
     run->row = &row;
-    if (err == TALLY_OK && type == EVENT_VERSION_REGISTERED) err = tell_of_version(run, query);
+    if (err == TALLY_OK && type == EVENT_VERSION_REGISTERED)
+        err = tell_of_version(run, query, &ret_objection->refusal);
+    if (err == TALLY_OK && type == EVENT_EVALUATION_RECORDED)
+        err = tell_of_spelling(run, query->event, ret_objection);
     if (err == TALLY_OK && type == EVENT_DATASET_REGISTERED && !query->is_recorded)
         err = data_set_warn(run);
     if (err == TALLY_OK && type == EVENT_EVALUATION_RECORDED) find_warn_of_training_data(run);

@@ -5,6 +5,7 @@
 #ifndef WORKFLOW_WARNINGS_H
 #define WORKFLOW_WARNINGS_H
 
+#include "client/workflow/group_values.h"
 #include "client/workflow/workflow.h"
 
 struct warnings_query {
@@ -14,12 +15,20 @@ struct warnings_query {
     bool is_recorded;                   /* the ledger has allowed the event */
 };
 
+/* What a command would not record as it is. Both members live in the run's arena. */
+struct warnings_objection {
+    const char *refusal; /* why; NULL if there is no objection */
+    /* With a refusal of an evaluation: its metrics in order, with the policy's case. */
+    struct group_values respelled;
+};
+
 /* Report the warnings as notes. `run` has only a remote context, a cluster, an arena and a
  * ledger id, and needs workflow_end() afterwards. The search for a stop can take some seconds.
  * Errors, reported: TALLY_E_INVALID (the files are not the artifact's), TALLY_E_NO_MEMORY, and
  * those of the client. */
 TALLY_NODISCARD enum tally_err warnings_tell(struct workflow_run *run,
-                                             const struct warnings_query *query);
+                                             const struct warnings_query *query,
+                                             struct warnings_objection *ret_objection);
 /* Report units_warnings() for an event and its dry run, which may be NULL. */
 void warnings_tell_units(const struct workflow_run *run, const struct event *event,
                          const struct tally_ask_result *foreseen);

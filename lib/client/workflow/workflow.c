@@ -891,7 +891,7 @@ static enum tally_err make_event(struct workflow_run *run)
         if (err == TALLY_OK) err = register_make(run);
         if (err == TALLY_OK) err = once_find(run);
         if (err == TALLY_OK) keep_recorded_flag(run);
-        if (err == TALLY_OK) err = same_weights_tell(run);
+        if (err == TALLY_OK) err = same_weights_tell(run, NULL);
         return err == TALLY_OK ? workflow_screen_staged(run) : err;
     }
     if (err == TALLY_OK) err = report_path_take(run);

@@ -232,6 +232,35 @@ def a_pass_that_cannot_be_checked_is_held_back() -> None:
     check("the pass was held back" in told and listed("h.refused")["events"] == 1, told)
 
 
+def a_misspelled_metric_is_held_back() -> None:
+    test = f"version=m/7 category=quality suite=limited tests={digest('t')}"
+    queue("i", "evaluate", "", f"{test} metrics=acc=0.95", down=False)
+    for metrics in ("ACC=0.1", "ACC=0.9", "acc_score=0.9", "acc=0.9", "acc_score=0.2 result=failed"):
+        queue("i", "evaluate", "", f"{test} metrics={metrics}")
+    send("i")
+    reasons = [report["why"] for report in listed("i")["denied"]]
+    check(len(reasons) == 3 and all("the policy limits 'acc'" in why for why in reasons), str(reasons))
+    check(sum("misses a limit" in why for why in reasons) == 1, str(reasons))
+
+
+def other_versions_are_compared_before_a_registration_is_sent() -> None:
+    tally(f"register m/start --base=b {adapter('start')}")
+    tally(f"register m/later --base=b {adapter('later')}")
+    queue("j", "register", adapter("next"), "model=m version=next base=b merges=m/later", down=False)
+    shutil.copytree("start", Path(adapter("tuned"), "ref"))
+    shutil.copytree("later", Path(adapter("named"), "ref"))
+    queue("j", "register", "tuned", "model=m version=tuned base=b")
+    queue("j", "register", "start", "model=m version=false base=b merges=m/later")
+    queue("j", "register", "named", "model=m version=named base=b merges=m/later")
+    send("j")
+    reasons = [report["why"] for report in listed("j")["denied"]]
+    wanted = "link to model/m/version/start", "model/m/version/later did not make them"
+    check(len(reasons) == 2 and all(any(text in why for why in reasons) for text in wanted), str(reasons))
+    tally("register m/tuned --base=b tuned")
+    tally("register m/false --base=b start")
+    check(send("j.refused").status == DENIED, "a version that was registered again is still held back")
+
+
 def waiting_documents_have_a_limit() -> None:
     queue("g", "evaluate", "", f"version=m/1 category=quality suite=s tests={digest('t')} result=passed", down=False)
     Path("file").write_text("")
@@ -279,6 +308,8 @@ def main(cluster: Cluster) -> None:
     a_pass_is_checked_before_it_is_sent()
     a_pass_that_was_sent_is_not_held_back()
     a_pass_that_cannot_be_checked_is_held_back()
+    a_misspelled_metric_is_held_back()
+    other_versions_are_compared_before_a_registration_is_sent()
     waiting_documents_have_a_limit()
     an_unreachable_document_server_is_temporary()
 

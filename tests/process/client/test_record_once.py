@@ -249,6 +249,29 @@ def an_ended_breach_is_a_conflict(sidecar: Sidecar) -> None:
     report(6, "west", "0.5", name="PSI")
 
 
+def a_misspelled_metric_is_judged(sidecar: Sidecar) -> None:
+    test = {"version": "n/1", "category": "quality", "suite": "spelled", "tests": digest("t")}
+
+    def miss(status: int = 200, **options: str) -> Any:
+        body = {"event_id": "019b7a3e-5c00-7d41-8a57-000000000001", "options": test | options}
+        answer = sidecar.ask("/v1/dry-runs/commands/evaluate", body, status)
+        return answer.get("expected", {}).get("miss")
+
+    def table(rows: str) -> str:
+        return str(sidecar.ask("/v1/documents", f"metric,value\n{rows}".encode())["hash"])
+
+    check(miss(metrics="AUC=0.5") == "failure", "a typed value was not judged")
+    check(miss(metrics="AUC=0.5", result="passed") == "failure", "a value beside a typed pass was not judged")
+    check(miss(report=table("AUC,0.5\n")) == "failure", "a value of a file was not judged")
+    miss(report=table("AUC,0.5\nloss,nan\n"))
+    miss(400, report=table("AUC,0.9\nloss,nan\n"))
+    check(miss(metrics="AUC=0.9") != "failure", "a good value is a failure")
+    miss(400, metrics="auc_score=0.9")
+    miss(400, report=table("auc_score,0.9\n"))
+    check(miss(metrics="AUC=0.5,f1_score=0.9") == "failure", "a similar name held up a failure")
+    miss(metrics="auc_score=0.5", result="failed")
+
+
 def main(cluster: Cluster) -> None:
     os.chdir(cluster.dir)
     os.environ.update(cluster.env, TALLY_DOCUMENTS=cluster.path("store"))
@@ -271,6 +294,7 @@ def main(cluster: Cluster) -> None:
         a_cleared_miss_is_a_conflict(sidecar)
         a_replaced_miss_is_not_skipped(sidecar)
         an_ended_breach_is_a_conflict(sidecar)
+        a_misspelled_metric_is_judged(sidecar)
     finally:
         sidecar.process.kill()
         sidecar.process.communicate()

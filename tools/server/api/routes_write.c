@@ -173,6 +173,20 @@ static enum tally_err post_dry_run(struct call *call)
     return expected == NULL ? TALLY_OK : call_json(call, expected);
 }
 
+static json_t *warnings_json(json_t *notes, const struct warnings_objection *objection)
+{
+    json_t *response =
+        json_pack("{s:O, s:s*}", "warnings", notes, "refusal", objection->refusal);
+
+    if (objection->respelled.count == 0) return response;
+    json_t *names = json_array();
+
+    for (uint32_t i = 0; i < objection->respelled.count; i++)
+        out_push(names, json_string(objection->respelled.items[i].metric.name));
+    out_put(response, "metric_names", names);
+    return response;
+}
+
 static enum tally_err post_warnings(struct call *call)
 {
     const json_t *list = json_object_get(call->body, "files");
@@ -190,9 +204,10 @@ static enum tally_err post_warnings(struct call *call)
                                              out_text_or_null(call->body, "config_file"),
                                          .is_recorded = call_flag(call, "recorded")};
     struct write_draft draft = draft_for(call);
+    struct warnings_objection objection;
 
-    err = write_draft_warn(&draft, &query);
-    err = err == TALLY_OK ? call_json(call, json_pack("{s:O}", "warnings", draft.notes))
+    err = write_draft_warn(&draft, &query, &objection);
+    err = err == TALLY_OK ? call_json(call, warnings_json(draft.notes, &objection))
                           : refuse_unsent(call, err, &draft);
     write_draft_end(&draft);
     return err;
@@ -484,7 +499,15 @@ SCHEMA(
     FLAG("stop", "The event is a stop, or has metrics that may miss a threshold."));
 
 SCHEMA(warnings_schema, "EventWarnings", "The warnings for an event. They are unverified.",
-       TEXT("warnings", "Notes and warnings for people.", .list = true));
+       TEXT("warnings", "Notes and warnings for people.", .list = true),
+       TEXT("refusal",
+            "Why a command would not record the event as it is: the hashes disprove an input, "
+            "or a metric lacks the policy's spelling. Record a stop nevertheless.",
+            MAYBE),
+       TEXT("metric_names",
+            "With the `refusal` of an evaluation: the name of each metric, in the policy's "
+            "case if only the case differs.",
+            .list = true, MAYBE));
 
 SCHEMA(command_dry_run_schema, "CommandDryRun", "The dry run of a command.", EXPECTED, NOTES);
 

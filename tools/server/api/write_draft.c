@@ -145,10 +145,11 @@ enum tally_err write_draft_ask(struct write_draft *draft)
     return err;
 }
 
-enum tally_err write_draft_warn(struct write_draft *draft, const struct warnings_query *query)
+enum tally_err write_draft_warn(struct write_draft *draft, const struct warnings_query *query,
+                                struct warnings_objection *ret_objection)
 {
     const enum tally_err err =
-        warnings_tell(open_run(draft, &(struct write_request){0}), query);
+        warnings_tell(open_run(draft, &(struct write_request){0}), query, ret_objection);
 
     if (err != TALLY_OK || !concerns_apply(query->event)) return err;
     struct region *region = region_open();

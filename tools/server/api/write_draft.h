@@ -40,7 +40,8 @@ TALLY_NODISCARD enum tally_err write_draft_consult(struct write_draft *draft);
 /* Adds the warnings for an event that the caller has built to the notes, in place of the three
  * functions above. Errors: those of warnings_tell(). */
 TALLY_NODISCARD enum tally_err write_draft_warn(struct write_draft *draft,
-                                                const struct warnings_query *query);
+                                                const struct warnings_query *query,
+                                                struct warnings_objection *ret_objection);
 /* Stores the documents that the event commits to, unless a denial is expected. With `later`, it
  * only checks that this is possible. A stop goes on without them, and sets `unstored`. Errors:
  * TALLY_E_INVALID (there is no writable store), TALLY_E_IO, and those of uploads_admit(). */

@@ -20,6 +20,7 @@
 #include "client/workflow/register/links.h"
 #include "client/workflow/register/prompts.h"
 #include "client/workflow/register/register.h"
+#include "client/workflow/result_limits.h"
 #include "client/workflow/result_model.h"
 #include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
@@ -246,7 +247,7 @@ enum tally_err offline_search(struct cluster cluster, const struct event *event,
 {
     const struct command_context quiet = {.options_count = 0};
     struct workflow_run run = {.context = &quiet, .cluster = cluster};
-    const char *origin = NULL;
+    const char *origin = NULL, *refusal = NULL;
     json_t *json = NULL;
 
     if (event->type != EVENT_VERSION_REGISTERED) return TALLY_OK;
@@ -257,7 +258,7 @@ enum tally_err offline_search(struct cluster cluster, const struct event *event,
     run.manifest.root = event_own_artifact(event)->manifest_root;
     if (err == TALLY_OK) err = arena_open(0, &run.arena);
     if (err == TALLY_OK) err = read_files(files, run.arena, &run.manifest);
-    if (err == TALLY_OK && files != NULL) err = links_find(&run, event, &origin);
+    if (err == TALLY_OK && files != NULL) err = links_find(&run, event, &origin, &refusal);
     if (err != TALLY_OK)
         err = fail(diag, err == TALLY_E_INVALID ? TALLY_E_MALFORMED : err,
                    "cannot search for inputs that %s does not name: %s", event->subject,
@@ -267,6 +268,9 @@ enum tally_err offline_search(struct cluster cluster, const struct event *event,
                    "%s was held back, because it does not declare its link to %s; register it "
                    "again",
                    event->subject, origin);
+    else if (refusal != NULL)
+        err = fail(diag, TALLY_E_INVALID, "%s was held back, because %s", event->subject,
+                   refusal);
     arena_close(run.arena);
     json_decref(json);
     return err;
@@ -306,12 +310,19 @@ static enum tally_err object_to_pass(struct workflow_run *run, const struct even
     const char *data_set = NULL;
     char remark[LIMIT_MEASURED_MODEL_SIZE + 1] = "";
     struct text text = text_begin(remark, sizeof remark);
+    struct result_spelling spelling = {.is_missed = false};
     bool is_other = false;
     enum tally_err err =
         model == NULL ? TALLY_OK : result_model_compare(run, model, &text, &is_other);
 
     if (err == TALLY_OK && !is_other) err = find_unnamed_test_data(run, pass, &data_set);
-    if (is_other)
+    if (err == TALLY_OK && !is_other) err = result_limits_spelling(run, pass, &spelling);
+    if (spelling.near.found != NULL)
+        text_put(objection,
+                 "it has the metric '%s', but the policy limits '%s'; record it again%s",
+                 spelling.near.found, spelling.near.wanted,
+                 spelling.is_missed ? " now, because a value misses a limit" : "");
+    else if (is_other)
         text_put(objection, "its report has %s; measure the version itself", remark);
     else if (data_set != NULL)
         text_put(objection, "it does not name its test data, %s; record it again", data_set);

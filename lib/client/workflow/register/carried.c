@@ -43,6 +43,7 @@ struct carrier {
     struct digest_set explained;          /* of the versions that were declared or reported */
     const struct event **unnamed;         /* the carried versions that are no inputs yet */
     uint32_t unnamed_count;
+    const char *held; /* a version of the same model that may be carried, but is no input */
 };
 
 /* ---- digests ---- */
@@ -233,7 +234,9 @@ static enum tally_err take_held(struct carrier *carrier, const struct holder *ot
     if (is_carried && is_named) return declare(run, version);
     if (is_carried)
         return ARENA_APPEND(run->arena, carrier->unnamed, carrier->unnamed_count, version);
-    if (is_owned && !is_named) warn_of_held(carrier, version->subject, is_of_model);
+    if (!is_owned || is_named) return TALLY_OK;
+    if (is_of_model) carrier->held = version->subject;
+    warn_of_held(carrier, version->subject, is_of_model);
     return TALLY_OK;
 }
 
@@ -417,6 +420,25 @@ enum tally_err carried_take(struct workflow_run *run, const struct origins *orig
                      "version, which a stop of this one would then stop too: %s",
                      run->diag.text[0] != '\0' ? run->diag.text : tally_err_text(err));
     return err == TALLY_E_NO_MEMORY ? err : TALLY_OK;
+}
+
+enum tally_err carried_find(struct workflow_run *run, const struct origins *origins,
+                            const char **ret_subject)
+{
+    struct carrier carrier = {
+        .run = run, .origins = origins, .has_subfolder = true, .loaded = run->manifest};
+    const struct event_artifact *artifact = event_own_artifact(origins->version);
+    char model[LIMIT_SUBJECT_SIZE + 1];
+
+    *ret_subject = NULL;
+    if (artifact == NULL || artifact->primary_count == 0 ||
+        !has_weights_in_subfolder(&run->manifest))
+        return TALLY_OK;
+    enum tally_err err = read_holder(*origins, origins->version, &carrier.self);
+
+    if (err == TALLY_OK) err = compare_all(&carrier, find_model(run->subject, model));
+    *ret_subject = carrier.held;
+    return err;
 }
 
 enum tally_err carried_repeat(struct workflow_run *run, const struct event *prior)

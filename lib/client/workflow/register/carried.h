@@ -15,6 +15,12 @@
  * search only causes a warning. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err carried_take(struct workflow_run *run,
                                             const struct origins *origins);
+/* Only searches, without the folder, for a version of the same model that is no input although
+ * a subfolder holds its weights. It cannot tell whether a server loads them. *ret_subject is
+ * NULL if there is none. Errors, not reported: those of search_add(). */
+TALLY_NODISCARD enum tally_err carried_find(struct workflow_run *run,
+                                            const struct origins *origins,
+                                            const char **ret_subject);
 /* Declare the carried versions that an earlier attempt declared. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err carried_repeat(struct workflow_run *run,
                                               const struct event *prior);

@@ -19,6 +19,7 @@
 #include "client/workflow/register/carried.h"
 #include "client/workflow/register/origins.h"
 #include "client/workflow/register/run_output.h"
+#include "client/workflow/register/same_weights.h"
 #include "client/workflow/remote.h"
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
@@ -703,7 +704,7 @@ enum tally_err links_take(struct workflow_run *run)
 }
 
 enum tally_err links_find(struct workflow_run *run, const struct event *version,
-                          const char **ret_origin)
+                          const char **ret_origin, const char **ret_refusal)
 {
     struct linker linker = {.run = run,
                             .version = *version,
@@ -714,11 +715,15 @@ enum tally_err links_find(struct workflow_run *run, const struct event *version,
     struct link named = {.origin = NULL};
     enum tally_err err = find_prior(&linker);
 
-    *ret_origin = NULL;
+    *ret_origin = *ret_refusal = NULL;
     if (err != TALLY_OK || linker.prior != NULL) return err;
     err = add_sources(&linker, version, &named);
     linker.has_source = named.refs_count > 0;
     if (err == TALLY_OK) err = find_link(&linker);
     if (err == TALLY_OK) *ret_origin = linker.link.origin;
+    if (err == TALLY_OK && *ret_origin == NULL)
+        err = carried_find(run, &linker.origins, ret_origin);
+    if (err == TALLY_OK && *ret_origin == NULL)
+        err = same_weights_disprove(&linker.origins, ret_refusal);
     return err;
 }

@@ -14,10 +14,11 @@
 TALLY_NODISCARD enum tally_err links_take(struct workflow_run *run);
 /* Only searches, for a registration that is already signed. It needs the subject, the manifest,
  * the cluster and the arena of `run`. *ret_origin is the subject of the link's run or version;
- * it is NULL without a link, and if the version is registered. Errors, in run->diag: those of
- * the client. */
+ * it is NULL without a link, and if the version is registered. Without a link, *ret_refusal is
+ * that of same_weights_disprove() for a new version. Errors, in run->diag: those of the
+ * client. */
 TALLY_NODISCARD enum tally_err links_find(struct workflow_run *run, const struct event *version,
-                                          const char **ret_origin);
+                                          const char **ret_origin, const char **ret_refusal);
 
 /* Could naming these registrations as sources change an approved version? A dry run decides. */
 bool links_sources_change_others(struct workflow_run *run, const struct tally_hash *sources,

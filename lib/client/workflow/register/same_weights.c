@@ -259,12 +259,11 @@ static const char *relation_of(const struct false_input *claim)
     return claim->is_ancestor ? "with which the work began" : "which has another origin";
 }
 
-static enum tally_err refuse(const struct owners *owners)
+/* Returns NULL without memory. */
+static const char *refusal_of(const struct false_input *claim, struct arena *arena)
 {
-    const struct false_input *claim = &owners->claim;
-
-    return context_failf(
-        owners->run->context, TALLY_E_INVALID,
+    return arena_printf(
+        arena,
         FALSE_INPUT "; repeat the training, merge or conversion and register "
                     "its output%s%s",
         claim->holder, relation_of(claim), claim->input,
@@ -316,7 +315,7 @@ static enum tally_err search(struct owners *owners)
                            : err;
 }
 
-enum tally_err same_weights_tell(struct workflow_run *run)
+enum tally_err same_weights_tell(struct workflow_run *run, const char **ret_refusal)
 {
     const struct command_context *context = run->context;
     struct owners owners = {.run = run};
@@ -326,11 +325,16 @@ enum tally_err same_weights_tell(struct workflow_run *run)
     enum tally_err err = arena_open(0, &owners.arena);
 
     if (err == TALLY_OK) err = search(&owners);
-    /* An event that the caller has built, or that may be recorded, only causes a warning. */
-    if (owners.claim.input != NULL && run->row == &workflow_register && run->earlier == NULL) {
-        err = refuse(&owners);
-        arena_close(owners.arena);
-        return err;
+    /* An event that may be recorded only causes a warning. */
+    if (owners.claim.input != NULL && run->earlier == NULL) {
+        const char *refusal = refusal_of(&owners.claim, run->arena);
+
+        if (refusal == NULL || ret_refusal == NULL) {
+            arena_close(owners.arena);
+            return refusal == NULL ? context_fail(context, TALLY_E_NO_MEMORY, NULL)
+                                   : context_failf(context, TALLY_E_INVALID, "%s", refusal);
+        }
+        *ret_refusal = refusal;
     }
     if (owners.claim.input != NULL)
         context_note(context, "warning: " FALSE_INPUT, owners.claim.holder,
@@ -349,4 +353,17 @@ enum tally_err same_weights_tell(struct workflow_run *run)
         return TALLY_OK;
     return context_failf(context, TALLY_E_SIGNERS,
                          "nothing was signed, because the answer was not 'yes'");
+}
+
+enum tally_err same_weights_disprove(const struct origins *origins, const char **ret_refusal)
+{
+    struct known_weights known;
+    struct false_input claim;
+    enum tally_err err = known_weights_find(origins, &known);
+
+    *ret_refusal = NULL;
+    if (err == TALLY_OK) err = known_weights_judge(origins, &known, &claim);
+    if (err != TALLY_OK || claim.input == NULL) return err;
+    *ret_refusal = refusal_of(&claim, origins->arena);
+    return *ret_refusal == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
