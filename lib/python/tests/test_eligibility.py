@@ -7,6 +7,7 @@ import socket
 import struct
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -33,9 +34,9 @@ def promote(people, version):
     people.deployer.command("promote", version=version, **PRODUCTION)
 
 
-def approved_version(people, model, parent, base="base/tiny-llama"):
+def approved_version(people, model, parent, base="base/tiny-llama", size=0):
     """The folder of version 1 of a new model, with weights of its own."""
-    folder, data = parent / model, model.encode()
+    folder, data = parent / model, model.encode().ljust(size)
     header = {"a": {"dtype": "U8", "shape": [len(data)], "data_offsets": [0, len(data)]}}
     text = json.dumps(header).encode()
     folder.mkdir()
@@ -88,6 +89,20 @@ def test_strict_refuses_a_warning(people, ledger, tmp_path):
     with pytest.raises(errors.WarningError) as refused:
         ledger.approved(folder, **PRODUCTION, strict=True)
     assert [warning.type for warning in refused.value.answer.warnings] == ["incident"]
+
+
+def bytes_read():
+    return int(Path("/proc/self/io").read_text(encoding="ascii").split()[1])
+
+
+@pytest.mark.usefixtures("adapter")
+@pytest.mark.parametrize("strict", [False, True])
+def test_a_first_check_reads_the_weights_once(people, ledger, tmp_path, strict):
+    size = 8 << 20
+    folder = approved_version(people, f"once-{strict}".lower(), tmp_path, size=size)
+    before = bytes_read()
+    assert ledger.check(folder, **PRODUCTION, strict=strict).approved
+    assert (bytes_read() - before) // size == 1
 
 
 @pytest.mark.usefixtures("adapter")
