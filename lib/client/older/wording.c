@@ -164,6 +164,13 @@ static bool is_request_change(const char *remark)
     return false;
 }
 
+static bool says_incomplete(const char *remark)
+{
+    return text_begins(remark, "the event may change more, ") ||
+           text_begins(remark, "the node could not determine whether the event ") ||
+           text_begins(after_number(remark), " more remarks are left out");
+}
+
 static struct tally_remark_facts facts_of_remark(const char *remark)
 {
     struct tally_remark_facts facts = {.kind = REMARK_ADVICE, .subject = "", .environment = ""};
@@ -181,6 +188,8 @@ static struct tally_remark_facts facts_of_remark(const char *remark)
     } else if (text_begins(after_number(remark), " more change")) {
         facts.kind = REMARK_UNLISTED_CHANGES;
         facts.stops = true;
+    } else {
+        facts.stops = says_incomplete(remark);
     }
     return facts;
 }

@@ -370,8 +370,9 @@ static enum tally_err scan_all(struct search *search)
             search->unlisted == 1 ? "is" : "are", search->stops, search->changes,
             search->stops == 1 ? "ends or shortens" : "end or shorten");
     if (search->expired)
-        remarks_add(remarks, "the event may change more, because the node had no time to "
-                             "examine every approved or requested version");
+        remarks_add_incomplete(remarks,
+                               "the event may change more, because the node had no time to "
+                               "examine every approved or requested version");
     return err;
 }
 

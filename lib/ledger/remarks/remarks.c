@@ -587,6 +587,16 @@ void remarks_add(struct remarks *remarks, const char *format, ...)
     va_end(arguments);
 }
 
+void remarks_add_incomplete(struct remarks *remarks, const char *format, ...)
+{
+    const struct tally_remark_facts facts = {.kind = REMARK_ADVICE, .stops = true};
+    va_list arguments;
+
+    va_start(arguments, format);
+    add_remark(remarks, &facts, format, arguments);
+    va_end(arguments);
+}
+
 void remarks_add_change(struct remarks *remarks, const struct tally_remark_facts *facts,
                         const char *format, ...)
 {
@@ -752,14 +762,14 @@ enum tally_err remarks_find(struct store *store, const struct ledger_effects_opt
     arena_close(remarks->before.arena);
     if (err == TALLY_E_NO_MEMORY) return err;
     if (err != TALLY_OK) /* the decision is still valid */
-        remarks_add(remarks,
-                    "the node could not determine whether the event achieves its purpose: %s",
-                    tally_err_text(err));
+        remarks_add_incomplete(
+            remarks, "the node could not determine whether the event achieves its purpose: %s",
+            tally_err_text(err));
     if (remarks->count > REMARKS_MAX) {
         const uint32_t more = remarks->count - (REMARKS_MAX - 1);
 
         remarks->count = REMARKS_MAX - 1;
-        remarks_add(remarks, "%u more remarks are left out", more);
+        remarks_add_incomplete(remarks, "%u more remarks are left out", more);
     }
     if (remarks->out_of_memory) return TALLY_E_NO_MEMORY;
     result->remarks = remarks->items;

@@ -58,6 +58,9 @@ struct remarks {
 /* Add a remark of the kind REMARK_ADVICE. */
 void remarks_add(struct remarks *remarks, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Add advice which says that remarks may be missing. It has `stops`, because those might. */
+void remarks_add_incomplete(struct remarks *remarks, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 /* Add a remark of another kind, such as a change. The subject and the environment are copied,
  * and may be NULL. */
 void remarks_add_change(struct remarks *remarks, const struct tally_remark_facts *facts,

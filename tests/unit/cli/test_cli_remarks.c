@@ -231,6 +231,7 @@ static enum tally_err without_time(struct tally_client *client, const uint8_t *e
                                    size_t size, const struct tally_ask_result **ret_result,
                                    struct tally_diag *diag)
 {
+    static const struct tally_effects no_effects = {.complete = true};
     static struct tally_ask_result result = {
         .outcome.allowed = true, .why = "", .miss = "none"};
     struct ledger_run *run = &ledger_cluster.run;
@@ -242,6 +243,7 @@ static enum tally_err without_time(struct tally_client *client, const uint8_t *e
                                           &(struct ledger_effects_options){.expired = at_once},
                                           run->fixture.arena, &said, &result.slip, diag);
 
+    result.effects = &no_effects;
     result.remarks = said.remarks;
     result.remark_facts = said.remark_facts;
     result.remarks_count = said.remarks_count;
@@ -260,6 +262,23 @@ START_TEST(a_search_without_time_says_so)
     cluster_calls = &limited;
     foreseen("ria", "dataset withdraw --dataset=d --scope=all", "had no time to examine");
     foreseen("ria", "quarantine --version=m/1 --cause=safety", APPROVED "may not run there");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_forecast_is_uncertain_after_a_search_without_time)
+{
+    static const char stop[] = "quarantine --version=m/1 --cause=safety";
+    static struct cluster_calls limited;
+
+    open_with_version(LEVEL_NEWEST);
+    team_approve("m/1");
+    add_approved("m/1-onnx", "b", 2);
+    foreseen("ria", stop, "would still be allowed to run");
+    limited = *cluster_calls;
+    limited.effects = without_time;
+    cluster_calls = &limited;
+    foreseen("ria", stop, "might still be allowed to run");
     team_close();
 }
 END_TEST
@@ -743,6 +762,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, a_policy_is_coming, 4, end);
     tcase_add_loop_test(cases, a_review_undoes_nothing, 4, end);
     tcase_add_test(cases, a_search_without_time_says_so);
+    tcase_add_test(cases, a_forecast_is_uncertain_after_a_search_without_time);
     tcase_add_test(cases, a_useless_pass_gets_its_own_cause);
     tcase_add_test(cases, an_author_does_not_replace_a_retracted_pass);
     tcase_add_test(cases, a_retraction_takes_a_record_number);

@@ -160,6 +160,12 @@ static const struct older_remark {
      "unlisted_changes", true},
     {"the artifact still may run in production, because model/m/version/2 is approved there",
      "advice", false},
+    {"the event may change more, because the node had no time to examine every approved or "
+     "requested version",
+     "advice", true},
+    {"the node could not determine whether the event achieves its purpose: busy", "advice",
+     true},
+    {"2 more remarks are left out", "advice", true},
     {"", "advice", false},
 };
 
