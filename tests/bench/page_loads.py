@@ -46,4 +46,4 @@ def prepare(browser: Browser, url: str) -> None:
     browser.call("Page.addScriptToEvaluateOnNewDocument", source=PROBE)
     browser.load(url + "#/no-page")
     browser.wait(SETTLED, 300)
-    browser.ask("loaded('receipts.js').then(({ useTrust, LOCAL }) => useTrust(LOCAL))")
+    browser.ask("localStorage.setItem('tally.trust', 'local')")  # the last release's console reads this too
