@@ -57,6 +57,7 @@ def delays(ledger: Ledger, programs: list[Watchers], revoke: Callable[[], None],
     ends = [end for program in programs for end in program.ends()]
     check(all(end.kind == "no" for end in ends), f"a watch failed: {[end for end in ends if end.kind != 'no'][:1]}")
     if kill:
+        ledger.cluster.local("kill", "--node=" + leader)  # waits until the process has released its database
         ledger.cluster.local("restart", "--node=" + leader)
         ledger.cluster.wait()
     times = sorted(end.time_ms for end in ends)
