@@ -47,6 +47,7 @@ as_story() {
 
 "$here/../test_story.py" "$guides/documents.md"
 "$here/../test_story.py" "$guides/audit.md"
+"$here/../test_story.py" "$guides/../reference/reports.md"
 for page in "$guides"/{pipelines,policy}.md "$guides/../reference/policy-examples.md"; do
     as_story "$page" >"$folder/${page##*/}"
     "$here/../test_story.py" "$folder/${page##*/}"
