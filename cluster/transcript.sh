@@ -19,6 +19,17 @@ exits() {
     grep -Eq -e "${3:-}" <<<"$output" || fail "$2: expected '$3' in its output:"$'\n'"$output"
 }
 run() { exits 0 "$@"; }
+
+# excerpt COMMAND PATTERN...: require success and a line that matches each PATTERN, and show all such lines.
+excerpt() {
+    local pattern
+    run "$1"
+    for pattern in "${@:2}"; do
+        grep -Eq -e "$pattern" <<<"$output" || fail "$1: expected '$pattern' in its output:"$'\n'"$output"
+    done
+    grep -E -f <(printf '%s\n' "${@:2}") <<<"$output" | sed 's/^/  /'
+}
+
 quietly() { "$@" >/dev/null; }
 
 # start NAME COMMAND: run COMMAND in the background, with the files NAME.log and NAME.pid.
