@@ -367,6 +367,21 @@ START_TEST(only_a_later_observation_is_service_after_the_end)
 }
 END_TEST
 
+START_TEST(a_revocation_is_not_called_a_retirement)
+{
+    const char *revoke = "revoke --version=a/1 --cause=safety --with=approver";
+
+    if (_i == 1) (void)record(revoke);
+    (void)record("observe --endpoint=e --root=a1 --method=files --replica=r");
+    if (_i == 0) (void)record(revoke);
+    cli_fleet_wait(1);
+    (void)record("observe --endpoint=e --root=a2 --method=files --replica=r");
+    make("--version=a/1");
+    has(text, "after its revocation");
+    lacks(text, "retirement");
+}
+END_TEST
+
 START_TEST(an_ended_stop_of_an_input_is_in_the_headline)
 {
     cli_fleet_deploy("a/1", "");
@@ -546,6 +561,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(all, a_retirement_hides_no_earlier_expiry, 0, 2);
     tcase_add_test(all, an_emergency_is_told_after_its_stop_has_ended);
     tcase_add_loop_test(all, only_a_later_observation_is_service_after_the_end, 0, 2);
+    tcase_add_loop_test(all, a_revocation_is_not_called_a_retirement, 0, 2);
     tcase_add_loop_test(all, an_ended_stop_of_an_input_is_in_the_headline, 0, 2);
     tcase_add_loop_test(all, a_prompt_stop_annotates_its_exception, 0, 6);
     tcase_add_loop_test(all, an_interval_calls_no_end_ordinary, 0, 2);

@@ -490,6 +490,14 @@ static bool ended_promptly(const struct finder *finder, const struct pack_placem
     return false;
 }
 
+/* Returns the name of the event that ended the version. */
+static const char *end_word(const struct finder *finder)
+{
+    const struct event *end = &finder->history->retirement.record->item->event;
+
+    return end->type == EVENT_VERSION_REVOKED ? "revocation" : "retirement";
+}
+
 /* A replica that never reports its stop leaves an observation in effect, so one that merely
  * outlasts the retirement does not prove service after it. */
 static void add_unreported(struct finder *finder, const char *place, uint64_t until_index,
@@ -499,8 +507,8 @@ static void add_unreported(struct finder *finder, const char *place, uint64_t un
     const char *text =
         until_index == 0
             ? region_printf(region, "an observation of it at %s has not ended", place)
-            : region_printf(region, "its stop at %s was reported only after its retirement%s",
-                            place, is_prompt ? " (" PACK_CONTROL_WORKED ")" : "");
+            : region_printf(region, "its stop at %s was reported only after its %s%s", place,
+                            end_word(finder), is_prompt ? " (" PACK_CONTROL_WORKED ")" : "");
 
     add(finder, (struct pack_exception){"unproven", text, .control_worked = is_prompt});
 }
@@ -529,9 +537,9 @@ static void add_placement(struct finder *finder, struct pack_placement placement
         add(finder,
             (struct pack_exception){
                 "served_after_end",
-                region_printf(finder->pack->region, "it was still %s %s after its retirement%s",
+                region_printf(finder->pack->region, "it was still %s %s after its %s%s",
                               pack_placement_words(&placement), placement.place,
-                              is_prompt ? " (" PACK_CONTROL_WORKED ")" : ""),
+                              end_word(finder), is_prompt ? " (" PACK_CONTROL_WORKED ")" : ""),
                 .control_worked = is_prompt});
 }
 
