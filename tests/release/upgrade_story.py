@@ -31,7 +31,7 @@ SERVER, COMPUTER = "tally.acme.example", "alice.acme.example"
 HOSTS = {**NODES, SERVER: "10.0.3.1", COMPUTER: "10.0.4.1"}
 URLS = {name: f"tls+tcp://{address}:7500" for name, address in NODES.items()}
 PAGE = Path(SOURCE, "docs/operations/upgrade.md").read_text()
-LEVEL = 7
+OLD_LEVEL, NEW_LEVEL = 7, 8
 YES, REVOKED = 0, 21  # exit statuses
 APPROVED, REVOKED_BEFORE, REVOKED_DURING = "1", "2", "3"  # versions of one model, and the names of their folders
 NOTE = "The review found no faults.\n"
@@ -77,27 +77,29 @@ class Client(threading.Thread):
 
 
 class Load:
-    """Gates without a cache, and writers. They use Alice's files in the working directory."""
+    """Gates without a cache, and writers. They use Alice's files in the working directory.
 
-    def __init__(self, old: Path, new: Path) -> None:
-        self.old, self.new = old, new
-        self.answers = {APPROVED: YES, REVOKED_BEFORE: REVOKED}
+    `gate` is the `tally` of the gates and of one writer. `answers` has the exit status that each version must get.
+    """
+
+    def __init__(self, gate: Path, new: Path, answers: dict[str, int], watched: tuple[str, ...]) -> None:
+        self.gate, self.answers = gate, answers
         self.acknowledged: list[str] = []
         self.server_restarts = False
         self.unanswered = 0
-        self.watches = {version: self.watch(version) for version in (APPROVED, REVOKED_DURING)}
+        self.watches = {version: self.watch(version) for version in watched}
         self.clients = [
-            Client("the old gate", partial(self.ask, "--trust=nodes.trust")),
-            Client("the old gate that needs the server and the witness", partial(self.ask, "--trust=ledger.trust")),
+            Client("the gate", partial(self.ask, "--trust=nodes.trust")),
+            Client("the gate that needs the server and the witness", partial(self.ask, "--trust=ledger.trust")),
             Client("the gate that uses HTTP", self.ask_over_http),
-            Client("the old writer", partial(self.append, old)),
+            Client("the writer with the gates' release", partial(self.append, gate)),
             Client("the new writer", partial(self.append, new)),
         ]
         for client in self.clients:
             client.start()
 
     def question(self, version: str, *options: str) -> list[str]:
-        return [str(self.old), "check", "--environment=production", "--base=./base", *options, version]
+        return [str(self.gate), "check", "--environment=production", "--base=./base", *options, version]
 
     def watch(self, version: str) -> subprocess.Popen[str]:
         watch = subprocess.Popen(self.question(version, "--watch", "--max-age=1m"), stdout=subprocess.PIPE, text=True)
@@ -306,7 +308,7 @@ class Story:
 
     def upgrade_under_load(self) -> list[str]:
         """Return the models whose creation was acknowledged."""
-        load = Load(self.old, self.new)
+        load = Load(self.old, self.new, {APPROVED: YES, REVOKED_BEFORE: REVOKED}, (APPROVED, REVOKED_DURING))
         load.continues("before the upgrade")
         self.install(self.computer)
         check(self.runs_the_installed_program(self.computer, "tally-witness"), "apt has not restarted the witness")
@@ -343,11 +345,25 @@ class Story:
             check(note == NOTE, "the server has lost the note")
         print(f"ok  both releases audit the log, read the document, and verify {len(acknowledged)} receipts")
 
+    def has_level(self, level: int) -> bool:
+        return [node.get("feature_level") for node in self.status()["nodes"]] == [level] * len(NODES)
+
+    def raise_the_level(self) -> None:
+        """The preview lists no version, so the upgraded gates must keep every answer."""
+        answers = {APPROVED: YES, REVOKED_BEFORE: REVOKED, REVOKED_DURING: REVOKED}
+        load = Load(self.new, self.new, answers, (APPROVED,))
+        load.continues("the gates are upgraded")
+        preview = self.alice.type(documented("tally cluster upgrade --dry-run"))
+        check("model/assistant" not in preview, f"the preview lists a version: {preview}")
+        self.alice.type(documented("tally cluster upgrade --key"))
+        until(partial(self.has_level, NEW_LEVEL), "all nodes have the new feature level")
+        load.continues("the feature level is raised")
+        load.end()
+        good(self.new, "audit", f"--from-log=https://{SERVER}", "--trust=ledger.trust")
+
     def finish(self) -> None:
-        levels = [node["feature_level"] for node in self.status()["nodes"]]
-        check(levels == [LEVEL] * len(NODES), f"the nodes have the feature levels {levels}")
+        check(self.has_level(OLD_LEVEL), "installing the programs has changed the feature level")
         self.server.as_root("systemctl is-active tally-backup.timer; systemctl start tally-backup")
-        self.alice.type(documented("tally cluster upgrade --dry-run"))
         self.alice.type("tally cluster status")
         self.alice.type(documented("tally snapshot save acme-snapshot"))
         self.alice.type(documented("tally snapshot drill"))
@@ -362,6 +378,7 @@ def main() -> None:
         story.configure_the_clients()
         story.nothing_is_lost(story.upgrade_under_load())
         story.finish()
+        story.raise_the_level()
     except SystemExit:
         for machine in story.machines:
             print(f"---- {machine.name}\n{machine.try_as_root('journalctl --unit=tally* --lines=15').text}")
