@@ -30,7 +30,7 @@ export async function verifierPage() {
   const { available } = await askJson('verifier');
   return [
     pageHeader('Verify evidence', {
-      subtitle: 'The verifier is one file that checks evidence packs, status proofs and receipts without a network.',
+      subtitle: 'The verifier is one file that checks an exported log, a pack or a proof without a network.',
     }),
     card('1. Get the verifier', available ? offer() : noCopy()),
     card(
