@@ -385,6 +385,22 @@ def carried_weights_hide_no_known_ones() -> None:
     by("ada", "register kn/false --base=llama --merges=kn/start kn-old", "model/kn/version/old", fails=True)
 
 
+def a_check_does_not_call_carried_weights_the_same() -> None:
+    def same_weights(folder: str) -> str:
+        return json.loads(run("tally", "check", "--environment=production", "--json", folder).out)["same_weights"]
+
+    model("sw")
+    adapter("sw1")
+    register("sw/1 --base=llama sw1", set())
+    carrier("sw2", ref="sw1")
+    check(same_weights("sw2") == "", "the folder has new weights")
+    register("sw/2 --base=llama sw2", {"sw/1"})
+    Path("sw1/notes.txt").write_text("added")
+    check(same_weights("sw1") == "model/sw/version/1", "only a note was added")
+    shutil.rmtree("sw2/ref")
+    check(same_weights("sw2") == "", "the version has further weights")
+
+
 def a_carried_adapter_hides_no_unchanged_merge() -> None:
     model("um")
     adapter("um1")
@@ -465,6 +481,7 @@ def main() -> None:
         loaded_weights_stay_the_folders_own()
         other_carried_weights_get_a_warning()
         carried_weights_hide_no_known_ones()
+        a_check_does_not_call_carried_weights_the_same()
         a_carried_adapter_hides_no_unchanged_merge()
         an_edited_card_hides_no_unchanged_run()
         a_linked_source_is_not_called_missing()

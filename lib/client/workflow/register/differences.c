@@ -306,6 +306,17 @@ static enum tally_err describe_registration(struct cluster cluster, const struct
     return TALLY_OK;
 }
 
+static enum tally_err read_registration(struct cluster cluster, const char *subject,
+                                        struct arena *arena, struct history_event *ret_item,
+                                        struct tally_diag *diag)
+{
+    struct found_subject found;
+    const enum tally_err err = find_subject(cluster, subject, &found, diag);
+
+    return err == TALLY_OK ? history_event(cluster, &found.registered, arena, ret_item, diag)
+                           : err;
+}
+
 enum tally_err differences_describe(struct cluster cluster, const char *subject,
                                     const char *directory,
                                     const struct tally_manifest *manifest,
@@ -313,13 +324,10 @@ enum tally_err differences_describe(struct cluster cluster, const char *subject,
 {
     struct text text = text_begin(to, DIFFERENCES_TEXT_SIZE);
     struct history_event registration;
-    struct found_subject found;
     struct arena *arena = NULL;
-    enum tally_err err = find_subject(cluster, subject, &found, diag);
+    enum tally_err err = arena_open(0, &arena);
 
-    if (err == TALLY_OK) err = arena_open(0, &arena);
-    if (err == TALLY_OK)
-        err = history_event(cluster, &found.registered, arena, &registration, diag);
+    if (err == TALLY_OK) err = read_registration(cluster, subject, arena, &registration, diag);
     if (err == TALLY_OK)
         err = describe_registration(cluster, &registration.event, directory, manifest, arena,
                                     &text, diag);
@@ -338,6 +346,46 @@ enum tally_err tally_client_differences(struct tally_client *client, const char 
 }
 
 /* ---- same weights ------------------------------------------------------------------------ */
+
+/* A node names a version that has any one of the digests, such as that of a subfolder. Releases
+ * differ in which digests are primary, so those of one side only have to occur on the other. */
+static bool shares_only_some(const struct event_artifact *artifact,
+                             const struct weight_digests *weights)
+{
+    if (artifact == NULL || artifact->digests_count == 0) return false;
+    if (!hash_is_zero(&weights->name) && !weights->name_is_shared &&
+        hash_equal(&artifact->weights, &weights->name))
+        return false;
+    for (uint32_t i = 0; i < weights->primary_count; i++)
+        if (!hash_among(&weights->digests[i], artifact->digests, artifact->digests_count))
+            return true;
+    for (uint32_t i = 0; i < artifact->primary_count; i++)
+        if (!hash_among(&artifact->digests[i], weights->digests, weights->count)) return true;
+    return false;
+}
+
+/* Adds the files that differ, or removes a version that has other weights too. The version is
+ * worth naming even if its files cannot be compared. */
+static void compare_version(struct cluster cluster, const char *directory,
+                            const struct tally_manifest *manifest,
+                            const struct weight_digests *weights,
+                            struct tally_same_weights *same)
+{
+    struct text text = text_begin(same->differences, sizeof same->differences);
+    struct history_event registration;
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err == TALLY_OK)
+        err = read_registration(cluster, same->version, arena, &registration, NULL);
+    if (err == TALLY_OK && shares_only_some(event_own_artifact(&registration.event), weights))
+        same->version[0] = '\0';
+    else if (err == TALLY_OK)
+        err = describe_registration(cluster, &registration.event, directory, manifest, arena,
+                                    &text, NULL);
+    if (err != TALLY_OK) same->differences[0] = '\0';
+    arena_close(arena);
+}
 
 enum tally_err same_weights_find(struct cluster cluster, const char *environment,
                                  const char *directory, const struct tally_manifest *manifest,
@@ -361,11 +409,9 @@ enum tally_err same_weights_find(struct cluster cluster, const char *environment
     if (err != TALLY_OK) return err;
     (void)snprintf(ret_same->version, sizeof ret_same->version, "%s", answer->same_weights);
     cluster.calls->free_result(answer);
-    /* The version is worth naming even if its files cannot be compared. */
-    if (ret_same->version[0] == '\0' ||
-        differences_describe(cluster, ret_same->version, directory, manifest,
-                             ret_same->differences, NULL) != TALLY_OK)
-        ret_same->differences[0] = '\0';
+    ret_same->differences[0] = '\0';
+    if (ret_same->version[0] != '\0')
+        compare_version(cluster, directory, manifest, &weights, ret_same);
     return TALLY_OK;
 }
 
