@@ -9,6 +9,7 @@
 #include "auditor/log/cluster.h"
 #include "auditor/status/nearness.h"
 #include "auditor/status/serving_list.h"
+#include "auditor/status/undeployed_reader.h"
 #include "base/os/clock.h"
 #include "client/read/history.h"
 #include "client/read/search.h"
@@ -163,6 +164,33 @@ enum tally_err overview_read_serving(struct output *output, struct tally_client 
     if (err != TALLY_OK) return cluster_fail(output, err, &diag);
     *ret_serving = refused_first(&listing);
     return TALLY_OK;
+}
+
+/* ---- observed stops ---- */
+
+/* Each costs the history of its endpoint, and a wide stop must not delay the list. */
+enum { STOPS_EXAMINED_MAX = 8 };
+
+void overview_read_stops(struct tally_client *client, struct region *region,
+                         struct overview_serving *serving)
+{
+    struct tally_diag diag = {""};
+    struct service_reader reader = {
+        .cluster = cluster_of(client), .region = region, .diag = &diag};
+    uint32_t examined = 0;
+
+    for (uint32_t i = 0; i < serving->refused_count && examined < STOPS_EXAMINED_MAX; i++) {
+        struct overview_entry *entry = &serving->entries[i];
+        const struct tally_serving *item = &entry->item;
+        const struct observed_periods *observed = NULL;
+        struct tally_hash root;
+
+        if (item->how != TALLY_SERVING_LIVE) continue;
+        examined++;
+        memcpy(root.bytes, item->manifest_root, sizeof root.bytes);
+        if (undeployed_read_observed(&reader, item->subject, &observed) == TALLY_OK)
+            entry->stopped_ms = undeployed_stopped_since(observed, item->subject, &root);
+    }
 }
 
 /* ---- notices ---- */

@@ -23,6 +23,7 @@ struct overview_entry {
     /* It was observed where it is not deployed. The answer then has a warning, and is a no if
      * the query is strict. */
     bool differs;
+    uint64_t stopped_ms; /* since when it is observed stopped (overview_read_stops()); or 0 */
 };
 
 struct overview_serving {
@@ -67,6 +68,10 @@ TALLY_NODISCARD enum tally_err overview_read_serving(struct output *output,
                                                      struct tally_serving_query query,
                                                      struct region *region,
                                                      struct overview_serving *ret_serving);
+/* Finds which of the first live deployments that may not run are observed stopped. A failure
+ * only leaves that out. */
+void overview_read_stops(struct tally_client *client, struct region *region,
+                         struct overview_serving *serving);
 /* Reads the notices into the region; close them afterwards. `person` is the principal whose
  * requests are counted, or "" for all requests. */
 void overview_read_notices(struct output *output, struct tally_client *client,

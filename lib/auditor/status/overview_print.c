@@ -3,6 +3,7 @@
 #include "auditor/status/answer.h"
 #include "auditor/status/overview.h"
 #include "auditor/status/serving_list.h"
+#include "ledger/views/service_words.h"
 #include "output/out.h"
 
 /* ---- what serves ---- */
@@ -70,6 +71,16 @@ static void note_newer_policy(struct output *output, const struct newer_policy *
     }
 }
 
+static void note_stop(struct output *output, const struct overview_entry *entry)
+{
+    if (entry->stopped_ms == 0) return;
+    output_note(output,
+                "%s is still recorded as live at %s, but is observed stopped since %s "
+                "(" OBSERVED_STOPPED_MEANS ")",
+                serving_version(&entry->item), entry->item.subject,
+                OUT_TIME_MS(entry->stopped_ms));
+}
+
 static void note_mismatches(struct output *output, const struct overview_serving *serving)
 {
     size_t count = 0;
@@ -118,6 +129,7 @@ static void note_refusals(struct output *output, const struct overview_serving *
 void overview_print_notices(struct output *output, const struct overview_serving *serving,
                             const struct overview_notices *notices)
 {
+    for (uint32_t i = 0; i < serving->count; i++) note_stop(output, &serving->entries[i]);
     for (uint32_t i = 0; i < notices->duties_count; i++) note_duty(output, &notices->duties[i]);
     recovery_notice_print(output, &notices->recovery);
     for (uint32_t i = 0; i < notices->delegations.count; i++)

@@ -113,6 +113,22 @@ void service_page_print(struct output *output, const struct service_page *page)
         out_line(output, "", "older periods are omitted; see 'tally report live --periods'");
 }
 
+void service_page_print_stops(struct output *output, const struct service_page *page,
+                              const struct observed_periods *observed)
+{
+    for (uint32_t i = 0; observed != NULL && i < page->count; i++) {
+        const struct service_period *period = page->items[i].period;
+        const uint64_t since_ms =
+            undeployed_stopped_since(observed, period->endpoint, &period->manifest_root);
+        char name[SERVICE_TEXT_SIZE];
+
+        if (period->end != SERVICE_NOT_ENDED || since_ms == 0) continue;
+        out_line(output, "",
+                 "%s at %s is observed stopped since %s (" OBSERVED_STOPPED_MEANS ")",
+                 service_name_text(period, name), period->endpoint, OUT_TIME_MS(since_ms));
+    }
+}
+
 static json_t *undeployed_cells(const struct undeployed_item *item)
 {
     const struct undeployed_period *period = item->period;

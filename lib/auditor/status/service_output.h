@@ -14,5 +14,8 @@ void service_page_print(struct output *output, const struct service_page *page);
  * empty. */
 struct json_t *undeployed_page_json(const struct undeployed_page *page);
 void undeployed_page_print(struct output *output, const struct undeployed_page *page);
+/* Says which of the page's open periods are observed stopped. `observed` may be NULL. */
+void service_page_print_stops(struct output *output, const struct service_page *page,
+                              const struct observed_periods *observed);
 
 #endif

@@ -178,29 +178,67 @@ static int compare_events(const void *a, const void *b)
     return (x->index > y->index) - (x->index < y->index);
 }
 
-enum tally_err undeployed_page_read(struct service_reader *reader,
-                                    const struct service_query *query,
-                                    const struct tally_hash *root, struct undeployed_page *page)
+/* Adds the events of the wanted endpoints to those that were read, and builds their view. */
+static enum tally_err read_periods(struct reading *reading,
+                                   const struct undeployed_periods **ret_periods)
 {
-    struct undeployed_periods periods = {.arena = region_arena(reader->region)};
-    struct reading reading = {.reader = reader};
-    struct history *events = &reading.events;
-    enum tally_err err = query->endpoint != NULL ? add_if_observed(&reading, query->endpoint)
-                                                 : find_endpoints(&reading, root);
+    struct region *region = reading->reader->region;
+    struct undeployed_periods *periods = region_zalloc(region, 1, sizeof *periods);
+    struct history *events = &reading->events;
+    enum tally_err err = TALLY_OK;
 
-    if (err == TALLY_OK && query->endpoint == NULL)
-        err = read_subject(&reading, SUBJECT_TOP(query->subject), undeployed_alias_types);
-    MAP_EACH (&reading.endpoints, each)
+    periods->arena = region_arena(region);
+    MAP_EACH (&reading->endpoints, each)
         if (err == TALLY_OK)
-            err = read_subject(&reading, map_key(each), undeployed_endpoint_types);
+            err = read_subject(reading, map_key(each), undeployed_endpoint_types);
     if (events->count > 1)
         qsort(events->events, events->count, sizeof *events->events, compare_events);
     for (uint32_t i = 0; i < events->count && err == TALLY_OK; i++) {
         const struct history_event *item = &events->events[i];
         const struct service_record record = {item->index, item->time_ms};
 
-        err = undeployed_periods_add(&periods, record, &item->event);
+        err = undeployed_periods_add(periods, record, &item->event);
     }
+    *ret_periods = periods;
+    return err;
+}
+
+enum tally_err undeployed_page_read(struct service_reader *reader,
+                                    const struct service_query *query,
+                                    const struct tally_hash *root, struct undeployed_page *page)
+{
+    const struct undeployed_periods *periods = NULL;
+    struct reading reading = {.reader = reader};
+    enum tally_err err = query->endpoint != NULL ? add_if_observed(&reading, query->endpoint)
+                                                 : find_endpoints(&reading, root);
+
+    if (err == TALLY_OK && query->endpoint == NULL)
+        err = read_subject(&reading, SUBJECT_TOP(query->subject), undeployed_alias_types);
+    if (err == TALLY_OK) err = read_periods(&reading, &periods);
     page->is_partial = reading.is_partial;
-    return err == TALLY_OK ? undeployed_page_fill(reader, query, &periods, page) : err;
+    if (err != TALLY_OK) return err;
+    page->observed = &periods->observed;
+    return undeployed_page_fill(reader, query, periods, page);
+}
+
+/* ---- observed stops ---- */
+
+enum tally_err undeployed_read_observed(struct service_reader *reader, const char *endpoint,
+                                        const struct observed_periods **ret_observed)
+{
+    const struct undeployed_periods *periods = NULL;
+    struct reading reading = {.reader = reader};
+    enum tally_err err = add_if_observed(&reading, endpoint);
+
+    if (err == TALLY_OK) err = read_periods(&reading, &periods);
+    if (err == TALLY_OK) *ret_observed = &periods->observed;
+    return err;
+}
+
+uint64_t undeployed_stopped_since(const struct observed_periods *observed, const char *endpoint,
+                                  const struct tally_hash *root)
+{
+    /* The last state of the view has no end. */
+    return observed_periods_time(observed, endpoint, root, UINT64_MAX - 1, UINT64_MAX)
+        .stop.time_ms;
 }

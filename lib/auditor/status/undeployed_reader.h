@@ -24,6 +24,8 @@ struct undeployed_page {
     struct undeployed_item *items; /* newest first */
     uint64_t next;                 /* the `to` of the next page; 0 if no period was left out */
     bool is_partial;               /* a history was too long to be read */
+    /* Of the endpoints that undeployed_page_read() has read completely; otherwise NULL. */
+    const struct observed_periods *observed;
 };
 
 /* Fills a page, which begins as zeros, with the view's periods that match the query and had not
@@ -39,5 +41,12 @@ TALLY_NODISCARD enum tally_err undeployed_page_read(struct service_reader *reade
                                                     const struct service_query *query,
                                                     const struct tally_hash *root,
                                                     struct undeployed_page *page);
+/* Reads what was observed at one endpoint. The view is empty if the history is too long. */
+TALLY_NODISCARD enum tally_err
+undeployed_read_observed(struct service_reader *reader, const char *endpoint,
+                         const struct observed_periods **ret_observed);
+/* Returns since when an artifact is observed stopped at the end of the view; or 0. */
+uint64_t undeployed_stopped_since(const struct observed_periods *observed, const char *endpoint,
+                                  const struct tally_hash *root);
 
 #endif

@@ -124,6 +124,34 @@ START_TEST(stop_of_a_revoked_artifact_is_recorded)
 }
 END_TEST
 
+static void expect_observed_stopped(bool want)
+{
+    ck_assert_int_eq(cli_run("status --cluster=u"), TALLY_E_REVOKED);
+    ck_assert_int_eq(strstr(cli_run_err, "observed stopped since") != NULL, want);
+    (void)cli_run("show a/1 --cluster=u");
+    ck_assert_int_eq(strstr(cli_run_out, "observed stopped since") != NULL, want);
+    (void)cli_run("show endpoint/e --cluster=u");
+    ck_assert_int_eq(strstr(cli_run_out, "observed stopped since") != NULL, want);
+}
+
+/* The claim of a gate annotates a deployment, and does not change the exit status. */
+START_TEST(a_live_deployment_says_that_it_is_observed_stopped)
+{
+    approve("a/1", 1);
+    cli_fleet_deploy("a/1", "");
+    AS("everyone", 0, "revoke --version=a/1 --cause=safety --with=approver");
+    expect_observed_stopped(false);
+    AS("everyone", 0, OBSERVE "--replica=x --root=a1");
+    AS("everyone", 0, OBSERVE "--replica=y --root=a1");
+    AS("everyone", 0, STOPPED "--replica=x");
+    expect_observed_stopped(false);
+    AS("everyone", 0, STOPPED "--replica=y");
+    expect_observed_stopped(true);
+    AS("everyone", 0, OBSERVE "--replica=y --root=a1");
+    expect_observed_stopped(false);
+}
+END_TEST
+
 /* An archived model may run only if it has served. */
 START_TEST(replica_does_not_turn_a_no_into_a_yes)
 {
@@ -172,6 +200,7 @@ int main(void)
     tcase_add_test(all, only_changes_are_recorded);
     tcase_add_test(all, deployments_do_not_hide_a_replica);
     tcase_add_test(all, stop_of_a_revoked_artifact_is_recorded);
+    tcase_add_test(all, a_live_deployment_says_that_it_is_observed_stopped);
     tcase_add_test(all, replica_does_not_turn_a_no_into_a_yes);
     tcase_add_test(all, renewals_change_no_grace_period);
     suite_add_tcase(suite, all);

@@ -472,6 +472,7 @@ static void print_endpoint(struct output *output, const struct show *show)
                  each->environment, each->why);
     }
     service_page_print(output, &show->periods);
+    service_page_print_stops(output, &show->periods, show->undeployed.observed);
     undeployed_page_print(output, &show->undeployed);
 }
 
@@ -533,6 +534,7 @@ static void print_version(struct output *output, const struct show *show)
     dossier_print_results(output, show->dossier, false);
     dossier_print_limits(output, show->dossier);
     service_page_print(output, &show->periods);
+    service_page_print_stops(output, &show->periods, show->undeployed.observed);
     undeployed_page_print(output, &show->undeployed);
     if (!is_terminal) print_answers(output, show);
 }

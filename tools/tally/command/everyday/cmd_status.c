@@ -56,6 +56,7 @@ static enum tally_err show(struct cli *cli, const void *context, bool is_rehears
 
     if (err != TALLY_OK) return err;
     overview_read_gates(client, clock_wall_ms(), cli->region, &serving);
+    overview_read_stops(client, cli->region, &serving);
     overview_read_notices(cli->output, client, asked->me, cli->region, &notices);
     notices.outlook = policy_outlook_read(cluster_of(client), cli->region);
     if (is_rehearsal) {
