@@ -300,6 +300,26 @@ static bool take_server_failure(struct call *call)
     return false;
 }
 
+/* Ends an attempt that got no response. If the deadline has cut it short, it says little about
+ * the node, and must not hide what an earlier attempt found. Returns false. */
+static bool take_silence(struct call *call, uint64_t waited_ms)
+{
+    const bool cut_short = clock_monotonic_ms() >= call->deadline_ms &&
+                           waited_ms < (uint64_t)call->wait_ms + call->patience_ms;
+    struct tally_diag why;
+
+    call->patience_ms =
+        (uint32_t)min_u64(2 * call->patience_ms, client_attempt_ms(call->client));
+    if (cut_short && call->responses > 0) {
+        call->cause = NULL;
+        reach_next(call->client->reach);
+        return false;
+    }
+    tally_diag_set(&why, "the node did not respond within %llu ms",
+                   (unsigned long long)waited_ms);
+    return try_next(call, why.text);
+}
+
 /* Sends the request and waits for a response. If it returns true, the caller must release
  * *ret_answer. Otherwise the next node is selected. */
 static bool exchange(struct call *call, struct buffer **ret_answer)
@@ -317,11 +337,7 @@ static bool exchange(struct call *call, struct buffer **ret_answer)
         objections_note_response(&call->client->objections, reach, call->request, NULL);
     if (result == REACH_LOST || result == REACH_GARBLED)
         return try_next(call, "the connection closed before the node responded");
-    if (result == REACH_SILENT) {
-        call->patience_ms =
-            (uint32_t)min_u64(2 * call->patience_ms, client_attempt_ms(call->client));
-        return try_next(call, "the node did not respond");
-    }
+    if (result == REACH_SILENT) return take_silence(call, clock_monotonic_ms() - now);
     const uint32_t decayed_ms = call->client->answer_ms - call->client->answer_ms / 8;
 
     if (call->wait_ms == 0)

@@ -141,6 +141,12 @@ static const struct {
     {"damaged, nobody else", {FAKE_CORRUPT}, 1, TALLY_E_TIMEOUT, "the node says why"},
     {"garbage, then the result", {FAKE_GARBAGE, FAKE_ANSWER}, 2, TALLY_OK, ""},
     {"another answer", {FAKE_OTHER}, 1, TALLY_E_TIMEOUT, "may have been recorded"},
+    {"the deadline cuts an attempt short",
+     {FAKE_HOLD, FAKE_TIMEOUT, FAKE_HOLD},
+     3,
+     TALLY_E_TIMEOUT,
+     "the node says why"},
+    {"silent", {FAKE_HOLD}, 1, TALLY_E_TIMEOUT, "the node did not respond within"},
     {"silent at first", {FAKE_HOLD, FAKE_ANSWER}, 2, TALLY_OK, ""},
 };
 
