@@ -64,6 +64,14 @@ struct tally_assessment assessment_of_outage(const char *why, bool may_fail_open
     return to;
 }
 
+struct tally_assessment assessment_of_lapse(const char *why, bool may_fail_open)
+{
+    struct tally_assessment to = assessment_of_outage(why, may_fail_open);
+
+    to.assessed_ms -= RECOVERY_MS_MAX; /* is_within() is right even if this wraps */
+    return to;
+}
+
 struct tally_assessment assessment_of_no(enum tally_err code, const char *reason,
                                          const char *why, uint64_t size)
 {

@@ -239,7 +239,7 @@ uint32_t answer_state_timeout_ms(const struct answer_state *state)
     return state->leased ? lease_timeout_ms(&state->lease, clock_boot_ms()) : LEASE_TURN_MS;
 }
 
-/* If no confirmation has failed yet, the nodes have only been silent. */
+/* If no confirmation has failed yet, an outage is presumed. */
 static void end_lease(struct answer_state *state, struct pace pace, enum tally_err err,
                       const char *why)
 {
@@ -248,7 +248,7 @@ static void end_lease(struct answer_state *state, struct pace pace, enum tally_e
     if (err == TALLY_E_ACCESS)
         end = assessment_of_error(err, why);
     else if (end.outcome == TALLY_OUTCOME_YES)
-        end = assessment_of_outage(why, pace.may_fail_open);
+        end = assessment_of_lapse(why, pace.may_fail_open);
     tally_assessment_update(&state->latest, &end, pace.max_age_ms);
     state->leased = false;
     bring_forward(state);

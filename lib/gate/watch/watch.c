@@ -792,7 +792,7 @@ enum tally_err watch_open_held(const struct tally_watch_options *options,
 /* ---- waiting --------------------------------------------------------------------------- */
 
 /* Assesses a lease that has run out. If no confirmation has failed in spite of
- * lease_timeout_ms(), the nodes count as silent. The caller holds the lock. */
+ * lease_timeout_ms(), an outage is presumed. The caller holds the lock. */
 static void assess_lapse(struct tally_watch *watch)
 {
     struct tally_assessment end = watch->latest;
@@ -800,7 +800,7 @@ static void assess_lapse(struct tally_watch *watch)
     if (watch->end == TALLY_E_ACCESS)
         end = assessment_of_error(watch->end, watch->end_why.text);
     else if (end.outcome == TALLY_OUTCOME_YES)
-        end = assessment_of_outage(watch->end_why.text, watch->gate.cache != NULL);
+        end = assessment_of_lapse(watch->end_why.text, watch->gate.cache != NULL);
     assess_failure(watch, end);
     ASSERT(watch->latest.outcome != TALLY_OUTCOME_YES); /* tally_watch_assess() returns it */
 }

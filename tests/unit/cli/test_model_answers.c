@@ -146,6 +146,26 @@ START_TEST(files_that_overrule_a_yes_are_not_read_for_each_record)
 }
 END_TEST
 
+/* Only an outage that a check has found excuses a busy node afterwards. */
+START_TEST(a_lapse_excuses_no_busy_node)
+{
+    const bool finds_outage = _i == 1;
+    struct answer_state state = {0};
+
+    check_gives(&state, YES, 10, true);
+    state.lease.until_ms = 0;
+    ck_assert_int_eq(tally_enforcement_decide(TALLY_FAIL_OPEN, answer_state_read(&state, pace)),
+                     TALLY_ACTION_TOLERATE);
+    if (finds_outage)
+        (void)answer_state_take(&state, pace, assessment_of_outage("", true), NULL,
+                                clock_boot_ms());
+    (void)answer_state_take(&state, pace, assessment_of_error(TALLY_E_BUSY, ""), NULL,
+                            clock_boot_ms());
+    ck_assert_int_eq(tally_enforcement_decide(TALLY_FAIL_OPEN, answer_state_read(&state, pace)),
+                     finds_outage ? TALLY_ACTION_TOLERATE : TALLY_ACTION_BLOCK);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("model_answers");
@@ -156,6 +176,7 @@ int main(void)
     tcase_add_test(tc, a_node_that_lags_ends_no_yes);
     tcase_add_test(tc, the_cause_is_that_of_the_no_that_counts);
     tcase_add_test(tc, files_that_overrule_a_yes_are_not_read_for_each_record);
+    tcase_add_loop_test(tc, a_lapse_excuses_no_busy_node, 0, 2);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }
