@@ -209,6 +209,13 @@ def a_stale_node_is_not_believed(site: Site) -> None:
         saved = site.json("tally snapshot save snapshot --strict")
         check(saved["confirmed"] and saved["size"] > old["size"], saved)
 
+    machines.end("n3")  # no quorum is left, and n2 has more records than n1
+    both = [f"tls+tcp://10.0.{n}.1:7500" for n in (0, 1)]
+    for n, urls in enumerate((both, both[::-1])):
+        left = site.json(f"tally snapshot save left{n} --cluster={','.join(urls)} --timeout=2", says="unconfirmed")
+        check(left["size"] >= saved["size"], left)
+    machines.type("n3", "tallyd run --config=n3.yaml")
+
 
 def the_drill_is_isolated(site: Site) -> None:
     """Listeners take the places of the members and of the server."""

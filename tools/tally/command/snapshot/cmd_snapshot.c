@@ -3,6 +3,7 @@
  * replaced, so a failed run leaves the earlier snapshot as it was. `restore` is the reverse. */
 #include <errno.h>
 #include <jansson.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -24,6 +25,8 @@
 #include "server/serve/config.h"
 #include "submit/submit_receipt.h"
 
+enum { STATUS_MS = 2000 };
+
 struct save {
     struct export_steps export;
     struct cli *cli;
@@ -32,6 +35,7 @@ struct save {
     int lock;
     const struct server_settings *server; /* or NULL */
     struct cluster_options nodes;
+    char newest_url[LIMIT_URL_SIZE + 1]; /* of the node that the source borrows, or "" */
     struct snapshot_manifest manifest;
     struct tally_hash named_lost[SNAPSHOT_LOST_MAX]; /* by --lost-documents */
     uint32_t named_lost_count;
@@ -86,6 +90,55 @@ static enum tally_err begin(struct save *save)
     return TALLY_OK;
 }
 
+/* Sets `newest_url` if a listed node reports a larger checkpoint than the source has. */
+static enum tally_err find_newest_node(struct save *save)
+{
+    const struct checkpoint *opened = &save->export.source.checkpoint.checkpoint;
+    struct nodes nodes = nodes_named(&save->nodes, STATUS_MS);
+    uint64_t size = opened->size;
+    const enum tally_err err = nodes.count > 1 ? nodes_ask(&nodes) : TALLY_OK;
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        const struct node *node = &nodes.list[i];
+
+        if (node->status == NULL || node->status->published <= size ||
+            !bytes_equal(text_bytes(node->status->origin), opened->origin))
+            continue;
+        size = node->status->published;
+        (void)snprintf(save->newest_url, sizeof save->newest_url, "%.*s", (int)node->url_size,
+                       node->url);
+    }
+    nodes_free(&nodes);
+    return err;
+}
+
+/* Without a quorum, the node that happened to respond may lack records that another has. After
+ * a disaster any copy is better than none, so the source falls back to all nodes. */
+static enum tally_err move_to_newest_node(struct save *save, struct source_options options)
+{
+    struct source *source = &save->export.source;
+    const struct source closed = {
+        .asked = source->asked, .fresh = source->fresh, .latest = source->latest};
+    const char *urls = options.location;
+    const enum tally_err err = find_newest_node(save);
+
+    if (err != TALLY_OK || save->newest_url[0] == '\0') return err;
+    cli_note(save->cli, "%s has a larger checkpoint, so the log is read from that node",
+             save->newest_url);
+    source_close(source);
+    *source = closed;
+    options.location = save->newest_url;
+    if (source_open_nodes(save->cli->output, &options, source) == TALLY_OK) return TALLY_OK;
+    cli_note(save->cli,
+             "warning: the log is read from any node instead, so the snapshot may lack "
+             "records that %s has",
+             save->newest_url);
+    source_close(source);
+    *source = closed;
+    options.location = urls;
+    return source_open_nodes(save->cli->output, &options, source);
+}
+
 static enum tally_err open_source(struct save *save)
 {
     struct source_options options = options_source(save->cli, cli_text(save->cli, "cluster"));
@@ -100,9 +153,11 @@ static enum tally_err open_source(struct save *save)
         if (!cli_flag(save->cli, "cert")) options.certificate = nodes->certificate;
     }
     save->nodes = source_cluster(&options);
-    const enum tally_err err =
-        source_open_url(save->cli->output, &options, &save->export.source);
+    enum tally_err err = source_open_url(save->cli->output, &options, &save->export.source);
 
+    if (err == TALLY_OK && !save->strict && save->export.source.client != NULL &&
+        !source_is_current(&save->export.source))
+        err = move_to_newest_node(save, options);
     if (err != TALLY_OK) return err;
     save->manifest.confirmed = source_is_current(&save->export.source);
     if (save->manifest.confirmed) save->manifest.current_ms = began_ms;
@@ -250,8 +305,6 @@ static enum tally_err save_documents(struct save *save)
 }
 
 /* ---- the tail ------------------------------------------------------------------------ */
-
-enum { STATUS_MS = 2000 };
 
 /* Returns the node with the most records, or NULL unless some node is stuck. */
 static const struct node *furthest_if_stuck(const struct nodes *nodes)
