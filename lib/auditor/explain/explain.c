@@ -680,9 +680,8 @@ enum tally_err explain_mirrored(struct output *output, struct mirror_reader *rea
 /* ---- drafts -------------------------------------------------------------------------- */
 
 /* Loads the key. The public key suffices, because nothing is signed. */
-static enum tally_err load_key(struct explain *explain)
+static enum tally_err load_key(struct explain *explain, const char *path)
 {
-    const char *path = explain->options->key_file;
     struct user_key *key = &explain->key;
     struct tally_diag other = {""};
     struct public_file file;
@@ -708,7 +707,8 @@ static enum tally_err load_draft(struct explain *explain, const char *path)
     explain->arena = arena_or_stop();
     if (err == TALLY_OK)
         err = disk_read(path, FILE_SIZE_MAX, explain->arena, &file, &explain->diag);
-    if (err == TALLY_OK && explain->options->key_file != NULL) err = load_key(explain);
+    if (err == TALLY_OK && explain->options->key_file != NULL)
+        err = load_key(explain, explain->options->key_file);
     if (err != TALLY_OK) return err;
     if (pending_is(file)) {
         err = pending_parse(file, explain->arena, &pending, &explain->diag);
@@ -719,6 +719,9 @@ static enum tally_err load_draft(struct explain *explain, const char *path)
     if (err != TALLY_OK || explain->key.name[0] != '\0') return err;
     if (event_subject_kind(out_text_in(explain->draft, "actor"), NULL) == SUBJECT_PRINCIPAL)
         return TALLY_OK;
+    if (json_object_get(explain->draft, "actor") == NULL &&
+        explain->options->own_key_file != NULL)
+        return load_key(explain, explain->options->own_key_file);
     return fail(&explain->diag, TALLY_E_INVALID,
                 "the event has no actor of the form principal/<id>; add one, or give --key");
 }

@@ -13,9 +13,10 @@ struct json_t;
 
 struct explain_options {
     struct source_options log;
-    uint32_t threads;     /* of the audit */
-    const char *key_file; /* of a draft's signer, public or secret; NULL: its actor's key */
-    const char *state;    /* the folder of a mirror to extend and read; NULL: audit the log */
+    uint32_t threads;         /* of the audit */
+    const char *key_file;     /* of a draft's signer, public or secret; NULL: its actor's key */
+    const char *own_key_file; /* used instead for a draft without an actor; or NULL */
+    const char *state; /* the folder of a mirror to extend and read; NULL: audit the log */
     /* Prints a draft's effects, or adds them to `object` if that is not NULL. Errors, not
      * reported: TALLY_E_NO_MEMORY. */
     enum tally_err (*show_effects)(struct output *output, const struct tally_effects *effects,

@@ -5,6 +5,7 @@
 #include <check.h>
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <tally/err.h>
@@ -276,6 +277,20 @@ START_TEST(draft)
 }
 END_TEST
 
+START_TEST(draft_with_the_default_key)
+{
+    export_log();
+    cli_run_write_key("own", "approver", &run.run.fixture.people[FIXTURE_APPROVER]);
+    write_draft("");
+    ck_assert_int_eq(setenv("TALLY_KEY", "own", 1), 0);
+    ck_assert_msg(dry_run("--json") == 0, "%s", cli_run_err);
+    ck_assert(printed("\"actor\": \"principal/approver\""));
+    write_draft("\"actor\": \"principal/nobody\",");
+    ck_assert_msg(dry_run("") == 0, "%s", cli_run_err);
+    ck_assert_int_eq(unsetenv("TALLY_KEY"), 0);
+}
+END_TEST
+
 /* Root keys are no principal: one of them is named by --key. */
 START_TEST(draft_of_the_root_keys)
 {
@@ -413,6 +428,7 @@ int main(void)
     tcase_add_test(governed, faults);
     tcase_add_test(governed, draft);
     tcase_add_test(governed, draft_with_key);
+    tcase_add_test(governed, draft_with_the_default_key);
     tcase_add_test(governed, draft_of_the_root_keys);
     suite_add_tcase(suite, governed);
     tcase_add_checked_fixture(plain, report_story_open, report_story_close);

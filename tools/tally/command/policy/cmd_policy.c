@@ -7,8 +7,10 @@
 #include "auditor/explain/policy_load.h"
 #include "auditor/explain/policy_why.h"
 #include "auditor/status/effects.h"
+#include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/duration.h"
+#include "base/text/text.h"
 #include "command/options.h"
 #include "command/policy/policy_versions.h"
 #include "governance/policy/policy_monitor.h"
@@ -392,12 +394,14 @@ static enum tally_err run_explain(struct cli *cli)
     if (!cli_flag(cli, "from-log"))
         return cli_invalid(cli,
                            "--index and --dry-run require a ledger; add --from-log=DIR|URL");
-    const struct explain_options explain = {.log =
-                                                options_source(cli, cli_text(cli, "from-log")),
-                                            .threads = options_threads(cli),
-                                            .key_file = cli_text(cli, "key"),
-                                            .state = cli_text(cli, "state"),
-                                            .show_effects = show_effects};
+    char own_key[DISK_PATH_MAX];
+    const struct explain_options explain = {
+        .log = options_source(cli, cli_text(cli, "from-log")),
+        .threads = options_threads(cli),
+        .key_file = cli_text(cli, "key"),
+        .own_key_file = text_variable("TALLY_KEY", own_key, sizeof own_key),
+        .state = cli_text(cli, "state"),
+        .show_effects = show_effects};
 
     return draft != NULL ? explain_draft(cli->output, &explain, draft)
                          : explain_record(cli->output, &explain, cli_number(cli, "index", 0));
@@ -413,7 +417,7 @@ static const struct cli_option explain_options[] = {
         "nothing is signed or sent"),
     OPTION_TEXT("key", "FILE",
                 "with --dry-run: assume that this key, public or secret, signed the event "
-                "(default: the actor's newest key)"),
+                "(default: the actor's newest key, or $TALLY_KEY if the event names no actor)"),
     OPTION_FLAG("history", "list every version of a ledger's policy, with its times in force"),
     OPTION_NUMBER("version", "N", 1, INT64_MAX,
                   "print the rules of this version of a ledger's policy, and what it changed"),
