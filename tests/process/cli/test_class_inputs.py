@@ -61,6 +61,18 @@ def level_6_refuses_a_class() -> None:
     by("bo", CORRECT + "dataset/old --data-class=personal", refusal, fails=True)
 
 
+def upgrade_with_an_absent_signer() -> str:
+    """Return the first attempt's output. The repeated command saves the receipt, and begins no further upgrade."""
+    command = ("tally", "cluster", "upgrade", "--key=keys/ada", "--with=keys/bo.pub")
+    first = run(*command)
+    [file] = Path().glob("*upgraded*.pending")
+    Path("copy.pending").write_bytes(file.read_bytes())
+    good("tally", "append", "copy.pending", "--key=keys/bo", "--ack=committed")
+    check(good(*command, "--json").json()["feature_level"] == 7, "the level is wrong")
+    check(file.with_suffix("").exists() and not file.exists(), "the receipt is not saved")
+    return first.text
+
+
 def the_upgrade_lists_rules() -> None:
     def listed() -> list[tuple[str, bool]]:
         rules = good("tally", "cluster", "upgrade", "--dry-run", "--json").json()["rules_to_apply"]
@@ -70,7 +82,7 @@ def the_upgrade_lists_rules() -> None:
     publish(RULES)
     publish("  - {id: 2904, forbid: later, data_classes: [confidential]}\n", "--delay=1d")
     check(listed() == [("assessed", True), ("open_to_all", True), ("later", False)], str(listed()))
-    by("ada", "cluster upgrade --with=keys/bo", "require 2901 assessed begins to apply")
+    check("require 2901 assessed begins to apply" in upgrade_with_an_absent_signer(), "the rule is not listed")
     check(listed() == [], "the rules apply already")
 
 

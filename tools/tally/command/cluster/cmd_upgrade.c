@@ -338,6 +338,33 @@ static enum tally_err upgrade(struct cli *cli, struct submit *submit, const stru
                            : err;
 }
 
+/* Does OUT.pending hold an upgrade that an earlier attempt or another signer has recorded? */
+static bool is_recorded(struct submit *submit)
+{
+    struct record record;
+
+    return submit->resumed && submit->pending.event.type == EVENT_LEDGER_UPGRADED &&
+           submit_find_record(submit, &record) && record.event.decision.allowed;
+}
+
+/* Saves the receipt of that upgrade. An upgrade cannot be undone, so the repeated command must
+ * not begin the next one. */
+static enum tally_err finish(struct cli *cli, struct submit *submit, uint32_t level)
+{
+    const struct bytes file = pending_encode(&submit->pending, submit->arena);
+    const struct changes unknown = {.unknown = true};
+    enum tally_err err =
+        file.data == NULL ? cli_fail(cli, TALLY_E_NO_MEMORY, NULL) : submit_file(submit, file);
+
+    if (err == TALLY_OK) err = submit_send(submit);
+    if (err != TALLY_OK) return err;
+    if (level < LEVEL_NEWEST)
+        cli_note(cli,
+                 "the upgrade was recorded earlier, so this command only saves its receipt; "
+                 "a further run upgrades to the next level");
+    return say_level(cli, level, level >= LEVEL_NEWEST, &unknown, NULL);
+}
+
 static enum tally_err dry_run(struct cli *cli, struct changes *changes)
 {
     const struct tally_status_result *status = NULL;
@@ -366,7 +393,9 @@ static enum tally_err run(struct cli *cli)
     enum tally_err err = options_open_quiet(cli, "ledger", EVENT_LEDGER_UPGRADED, 0, &submit);
 
     if (err == TALLY_OK) err = members_ask(&submit, &now);
-    if (err == TALLY_OK)
+    if (err == TALLY_OK && is_recorded(&submit))
+        err = submit_status(&submit, finish(cli, &submit, now.status->feature_level));
+    else if (err == TALLY_OK)
         err = now.status->feature_level >= LEVEL_NEWEST
                   ? say_level(cli, now.status->feature_level, true, &changes, NULL)
                   : submit_status(&submit, upgrade(cli, &submit, &now, &changes));
