@@ -579,10 +579,13 @@ static bool found_nothing(const struct review_query *query, const struct review 
     return review->duties_count == 0;
 }
 
-static void print_nothing_found(struct output *output, const struct review_query *query)
+static void print_nothing_found(struct output *output, const struct review_query *query,
+                                enum review_others others)
 {
     if (query->version == NULL)
-        out_line(output, NULL, "nothing is pending for %s", text_or(query->person, "anyone"));
+        out_line(output, NULL, "%s is pending for %s",
+                 others == REVIEW_OTHERS_UNKNOWN ? "no approval request or task" : "nothing",
+                 text_or(query->person, "anyone"));
     else if (query->environment == NULL)
         out_line(output, NULL, "%s has no open request", query->version);
     else
@@ -646,7 +649,8 @@ static void print_all(struct output *output, const struct review *review)
 }
 
 enum tally_err review_print(struct output *output, const struct review_query *query,
-                            const struct review *review, bool has_more, struct tally_diag *diag)
+                            const struct review *review, enum review_others others,
+                            struct tally_diag *diag)
 {
     struct output with_names = output_with_names(output, review);
 
@@ -654,8 +658,9 @@ enum tally_err review_print(struct output *output, const struct review_query *qu
         print_summary(&with_names, query, review);
     else
         print_all(&with_names, review);
-    if (found_nothing(query, review) && (!has_more || query->version != NULL))
-        print_nothing_found(output, query);
+    if (found_nothing(query, review) &&
+        (others != REVIEW_OTHERS_LISTED || query->version != NULL))
+        print_nothing_found(output, query, others);
     for (size_t i = 0; i < review->stuck_count; i++)
         print_stuck(&with_names, &review->stuck[i]);
     print_hidden(output, review->hidden);

@@ -112,17 +112,19 @@ static enum tally_err print_pending(struct cli *cli, const void *context, bool i
 
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     const char *note = NULL;
-    json_t *signatures =
-        is_rehearsal ? cli_keep(cli, json_array()) : pending_signatures_read(cli, query, &note);
+    bool partial = false;
+    json_t *signatures = is_rehearsal ? cli_keep(cli, json_array())
+                                      : pending_signatures_read(cli, query, &note, &partial);
 
     if (as_json) {
         err = review_json(review, &json, &diag);
         if (err == TALLY_OK)
             json = out_extended(json_pack("{s:O}", "signature_requests", signatures), json);
     } else {
-        const bool has_more = pending_signatures_print(cli->output, signatures);
+        enum review_others others = partial ? REVIEW_OTHERS_UNKNOWN : REVIEW_OTHERS_NONE;
 
-        err = review_print(cli->output, query, review, has_more, &diag);
+        if (pending_signatures_print(cli->output, signatures)) others = REVIEW_OTHERS_LISTED;
+        err = review_print(cli->output, query, review, others, &diag);
     }
     (void)fflush(cli->output->out);
     if (note != NULL) cli_note(cli, "%s", note);

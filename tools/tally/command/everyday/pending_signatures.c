@@ -142,7 +142,7 @@ static bool is_complete(const struct review_query *query, const json_t *list,
 }
 
 json_t *pending_signatures_read(struct cli *cli, const struct review_query *query,
-                                const char **ret_note)
+                                const char **ret_note, bool *ret_partial)
 {
     struct listing listing = {
         .cli = cli,
@@ -163,6 +163,7 @@ json_t *pending_signatures_read(struct cli *cli, const struct review_query *quer
     (void)cli_keep(cli, list);
     out_put(listing.result, "covered", json_boolean(covered));
     *ret_note = NULL;
+    *ret_partial = !covered && err != TALLY_E_NOT_FOUND;
     if (covered) return listing.result;
     out_set_text(listing.result, "why", diag.text);
     /* The review of one version does not claim to list everything that is due. */
