@@ -185,3 +185,32 @@ enum tally_err stop_find_ended_miss(struct cluster cluster, const struct event *
 
     return undone == TALLY_E_CONFLICT ? err : undone;
 }
+
+/* Ends the scan with TALLY_E_CONFLICT, unless the stop revokes another role. */
+static enum tally_err note_stop(void *context, const struct history_event *item)
+{
+    const struct event *permission = context, *stop = &item->event;
+
+    if (stop->type == EVENT_ROLE_REVOKED &&
+        !(text_same(stop->role.role, permission->role.role) &&
+          text_same(stop->role.scope, permission->role.scope)))
+        return TALLY_OK;
+    return TALLY_E_CONFLICT;
+}
+
+enum tally_err permission_find_undoing(struct cluster cluster, const struct event *permission,
+                                       uint64_t index, struct tally_diag *diag)
+{
+    static const enum event_type stops[] = {EVENT_DATASET_QUARANTINED,
+                                            EVENT_PRINCIPAL_SUSPENDED, EVENT_ROLE_REVOKED,
+                                            EVENT_VERSION_QUARANTINED};
+
+    for (size_t i = 0; i < COUNT(stops); i++) {
+        const struct tally_log_query later = {
+            .from = index + 1, .subject = permission->subject, .type = stops[i]};
+
+        if (opposite_of(stops[i]) == permission->type)
+            return history_scan_query(cluster, &later, note_stop, (void *)permission, diag);
+    }
+    return TALLY_OK;
+}

@@ -1,4 +1,4 @@
-/* undoing - Searches for an event that can have undone a recorded stop.
+/* undoing - Searches for an event that can have undone a recorded stop or permission.
  *
  * The ledger answers a repeated event with its first outcome, which does not show that a stop
  * is still in force. The search errs towards finding an event, and uses unverified responses.
@@ -27,5 +27,11 @@ TALLY_NODISCARD enum tally_err stop_find_ended_miss(struct cluster cluster,
                                                     const struct event *result, uint64_t index,
                                                     struct arena *arena,
                                                     struct tally_diag *diag);
+/* Returns TALLY_E_CONFLICT, without a message, if the event with this index is a grant, a
+ * reinstatement or a release, and a later stop has undone it. Other errors: those of
+ * history_read(). */
+TALLY_NODISCARD enum tally_err permission_find_undoing(struct cluster cluster,
+                                                       const struct event *permission,
+                                                       uint64_t index, struct tally_diag *diag);
 
 #endif

@@ -180,6 +180,7 @@ def a_shell_lists_and_signs(client):
     check(not waiting(f"--key=bob {STORE}")["items"] and waiting(f"--key=bob --all {STORE}")["items"], "the actor")
     other = waiting(f"--key=alice --all {STORE}")
     check(not other["items"] and not other["covered"], f"a key reads an event that does not name it: {other}")
+    check("nothing is" not in tally(f"pending --key=alice --all {STORE}").out, "another person's event waits")
     tally(f"{sign} --key=alice", NOT_FOUND, "does not wait for you")
     tally(sign + " --key=bob", says="is not in force")
 
@@ -200,6 +201,21 @@ def three_sign_in_turn(client):
     check(not tally(sign + " --key=carol").json()["sent"], "it is sent without a signature")
     check(listed(client)[0]["waiting_for"] == ["principal/alice"], "the server lacks the second signature")
     check(tally(sign + " --key=alice").json()["verdict"] == "allow" and not listed(client), "it is not recorded")
+
+
+def an_undone_grant_is_requested_again(client):
+    def grant_and_revoke(revoked):
+        tally(grant, SIGNERS)
+        tally(f"sign {listed(client)[0]['event_hash']} --key=bob {STORE}")
+        record(f"role revoke --key=alice --with=bob --principal=carol --role={revoked}")
+
+    grant = f"role grant --key=alice --with=bob.pub --principal=carol --role=auditor {STORE}"
+    record("role grant --key=alice --with=bob --principal=carol --role=auditor --scope=model/scorer")
+    grant_and_revoke("auditor --scope=model/scorer")
+    tally(grant, says="only saves its receipt")
+    record("role revoke --key=alice --with=bob --principal=carol --role=auditor")
+    grant_and_revoke("auditor")
+    grant_and_revoke("auditor")
 
 
 def batch(service, signers="--key=alice --with=bob.pub"):
@@ -357,7 +373,8 @@ def the_server_is_not_trusted(entry):
         tally(f"sign {entry['event_hash']} --key=alice {store}", SIGNERS, "only the keys that the event names")
     for status, body in (401, {}), (404, {}), (200, []):
         with scripted(status, body) as store:
-            check("nothing is pending" in tally(f"pending --key=carol {store}", says="not covered").out, status)
+            page = tally(f"pending --key=carol {store}", says="not covered").out
+            check("no approval request or task is pending" in page, page)
     tally("pending --key=carol", says="not covered: neither")
     tally(f"pending --key=carol {STORE} --timeout=1", says="not covered: cannot reach")
 
@@ -429,6 +446,7 @@ def main():
             the_largest_policy_waits(client)  # the key's first request
             a_shell_lists_and_signs(client)
             three_sign_in_turn(client)
+            an_undone_grant_is_requested_again(client)
             a_batch_is_one_entry(client)
             simultaneous_signatures_are_merged(client)
             a_key_sends_only_what_its_owner_has_signed(client)

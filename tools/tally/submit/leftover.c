@@ -54,6 +54,14 @@ bool leftover_drop_completed(struct submit *submit)
     return true;
 }
 
+bool leftover_drop_undone(struct submit *submit, const struct record *record)
+{
+    if (submit->has_own_id || !record->event.decision.allowed) return false;
+    return permission_find_undoing(cluster_of(submit->client), &submit->pending.event,
+                                   record->index, NULL) == TALLY_E_CONFLICT &&
+           leftover_drop_completed(submit);
+}
+
 bool leftover_rename(struct submit *submit)
 {
     char path[DISK_PATH_MAX + 32];

@@ -8,6 +8,8 @@
 
 #include "submit/submit.h"
 
+struct record;
+
 /* May a command that records `event` start again without OUT.pending? */
 bool leftover_yields_to(const struct submit *submit, const struct event *event);
 /* Passes over the file, with a warning that says what it `holds` and gives the `remedy`. */
@@ -24,5 +26,7 @@ bool leftover_rename(struct submit *submit);
  * file under a default name, this removes it, says so and returns true. The command must then
  * return TALLY_E_CONFLICT, and starts again if it can. */
 bool leftover_drop_completed(struct submit *submit);
+/* The same if the command repeats the file's event, and a stop has undone its `record`. */
+bool leftover_drop_undone(struct submit *submit, const struct record *record);
 
 #endif

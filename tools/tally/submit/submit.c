@@ -858,6 +858,7 @@ static enum tally_err send_pending(struct submit *submit)
                 submit->expects_repeat ? TALLY_OK : leftover_check(submit, &outcome);
 
             if (err != TALLY_OK) return err;
+            if (leftover_drop_undone(submit, &record)) return TALLY_E_CONFLICT;
             if (!submit->options.names_out && !submit->has_own_id &&
                 !event_is_stop(&submit->pending.event))
                 output_note(output, "another signer has recorded this event, so this command "
