@@ -42,9 +42,9 @@ CARD = "Answers questions in German."
 
 
 def reading_path(readers: str) -> list[Path]:
-    """Return the pages that the index lists for one kind of reader."""
+    """Return the pages that the index lists for one kind of reader. Of alternatives, take the last."""
     section = INDEX.read_text().partition(f"### For {readers}\n")[2].partition("\n#")[0]
-    links = re.findall(r"^\d+\. \[.*?\]\(([^)#]*)", section, re.MULTILINE)
+    links = re.findall(r"^\d+\. .*\]\(([^)#]*)", section, re.MULTILINE)
     return [(INDEX.parent / link).resolve() for link in links]
 
 

@@ -181,7 +181,8 @@ def follow_the_guide(table: Table, company: Issuer, github: Issuer, cluster: Iss
         "https://token.actions.githubusercontent.com": github.url,
         "https://kubernetes.default.svc.cluster.local": cluster.url,
     }
-    (console, *programs, _volume), (make_secret, job) = guide("yaml", urls), guide("sh", urls)
+    console, *programs, _volume = guide("yaml", urls)
+    [make_secret], [job] = guide("sh", urls), guide("sh", urls, "reference")
     server.yaml = console + textwrap.indent("".join(programs), " " * 6)
     company.client_secret, github.keys, cluster.keys = "secret", [Key("RS256")], [Key("RS256")]
     Path("client.secret").write_text("secret")

@@ -35,9 +35,9 @@ def bearer(token: str) -> dict[str, str]:
     return {"Authorization": "Bearer " + token}
 
 
-def guide(language: str, urls: dict[str, str]) -> list[str]:
+def guide(language: str, urls: dict[str, str], folder: str = "operations") -> list[str]:
     """Return the guide's code blocks in this language. Blocks with a URL that `urls` does not replace are left out."""
-    text = Path(SOURCE, "docs/operations/sign-in.md").read_text()
+    text = Path(SOURCE, "docs", folder, "sign-in.md").read_text()
     blocks = []
     for block in re.findall(rf"```{language}\n(.*?) *```", text, re.DOTALL):
         if all(url.startswith(tuple(urls)) for url in re.findall(r"https://\S+", block)):
