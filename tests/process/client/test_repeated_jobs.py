@@ -248,6 +248,16 @@ def a_rollback_is_not_undone() -> None:
     tally("deploy rollback three --cause=quality")
     check_live("three", 1)
 
+    deploy("often", 1, 2)
+    said = tally("deploy rollback often --cause=safety").err
+    check("were searched" not in said, said)
+    for _ in range(16):  # these rollbacks to m/2 hide the one from it
+        deploy("often", 3)
+        tally("deploy rollback often --cause=quality --to=m/2")
+    deploy("often", 3)
+    said = tally("deploy rollback often --cause=safety").err
+    check("may have been rolled back at endpoint/often" in said, said)
+
 
 def concurrent_rollbacks_share_a_record(sidecar: Sidecar) -> None:
     deploy("race", 1, 2)

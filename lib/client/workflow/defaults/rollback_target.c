@@ -21,11 +21,17 @@ enum {
     ROLLBACKS_MAX = 16, /* the newest from or to one artifact, which are read */
 };
 
+/* What the rollbacks at the endpoint say about an artifact. */
+struct past {
+    bool rolled_back;
+    bool cut; /* older rollbacks were not read */
+};
+
 struct rollback {
     struct workflow_run *run;
     const struct tally_serving *from;
-    MAP_OF(bool) rolled_back; /* by manifest root, once it is known */
-    bool earlier;             /* the search has passed the last event that made `from` live */
+    MAP_OF(struct past) pasts; /* by manifest root, once it is known */
+    bool earlier;              /* the search has passed the last event that made `from` live */
     bool same_model; /* the endpoint is known to have served several versions at once */
     /* The roots that were deployed here as a version of the same model. They are read once
      * another model is met, so that a shared endpoint does not take a search for each event. */
@@ -139,18 +145,18 @@ static enum tally_err was_rolled_back(struct rollback *rollback, const struct ta
     const struct history_search search = {.subject = rollback->from->subject,
                                           .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ROLLED_BACK),
                                           .terms = SEARCH_TERM(term_of_digest(root))};
-    const bool is_known = MAP_GET(&rollback->rolled_back, OUT_HEX(root->bytes)) != NULL;
-    bool *was = MAP_PUT(run->arena, &rollback->rolled_back, OUT_HEX(root->bytes));
+    const bool is_known = MAP_GET(&rollback->pasts, OUT_HEX(root->bytes)) != NULL;
+    struct past *past = MAP_PUT(run->arena, &rollback->pasts, OUT_HEX(root->bytes));
     struct history found = {.count = 0};
     enum tally_err err = TALLY_OK;
 
-    if (was == NULL) return TALLY_E_NO_MEMORY;
+    if (past == NULL) return TALLY_E_NO_MEMORY;
     if (!is_known)
-        err = search_add(run->cluster, &search, ROLLBACKS_MAX, run->arena, &found, NULL,
+        err = search_add(run->cluster, &search, ROLLBACKS_MAX, run->arena, &found, &past->cut,
                          &run->diag);
     for (uint32_t i = 0; i < found.count; i++)
-        *was |= hash_equal(&found.events[i].event.deployment.manifest_root, root);
-    *ret_was = *was;
+        past->rolled_back |= hash_equal(&found.events[i].event.deployment.manifest_root, root);
+    *ret_was = past->rolled_back;
     return err;
 }
 
@@ -236,5 +242,12 @@ enum tally_err find_rollback_target(struct workflow_run *run, const struct tally
                      "the version that was live before may not run, so the target is an "
                      "earlier one%s%s; --to names another",
                      target.version[0] == '\0' ? "" : ", ", target.version);
+    const struct past *past = MAP_GET(&rollback.pasts, OUT_HEX(rollback.target.bytes));
+
+    if (past != NULL && past->cut)
+        context_note(run->context,
+                     "warning: only the newest %d rollbacks to the target were searched, so it "
+                     "may have been rolled back at %s before them; --to names another",
+                     ROLLBACKS_MAX, run->subject);
     return workflow_set_hash(run, "to_root", rollback.target.bytes);
 }
