@@ -16,7 +16,7 @@ from pathlib import Path
 from peer_cache import python_packages
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "process"))
-from runner.pages import local_shell, steps_of
+from runner.pages import for_sandbox, local_shell, steps_of
 
 HERE = Path(__file__).resolve().parent
 DOCS = HERE.parents[1] / "docs"
@@ -56,12 +56,11 @@ def main() -> None:
         shell.type('eval "$(tally sandbox start)"; rm -r adapter')
         shell.type(shlex.join([str(programs / "python"), str(HERE / "first_model_train.py"), BASE]))
         # The last four commands of the first model renew its approval under the threshold.
-        for step in [*first, *steps_of(DOCS / "guides/evaluate.md"), *first[-4:]]:
-            if step.program != "scp":
-                step.command = HARNESS if step.program == "echo" else real(step.command)
-                step.shown = [real(line) for line in step.shown]
-                shell.type(f"TALLY_KEY={step.prompt}")
-                shell.follow(step)
+        for step in for_sandbox([*first, *steps_of(DOCS / "guides/evaluate.md"), *first[-4:]]):
+            step.command = HARNESS if step.program == "echo" else real(step.command)
+            step.shown = [real(line) for line in step.shown]
+            shell.type(f"TALLY_KEY={step.prompt}")
+            shell.follow(step)
 
 
 main()

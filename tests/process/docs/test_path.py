@@ -21,7 +21,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.debian_machines import ISOLATION, Network
-from runner.pages import Shell, Step, local_shell, steps_of
+from runner.pages import Shell, Step, for_sandbox, local_shell, steps_of
 from runner.process_tree import unshare
 from support import SOURCE, check, good, until
 
@@ -80,9 +80,8 @@ def on_sandboxes(introduction: list[Path], guides: list[Step]) -> None:
                 if step.program not in ("cluster/demo", "python3"):
                     shell.follow(step)
         shell.type('eval "$(tally sandbox start)"')
-        for step in guides:
-            if step.program != "scp":
-                shell.follow(step)
+        for step in for_sandbox(guides):
+            shell.follow(step)
 
 
 def prepare(network: Network) -> None:
@@ -210,8 +209,8 @@ def is_running(command: str) -> bool:
 
 def follow_guides(shells: dict[str, Shell], guides: list[Step]) -> None:
     [server] = [re.search(r" -- (.*) 2>", step.command)[1] for step in guides if step.command.startswith("tally exec")]
-    [review] = [step for step in guides if step.command.startswith("tally pending")]
-    [revocation] = [step for step in guides if step.command.startswith("tally revoke") and step.status == 0]
+    [review] = [step for step in guides if step.command.startswith("tally pending helpdesk/")]
+    [revocation] = [step for step in guides if step.command.startswith("tally sign") and step.prompt == "carol"]
     check(any(step.program == "wait" and step.status == REVOKED for step in guides), "no guide shows the stop")
     for step in guides:
         if step is revocation:

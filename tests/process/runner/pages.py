@@ -14,7 +14,7 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from support import check
@@ -73,6 +73,16 @@ def steps_of(path: str | Path) -> list[Step]:
         else:
             steps[-1].shown.append(line)
     return steps
+
+
+def for_sandbox(steps: list[Step]) -> list[Step]:
+    """Change the guides' steps as guides/register.md tells a reader who has a sandbox, and so everyone's keys."""
+    changed = []
+    for step in steps:
+        command = re.sub(r"(--with=\w+)\.pub", r"\1", step.command)
+        if not command.startswith(("scp ", "tally sign ")):
+            changed.append(step if command == step.command else replace(step, command=command, status=0))
+    return changed
 
 
 def fits(shown: list[str], printed: str) -> bool:
