@@ -427,6 +427,7 @@ static enum tally_err read_ollama(struct walk *walk, struct tally_manifest *mani
 struct manifest_memory {
     struct arena *arena;
     void *attachment;
+    size_t attachment_size;
 };
 
 enum tally_err manifest_read(const struct manifest_options *options,
@@ -504,7 +505,24 @@ void *manifest_attach(struct tally_manifest *manifest, size_t size)
     struct manifest_memory *memory = manifest->memory;
 
     memory->attachment = arena_zalloc(memory->arena, 1, size);
+    memory->attachment_size = size;
     return memory->attachment;
+}
+
+void manifest_copy_attachment(const struct tally_manifest *from, struct arena *arena,
+                              struct tally_manifest *to)
+{
+    const struct manifest_memory *original = from->memory;
+
+    to->memory = NULL;
+    if (manifest_attachment(from) == NULL) return;
+    struct manifest_memory *memory = arena_zalloc(arena, 1, sizeof *memory);
+
+    if (memory == NULL) return;
+    memory->arena = arena;
+    to->memory = memory;
+    if (manifest_attach(to, original->attachment_size) != NULL)
+        memcpy(memory->attachment, original->attachment, original->attachment_size);
 }
 
 void *manifest_attachment(const struct tally_manifest *manifest)

@@ -42,6 +42,11 @@ TALLY_NODISCARD enum tally_err manifest_read_with(const char *directory,
 void *manifest_attach(struct tally_manifest *manifest, size_t size);
 /* Those bytes, or NULL if the manifest has none. */
 void *manifest_attachment(const struct tally_manifest *manifest);
+/* Copies those bytes, which no other thread may be using, to a copy of the manifest that lives
+ * in `arena` and is never passed to tally_manifest_free(). Without memory, it gets none. */
+struct arena;
+void manifest_copy_attachment(const struct tally_manifest *from, struct arena *arena,
+                              struct tally_manifest *to);
 
 /* The file with this path, or NULL. */
 const struct tally_manifest_file *manifest_find(const struct tally_manifest *manifest,

@@ -16,6 +16,7 @@
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/perform.h"
+#include "client/workflow/register/differences.h"
 #include "crypto/hash.h"
 #include "formats/event/content_key.h"
 #include "formats/event/hosted.h"
@@ -108,6 +109,18 @@ enum tally_err tally_gate_read_strict(const char *directory, struct tally_stage 
                                       struct tally_diag *diag)
 {
     return kept_read_folder_afresh(directory, stage, progress, context, ret_manifest, diag);
+}
+
+enum tally_err tally_client_same_weights(struct tally_client *client, const char *environment,
+                                         const char *directory,
+                                         const struct tally_manifest *manifest,
+                                         struct tally_same_weights *ret_same,
+                                         struct tally_diag *diag)
+{
+    const struct cluster cluster = {&cluster_client_calls, client};
+
+    return same_weights_find(cluster, environment, directory, manifest, kept_attached(manifest),
+                             ret_same, diag);
 }
 
 /* ---- a gate whose only source is one proof --------------------------------------------- */

@@ -265,23 +265,51 @@ static void keep(DIR *folder, const char *directory, const struct tally_manifest
     if (memcmp(before, &after, sizeof after) == 0) write_entry(folder, name, weights);
 }
 
-/* The digests from the pass that gave a manifest its root, which are attached to it. */
-struct fresh {
+enum origin { FROM_ENTRY, FROM_PASS, FROM_STRICT_PASS };
+
+/* The digests that were found when a manifest was read, which are attached to it. */
+struct attached {
     struct tally_hash root;
     struct survey before;
     struct weight_digests weights;
-    atomic_bool taken; /* a later strict check must read the files again */
+    enum origin origin;
+    atomic_bool taken; /* a later check must read the files again */
 };
 
-static bool take_fresh(const struct tally_manifest *manifest, const struct survey *now,
-                       struct weight_digests *ret_weights)
+static enum tally_err attach(struct tally_manifest *manifest, const struct survey *before,
+                             const struct weight_digests *weights, enum origin origin)
 {
-    struct fresh *fresh = manifest_attachment(manifest);
+    struct attached *attached = manifest_attach(manifest, sizeof *attached);
 
-    if (fresh == NULL || !hash_equal(&fresh->root, &manifest->root) ||
-        memcmp(&fresh->before, now, sizeof *now) != 0 || atomic_exchange(&fresh->taken, true))
+    if (attached == NULL) return TALLY_E_NO_MEMORY;
+    attached->root = manifest->root;
+    attached->before = *before;
+    attached->weights = *weights;
+    attached->origin = origin;
+    atomic_init(&attached->taken, false);
+    return TALLY_OK;
+}
+
+const struct weight_digests *kept_attached(const struct tally_manifest *manifest)
+{
+    const struct attached *attached = manifest_attachment(manifest);
+
+    if (attached == NULL || !hash_equal(&attached->root, &manifest->root)) return NULL;
+    return &attached->weights;
+}
+
+/* Takes the attached digests in place of another pass, once, if the files are unchanged. */
+static bool take_attached(const struct tally_manifest *manifest, const struct survey *now,
+                          bool strict, struct weight_digests *ret_weights)
+{
+    struct attached *attached = manifest_attachment(manifest);
+
+    if (kept_attached(manifest) == NULL || attached->origin == FROM_ENTRY ||
+        (strict && attached->origin != FROM_STRICT_PASS) ||
+        memcmp(&attached->before, now, sizeof *now) != 0 ||
+        atomic_exchange(&attached->taken, true))
         return false;
-    *ret_weights = fresh->weights;
+    *ret_weights = attached->weights;
     return true;
 }
 
@@ -297,7 +325,7 @@ enum tally_err kept_read(const char *directory, const struct tally_manifest *man
         const struct survey before =
             survey_files(directory, manifest->files, compares ? manifest->files_count : 0);
 
-        if (!take_fresh(manifest, &before, ret_weights))
+        if (!take_attached(manifest, &before, recompute, ret_weights))
             err = weights_read(directory, manifest, NULL, NULL, ret_weights, diag);
         if (err == TALLY_OK) keep(folder, directory, manifest, &before, ret_weights);
     }
@@ -328,7 +356,6 @@ static const struct manifest_reader *predict(void *context, const struct manifes
     struct weight_digests unused;
 
     reading->folder = open_folder(how->directory, how->size);
-    if (reading->folder == NULL) return tensors_reader(reading->tensors);
     reading->before = survey_files(how->directory, files, count);
     reading->expects_entry =
         any_entry(reading->folder, NULL, &reading->before.sample, read_entry, &unused);
@@ -355,6 +382,9 @@ enum tally_err kept_read_folder(const char *directory, struct tally_stage *stage
         if (err == TALLY_OK)
             keep(reading.folder, directory, &manifest, &reading.before, ret_weights);
     }
+    if (err == TALLY_OK)
+        err = attach(&manifest, &reading.before, ret_weights,
+                     reading.expects_entry ? FROM_ENTRY : FROM_PASS);
     close_folder(reading.folder);
     tensors_close(reading.tensors);
     if (err == TALLY_OK)
@@ -375,18 +405,6 @@ static const struct manifest_reader *begin_afresh(void *context,
     return tensors_reader(reading->tensors);
 }
 
-static enum tally_err attach_fresh(const char *directory, const struct reading *reading,
-                                   struct tally_manifest *manifest, struct tally_diag *diag)
-{
-    struct fresh *fresh = manifest_attach(manifest, sizeof *fresh);
-
-    if (fresh == NULL) return TALLY_E_NO_MEMORY;
-    fresh->root = manifest->root;
-    fresh->before = reading->before;
-    atomic_init(&fresh->taken, false);
-    return weights_of_model(directory, manifest, reading->tensors, &fresh->weights, diag);
-}
-
 enum tally_err kept_read_folder_afresh(const char *directory, struct tally_stage *stage,
                                        tally_manifest_progress *progress, void *context,
                                        struct tally_manifest *ret_manifest,
@@ -395,12 +413,15 @@ enum tally_err kept_read_folder_afresh(const char *directory, struct tally_stage
     struct reading reading = {0};
     const struct manifest_reader reader = {
         .context = &reading, .begin = begin_afresh, .stage = stage};
+    struct weight_digests weights;
     struct tally_manifest manifest = {0};
     enum tally_err err = tensors_open(false, &reading.tensors);
 
     if (err == TALLY_OK)
         err = manifest_read_with(directory, &reader, progress, context, &manifest, diag);
-    if (err == TALLY_OK) err = attach_fresh(directory, &reading, &manifest, diag);
+    if (err == TALLY_OK)
+        err = weights_of_model(directory, &manifest, reading.tensors, &weights, diag);
+    if (err == TALLY_OK) err = attach(&manifest, &reading.before, &weights, FROM_STRICT_PASS);
     tensors_close(reading.tensors);
     if (err == TALLY_OK)
         *ret_manifest = manifest;

@@ -71,7 +71,8 @@ static struct model *read_model(struct files *files, const struct source_entry *
     const struct models_options *options = &files->store->options;
     struct model *model = new_model(files, entry);
     struct tally_diag why = {""};
-    const enum tally_err err = model_source_read(entry, model->region, &model->files, &why);
+    const enum tally_err err =
+        model_source_read(entry, options->question.strict, model->region, &model->files, &why);
 
     if (err != TALLY_OK)
         set_fault(model, err, &why);

@@ -15,6 +15,8 @@
 #include "base/os/file.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/content_key.h"
+#include "gate/check/kept.h"
 #include "program/allocated.h"
 
 enum { OLLAMA_DEPTH = 5 }; /* manifests/HOST/NAMESPACE/MODEL/TAG */
@@ -254,14 +256,30 @@ static enum tally_err read_ollama(const char *location, struct region *region,
     return list_blobs(&model, region, &to->manifest, diag);
 }
 
-enum tally_err model_source_read(const struct source_entry *entry, struct region *region,
-                                 struct source_files *ret_files, struct tally_diag *diag)
+static enum tally_err read_strictly(const char *location, struct source_files *to,
+                                    struct tally_diag *diag)
+{
+    const enum tally_err err =
+        tally_gate_read_strict(location, NULL, NULL, NULL, &to->manifest, diag);
+
+    if (err != TALLY_OK) return err;
+    const struct weight_digests *weights = kept_attached(&to->manifest);
+
+    behaviour_key(&weights->behaviour, weights->digests, weights->primary_count,
+                  &to->behaviour);
+    return TALLY_OK;
+}
+
+enum tally_err model_source_read(const struct source_entry *entry, bool strict,
+                                 struct region *region, struct source_files *ret_files,
+                                 struct tally_diag *diag)
 {
     *ret_files = (struct source_files){.parent = ""};
     if (!bytes_utf8(entry->name, strlen(entry->name)))
         return fail(diag, TALLY_E_INVALID, "its name is not valid UTF-8; rename it");
     if (ollama_is_named(entry->location))
         return read_ollama(entry->location, region, ret_files, diag);
+    if (strict) return read_strictly(entry->location, ret_files, diag);
     return tally_gate_read(entry->location, NULL, NULL, &ret_files->manifest,
                            &ret_files->behaviour, diag);
 }

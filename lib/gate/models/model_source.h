@@ -52,9 +52,10 @@ TALLY_NODISCARD enum tally_err model_source_list(const struct model_source *sour
                                                  struct region *region,
                                                  struct source_list *ret_list,
                                                  struct tally_diag *diag);
-/* Hashes a folder. Ollama's manifests state their digests, so a shared blob is not read for
- * each model. Errors: those of tally_gate_read() and ollama_find(). */
-TALLY_NODISCARD enum tally_err model_source_read(const struct source_entry *entry,
+/* Hashes a folder, for a `strict` question as tally_gate_read_strict() does. Ollama's manifests
+ * state their digests, so a shared blob is not read for each model.
+ * Errors: those of tally_gate_read() and ollama_find(). */
+TALLY_NODISCARD enum tally_err model_source_read(const struct source_entry *entry, bool strict,
                                                  struct region *region,
                                                  struct source_files *ret_files,
                                                  struct tally_diag *diag);

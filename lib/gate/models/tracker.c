@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "artifact/manifest.h"
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/count.h"
@@ -66,7 +67,7 @@ static struct tally_gate_files copy_files(struct region *region, struct tally_ga
     *manifest = *from;
     manifest->files = list;
     manifest->ignored = ignored;
-    manifest->memory = NULL;
+    manifest_copy_attachment(from, region_arena(region), manifest);
     files.manifest = manifest;
     files.directory = region_strdup(region, files.directory);
     return files;

@@ -230,7 +230,7 @@ tally_client_answer(struct tally_client *client, const struct tally_question *qu
                     const struct tally_answer **ret_answer, struct tally_diag *diag);
 
 /* Explains the answer TALLY_E_ABSENT by looking for a registered version with the same weights
- * as a directory. The function reads the directory's weights again.
+ * as a directory. It reads the weights again, unless tally_gate_read() gave the manifest.
  *
  * Parameters:
  *   environment  The name of any registered environment, such as that of the answer.

@@ -20,6 +20,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import Client, serve, token
@@ -383,10 +384,11 @@ def test_watch(sidecar: Client) -> None:
             watch.kill()
 
 
-def passes(words: str) -> int:
-    """Return how often a command that answers yes reads LARGE bytes. Linux counts a child's reads for its parent."""
+def passes(words: str, status: int = 0, says: str = "") -> int:
+    """Return how often a command reads LARGE bytes. Linux counts a child's reads for its parent."""
     before = int(Path("/proc/self/io").read_text(encoding="ascii").split()[1])
-    good("tally", *words.replace(" ", " --environment=production ", 1).split())
+    result = run("tally", *words.replace(" ", " --environment=production ", 1).split())
+    check(result.status == status and says in result.text, f"{words}: exit {result.status}: {result.text}")
     return (int(Path("/proc/self/io").read_text(encoding="ascii").split()[1]) - before) // LARGE
 
 
@@ -418,8 +420,20 @@ def test_kept_digests(sidecar: Client) -> None:
         file.seek(4096)
         file.write(b"changed")
     os.utime(weights, ns=(before.st_atime_ns, before.st_mtime_ns))
-    expect(ABSENT, "check m-copy")
+    # No sample covers the change, so the first pass expects kept digests and hashes no tensors.
+    check(passes("check m-copy", ABSENT) == 2, "digests that were not kept after all are not read once")
+    folder("n-repacked", "n", size=LARGE)
+    for words in "check", "check --strict":
+        check(passes(f"{words} m-copy", ABSENT) == 1, f"{words} reads changed files again")
+        check(passes(f"{words} n-repacked", ABSENT, "version/n\n") == 1, f"{words} reads again to explain its no")
+    with mock.patch.dict(os.environ, TALLY_DIGESTS="off"):
+        check(passes("check m") == 1, "a yes reads again without kept digests")
+        check(passes("check n-repacked", ABSENT, "version/n\n") == 1, "a no reads again without kept digests")
     record("revoke --version=scorer/m-0 --cause=safety")
+    for words in "check m", "check m-0", "check --strict m":
+        check(passes(words, REVOKED) == 1, f"{words} reads revoked weights again")
+    with mock.patch.dict(os.environ, TALLY_DIGESTS="off"):
+        check(passes("check m", REVOKED) == 1, "revoked weights are read again without kept digests")
     names = set(Path().iterdir())
     expect(REVOKED, "check --copy=never m")
     check(set(Path().iterdir()) == names, "a no left files behind")

@@ -122,6 +122,17 @@ def answers_are_followed(host: str) -> None:
     shutil.rmtree("store/broken")
 
 
+def a_strict_check_adds_no_pass() -> None:
+    Path("large").mkdir()
+    Path("large/model.gguf").write_bytes(gguf("large", 4 * LARGE))
+    approve("large")
+    shutil.copytree("large", "strict-store/large")
+    with gate(f"{LIVE} --store=strict-store --strict") as process:
+        serves("large")
+        times = bytes_read(process) / (4 * LARGE)
+    check(times < 2.5, f"a model was read {times:.1f} times, instead of for its check and its copy")
+
+
 def the_store_is_followed() -> None:
     make("d")
     approve("d")
@@ -291,6 +302,7 @@ with ledger(3) as nodes:
     approve("b")
     mistakes_are_refused()
     answers_are_followed(str(urlsplit(nodes.urls[0]).hostname))
+    a_strict_check_adds_no_pass()
     the_store_is_followed()
     a_start_trusts_nothing()
     ollama_keeps_running()

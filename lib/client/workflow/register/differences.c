@@ -389,6 +389,7 @@ static void compare_version(struct cluster cluster, const char *directory,
 
 enum tally_err same_weights_find(struct cluster cluster, const char *environment,
                                  const char *directory, const struct tally_manifest *manifest,
+                                 const struct weight_digests *known,
                                  struct tally_same_weights *ret_same, struct tally_diag *diag)
 {
     struct tally_hash digests[WEIGHTS_DIGESTS_MAX + 1];
@@ -397,10 +398,12 @@ enum tally_err same_weights_find(struct cluster cluster, const char *environment
         .weights = digests};
     const struct tally_answer *answer = NULL;
     struct weight_digests weights;
-    enum tally_err err = weights_read(directory, manifest, NULL, NULL, &weights, diag);
+    enum tally_err err = known != NULL
+                             ? TALLY_OK
+                             : weights_read(directory, manifest, NULL, NULL, &weights, diag);
 
     if (err != TALLY_OK) return err;
-    weights = weights_follow(&weights);
+    weights = weights_follow(known != NULL ? known : &weights);
     /* A version that was registered below feature level 4 has only the alias "weights". */
     question.weights_count = weights.primary_count;
     memcpy(digests, weights.digests, weights.primary_count * sizeof *digests);
@@ -413,15 +416,4 @@ enum tally_err same_weights_find(struct cluster cluster, const char *environment
     if (ret_same->version[0] != '\0')
         compare_version(cluster, directory, manifest, &weights, ret_same);
     return TALLY_OK;
-}
-
-enum tally_err tally_client_same_weights(struct tally_client *client, const char *environment,
-                                         const char *directory,
-                                         const struct tally_manifest *manifest,
-                                         struct tally_same_weights *ret_same,
-                                         struct tally_diag *diag)
-{
-    const struct cluster cluster = {&cluster_client_calls, client};
-
-    return same_weights_find(cluster, environment, directory, manifest, ret_same, diag);
 }

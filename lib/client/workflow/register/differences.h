@@ -16,6 +16,7 @@
 #include "client/read/cluster.h"
 
 struct json_t;
+struct weight_digests;
 
 enum { DIFFERENCES_FILES_MAX = 128, DIFFERENCES_TEXT_SIZE = TALLY_DIFFERENCES_SIZE };
 
@@ -40,10 +41,11 @@ TALLY_NODISCARD bool differences_add_aliases(const struct tally_manifest *manife
                                              struct json_t *aliases);
 
 /* Find a registered version with the weights of an unknown folder, like
- * tally_client_same_weights(). */
+ * tally_client_same_weights(). It reads the files only if `known`, their digests, is NULL. */
 TALLY_NODISCARD enum tally_err same_weights_find(struct cluster cluster,
                                                  const char *environment, const char *directory,
                                                  const struct tally_manifest *manifest,
+                                                 const struct weight_digests *known,
                                                  struct tally_same_weights *ret_same,
                                                  struct tally_diag *diag);
 

@@ -26,6 +26,7 @@
 #include "command/everyday/roots_file.h"
 #include "crypto/hash.h"
 #include "gate/check/gate.h"
+#include "gate/check/kept.h"
 #include "gate/check/last_answer.h"
 #include "gate/check/layers.h"
 #include "gate/check/tile_servers.h"
@@ -253,7 +254,7 @@ void check_replace_proof(struct cli *cli, const struct tally_gate_result *result
 }
 
 /* Compares a refused folder with the approved base, the version of --version, or a version with
- * the same weights, for which the folder is read a second time. The answer stays as it is. */
+ * the same weights. The answer stays as it is. */
 static void find_differences(const struct check *check, struct answer_extras *extras)
 {
     struct tally_same_weights *same = &extras->same;
@@ -269,7 +270,8 @@ static void find_differences(const struct check *check, struct answer_extras *ex
         return;
     if (!of_base && answer->as_of_ms != 0)
         (void)!same_weights_find(cluster, answer->check.environment, folder->directory,
-                                 &folder->manifest, same, NULL);
+                                 &folder->manifest, kept_attached(&folder->manifest), same,
+                                 NULL);
     /* Prompts are also unknown on the wrong weights, so their files may not be the cause. */
     if (!of_base && question->asked.base_root != NULL &&
         prompts_weights_file(&folder->manifest) == NULL)
