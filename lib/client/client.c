@@ -568,7 +568,7 @@ static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
         what = call->leaderless ? "no leader was found, and " OUTCOME_UNKNOWN : OUTCOME_UNKNOWN;
     } else if (call->refusal != TALLY_OK) {
         what = client_server(call->client) != NULL
-                   ? "the server is reachable, but did not complete the request"
+                   ? "the server or a proxy answered, but did not complete the request"
                    : "a node refused the request, and none completed it before the deadline";
     } else if (call->leaderless) {
         what = "no leader was found; a majority of the nodes must be running and connected to "

@@ -144,6 +144,6 @@ void check_close(struct check *check);
         {TALLY_E_WARNING,                                                                      \
          "no: there is a warning, and an option such as --strict refuses it"},                 \
         {TALLY_E_ACCESS,                                                                       \
-         "the node refused access; set TALLY_CERT to a valid reader certificate"}
+         "access was refused; set TALLY_CERT to a reader certificate, or TALLY_TOKEN"}
 
 #endif
