@@ -259,6 +259,7 @@ START_TEST(a_long_list_comes_in_pages)
     for (unsigned i = 0; i < 260; i++) {
         delegate("d");
         team_do("ann", "delegation revoke --principal=ci");
+        ledger_cluster_free_results();
     }
     json_t *list = ask("delegation list --all", false);
 
