@@ -99,7 +99,7 @@ TALLY_API void tally_assessment_update(struct tally_assessment *known,
 
 /* Decides what a gate does now. The caller limits the age of a yes, as a watch does.
  * TALLY_FAIL_OPEN tolerates an outage only with `may_fail_open`, before the expiry of the last
- * yes, and for 10 minutes after it was assessed, so a gate that stops asking blocks. */
+ * yes, and for at most 10 minutes after it was assessed, so a gate that stops asking blocks. */
 TALLY_API enum tally_action tally_enforcement_decide(enum tally_enforcement mode,
                                                      const struct tally_assessment *assessment);
 
