@@ -62,13 +62,13 @@ def level_6_refuses_a_class() -> None:
 
 
 def upgrade_with_an_absent_signer() -> str:
-    """Return the first attempt's output. The repeated command saves the receipt, and begins no further upgrade."""
-    command = ("tally", "cluster", "upgrade", "--key=keys/ada", "--with=keys/bo.pub")
-    first = run(*command)
+    """Return the first attempt's output. Anybody's next run saves the receipt, and begins no further upgrade."""
+    first = run("tally", "cluster", "upgrade", "--key=keys/ada", "--with=keys/bo.pub")
     [file] = Path().glob("*upgraded*.pending")
     Path("copy.pending").write_bytes(file.read_bytes())
     good("tally", "append", "copy.pending", "--key=keys/bo", "--ack=committed")
-    check(good(*command, "--json").json()["feature_level"] == 7, "the level is wrong")
+    by_another = good("tally", "cluster", "upgrade", "--key=keys/cem", "--json")
+    check(by_another.json()["feature_level"] == 7, "the level is wrong")
     check(file.with_suffix("").exists() and not file.exists(), "the receipt is not saved")
     return first.text
 

@@ -348,21 +348,20 @@ static bool is_recorded(struct submit *submit)
 }
 
 /* Saves the receipt of that upgrade. An upgrade cannot be undone, so the repeated command must
- * not begin the next one. */
-static enum tally_err finish(struct cli *cli, struct submit *submit, uint32_t level)
+ * not begin the next one. It signs nothing, so any key may run it. */
+static enum tally_err finish(struct cli *cli, struct submit *submit, uint32_t level,
+                             struct changes *changes)
 {
-    const struct bytes file = pending_encode(&submit->pending, submit->arena);
-    const struct changes unknown = {.unknown = true};
-    enum tally_err err =
-        file.data == NULL ? cli_fail(cli, TALLY_E_NO_MEMORY, NULL) : submit_file(submit, file);
+    submit->has_own_id = true;
+    const enum tally_err err = submit_send(submit);
 
-    if (err == TALLY_OK) err = submit_send(submit);
     if (err != TALLY_OK) return err;
     if (level < LEVEL_NEWEST)
         cli_note(cli,
                  "the upgrade was recorded earlier, so this command only saves its receipt; "
                  "a further run upgrades to the next level");
-    return say_level(cli, level, level >= LEVEL_NEWEST, &unknown, NULL);
+    changes->unknown = level < LEVEL_NEWEST;
+    return say_level(cli, level, level >= LEVEL_NEWEST, changes, NULL);
 }
 
 static enum tally_err dry_run(struct cli *cli, struct changes *changes)
@@ -394,7 +393,7 @@ static enum tally_err run(struct cli *cli)
 
     if (err == TALLY_OK) err = members_ask(&submit, &now);
     if (err == TALLY_OK && is_recorded(&submit))
-        err = submit_status(&submit, finish(cli, &submit, now.status->feature_level));
+        err = submit_status(&submit, finish(cli, &submit, now.status->feature_level, &changes));
     else if (err == TALLY_OK)
         err = now.status->feature_level >= LEVEL_NEWEST
                   ? say_level(cli, now.status->feature_level, true, &changes, NULL)
