@@ -125,7 +125,7 @@ static void add_sample(struct link_reports_peer *peer, uint64_t took_us, uint64_
     uint32_t *samples = peer->samples_us;
 
     if (!is_fresh(peer->echoed_ms, now_ms)) memset(samples, 0, sizeof peer->samples_us);
-    memmove(samples + 1, samples, sizeof peer->samples_us - sizeof *samples);
+    for (size_t i = LINK_REPORTS_SAMPLES - 1; i > 0; i--) samples[i] = samples[i - 1];
     samples[0] = (uint32_t)min_u64(took_us, UINT32_MAX);
     peer->echoed_ms = now_ms;
 }
