@@ -128,6 +128,41 @@ START_TEST(differing_files)
 }
 END_TEST
 
+static enum tally_err refuse_subject(struct tally_client *unused, const char *subject,
+                                     const struct tally_subject_result **ret_result,
+                                     struct tally_diag *diag)
+{
+    (void)unused, (void)subject, (void)ret_result, (void)diag;
+    return TALLY_E_ACCESS;
+}
+
+/* The version with the weights of "adapter", for a reader who may only ask for answers. */
+static const char *same_weights_without_log(void)
+{
+    static struct tally_same_weights same;
+    struct cluster_calls calls = *cluster_calls;
+    struct tally_manifest manifest;
+
+    calls.subject = refuse_subject;
+    ck_assert_int_eq(tally_manifest_read_model("adapter", NULL, NULL, &manifest, NULL), 0);
+    ck_assert_int_eq(same_weights_find((struct cluster){&calls, client}, "production",
+                                       "adapter", &manifest, NULL, &same, NULL),
+                     0);
+    tally_manifest_free(&manifest);
+    return same.version;
+}
+
+START_TEST(a_subfolder_does_not_make_weights_the_same)
+{
+    cli_as("admin", 0, "environment register --environment=production --kind=production");
+    cli_run_write_text("adapter/notes.txt", "added");
+    ck_assert_str_eq(same_weights_without_log(), "model/m/version/1");
+    ck_assert_int_eq(rename("adapter", "whole/ref"), 0);
+    ck_assert_int_eq(rename("whole", "adapter"), 0);
+    ck_assert_str_eq(same_weights_without_log(), "");
+}
+END_TEST
+
 /* The first loop has as many files as get checksums, the second has one more. */
 START_TEST(many_files)
 {
@@ -264,6 +299,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, digests);
     tcase_add_test(tc, too_many_digests);
     tcase_add_test(tc, differing_files);
+    tcase_add_test(tc, a_subfolder_does_not_make_weights_the_same);
     tcase_add_loop_test(tc, many_files, 0, 2);
     tcase_add_loop_test(tc, source, 0, sizeof sources / sizeof sources[0]);
     tcase_add_loop_test(tc, source_of_run, 0, 2);

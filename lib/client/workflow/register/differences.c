@@ -364,8 +364,8 @@ static bool shares_only_some(const struct event_artifact *artifact,
     return false;
 }
 
-/* Adds the files that differ, or removes a version that has other weights too. The version is
- * worth naming even if its files cannot be compared. */
+/* Adds the files that differ, or removes a version that shares only some of the weights. If its
+ * registration cannot be read, that is possible for every folder with several digests. */
 static void compare_version(struct cluster cluster, const char *directory,
                             const struct tally_manifest *manifest,
                             const struct weight_digests *weights,
@@ -378,7 +378,8 @@ static void compare_version(struct cluster cluster, const char *directory,
 
     if (err == TALLY_OK)
         err = read_registration(cluster, same->version, arena, &registration, NULL);
-    if (err == TALLY_OK && shares_only_some(event_own_artifact(&registration.event), weights))
+    if (err == TALLY_OK ? shares_only_some(event_own_artifact(&registration.event), weights)
+                        : weights->primary_count > 1)
         same->version[0] = '\0';
     else if (err == TALLY_OK)
         err = describe_registration(cluster, &registration.event, directory, manifest, arena,
