@@ -309,8 +309,9 @@ static enum tally_err take_address_of_trust(struct cli *cli, struct texts *texts
     for (size_t i = 0; i < cli->command->options_count; i++) {
         const struct cli_option *option = &cli->command->options[i];
 
-        if (!text_same(option->variable, "TALLY_CLUSTER") || !option->required ||
-            cli->options[i].value != NULL || !server_address_of_trust(trust, address))
+        if (!text_same(option->variable, "TALLY_CLUSTER") ||
+            !(option->required || option->from_trust) || cli->options[i].value != NULL ||
+            !server_address_of_trust(trust, address))
             continue;
         /* A log's URL needs no mark, because it gets a token only if the user names it. */
         char *copy =

@@ -48,6 +48,7 @@ struct cli_option {
     const char *alias; /* a former name, which only the parser and the help know; or NULL */
     enum cli_type type;
     bool required;
+    bool from_trust;      /* an optional address defaults to the trust file's server too */
     uint64_t min, max;    /* CLI_NUMBER and CLI_DURATION */
     const char *argument; /* the value's name in help, such as "FILE"; NULL for a flag */
     const char *text;     /* one line, without a full stop */

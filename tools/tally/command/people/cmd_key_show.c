@@ -186,7 +186,7 @@ static enum tally_err run_show(struct cli *cli)
 static const struct cli_option show_options[] = {
     OPTION_TEXT("key", "FILE", "the secret key or FILE.pub whose owner and roles are shown",
                 .variable = "TALLY_KEY"),
-    CLI_CLUSTER_AS(.required = false),
+    CLI_CLUSTER_AS(.from_trust = true),
     CLI_CLIENT,
 };
 static const struct cli_exit show_exits[] = {
