@@ -413,7 +413,8 @@ static void explain_failure(const struct http_exchange *exchange, enum tally_err
         text_put(&text, exchange->untrusted ? "the certificate of " : "the request to ");
     text_put(&text, "%.120s", exchange->url.authority);
     if (proxy->url != NULL) text_put(&text, " through the proxy %.60s", proxy->authority);
-    if (proxy->url != NULL && proxy->variable != NULL)
+    /* Callers add a remedy for an untrusted certificate, which needs the space. */
+    if (proxy->url != NULL && proxy->variable != NULL && !exchange->untrusted)
         text_put(&text, " (from %s; NO_PROXY lists exceptions)", proxy->variable);
     if (err == TALLY_E_TIMEOUT)
         text_put(&text, exchange->silent ? " does not respond" : " did not reply in time");

@@ -45,6 +45,7 @@ def addresses_and_credentials(ledger: Served, front: Front) -> None:
         ledger.direct | {"TALLY_GATEWAY": front.url},
     ):
         ledger.expect(PATIENT, settings, text="verified")
+    ledger.expect("tally whoami --key=alice", certificate, text="signs as principal/alice")
     check(not front.posts, "TALLY_GATEWAY took precedence over TALLY_CLUSTER")
     ledger.expect(PATIENT, token, ACCESS, "TALLY_TOKEN is sent only if")
     ledger.expect(PATIENT, ledger.job | {"TALLY_TOKEN": "wrong"}, ACCESS, "401")
@@ -58,6 +59,9 @@ def addresses_and_credentials(ledger: Served, front: Front) -> None:
 def through_a_proxy(ledger: Served, front: Front) -> None:
     """The trust file names the server differently, so the document must follow the address."""
     job = ledger.job | {"TALLY_CLUSTER": f"https://{NAME}:7700", "HTTPS_PROXY": front.url}
+    result = ledger.expect("tally status", job | {"TALLY_LOG_CA": ""}, ACCESS, "TALLY_LOG_CA")
+    check(re.search("is not trusted: .*certificate; set", result.text), f"the cause is cut off: {result.text}")
+    front.tunnels = 0
     (ledger.folder / "minutes").write_text("the minutes")
     ledger.expect("tally annotate --key=alice --subject=model/scorer --kind=minutes --file=minutes", job)
     check(front.tunnels == 2, f"{front.tunnels} connections, and not one for the ledger and one for documents")
