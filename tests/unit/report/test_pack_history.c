@@ -382,6 +382,19 @@ START_TEST(a_revocation_is_not_called_a_retirement)
 }
 END_TEST
 
+START_TEST(a_retraction_is_not_called_a_retirement)
+{
+    (void)record("withdraw --approval --version=a/1 " PRODUCTION);
+    (void)record("retract --subject=model/a/version/1 --file=report --with=approver");
+    (void)record(OBSERVE);
+    cli_fleet_wait(1);
+    (void)record("observe --endpoint=e --root=a2 --method=files --replica=r");
+    make(_i == 0 ? "--version=a/1" : "--version=a/1 --from=2023-11-20");
+    has(text, "retraction");
+    lacks(text, "its retirement");
+}
+END_TEST
+
 START_TEST(an_ended_stop_of_an_input_is_in_the_headline)
 {
     cli_fleet_deploy("a/1", "");
@@ -562,6 +575,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, an_emergency_is_told_after_its_stop_has_ended);
     tcase_add_loop_test(all, only_a_later_observation_is_service_after_the_end, 0, 2);
     tcase_add_loop_test(all, a_revocation_is_not_called_a_retirement, 0, 2);
+    tcase_add_loop_test(all, a_retraction_is_not_called_a_retirement, 0, 2);
     tcase_add_loop_test(all, an_ended_stop_of_an_input_is_in_the_headline, 0, 2);
     tcase_add_loop_test(all, a_prompt_stop_annotates_its_exception, 0, 6);
     tcase_add_loop_test(all, an_interval_calls_no_end_ordinary, 0, 2);

@@ -495,6 +495,7 @@ static const char *end_word(const struct finder *finder)
 {
     const struct event *end = &finder->history->retirement.record->item->event;
 
+    if (event_retracts_registration(end)) return "retraction";
     return end->type == EVENT_VERSION_REVOKED ? "revocation" : "retirement";
 }
 
@@ -748,6 +749,9 @@ static void take_case(struct finder *finder, const struct pack_stop *stop,
         [STOP_NO_APPROVAL] = "no approval",
         [STOP_RETIREMENT] = "its retirement",
     };
+    const bool is_retraction = stop->kind == STOP_RETIREMENT &&
+                               event_retracts_registration(&stop->record->item->event);
+    const char *name = is_retraction ? "a retraction" : names[stop->kind];
     const bool is_sure = found->effect == EFFECT_RAN_STOPPED;
     const bool is_of_input = !text_same(found->through, finder->version);
 
@@ -755,7 +759,7 @@ static void take_case(struct finder *finder, const struct pack_stop *stop,
         (struct pack_exception){
             is_sure ? "served_while_stopped" : "possible_stop",
             region_printf(finder->pack->region, "it was in service while a stop %s (%s%s%s%s)",
-                          is_sure ? "applied" : "may have applied", names[stop->kind],
+                          is_sure ? "applied" : "may have applied", name,
                           is_of_input ? " of " : "", is_of_input ? found->through : "",
                           found->control_worked ? "; " PACK_CONTROL_WORKED : ""),
             .index = stop->record->index, .time_ms = stop->from_ms,
