@@ -133,8 +133,7 @@ def is_plain_secret(path: Path) -> bool:
 def check_installation(network: Network, alice: Shell, bob: Shell) -> None:
     disk = network.disk
     bob.type("TALLY_CERT= tally log", NO_ACCESS)
-    alice.type("ssh audit.example 'cat ledger.trust' >members.trust")
-    alice.type(f"tally snapshot status --trust=members.trust acme-snapshot; grep -rqF '{CARD}' acme-snapshot")
+    alice.type(f"tally snapshot status acme-snapshot; grep -rqF '{CARD}' acme-snapshot")
     alice.type("test -f receipts/model-assistant-version-1.version.registered.tlog-proof")
     check(".tlog-proof" not in alice.type("ls"), "a receipt is in the working directory")
     check((disk(SERVER) / "tmp/tally-backup.timer.log").exists(), "the backup timer was not started")

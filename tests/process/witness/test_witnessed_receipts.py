@@ -95,6 +95,7 @@ def without_the_witness(cluster):
     for command in "audit --from-log=early", "report access --from-log=early":
         check("not yet witnessed" in tally(command, status=QUORUM).err, f"{command} does not name the cause")
     tally("audit --trust=members --from-log=early")
+    check(tally("snapshot status --json early").json()["unwitnessed"], "a snapshot is called witnessed")
     refused("first", "--from-log=early", status=QUORUM)
     before = tally("trust witness --json").json()
     shutil.copy(os.environ["TALLY_TRUST"], "updated")

@@ -238,7 +238,9 @@ static enum tally_err run(struct cli *cli)
     struct seen seen = {.recoveries.region = cli->region,
                         .is_snapshot = cli->command == &command_snapshot_status};
 
-    if (err == TALLY_OK) err = source_require_witnessed(cli->output, &source);
+    /* A snapshot comes from the nodes, so it never has an outside witness's cosignature. */
+    if (err == TALLY_OK && !seen.is_snapshot)
+        err = source_require_witnessed(cli->output, &source);
     if (err == TALLY_OK && seen.is_snapshot)
         err = server_state_open(cli->output, &source, &seen.manifest);
     if (err == TALLY_OK && seen.is_snapshot) {
