@@ -354,7 +354,7 @@ class Story:
         load = Load(self.new, self.new, answers, (APPROVED,))
         load.continues("the gates are upgraded")
         preview = self.alice.type(documented("tally cluster upgrade --dry-run"))
-        check("model/assistant" not in preview, f"the preview lists a version: {preview}")
+        check("none; the result stays the same" in preview, f"the preview lists a change: {preview}")
         self.alice.type(documented("tally cluster upgrade --key"))
         until(partial(self.has_level, NEW_LEVEL), "all nodes have the new feature level")
         load.continues("the feature level is raised")
