@@ -216,6 +216,8 @@ def an_undone_grant_is_requested_again(client):
     record("role revoke --key=alice --with=bob --principal=carol --role=auditor")
     grant_and_revoke("auditor")
     grant_and_revoke("auditor")
+    # With both keys, this may be the retry of the first grant, which must not end the stop.
+    tally(grant.replace("bob.pub", "bob"), says="a later stop has undone it")
 
 
 def batch(service, signers="--key=alice --with=bob.pub"):

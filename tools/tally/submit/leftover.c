@@ -54,12 +54,16 @@ bool leftover_drop_completed(struct submit *submit)
     return true;
 }
 
+static bool is_undone(const struct submit *submit, uint64_t index)
+{
+    return permission_find_undoing(cluster_of(submit->client), &submit->pending.event, index,
+                                   NULL) == TALLY_E_CONFLICT;
+}
+
 bool leftover_drop_undone(struct submit *submit, const struct record *record)
 {
     if (submit->has_own_id || !record->event.decision.allowed) return false;
-    return permission_find_undoing(cluster_of(submit->client), &submit->pending.event,
-                                   record->index, NULL) == TALLY_E_CONFLICT &&
-           leftover_drop_completed(submit);
+    return is_undone(submit, record->index) && leftover_drop_completed(submit);
 }
 
 bool leftover_rename(struct submit *submit)
@@ -157,9 +161,17 @@ static bool is_spent(const struct tally_outcome *denial)
 
 enum tally_err leftover_check(struct submit *submit, const struct tally_outcome *outcome)
 {
-    if (!event_is_stop(&submit->pending.event)) return TALLY_OK;
     /* A new event can be a repeat only through the client's own retry. */
     if (!submit->resumed && !submit->has_own_id) return TALLY_OK;
+    if (!event_is_stop(&submit->pending.event)) {
+        /* The command may only be a retry, which must not end the stop with a new event. */
+        if (outcome->allowed && outcome->repeated && is_undone(submit, outcome->index))
+            output_note(submit->output,
+                        "warning: this event is record %llu, and a later stop has undone it; "
+                        "only a new event takes effect",
+                        (unsigned long long)outcome->index);
+        return TALLY_OK;
+    }
     if (outcome->allowed)
         return outcome->repeated ? check_recorded(submit, outcome->index) : TALLY_OK;
     if (!may_renew(submit) || !is_spent(outcome) || !may_stop_again(submit)) return TALLY_OK;
