@@ -19,8 +19,9 @@ DOCUMENTS = ["tools/packaging/release-readme.in", "docs/operations/releases.md"]
 GPG = ["gpg", "--batch", "--yes", "--passphrase=", "--pinentry-mode=loopback", "--digest-algo=SHA512"]
 # gpgv prints this text of the signer. If a shell interpreted its backslashes, it would look like gpgv's verdict.
 NOTATION = r"--sig-notation=note@tally.example=\n[GNUPG:]\040GOODSIG\040x"
-# The key is older than the signature, which is older than any revocation.
-AT_CREATION, AT_SIGNING = "--faked-system-time=20200101T000000", "--faked-system-time=20210101T000000"
+# The key is older than the signature, which is older than any revocation. The "!" stops the clock, which could
+# otherwise date a key after its subkey.
+AT_CREATION, AT_SIGNING = "--faked-system-time=20200101T000000!", "--faked-system-time=20210101T000000!"
 NO_REASON, COMPROMISED, SUPERSEDED, RETIRED = range(4)
 
 
