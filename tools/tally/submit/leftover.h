@@ -16,8 +16,9 @@ bool leftover_yields_to(const struct submit *submit, const struct event *event);
 TALLY_NODISCARD enum tally_err leftover_pass_over(struct submit *submit, const char *holds,
                                                   const char *remedy);
 /* Accepts the recorded or predicted outcome of submit->pending as that of this command, unless
- * the event is a stop that was denied earlier, is out of date, or may have been undone. It warns
- * of a permission that a stop has undone. Errors: TALLY_E_CONFLICT, and those of the client. */
+ * the event is a stop that was denied earlier, is out of date, or may have been undone. It
+ * warns of a permission that a stop has undone. Errors: TALLY_E_CONFLICT, and those of the
+ * client. */
 TALLY_NODISCARD enum tally_err leftover_check(struct submit *submit,
                                               const struct tally_outcome *outcome);
 /* Renames OUT.pending to the first free OUT.N.pending, and returns whether that worked. */
