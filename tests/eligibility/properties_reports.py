@@ -224,6 +224,14 @@ def compare_periods(trial: Trial) -> None:
         compare_undeployed(trial, time, [each for each in undeployed if contains(each, time)], rows)
 
 
+def lasting(rows: list[Json]) -> list[Json]:
+    """Observed durations include the newest record's millisecond, and are worded as open, only in the present."""
+    durations = "observed_running_ms", "observed_stopped_ms", "not_observed_ms"
+    return [
+        row | {"observations": ""} | {name: round(row[name], -3) for name in durations if row.get(name)} for row in rows
+    ]
+
+
 def past(trial: Trial) -> bool | None:
     """A report about a past date has the rows that it had on that date, when they agreed with the checks."""
     random = Random(trial.at.step.id)
@@ -233,14 +241,14 @@ def past(trial: Trial) -> bool | None:
     reports(trial)
     compare_lists(trial)
     compare_overdue(trial)
-    then = {kind: mirrored(trial, kind) for kind in options}
+    then = {kind: lasting(mirrored(trial, kind)) for kind in options}
     open_signed(trial, trial.session.trace)
     audited = random.choice(list(options))
     for kind, option in options.items():
         arguments = f"{kind} {option}={time_text(trial.at.time)}"
-        rows = report(trial, arguments) if kind == audited else mirrored(trial, arguments)
+        rows = lasting(report(trial, arguments) if kind == audited else mirrored(trial, arguments))
         if rows != then[kind]:
             old, new = [row for row in then[kind] if row not in rows], [row for row in rows if row not in then[kind]]
             raise trial.violation(f"later records change {kind.split()[0]}", f"then: {old[:1]}\n  now: {new[:1]}")
     compare_periods(trial)
-    return mirrored(trial, "live") != then["live"]
+    return lasting(mirrored(trial, "live")) != then["live"]
