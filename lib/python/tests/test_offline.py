@@ -84,7 +84,7 @@ def test_a_denial_is_kept_until_it_is_seen(
 
 def test_an_unreachable_log_is_temporary(cluster: Cluster) -> None:
     with tally_ledger.connect(key=cluster.key("author")) as ledger:
-        receipt = ledger.command("model create", model="reconnected", owner="author", risk_tier="low")
+        receipt = ledger.command("model create", model="unread", owner="author", risk_tier="low")
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         with pytest.raises(SystemRefusedError) as raised:
