@@ -147,6 +147,8 @@ def erasure_and_snapshots():
     tally("snapshot status snapshot", says="3 erased")
     next(iter(files("snapshot/documents").values())).write_text("other")
     check(not tally("snapshot status snapshot --json", CORRUPT).json()["ok"], "damage is ok")
+    page = tally("help snapshot status", says="a document or the server's state is damaged").out
+    check("--state" not in page, "the help explains an exit status by an option of another command")
 
 
 def a_shared_document_stays():

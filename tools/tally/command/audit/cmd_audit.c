@@ -317,6 +317,24 @@ const struct cli_command command_audit = {
 };
 
 static const struct cli_option status_options[] = {SOURCE_TRUST, AUDIT_JOBS, CLI_JSON};
+static const struct cli_exit status_exits[] = {
+    {TALLY_E_MALFORMED, "a record is not canonically encoded, or a file is malformed"},
+    {TALLY_E_PROOF, "the records, tiles and checkpoint are inconsistent with each other"},
+    {TALLY_E_SIGNATURE, "a signature on an event, the genesis or the checkpoint is invalid"},
+    {TALLY_E_SPLIT_VIEW, "the snapshot conflicts with the trust file's checkpoint"},
+    {TALLY_E_CORRUPT, "a document or the server's state is damaged"},
+    {TALLY_E_NOT_FOUND, "a file or a document is missing"},
+    {TALLY_E_IO, "a file or a document cannot be read"},
+    {TALLY_E_CONFLICT, "the snapshot has an erased document, or an event id occurs twice"},
+    {TALLY_E_QUORUM, "too few members have cosigned the checkpoint"},
+    {TALLY_E_MISMATCH, "a record differs from the result of replaying the log"},
+    {TALLY_E_STALE, "the trust file has expired, or its checkpoint is newer than the snapshot"},
+    {TALLY_E_UNKNOWN_KEY,
+     "an event was signed by a key that was not enrolled, but was not recorded as void"},
+    {TALLY_E_WRONG_LEDGER, "the snapshot and the trust file belong to different ledgers"},
+    {TALLY_E_TOO_LARGE, "a record exceeds a size limit"},
+    {TALLY_E_SIGNERS, "an event lacks a required signer, but was not recorded as void"},
+};
 const struct cli_command command_snapshot_status = {
     .name = "snapshot status",
     .arguments = "DIR",
@@ -330,6 +348,6 @@ const struct cli_command command_snapshot_status = {
         "listed. The command also verifies the server's state, and warns if the snapshot is "
         "unconfirmed.",
     .examples = "tally snapshot status acme-snapshot --trust=ledger.trust",
-    CLI_EXITS(exits),
+    CLI_EXITS(status_exits),
     .run = run,
 };
