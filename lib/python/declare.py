@@ -22,6 +22,11 @@ extern "Python" {
                            uint8_t ret_signature[64], struct tally_diag *diag);
 }
 """
+# A Python that was built for an old glibc lacks os.memfd_create().
+MEMFD = """
+#define MFD_CLOEXEC ...
+int memfd_create(const char *name, unsigned int flags);
+"""
 
 
 def declarations(compiler: str, include: Path, source: str) -> str:
@@ -42,8 +47,8 @@ def main() -> None:
     headers = sorted(path.name for path in (include / "tally").glob("*.h"))
     source = "".join(f"#include <tally/{name}>\n" for name in headers)
     ffi = FFI()
-    ffi.cdef(declarations(compiler, include, source) + MORE)
-    ffi.set_source("tally_ledger._tally", source)
+    ffi.cdef(declarations(compiler, include, source) + MORE + MEMFD)
+    ffi.set_source("tally_ledger._tally", source + "#include <sys/mman.h>\n")
     ffi.emit_c_code(target)
 
 

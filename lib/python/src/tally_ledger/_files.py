@@ -9,6 +9,7 @@ import threading
 from pathlib import Path
 
 from ._seeds import hides_seeds
+from ._tally import ffi, lib
 from .errors import _SECRET, ConflictError, InvalidError
 
 _RECEIPT = b"c2sp.org/tlog-proof@v1"
@@ -27,6 +28,16 @@ def without_secret(value: str | os.PathLike[str]) -> str:
     return found
 
 
+def _file_in_memory(data: bytes) -> int:
+    """Return the descriptor of a file with the data, which may be a secret key."""
+    descriptor: int = lib.memfd_create(b"tally-pipe", lib.MFD_CLOEXEC)
+    if descriptor < 0:
+        raise OSError(ffi.errno, os.strerror(ffi.errno))
+    with os.fdopen(descriptor, "wb", closefd=False) as copy:
+        copy.write(data)
+    return descriptor
+
+
 def rereadable(path: str | os.PathLike[str] | None) -> str | None:
     """Return a path that can be read repeatedly: the same one, or that of a copy of a pipe."""
     if path is None:
@@ -41,10 +52,7 @@ def rereadable(path: str | os.PathLike[str] | None) -> str | None:
     pipe = (status.st_dev, status.st_ino)
     with _pipes_lock:
         if pipe not in _pipes:
-            data = Path(name).read_bytes()
-            _pipes[pipe] = os.memfd_create("tally-pipe")
-            with os.fdopen(_pipes[pipe], "wb", closefd=False) as copy:
-                copy.write(data)
+            _pipes[pipe] = _file_in_memory(Path(name).read_bytes())
         return f"/proc/self/fd/{_pipes[pipe]}"
 
 
