@@ -1,5 +1,5 @@
 # Tally: `cmake -S . -B build -G Ninja`; people and CI use tools/dev/build and tests/run.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4)
 project(tally VERSION 0.8.0 LANGUAGES C)
 
 set(TALLY_SANITIZE "" CACHE STRING "address (with undefined), thread, or nothing")
@@ -11,7 +11,7 @@ if(NOT TALLY_LIBRARY_ONLY)
   enable_language(CXX)
 endif()
 
-set(CMAKE_C_STANDARD 17)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
@@ -32,6 +32,8 @@ if(CCACHE AND NOT CMAKE_C_COMPILER_LAUNCHER AND NOT TALLY_COVERAGE)
   file(RELATIVE_PATH relative_build ${PROJECT_SOURCE_DIR} ${CMAKE_BINARY_DIR})
   add_compile_options(-fdebug-prefix-map=${CMAKE_BINARY_DIR}=./${relative_build})
 endif()
+
+add_link_options(LINKER:--build-id) # for tools/dev/sbom.py; not every compiler adds it
 
 add_library(tally_flags INTERFACE)
 target_compile_definitions(tally_flags INTERFACE _GNU_SOURCE TALLY_VERSION="${PROJECT_VERSION}")

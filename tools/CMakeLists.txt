@@ -74,7 +74,7 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/tally/main.c)
     endforeach()
     target_link_libraries(tally-static PRIVATE m)
     target_link_options(tally-static PRIVATE -static-pie)
-    target_link_options(tally-relinkable PRIVATE -r -nostdlib LINKER:--build-id) # for tools/dev/sbom.py
+    target_link_options(tally-relinkable PRIVATE -r -nostdlib)
   endif()
 endif()
 # External signers. The PKCS#11 signer loads modules at run time, so it cannot be part of the static tally.

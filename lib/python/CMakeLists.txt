@@ -1,5 +1,5 @@
 # The module tally_ledger._tally: libtally and all that it needs in one file, which asks for libc alone. pip runs this.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4)
 project(tally_ledger NONE)
 
 # pip cannot fetch these.

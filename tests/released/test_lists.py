@@ -86,7 +86,7 @@ def interface():
         exported = re.findall(r" T (\w+)", said("nm", "-D", "--defined-only", BUILD / "lib/libtally.so"))
         for header, prototype, name in re.findall(r"/(tally/\w+\.h):.* extern (.*?(\w+) \(.*);", main.with_suffix(".txt").read_text()):
             if name in exported:
-                yield "%s: %s" % (header, prototype)
+                yield "%s: %s" % (header, re.sub(r"\bbool\b", "_Bool", prototype))  # one type, whose name C23 changed
 
 
 def schemas():

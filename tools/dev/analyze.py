@@ -57,7 +57,7 @@ TIDY = ["clang-tidy", "--quiet"] + [f"--extra-arg={word}" for word in (
 # A header alone must be enough; a public one for C11 and C++11 as well.
 ALONE = [word for folder in FOLDERS for word in ("-I", str(folder))]
 ALONE += ["-fsyntax-only", "-Wall", "-Wextra", "-Werror", "-D_GNU_SOURCE", '-DTALLY_VERSION=""']
-GNU, STRICT = ["gcc", "-std=gnu17", "-xc"], [["gcc", "-std=c11", "-pedantic", "-xc"], ["g++", "-std=c++11", "-xc++"]]
+GNU, STRICT = ["gcc", "-std=gnu2x", "-xc"], [["gcc", "-std=c11", "-pedantic", "-xc"], ["g++", "-std=c++11", "-xc++"]]
 
 
 @functools.cache

@@ -70,6 +70,12 @@ def rebuilt(folder: Path, notice: str = "copyright") -> Library:
     return debian_library(name, version, "source", name, version, folder / notice)
 
 
+def other_libgcc(archive: Path) -> Library:
+    """The runtime library of a GCC that is not the system's. It is in a folder that has the name of its version."""
+    version, licence = archive.parent.name, "GPL-3.0-or-later WITH GCC-exception-3.1"
+    return Library("libgcc", version, f"pkg:generic/gcc@{version}", licence=licence, supplier="GNU")
+
+
 def owners(files: set[Path]) -> set[Library]:
     """The installed packages that own the files. dpkg-query fails if a file has no owner."""
     lines = output("dpkg-query", "--search", *files).splitlines() if files else []
@@ -129,7 +135,9 @@ def embedded(build: Path, file: str) -> frozenset[Library]:
     archives = linked_archives(build, file)
     foreign = {path for path in archives if not path.name.startswith(("libtally", "libc_nonshared"))}
     local = {path for path in foreign if path.with_name("origin").exists()}
-    found = owners(foreign - local) | {rebuilt(path.parent) for path in local} | compiled_libraries(build, file)
+    unpackaged = {path for path in foreign if path.name == "libgcc.a" and not path.is_relative_to("/usr/lib/gcc")}
+    found = owners(foreign - local - unpackaged) | {rebuilt(path.parent) for path in local}
+    found |= set(map(other_libgcc, unpackaged)) | compiled_libraries(build, file)
     if any(path.name == "libtally_cli.a" for path in archives):
         found |= console_libraries(build)
     return frozenset(found)

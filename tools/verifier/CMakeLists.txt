@@ -1,6 +1,6 @@
 # `tally verify` and `tally report statement` as two WebAssembly modules, and the page that contains both.
 # cluster/verifier builds this project.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4)
 set(CMAKE_SYSTEM_NAME Generic)
 set(CMAKE_C_COMPILER clang)
 set(CMAKE_C_COMPILER_TARGET wasm32-wasi)
@@ -12,7 +12,7 @@ project(tally_verifier C)
 cmake_path(SET top NORMALIZE ${PROJECT_SOURCE_DIR}/../..)
 string(REGEX REPLACE "/$" "" top ${top})
 set(sources ${CMAKE_BINARY_DIR}/sources) # from ./fetch
-set(CMAKE_C_STANDARD 17)
+set(CMAKE_C_STANDARD 23)
 find_program(PROTOC_C protoc-c REQUIRED)
 find_program(CCACHE ccache)
 if(CCACHE)

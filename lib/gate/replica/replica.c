@@ -114,7 +114,7 @@ enum tally_err tally_replica_name_claim(const char *endpoint,
     int error = fd < 0 ? errno : EADDRINUSE;
 
     for (uint16_t n = 1; n <= CLAIMS_MAX && error == EADDRINUSE; n++) {
-        char suffix[8] = "";
+        char suffix[sizeof "_4294967295"] = "";
 
         if (n > 1) (void)snprintf(suffix, sizeof suffix, "_%u", (unsigned)n);
         (void)snprintf(name.text, sizeof name.text, "%.*s%.5s", HOST_SIZE_MAX, host, suffix);
