@@ -5,7 +5,6 @@ Method: the script packages the finished build. The wheel is installed in a new 
 then the whole PATH, and a sandbox runs from it. readelf checks the tag, independently of auditwheel.
 """
 
-import os
 import platform
 import re
 import sys
@@ -15,7 +14,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.release import approve, ledger
-from support import BIN, SOURCE, check, good, run
+from support import SOURCE, check, good, run
 
 SKIPPED = 77
 GLIBC = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"}
@@ -77,8 +76,7 @@ def main() -> None:
         if run(*install, "cffi").status != 0:
             print("skipped: pip cannot install cffi; it may reach no package registry")
             sys.exit(SKIPPED)
-        os.environ["TALLY_KEEP_BUILD_ID"] = "1"  # other tests are running the programs of this build
-        built = good(f"{SOURCE}/cluster/wheel", Path(folder, "the wheel"), os.path.dirname(BIN), timeout=900)
+        built = good(f"{SOURCE}/cluster/wheel", Path(folder, "the wheel"), timeout=900)
         wheel = Path(built.out.removesuffix("\n"))
         good(*install, "--no-index", wheel)
         [packages] = environment.glob("lib/*/site-packages")
