@@ -44,8 +44,7 @@ func isTemporary(err error) bool {
 
 // httpStatus returns the status of the response that caused err, or 0 if there is none.
 func httpStatus(err error) int {
-	var problem *Error
-	if errors.As(err, &problem) {
+	if problem, ok := errors.AsType[*Error](err); ok {
 		return problem.HTTPStatus
 	}
 	return 0

@@ -21,7 +21,7 @@ from support import check, good, until
 
 from peer_cache import go_program, python_packages
 
-TORCHWOOD = "filippo.io/torchwood/cmd/{}@v0.9.0"
+TORCHWOOD = "filippo.io/torchwood/cmd/{}@v0.11.0"
 OMNIWITNESS = "github.com/transparency-dev/witness/cmd/{}@v0.0.0-20261210140624-beb422d5c80e"
 AICS = ("aics-witness==0.1.0", "aics-tlog==0.2.1")
 

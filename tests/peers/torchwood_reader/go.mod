@@ -1,11 +1,11 @@
 module tally/torchwood_reader
 
-go 1.24.0
+go 1.27.0
 
-require filippo.io/torchwood v0.9.0
+require filippo.io/torchwood v0.11.0
 
 require (
-	golang.org/x/crypto v0.46.0 // indirect
-	golang.org/x/mod v0.31.0 // indirect
-	golang.org/x/sync v0.19.0 // indirect
+	golang.org/x/crypto v0.58.0 // indirect
+	golang.org/x/mod v0.41.0 // indirect
+	golang.org/x/sync v0.24.0 // indirect
 )

@@ -1,7 +1,7 @@
 module tally/advisory_database
 
-go 1.19
+go 1.27.0
 
-require go.etcd.io/bbolt v1.3.9
+require go.etcd.io/bbolt v1.5.1
 
-require golang.org/x/sys v0.4.0 // indirect
+require golang.org/x/sys v0.45.0 // indirect
