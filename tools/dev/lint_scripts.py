@@ -54,7 +54,7 @@ def installed(settings: list[str], install: Callable[[Path], list[Command]]) -> 
                 shutil.copy(SETTINGS / name, folder)
             for command in install(folder):
                 if subprocess.run(command, cwd=folder, check=False).returncode != 0:
-                    sys.exit(f"cannot install the tools of {SETTINGS / settings[0]}; is the registry reachable?")
+                    sys.exit(f"cannot install the tools of {SETTINGS / settings[0]}; see the error above")
             (folder / "complete").touch()
     return folder
 
@@ -89,8 +89,10 @@ def lint_shell(files: list[Path]) -> str:
 
 def lint_javascript(files: list[Path]) -> str:
     def install(_: Path) -> list[Command]:
-        debian: list[Command] = [] if shutil.which("npm") else [[ROOT / "tools/dev/install", "nodejs", "npm"]]
-        return [*debian, ["npm", "install", "--silent", "--ignore-scripts", "--no-audit", "--no-fund"]]
+        if not shutil.which("npm"):
+            sys.exit("the JavaScript linters need npm; install Node.js 26 or newer")
+        options = ["--engine-strict", "--loglevel=error", "--ignore-scripts", "--no-audit", "--no-fund"]
+        return [["npm", "install", *options]]
 
     folder = installed(["package.json", "eslint.config.js"], install)
     programs = folder / "node_modules/.bin"

@@ -108,7 +108,7 @@ function modelEntry(item, now, open) {
     ),
     details,
   );
-  toggle.addEventListener('click', () => unfold(entry, details.hidden));
+  toggle.addEventListener('click', () => unfold(entry, details.hasAttribute('hidden')));
   unfold(entry, open);
   return entry;
 }
