@@ -19,7 +19,7 @@ from peer_cache import conda_package, generated_file, python_packages
 
 LLAMA_CPP = "llama.cpp=9222=cpu*"
 OLLAMA = "ollama=0.24.0=cpu*"
-CONVERTER = ("gguf==0.19.0", "huggingface_hub==2.8.0", "numpy==2.4.6")
+CONVERTER = ("gguf==0.19.0", "huggingface_hub==2.10.0", "numpy==2.6.0")
 PYTORCH = "pytorch=2.13.0=cpu*"  # the build on PyPI requires CUDA's libraries
 TRAINER = ("gguf==0.19.0", "peft==0.22.0", "transformers==5.27.1")
 CHAT = "/v1/chat/completions"

@@ -23,7 +23,8 @@ CACHE = Path(
     os.environ.get("TALLY_PEERS")
     or Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "tally-peers"
 )
-GO = (1, 26, 8)  # staticcheck needs a newer Go than lib/go does
+GO = (1, 27, 5)
+PYTHON = (Path(__file__).resolve().parents[2] / ".python-version").read_text().strip()
 MINIO = "minio-server=2025.01.20.14.49.07"
 
 
@@ -116,9 +117,9 @@ def go_module(source: Path) -> Path:
 
 
 def _python() -> str:
-    """Find Python 3.12 or newer, on the PATH or in pyenv."""
+    """Find the Python of .python-version, or else 3.12 or newer, on the PATH or in pyenv."""
     pyenv = Path(os.environ.get("PYENV_ROOT") or Path.home() / ".pyenv")
-    names = [shutil.which(f"python3{minor}") for minor in (".12", ".13", ".14", "")]
+    names = [shutil.which(f"python{version}") for version in (PYTHON, "3.13", "3.12", "3")]
     test = "import sys; sys.exit(sys.version_info < (3, 12))"
     for name in filter(None, [*names, *sorted(pyenv.glob("versions/3.*/bin/python3"))]):
         if subprocess.run([name, "-c", test], capture_output=True, check=False).returncode == 0:

@@ -11,10 +11,9 @@ import re
 import shutil
 import subprocess
 import sys
-import venv
 from pathlib import Path
 
-from support import BIN, SOURCE, good
+from support import BIN, SOURCE, good, run
 
 PACKAGE = Path(SOURCE, "lib/python")
 TESTS = PACKAGE / "tests"
@@ -23,19 +22,34 @@ CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "tally"
 PIP = ["-m", "pip", "--disable-pip-version-check", "install", "--quiet", "--no-compile"]
 ISOLATED = ["unshare", "--net", "--map-root-user", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
 PIN = re.compile(r"^(litellm\[proxy\]|mlflow-skinny)==.*", re.MULTILINE)
+NEWEST_PYTHON = "3.15"
+PEERS_PYTHON = Path(SOURCE, ".python-version").read_text().strip()  # LiteLLM has no build for the newest
+WITHOUT_PEERS = (TESTS / "requirements.txt", TESTS / "requirements-sdist.txt")
+
+
+def interpreter(requirements: Path) -> str:
+    """Return the newest installed Python that these packages support. A bare Debian has only the running one."""
+    versions = (NEWEST_PYTHON, PEERS_PYTHON) if requirements in WITHOUT_PEERS else (PEERS_PYTHON,)
+    for program in filter(None, (shutil.which(f"python{version}") for version in versions)):
+        found = run(program, "-c", "import sys; print(sys.executable)")  # a version manager's program can fail
+        if found.status == 0:
+            return found.out.strip()
+    return sys.executable
 
 
 def tools(requirements: Path, release: str = "") -> Path:
     """Return the bin folder of an environment. `release` replaces the pinned one of LiteLLM or MLflow."""
+    python = interpreter(requirements)
+    version = good(python, "-VV").out
     texts = [path.read_bytes() for path in sorted(requirements.parent.glob("requirements*.txt"))]
-    key = hashlib.sha256(b"".join([requirements.name.encode(), sys.version.encode(), *texts, release.encode()]))
+    key = hashlib.sha256(b"".join([requirements.name.encode(), version.encode(), *texts, release.encode()]))
     folder = CACHE / f"python-{key.hexdigest()[:16]}"
     complete = folder / "complete"
     folder.mkdir(parents=True, exist_ok=True)
     with (folder / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not complete.exists():
-            venv.create(folder, with_pip=True)
+            good(python, "-m", "venv", folder)
             text = PIN.sub(rf"\1=={release}", requirements.read_text()) if release else requirements.read_text()
             words = [folder / "bin/python", *PIP, *re.sub("#.*", "", text).split()]
             if subprocess.run(words, cwd=requirements.parent, check=False).returncode != 0:
