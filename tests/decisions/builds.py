@@ -18,7 +18,9 @@ PROGRAMS = ("eligibility_driver", "eligibility_driver_small", "ageing")
 
 
 def build(source: Path, targets: tuple[str, ...] = PROGRAMS) -> Build:
-    settings = ("-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DTALLY_TESTS=ON")
+    settings = ["-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DTALLY_TESTS=ON"]
+    if source != ROOT:  # a release cannot be corrected for the warnings of a later compiler
+        settings.append("-DCMAKE_C_FLAGS=-w")
     if subprocess.call(["tools/dev/build", "build/release", *settings, "--", *targets], cwd=source, stdout=sys.stderr):
         sys.exit(f"decisions: the build in {source} failed")
     return Build(source / "build/release/bin")

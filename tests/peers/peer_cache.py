@@ -108,6 +108,7 @@ def go_program(package: str) -> Path:
 
 def go_module(source: Path) -> Path:
     """Return the program of a Go module in this repository. A compile error is a failure."""
+    use_go()
     with _entry(*(path.read_text() for path in sorted(source.iterdir()))) as folder:
         program = folder / source.name
         if not program.exists():

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Goal: the wheel of cluster/wheel installs without a compiler, and gives the programs, the package and their licences.
 
-Method: the script packages the finished build. The wheel is installed in a new virtual environment, whose folder is
+Method: the script builds and packages Tally. The wheel is installed in a new virtual environment, whose folder is
 then the whole PATH, and a sandbox runs from it. readelf checks the tag, independently of auditwheel.
 """
 
