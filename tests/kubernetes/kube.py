@@ -55,9 +55,10 @@ def eventually(condition, what, seconds=120):
 
 
 def add_program(root, program, name):
-    """Copy a program and its shared libraries."""
-    libraries = re.findall(r"(/\S+) \(0x", good("ldd", program).out)
-    for source, target in [(program, f"/usr/bin/{name}"), *((path, path) for path in libraries)]:
+    """Copy a program, its loader and its shared libraries. The image has no ld.so.conf, so those go to /usr/lib."""
+    found = re.findall(r"(?:(\S+) => )?(/\S+) \(0x", good("ldd", program).out)
+    libraries = [(path, f"/usr/lib/{soname}" if soname else path) for soname, path in found]
+    for source, target in [(program, f"/usr/bin/{name}"), *libraries]:
         (root / target[1:]).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(source, root / target[1:])
 
