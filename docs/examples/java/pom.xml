@@ -42,8 +42,8 @@
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.16.0</version>
         <configuration>
-          <!-- The classes that protoc generates have fields that are not serializable. -->
-          <compilerArgs><arg>-Xlint:all,-serial</arg><arg>-Werror</arg></compilerArgs>
+          <!-- The code that protoc generates causes the two excluded warnings. -->
+          <compilerArgs><arg>-Xlint:all,-serial,-fallthrough</arg><arg>-Werror</arg></compilerArgs>
         </configuration>
       </plugin>
       <plugin>
