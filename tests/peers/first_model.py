@@ -13,7 +13,7 @@ import shlex
 import sys
 from pathlib import Path
 
-from peer_cache import python_packages
+from peer_cache import HTTPX, python_packages
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "process"))
 from runner.pages import for_sandbox, local_shell, steps_of
@@ -33,7 +33,7 @@ REAL = {
     "live-adapter": "adapter",
     "results.json": "results",
 }
-PACKAGES = ("accelerate==1.16.0", "lm-eval==0.4.13", "peft==0.22.0", "torch==2.13.0", "transformers==5.27.1")
+PACKAGES = ("accelerate==1.16.0", HTTPX, "lm-eval==0.4.13", "peft==0.22.0", "torch==2.13.0", "transformers==5.27.1")
 
 
 def real(text: str) -> str:

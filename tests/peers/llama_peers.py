@@ -15,13 +15,13 @@ sys.path.insert(0, str(HERE.parent / "process"))
 from runner.process_tree import unshare
 from support import check, good, until
 
-from peer_cache import conda_package, generated_file, python_packages
+from peer_cache import HTTPX, conda_package, generated_file, python_packages
 
 LLAMA_CPP = "llama.cpp=9222=cpu*"
 OLLAMA = "ollama=0.24.0=cpu*"
-CONVERTER = ("gguf==0.19.0", "huggingface_hub==2.10.0", "numpy==2.6.0")
+CONVERTER = ("gguf==0.19.0", HTTPX, "huggingface_hub==2.10.0", "numpy==2.6.0")
 PYTORCH = "pytorch=2.13.0=cpu*"  # the build on PyPI requires CUDA's libraries
-TRAINER = ("gguf==0.19.0", "peft==0.22.0", "transformers==5.27.1")
+TRAINER = ("gguf==0.19.0", HTTPX, "peft==0.22.0", "transformers==5.27.1")
 CHAT = "/v1/chat/completions"
 
 

@@ -25,6 +25,7 @@ CACHE = Path(
 )
 GO = (1, 27, 5)
 PYTHON = (Path(__file__).resolve().parents[2] / ".python-version").read_text().strip()
+HTTPX = "httpx2==2.18.5"  # 2.19.0 fails with the long HF_HUB_ETAG_TIMEOUT that some proxies of the Hub need
 MINIO = "minio-server=2025.01.20.14.49.07"
 
 
