@@ -32,6 +32,8 @@ PICTURES = Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else None
 DOWNLOADS = Path("downloads")
 RELEASED, RELEASED_TRUST = Path("released/log"), Path("released/ledger.trust")
 FRAME = "document.querySelector('#statement iframe')"
+CHOSEN = "document.forms.period.elements.offer.selectedOptions[0].text"
+WHOLE = "The whole log"
 NO_MEMORY = 12
 
 
@@ -55,15 +57,18 @@ def below(folder: str, files: dict[str, bytes]) -> dict[str, bytes]:
 
 
 def form(page: Page) -> dict[str, str]:
-    names = "['first', 'last', 'environment']"
+    """Return the fields that decide the statement. The days do not limit the whole log."""
+    names = ["environment"] if page.browser.ask(CHOSEN) == WHOLE else ["first", "last", "environment"]
     return page.browser.ask(f"Object.fromEntries({names}.map((n) => [n, document.forms.period.elements[n].value]))")
 
 
 def natively(trust: Path, log: Path, period: dict[str, str]) -> dict[str, bytes]:
     """Return the files of `tally report statement` for the fields of the page's form."""
     out = Path(tempfile.mkdtemp(dir="."))
-    end = datetime.date.fromisoformat(period["last"]) + datetime.timedelta(days=1)
-    words = [f"--from-log={log}", f"--trust={trust}", f"--from={period['first']}", f"--to={end}", f"--out={out}"]
+    words = [f"--from-log={log}", f"--trust={trust}", f"--out={out}"]
+    if "last" in period:
+        end = datetime.date.fromisoformat(period["last"]) + datetime.timedelta(days=1)
+        words += [f"--from={period['first']}", f"--to={end}"]
     words += [f"--environment={period['environment']}"] if period["environment"] else []
     good("tally", "report", "statement", *words)
     return read_folder(out)
@@ -89,6 +94,12 @@ def check_equal(page: Page, shown: Shown, trust: Path, log: Path) -> dict[str, b
         check(content == expected[name], f"{log}: {name} differs from that of tally")
     check(page.browser.ask(FRAME + ".srcdoc").encode() == expected["statement.html"], "the frame has another text")
     return files
+
+
+def audit_whole_log(page: Page) -> Shown:
+    offer = f"[...document.forms.period.elements.offer].find(({{ text }}) => text === '{WHOLE}')"
+    page.probe("audit", {"offer": page.browser.ask(offer + ".value")})
+    return page.shown()
 
 
 def check_none(shown: Shown, tone: str, *texts: str) -> None:
@@ -157,9 +168,7 @@ def a_year(page: Page) -> None:
     }})""")
     check(re.fullmatch(r"Replayed 256 of [\d,]+ records", text) and during == ["progress"], f"{text}: {during}")
     check(browser.ask(state) == [], "the page shows something after the audit was cancelled")
-    whole = browser.ask("[...document.forms.period.elements.offer].find(({ text }) => text === 'The whole log').value")
-    page.probe("audit", {"offer": whole})
-    files = check_equal(page, page.shown(), trust, log)
+    files = check_equal(page, audit_whole_log(page), trust, log)
     check(all(files[name].count(b"\r\n") > 20 for name in ("approvals.csv", "exceptions.csv")), "too few rows")
 
 
@@ -214,7 +223,12 @@ def periods(page: Page, logs: Logs) -> None:
     check(form(page) == {"first": "2286-07-01", "last": "2286-09-30", "environment": ""}, form(page))
     check(shown.tone == "plain" and "ends before" not in shown.text, f"a quarter that has ended: {shown}")
     check_equal(page, shown, logs.trust, log)
-    chosen = "document.forms.period.elements.offer.selectedOptions[0].text"
+    shown = audit_whole_log(page)
+    check(shown.tone == "plain" and "ends before" not in shown.text, f"the whole log: {shown}")
+    check_equal(page, shown, logs.trust, log)
+    page.probe("audit", {"last": "2286-11-20"})
+    shown = page.shown()
+    check(shown.tone == "warn" and "ends before" in shown.text, f"the whole of the log's last day: {shown}")
     for fields, label, last in (
         ({"offer": "2284-01-01 2284-03-31"}, "January to March 2284", "2284-03-31"),
         ({"last": "2284-12-31"}, "2284", "2284-12-31"),
@@ -222,7 +236,7 @@ def periods(page: Page, logs: Logs) -> None:
     ):
         page.probe("audit", fields)
         check_equal(page, page.shown(), logs.trust, log)
-        check((page.browser.ask(chosen), form(page)["last"]) == (label, last), f"{fields}: {form(page)}")
+        check((page.browser.ask(CHOSEN), form(page)["last"]) == (label, last), f"{fields}: {form(page)}")
     page.probe("audit", {"first": "2001-01-01", "last": "2001-03-31"})
     shown = page.shown()
     check(shown.tone == "warn" and "does not cover this period" in shown.text, f"before the ledger began: {shown}")

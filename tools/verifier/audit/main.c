@@ -5,7 +5,8 @@
  *   extract ZIP DIR POSITION...    write these entries to DIR, named by their positions
  *   describe LOG TRUST MOST        print what a user needs to choose a period
  *   statement LOG TRUST FROM TO DIR [ENVIRONMENT]
- *                                  do what `tally report statement --out=DIR` does
+ *                                  do what `tally report statement --out=DIR` does; an empty
+ *                                  FROM or TO stands for an omitted option
  *
  * The exit status is that of `tally`. Results are JSON, and errors go to standard error. */
 #include <jansson.h>
@@ -16,6 +17,7 @@
 #include "auditor/log/audit/audit.h"
 #include "auditor/report/moment.h"
 #include "auditor/report/report.h"
+#include "base/text/text.h"
 #include "client/workflow/workflow.h"
 #include "description.h"
 #include "output/out.h"
@@ -24,7 +26,8 @@
 
 struct request {
     struct source_options log;
-    const char *from, *to, *out;
+    const char *from, *to; /* NULL: the log's first or last record */
+    const char *out;
     const char *environment; /* NULL: all */
 };
 
@@ -46,7 +49,7 @@ static enum tally_err set_options(const struct request *request, struct report *
     if (err == TALLY_OK)
         err = report_time_read("--", "to", request->to, &report->has_to, &report->to_ms, &diag);
     if (err != TALLY_OK) return output_fail(report->output, err, &diag);
-    if (report->from_ms >= report->to_ms)
+    if (report->has_from && report->has_to && report->from_ms >= report->to_ms)
         return output_failf(report->output, TALLY_E_INVALID,
                             "the period ends before it begins");
     report->trust_file = request->log.trust_file;
@@ -111,7 +114,8 @@ static enum tally_err run(struct output *output, int count, char **words)
         return description_print(output, &log, strtoull(words[4], NULL, 10));
     if ((count == 7 || count == 8) && strcmp(command, "statement") == 0)
         return write_statement(output,
-                               &(struct request){log, words[4], words[5], words[6], words[7]});
+                               &(struct request){log, text_or_null(words[4]),
+                                                 text_or_null(words[5]), words[6], words[7]});
     return output_failf(output, TALLY_E_INVALID, "the command is unknown");
 }
 

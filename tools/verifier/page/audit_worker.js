@@ -16,7 +16,7 @@ import { MemoryFile, folderOf } from './system.js';
  * @typedef {import('./examine.js').Result} Result
  * @typedef {import('./system.js').Folder} Folder
  * @typedef {import('./system.js').Source} Source
- * @typedef {{from: string, to: string, environment: string}} Period `to` is exclusive; no environment means all.
+ * @typedef {{from: string, to: string, environment: string}} Period `to` is exclusive; an empty text sets no limit.
  * @typedef {{module: WebAssembly.Module | Uint8Array<ArrayBuffer>, trust: Item, log: Item, period?: Period}} AuditJob
  * @typedef {{path: string, size: number, position: number}} Listed A file of a folder, or an entry of a zip file.
  * @typedef {{files: [string, Source][], others: string[], hasDocuments: boolean}} Opened

@@ -28,6 +28,7 @@ import { listOf, visible } from './words.js';
 
 const SLOW_RECORDS = 100000;
 const STATEMENT_PAGE = 'statement.html';
+const WHOLE_LOG = 'whole'; // the third word of that option's value, so that no choice of days selects it
 const ON_LINUX = "The command 'tally report statement' writes the same statement on Linux.";
 /** @type {Record<string, string>} */
 const DOWNLOADS = {
@@ -75,8 +76,10 @@ function fillPeriods({ first_ms, last_ms }) {
   const { offers, suggested } = periodsOf(first_ms, last_ms);
   const groups = [...new Set(offers.map(({ group }) => group))].map((label) => {
     const group = Object.assign(document.createElement('optgroup'), { label });
-    for (const offer of offers.filter((each) => each.group === label))
-      group.append(new Option(offer.label, `${offer.first} ${offer.last}`, false, offer === suggested));
+    for (const offer of offers.filter((each) => each.group === label)) {
+      const value = [offer.first, offer.last, ...(offer.isWhole ? [WHOLE_LOG] : [])].join(' ');
+      group.append(new Option(offer.label, value, false, offer === suggested));
+    }
     return group;
   });
   groups.at(-1)?.append(new Option('The days given here', ''));
@@ -202,7 +205,9 @@ export function openLog({ trust, log, model }, view, signal) {
   /** @param {Event} event */
   function submit(event) {
     event.preventDefault();
-    run({ from: field('first').value, to: dayAfter(field('last').value), environment: field('environment').value });
+    const isWhole = field('offer').value.endsWith(WHOLE_LOG);
+    const [from, to] = isWhole ? ['', ''] : [field('first').value, dayAfter(field('last').value)];
+    run({ from, to, environment: field('environment').value });
     setRunning(true);
     part('cancel').focus();
   }

@@ -1,8 +1,9 @@
 // The periods that the page offers for a log. All days are in UTC.
 
 /**
- * `first` and `last` are days such as 2026-03-31, and both belong to the period.
- * @typedef {{group: 'Quarters' | 'Years' | 'Other', label: string, first: string, last: string}} Offer
+ * `first` and `last` are days such as 2026-03-31, and both belong to the period. The period of the whole log
+ * ends with its last record, and not with that record's day.
+ * @typedef {{group: 'Quarters' | 'Years' | 'Other', label: string, first: string, last: string, isWhole?: true}} Offer
  */
 
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -41,6 +42,6 @@ export function periodsOf(firstMs, lastMs) {
   const quarters = spans('Quarters', 3, quarterOf);
   const years = spans('Years', 12, (start) => String(start.getUTCFullYear()));
   /** @type {Offer} */
-  const whole = { group: 'Other', label: 'The whole log', first: isoDay(begin), last: isoDay(end) };
+  const whole = { group: 'Other', label: 'The whole log', first: isoDay(begin), last: isoDay(end), isWhole: true };
   return { offers: [...quarters, ...years, whole], suggested: quarters[1] ?? quarters[0] };
 }
