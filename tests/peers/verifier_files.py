@@ -16,8 +16,9 @@ from typing import NoReturn
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "process"))
 from runner import webkit
+from runner.browser import Browser
 from runner.evidence import read_folder, write
-from runner.verifier_page import Inputs, Page, built, isolate, opened
+from runner.verifier_page import Inputs, Page, built, check_inputs_wait, isolate, opened
 from support import SOURCE, check, run
 
 CASES = Path(SOURCE, "tests/conformance/verifiers/cases")
@@ -123,9 +124,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("browser", choices=["chromium", "webkit"])
     name = parser.parse_args().browser
-    built("tally-verify.html")
+    url = built("tally-verify.html").as_uri()
     if name == "webkit":
         require_webkit()
+    else:
+        with Browser() as browser:
+            check_inputs_wait(browser, url)
     with (
         tempfile.TemporaryDirectory(prefix="tally-verifier-") as home,
         contextlib.chdir(home),

@@ -251,4 +251,5 @@ document.addEventListener('drop', (event) => {
   event.preventDefault();
   take(readDrop(event.dataTransfer));
 });
+for (const id of ['files', 'folder']) at(id).disabled = false; // a file that was chosen earlier would have been ignored
 document.body.dataset.ready = 'yes';

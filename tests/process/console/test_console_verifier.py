@@ -13,6 +13,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.browser import CHROMIUM, Browser
 from runner.console import console
+from runner.verifier_page import check_inputs_wait
 from support import BIN, Cluster, check
 
 ADVICE = "convenience", "your own build or from a signed release", "Never take it from the audited server"
@@ -32,6 +33,7 @@ def without_copy(browser: Browser, url: str) -> None:
     check(browser.ask("!document.querySelector('a[download], a[href=\"verify.html\"]')"), "a wrong link is offered")
     check(fetch(browser, "api/verifier/file")[0] == 404, "a missing file is served")
     check(fetch(browser, "verify.html")[0] == 200, "the verifier for receipts has lost its route")
+    check_inputs_wait(browser, url + "verify.html")
 
 
 def with_copy(browser: Browser, url: str) -> None:

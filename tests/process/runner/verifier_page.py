@@ -147,6 +147,17 @@ class Page:
         self.probe("taken")
 
 
+def check_inputs_wait(browser: Browser, url: str) -> None:
+    """No file can be chosen in Chromium before the page's script runs, because the page would ignore it."""
+    states = "[...document.querySelectorAll('input[type=file]')].map(({ disabled }) => disabled)"
+    for is_early in True, False:
+        browser.call("Emulation.setScriptExecutionDisabled", value=is_early)
+        browser.load(url)
+        browser.wait("document.readyState === 'complete'")
+        disabled = browser.ask(states)
+        check(set(disabled) == {is_early}, f"{url}, {'before' if is_early else 'after'} its script: {disabled}")
+
+
 @contextlib.contextmanager
 def opened(name: str, downloads: Path, *chromium_options: str) -> Iterator[Page]:
     """Open the page in one of BROWSERS. At the end, it must have made no request and reported no error."""

@@ -232,11 +232,13 @@ async function update(change) {
 // ---- events ----
 
 for (const role of ROLES) {
-  for (const input of byId(role).querySelectorAll('input'))
+  for (const input of byId(role).querySelectorAll('input')) {
     input.addEventListener('change', async () => {
       await update(() => ({ [role]: role === 'evidence' ? evidenceOf(itemOfInput(input)) : itemOfInput(input) }));
       input.value = '';
     });
+    input.disabled = false; // a file that was chosen earlier would have been ignored
+  }
   byId(`${role}-remove`).addEventListener('click', () => update(() => ({ [role]: undefined })));
 }
 form.addEventListener('submit', (event) => {
