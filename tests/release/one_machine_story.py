@@ -104,7 +104,7 @@ class Story:
     def the_ledger_grows(self) -> None:
         """Alice interrupts the first run while it waits for Bob."""
         steps, settings = [step for step in STEPS if step.heading == GROWTH], ". ./alice.env; "
-        result = self.first.at_terminal(settings + GROW.command, {**REPLIES, "again to continue": CONTROL_C})
+        result = self.first.at_terminal(settings + GROW.command, {**REPLIES, "if you interrupt this": CONTROL_C})
         check("interrupted; run" in result.out, "the script does not say how to continue")
         sign_meanwhile(lambda: self.at_terminal(GROW, settings), self.shells["bob"])
         self.follow([step for step in steps if step is not GROW and step.command != SIGNATURE])
