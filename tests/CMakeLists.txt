@@ -249,12 +249,12 @@ set(main
   behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted job_keys
   mistakes onboard policy_report prompts repeated_jobs root signer_add signers silent_server stops workflow
   # gates and libraries
-  enforcement exec known_links library observer python refused_stops round_trips static store store_distance store_ollama switch
+  enforcement exec known_links library observer old_node python refused_stops round_trips static store store_distance store_ollama switch
   # the server, the console and the notifier
   console_files console_reports curl_example gateway gateway_keys job_signer notify officer_week rpc_access rpc_faults serve
   serve_barriers sign_in_claims sign_in_tokens
   # audits, witnesses and releases
-  export offline pack pending_updates phrases release_signature release_tools report scrambled tile_server witness)
+  export offline pack pending_updates release_signature release_tools report scrambled signed_phrases tile_server witness)
 # `--campaigns` has long runs of faults, and the ways to install that compile third-party code.
 set(campaigns install_llhttp site_loss wheel)
 # Process tests run what ships. Those that try commands, or input from strangers, also run with sanitizers.
@@ -265,7 +265,7 @@ set(threaded_nodes damage_running members)
 # Where nodes are what is tested, commands come from the release: a sanitized one takes ten times as long to start.
 set(nodes_alone ${threaded_nodes} disk_fault halt hostile recorder stop trial)
 set(long alerts chaos console_changes console_demo console_https damage enforcement_guide everything exec gate_files hostile
-  log_key_change lost notify officer_week path python phrases readers review review_history routine_operations same_facts scrambled store story stuck watchers)
+  log_key_change lost notify officer_week path python readers review review_history routine_operations same_facts scrambled signed_phrases store story stuck watchers)
 set(arguments_routine_operations lost-node)
 
 # A script's folder is its area (areas.cmake), and is not part of the test's name.

@@ -22,15 +22,12 @@ struct tally_client {
     struct memo *memo; /* NULL unless one is open */
     uint32_t timeout_ms;
     uint32_t proof_age_ms;
-    uint32_t answer_ms;             /* a decaying maximum of the response times */
-    uint32_t unshared_checks;       /* how many more checks omit `earlier_size_min` */
-    uint32_t checks_with_all_links; /* and how many omit `known_config` */
+    uint32_t answer_ms; /* a decaying maximum of the response times */
     uint32_t redials; /* reconnections since the nodes last served a call that needs a leader */
-    uint64_t redialled_ms;        /* the time of the last one */
-    uint64_t pipeline_connection; /* the connection whose node advertised `pipeline_max` */
-    uint32_t pipeline_max;        /* 1 for an older node; 0 before the first success */
-    bool has_approached;          /* it has moved to a nearer node, and sent nothing since */
-    bool fresh, demands_newest;
+    uint64_t redialled_ms;      /* the time of the last one */
+    uint64_t served_connection; /* the last one on which a request succeeded, or 0 */
+    bool has_approached;        /* it has moved to a nearer node, and sent nothing since */
+    bool fresh, drafts_stop, demands_newest;
     enum rpc_error_cause error_cause; /* see client_error_cause() */
     uint32_t refused_event;           /* of the response that set `error_cause` */
     bool outcome_unknown;             /* an attempt of the latest call may have taken effect */

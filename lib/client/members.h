@@ -24,8 +24,8 @@ struct links {
 };
 enum { LINKS_SIZE_MAX = 16 * 1024 * 1024, LINKS_MAX = 4096 }; /* later ones are ignored */
 
-/* Fetch the unverified proofs from the client's node into the arena. After a failure, such as
- * a node that predates the request, the list ends early. */
+/* Fetch the unverified proofs from the client's node into the arena. After a failure, the list
+ * ends early. */
 struct links members_fetch(struct tally_client *client, struct arena *arena);
 
 #define MEMBERS_REFUSED                                                                        \

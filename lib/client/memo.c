@@ -68,7 +68,7 @@ void memo_rehearse(struct memo *memo, bool on)
 
 bool memo_pipelines(const struct tally_client *client)
 {
-    return client->memo != NULL && client->pipeline_max != 1;
+    return client->memo != NULL;
 }
 
 bool memo_rehearses(const struct tally_client *client)
@@ -93,7 +93,7 @@ bool memo_has_error(const struct memo *memo)
 
 bool memo_can_grow(struct memo *memo)
 {
-    return !memo->has_failed && memo->size < MEMO_SIZE_MAX && memo->client->pipeline_max != 1;
+    return !memo->has_failed && memo->size < MEMO_SIZE_MAX;
 }
 
 void memo_forget(struct memo *memo)

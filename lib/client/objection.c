@@ -29,7 +29,7 @@ void objections_note_response(struct objections *objections, const struct reach 
         return;
     }
     /* The client repeats this check with `large_proof`. If that times out, the node is
-     * overloaded and not absent. Its own text would only advise an upgrade of the client. */
+     * overloaded and not absent. */
     if (response->code == TALLY_E_TOO_LARGE && class_of(request) == 0 &&
         !request->large_proof) {
         objections_add(objections, reach, request,

@@ -16,15 +16,24 @@ struct result {
     struct arena *arena;
     struct buffer *encoded; /* the response as a node sent it, or NULL */
     struct rpc_response response;
+    struct tally_diag too_old; /* holds the message of a response that `is_too_old` */
 };
 
 /* Returns TALLY_E_INVALID if this process was forked after its parent called this function. The
  * library's threads do not exist in the child, so a call there would hang. Thread-safe. */
 TALLY_NODISCARD enum tally_err forks_check(struct tally_diag *diag);
 
-/* Decodes a response. Errors: those of rpc_response_decode(). */
+/* Decodes a response that this process made. Errors: those of rpc_response_decode(). */
 TALLY_NODISCARD enum tally_err client_result_new(struct bytes bytes, struct result **ret_result,
                                                  struct tally_diag *diag);
+/* Decodes the response of the selected node. One that is too old for the request
+ * (rpc/release.h) gets the code TALLY_E_LEVEL. Errors: those of rpc_response_decode(). */
+TALLY_NODISCARD enum tally_err client_result_received(const struct tally_client *client,
+                                                      const struct rpc_request *request,
+                                                      struct bytes bytes,
+                                                      struct result **ret_result);
+/* Returns the release that made a public result, such as an answer. */
+uint32_t client_result_release(const void *public_result);
 void client_result_free(struct result *result); /* NULL is accepted */
 
 /* Performs `request`, retrying until the client's deadline. `wait_ms` extends the deadline for
@@ -47,7 +56,7 @@ struct client_read {
     struct tally_diag diag;
     bool skipped; /* `err` and `diag` are those of an earlier read */
 };
-/* Performs the reads in any order. If the node allows it, up to RPC_PIPELINE_MAX of them share
+/* Performs the reads in any order. Up to RPC_PIPELINE_MAX of them share
  * one round trip; the first read on a connection is sent alone. Once a read has failed with an
  * error for which tally_err_retry() holds, those that are still unanswered are skipped. */
 void client_perform_all(struct tally_client *client, struct client_read *reads, size_t count);

@@ -117,15 +117,13 @@ static void perform_alone(struct tally_client *client, struct client_read *read)
     client->timeout_ms = timeout_ms;
 }
 
-/* Returns how many requests the node on the selected connection accepts at once. */
-static size_t pipeline_max(struct tally_client *client)
+/* A round gets only one attempt, so it goes only to a node that is known to work. A server
+ * tries the nodes itself. */
+static bool may_pipeline(struct tally_client *client)
 {
-    if (client->pipeline_connection == 0 && client_server(client) != NULL)
-        return RPC_PIPELINE_MAX; /* every server accepts as many */
-    if (client->pipeline_connection == 0 ||
-        client->pipeline_connection != reach_connection(client->reach))
-        return 1;
-    return client->pipeline_max;
+    if (client_server(client) != NULL) return true;
+    return client->served_connection != 0 &&
+           client->served_connection == reach_connection(client->reach);
 }
 
 void client_perform_all(struct tally_client *client, struct client_read *reads, size_t count)
@@ -140,9 +138,7 @@ void client_perform_all(struct tally_client *client, struct client_read *reads, 
         if (!read->skipped) continue;
         if (round_max > 1 && first + 1 < count) {
             client_choose_node(client, read->request);
-            const size_t allowed = min_u64(round_max, pipeline_max(client));
-
-            if (allowed > 1 && !perform_round(client, read, count - first, allowed))
+            if (may_pipeline(client) && !perform_round(client, read, count - first, round_max))
                 round_max /= 2;
         }
         if (read->skipped) perform_alone(client, read);

@@ -3,6 +3,7 @@
  * It does not use the retry loop of client.c, which stops at the first answer and retries
  * errors until the deadline. Here the first node may lag, and an error is at most an
  * objection. */
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/handle.h"
 #include "client/objection.h"
@@ -33,8 +34,9 @@ static struct result *ask_node(struct tally_client *client, size_t node,
             objections_note_failure(client_objections(client), reach, request);
         if (outcome == REACH_SILENT || outcome == REACH_FAILED) return NULL;
     }
-    const bool decoded = response != NULL &&
-                         client_result_new(buffer_bytes(response), &result, NULL) == TALLY_OK;
+    const bool decoded =
+        response != NULL &&
+        client_result_received(client, request, buffer_bytes(response), &result) == TALLY_OK;
 
     buffer_release(response);
     objections_note_response(client_objections(client), reach, request,
@@ -48,20 +50,21 @@ static void dial_all(struct reach *reach)
     for (size_t node = 0; node < reach_count(reach); node++) (void)reach_probe(reach, node);
 }
 
-bool client_poll_nodes(struct tally_client *client, const struct tally_question *question,
-                       void (*take)(void *context, const struct tally_answer *answer),
-                       void *context)
+enum tally_err client_poll_nodes(struct tally_client *client,
+                                 const struct tally_question *question,
+                                 void (*take)(void *context, const struct tally_answer *answer),
+                                 void *context, struct tally_diag *diag)
 {
     struct rpc_request request = {.kind = RPC_CHECK, .question = *question};
     struct reach *reach = client_reach(client);
     struct buffer *encoded = NULL;
     const uint64_t began_ms = clock_monotonic_ms();
-    bool responded = false;
+    enum tally_err err = TALLY_E_TIMEOUT;
 
     request.question.check.proof = false;
     if (forks_check(NULL) != TALLY_OK ||
         rpc_request_encode(&request, &encoded, NULL) != TALLY_OK)
-        return false;
+        return err;
     const char *selected = reach_url(reach);
 
     dial_all(reach);
@@ -73,9 +76,12 @@ bool client_poll_nodes(struct tally_client *client, const struct tally_question 
             dial_all(reach);
             result = ask_node(client, node, &request, buffer_bytes(encoded));
         }
-        responded |= result != NULL;
-        if (result != NULL && result->response.code == TALLY_OK &&
-            result->response.kind == RPC_CHECK)
+        if (result == NULL) continue;
+        if (err == TALLY_E_TIMEOUT) err = TALLY_OK;
+        if (result->response.code == TALLY_E_LEVEL)
+            err = fail(diag, TALLY_E_LEVEL, "%.70s: %s", reach_url(reach),
+                       result->response.message);
+        if (result->response.code == TALLY_OK && result->response.kind == RPC_CHECK)
             take(context, &result->response.answer);
         else
             client_result_free(result);
@@ -83,5 +89,5 @@ bool client_poll_nodes(struct tally_client *client, const struct tally_question 
     objections_note_handshakes(client_objections(client), reach, began_ms);
     reach_prefer(reach, selected); /* or every later call would begin at the last node */
     buffer_release(encoded);
-    return responded;
+    return err;
 }

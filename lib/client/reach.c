@@ -476,6 +476,11 @@ size_t reach_named(const struct reach *reach)
     return reach->named;
 }
 
+size_t reach_selected(const struct reach *reach)
+{
+    return reach->wanted;
+}
+
 void reach_select(struct reach *reach, size_t node)
 {
     ASSERT(node < reach->count);

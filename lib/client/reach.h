@@ -81,6 +81,7 @@ void reach_prefer(struct reach *reach, const char *url);
 
 /* Nodes are numbered from 0 to reach_count() - 1. Those of reach_open() come first. */
 size_t reach_named(const struct reach *reach);
+size_t reach_selected(const struct reach *reach);
 /* Selects a node. From then on, the handle does not prefer near nodes. */
 void reach_select(struct reach *reach, size_t node);
 enum reach_state { REACH_DOWN, REACH_REJECTED /* its last handshake failed */, REACH_UP };

@@ -106,11 +106,10 @@ TALLY_NODISCARD enum tally_err remote_log_links(struct remote_log *log, struct a
                                                 struct links *ret_links,
                                                 struct tally_diag *diag);
 
-/* The header with the `weights` of a question, which would not fit into a URL. An older server
- * ignores it, and the verifier then finds that the proof does not cover them. */
+/* The header with the `weights` of a question, which would not fit into a URL. */
 #define STATUS_WEIGHTS_HEADER "Tally-Weights"
 enum { STATUS_WEIGHTS_MAX = 160 };
-/* The header by which Tally's own client says that it accepts proofs up to PROOF_LIMIT_FULL. */
+/* Without this header, a server of release 0.8.0 sends Tally's own client no large proof. */
 #define STATUS_LARGE_HEADER "Tally-Large-Proof"
 
 /* Fetches the unverified status proof for a question that has a root, and either an environment

@@ -1,5 +1,12 @@
 #include "client/stops.h"
 
+bool stop_is_possible(enum event_type type)
+{
+    /* These three are stops if their result is bad. */
+    return type == EVENT_ATTESTATION_ATTACHED || type == EVENT_EVALUATION_RECORDED ||
+           type == EVENT_MONITORING_REPORTED || event_is_stop(&(struct event){.type = type});
+}
+
 bool stop_is_stated(const struct event *event)
 {
     struct event stated = *event;

@@ -7,6 +7,8 @@
 
 #include "formats/event/event.h"
 
+/* Can an event of this type be a stop? */
+bool stop_is_possible(enum event_type type);
 /* Is it a stop whatever the ledger makes of its metrics? */
 bool stop_is_stated(const struct event *event);
 /* Is it a stop that a retry builds from the ledger again? The other stops must not be recorded

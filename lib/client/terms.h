@@ -25,6 +25,9 @@ void client_scope_end(struct tally_client *client);
 /* Makes the next read linearizable, as is needed after a prompt, or after an append that went
  * another way. */
 void client_scope_renew(struct tally_client *client);
+/* States whether the following reads only look up what a stop names. They then take the
+ * response of any release (rpc/release.h), so that a stop works before the upgrade. */
+void client_draft_stop(struct tally_client *client, bool drafts_stop);
 /* Makes the next call begin at another node. */
 void client_next_node(struct tally_client *client);
 /* Returns the cause of the node's error that ended the latest single request, such as an
@@ -37,16 +40,18 @@ TALLY_NODISCARD enum tally_err client_answer(struct tally_client *client,
                                              struct tally_diag *diag);
 /* Asks every reachable node once for the answer in its own state, which needs no quorum but may
  * lag. `take` gets each answer, and must free it with tally_client_result_free(). Regardless of
- * the client's timeout, a node has a second to connect and a second to respond. Returns true if
- * any node responded, even with an error. */
-bool client_poll_nodes(struct tally_client *client, const struct tally_question *question,
-                       void (*take)(void *context, const struct tally_answer *answer),
-                       void *context);
+ * the client's timeout, a node has a second to connect and a second to respond. Errors:
+ * TALLY_E_TIMEOUT, without a message, if no node responded even with an error; TALLY_E_LEVEL if
+ * a node cannot answer the question, as when it is too old, and so may know a no. */
+TALLY_NODISCARD enum tally_err
+client_poll_nodes(struct tally_client *client, const struct tally_question *question,
+                  void (*take)(void *context, const struct tally_answer *answer), void *context,
+                  struct tally_diag *diag);
 /* TALLY_E_TIMEOUT can hide a failure that is not an outage, such as an untrusted key or a node
  * that is busy. Returns true, with the cause, if the client has met one since the last call of
  * this function, and no retry has overcome it. `ret_why` may be NULL. */
 bool client_take_objection(struct tally_client *client, struct tally_diag *ret_why);
-/* The checkpoint and the links that a status proof must have. An older node ignores them. */
+/* The checkpoint and the links that a status proof must have. */
 struct proof_terms {
     uint32_t cosignatures_min; /* the node waits until this many members have cosigned */
     uint64_t earlier_size_min; /* in records; if not 0, a yes need not have the newest one */
@@ -55,21 +60,13 @@ struct proof_terms {
 };
 /* Makes the client ignore `earlier_size_min` from now on. */
 void client_demand_newest(struct tally_client *client);
-/* The same for a limited number of checks, because a node that refused it may be upgraded. */
-void client_pause_sharing(struct tally_client *client);
-/* Counts a check, and returns true if it may send `earlier_size_min`. */
-bool client_next_check_shares(struct tally_client *client);
-/* The same pair of functions for `known_config` and `known_recovery_ms`. */
-void client_pause_omitting_links(struct tally_client *client);
-bool client_next_check_omits_links(struct tally_client *client);
 /* Works like client_answer(), with these terms for its proof. */
 TALLY_NODISCARD enum tally_err client_answer_proven(struct tally_client *client,
                                                     const struct tally_question *question,
                                                     struct proof_terms terms,
                                                     const struct tally_answer **ret_answer,
                                                     struct tally_diag *diag);
-/* Lists one page of records with their validity. Free it with tally_client_result_free(). An
- * older node refuses the request as TALLY_E_MALFORMED. */
+/* Lists one page of records with their validity. Free it with tally_client_result_free(). */
 struct validity_page;
 struct validity_query;
 TALLY_NODISCARD enum tally_err client_validity(struct tally_client *client,

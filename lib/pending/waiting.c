@@ -239,8 +239,5 @@ enum tally_err waiting_send(const struct waiting_source *source, struct batch_fi
     if (!batch_file_same(file, &kept))
         return fail(diag, TALLY_E_MISMATCH, "the server has answered with other events");
     batch_file_merge(file, &kept);
-    /* A server of release 0.7.0 does not merge the signatures of concurrent signers. */
-    if (batch_file_is_signed(file) || kept.signing.signers_count == file->signing.signers_count)
-        return TALLY_OK;
-    return fail(diag, TALLY_E_CONFLICT, "somebody else signed at the same time");
+    return TALLY_OK;
 }

@@ -64,8 +64,8 @@ TALLY_NODISCARD enum tally_err waiting_comment(const struct json_t *item,
 
 /* Gives the server a partly signed file, and adds to it the signatures that the server has. If
  * it is then complete, the caller must record it. `comment` has no `data` if there is none.
- * Errors: TALLY_E_MISMATCH (the server keeps other events), TALLY_E_CONFLICT (it keeps other
- * signatures instead), and those of batch_file_parse() and documents_ask_server(). */
+ * Errors: TALLY_E_MISMATCH (the server keeps other events), and those
+ * of batch_file_parse() and documents_ask_server(). */
 TALLY_NODISCARD enum tally_err waiting_send(const struct waiting_source *source,
                                             struct batch_file *file,
                                             const struct document *comment,

@@ -380,7 +380,7 @@ static void on_message(void *context, struct link *link, uint32_t number,
     dialer->config.events->message(dialer->config.context, link, number, message);
 }
 
-/* An older node may close the connection without a message if the protocol is wrong. */
+/* A program of another protocol may close the connection without a message. */
 static const char *handshake_failure(const char *why)
 {
     if (why[0] != '\0' && strcmp(why, nng_strerror(NNG_ECONNRESET)) != 0) return why;

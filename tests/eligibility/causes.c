@@ -1,8 +1,7 @@
 /* Compares the causes of every answer with the log, so that each history tests them.
  *
  * A registry links to the record that a cause names, so that record must be an event that can
- * have this effect, and must be about the cause's subject. The fields must also agree with
- * those that a client reads from the same sentence when an older node sends it. */
+ * have this effect, and must be about the cause's subject. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +9,6 @@
 
 #include "base/count.h"
 #include "base/text/text.h"
-#include "client/older/wording.h"
 #include "eligibility/driver.h"
 #include "formats/event/feature.h"
 #include "governance/eligibility/cause.h"
@@ -91,28 +89,9 @@ static void check_no(struct driver *driver, const struct tally_answer *answer,
     require(kind->types != NULL && strstr(kind->types, type) != NULL, type, cause, why);
 }
 
-/* A sentence may say less than the fields, but nothing else. */
-static void check_sentence(const struct tally_cause *cause, const struct tally_cause *read,
-                           const char *text)
-{
-    require(read->record == 0 || read->record == cause->record, "the text has another record",
-            cause, text);
-    /* The text of a withdrawal names the version even if the record's subject is unknown. */
-    const bool is_unknown =
-        text_same(cause->kind, CAUSE_APPROVAL_WITHDRAWN) && cause->subject[0] == '\0';
-
-    require(is_unknown || read->subject[0] == '\0' || text_same(read->subject, cause->subject),
-            "the text has another subject", cause, text);
-    require(read->deadline_ms == 0 || read->deadline_ms / 1000 == cause->deadline_ms / 1000,
-            "the text has another deadline", cause, text);
-    require(text_same(read->runs_on, cause->runs_on), "the text has other weights", cause,
-            text);
-}
-
 void causes_check(struct driver *driver, const struct tally_answer *answer)
 {
     const bool is_strict_no = answer->check.answer == TALLY_E_WARNING;
-    struct tally_answer older = *answer;
     struct arena *scratch = NULL;
 
     driver_must(driver, arena_open(0, &scratch));
@@ -131,13 +110,5 @@ void causes_check(struct driver *driver, const struct tally_answer *answer)
                 "the record is not that of the first warning", &answer->cause, "");
     else
         check_no(driver, answer, scratch);
-
-    driver_must(driver, wording_read_causes(scratch, &older));
-    require(cause_is_withdrawal(&older) == cause_is_withdrawal(answer),
-            "released gates disagree on the withdrawal", &answer->cause, answer->check.why);
-    if (!is_strict_no) check_sentence(&answer->cause, &older.cause, answer->check.why);
-    for (size_t i = 0; i < answer->warnings_count; i++)
-        check_sentence(&answer->warning_causes[i], &older.warning_causes[i],
-                       answer->warnings[i].text);
     arena_close(scratch);
 }

@@ -62,13 +62,14 @@ def lint(path: str, source: str, listed: str = "") -> list[str]:
 
 
 class WordingSearchesTest(unittest.TestCase):
-    def test_a_search_is_reported_outside_the_file_of_its_language(self) -> None:
+    def test_a_search_is_reported_outside_the_files_for_stored_data(self) -> None:
         for path, source in SEARCHES:
-            home = HOMES[Path(path).suffix]
             with self.subTest(source=source):
                 [fault] = lint(path, source)
-                self.assertIn(home, fault)
-                self.assertEqual(lint(home, source), [])
+                self.assertIn("read a field", fault)
+                for home in HOMES:
+                    if Path(home).suffix == Path(path).suffix:
+                        self.assertEqual(lint(home, source), [])
 
     def test_other_code_is_allowed(self) -> None:
         for path, source in OTHER_CODE:

@@ -28,7 +28,7 @@ STATE = EVENT | below("lib/governance", "policy state")
 GOVERNANCE = STATE | below("lib/governance", "authority eligibility")
 CLIENT = FORMATS | below("lib", "wire client governance/eligibility governance/proof")
 LIB = CLIENT | GOVERNANCE | below("lib", "artifact config store ledger formats/state_tree")
-LIB |= below("lib/governance", "rule_table rules") | below("lib/client", "documents job read older workflow recorder")
+LIB |= below("lib/governance", "rule_table rules") | below("lib/client", "documents job read workflow recorder")
 LIB |= below("lib/gate", "check enforcement replica watch")
 HTTP = {"lib/http_server"}
 NODE = below("node", "fastpath raft store net core run")
@@ -66,7 +66,6 @@ MAY = {
     "lib/client/read": FORMATS | below("lib", "governance/policy governance/eligibility client"),
     "lib/client/documents": FORMATS | below("lib", "wire client/read"),
     "lib/client/job": FORMATS | below("lib", "wire client/documents"),
-    "lib/client/older": FORMATS | below("lib", "governance/policy client client/read"),
     "lib/client/workflow": FORMATS | below("lib", "artifact governance/policy client client/documents client/job client/read"),
     "lib/client/recorder": FORMATS | below("lib", "client client/read client/workflow"),
     "lib/gate/enforcement": {"lib/governance/eligibility", "lib/wire"},
@@ -129,8 +128,7 @@ MAY["tools/verifier/audit"] = TOOL | LOG | auditor("report") | {"lib/store"}
 MAY["tests"] = set(MAY)
 
 # The files that belong to another layer than their folder.
-PART_OF = {"lib/client/older/eligibility": "lib/client", "lib/client/older/validity": "lib/client/read",
-           "lib/client/older/wording": "lib/client", "lib/auditor/evidence/page/html": "lib/output"}
+PART_OF = {"lib/auditor/evidence/page/html": "lib/output"}
 
 # The ledger's core knows nothing of models. Whatever MAY allows, it includes only itself and the headers of CORE_USES.
 CORE = below("lib", "base program crypto store wire http_server") | below("lib/formats", "merkle state_tree note")

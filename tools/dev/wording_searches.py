@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that no code decides by the wording of a sentence, except in one file for each language.
+"""Checks that no code decides by the wording of a sentence, except in the files that read stored sentences.
 
 It reports a search, such as strstr(), `in` or a regular expression, if it looks for a phrase or if it looks into a
 value whose name says that it is a sentence, such as `why`. Comparing two sentences with each other is not a search.
@@ -17,13 +17,12 @@ from pathlib import Path
 LIST = "tools/dev/wording_searches.txt"
 FOLDERS = ("lib", "node", "tools")
 LEFT_OUT = re.compile(r"^tools/(dev/|packaging/|site/|verifier/assemble)|/(tests|tallytest|node_modules)/|_test\.go$")
-# The file of each language that may search the sentences of older releases and of records.
+SUFFIXES = {".c", ".h", ".go", ".js", ".py"}
+# The files that may search the sentences of stored data, such as signed fields.
 HOMES = {
-    ".c": "lib/client/older/wording.c",
-    ".h": "lib/client/older/wording.c",
-    ".go": "lib/go/wording.go",
-    ".js": "tools/console/wording.js",
-    ".py": "lib/python/src/tally_ledger/_wording.py",
+    "lib/formats/event/signed_phrases.c",
+    "lib/python/src/tally_ledger/_wording.py",
+    "tools/console/wording.js",
 }
 
 # An expression that ends in the name of a sentence, and is no macro. `text` alone can be any string.
@@ -180,14 +179,14 @@ class Entry:
 
 
 def searches_in_tree(root: Path) -> Iterator[tuple[str, Search]]:
-    """Find the searches outside the file of each language, each with the path of its file."""
-    found = (path for folder in FOLDERS for path in (root / folder).rglob("*") if path.suffix in HOMES)
+    """Find the searches outside HOMES, each with the path of its file."""
+    found = (path for folder in FOLDERS for path in (root / folder).rglob("*") if path.suffix in SUFFIXES)
     paths = sorted(path.relative_to(root).as_posix() for path in found if path.is_file())
     texts = {path: (root / path).read_text(encoding="utf-8") for path in paths if not LEFT_OUT.search(path)}
     macros = {name for path in texts if path.endswith(".h") for name in Source(texts[path], ".h").phrase_names(True)}
     for path, text in texts.items():
         suffix = Path(path).suffix
-        if path == HOMES[suffix]:
+        if path in HOMES:
             continue
         if suffix == ".py":
             searches = searches_in_python(text)
@@ -208,8 +207,7 @@ def faults_in(root: Path) -> list[str]:
         covering = {entry for entry in entries if entry.covers(path, search)}
         used |= covering
         if not covering:
-            remedy = f"read a field, or move a search for older releases to {HOMES[Path(path).suffix]}"
-            faults.append(f"{path}:{search.line}: {search.code} searches for wording; {remedy}")
+            faults.append(f"{path}:{search.line}: {search.code} searches for wording; read a field instead")
     unused = [entry for entry in entries if entry not in used]
     return faults + [f"{LIST}:{entry.line}: no search needs this entry; remove it" for entry in unused]
 

@@ -35,24 +35,8 @@ static void add_report(struct link_set *links, const struct tally_link_report *f
 
 void link_view_add_own(struct link_set *links, const struct tally_status_result *status)
 {
-    struct links_report report = {.member = status->node_id,
-                                  .trouble_kind = status->trouble_kind};
-
-    if (status->reports_count > 0 && status->reports[0].member == status->node_id) {
+    if (status->reports_count > 0 && status->reports[0].member == status->node_id)
         add_report(links, &status->reports[0]);
-        return;
-    }
-    /* The oldest nodes report their trouble only as text. */
-    if (status->trouble_kind == TALLY_TROUBLE_NONE && status->trouble[0] != '\0')
-        report.trouble_kind = UINT32_MAX;
-    for (size_t i = 0; i < bounded(status->members_count); i++) {
-        const struct tally_member_status *member = &status->members[i];
-
-        if (member->id == status->node_id) continue;
-        report.links[report.count++] = (struct tally_link_status){
-            .member = member->id, .heard = member->reachable, .connected = member->reachable};
-    }
-    links_add(links, &report);
 }
 
 void link_view_add_relayed(struct link_set *links, const struct tally_status_result *status)
@@ -77,9 +61,7 @@ static bool put_one_way(struct text *why, const struct link_set *links,
     if (at_a->heard && !at_b->heard)
         text_put(why, "%s receives nothing from %s, although %s hears %s", b->name, a->name,
                  a->name, b->name);
-    /* An older node, which states no election timeout, does not report its connections. */
-    else if (!at_a->connected && at_b->connected && at_a->heard == at_b->heard &&
-             links_report_of(links, a->id)->election_ms > 0)
+    else if (!at_a->connected && at_b->connected && at_a->heard == at_b->heard)
         text_put(why, "%s cannot connect to %s, although %s connects to %s", a->name, b->name,
                  b->name, a->name);
     return why->at > 0;

@@ -12,8 +12,7 @@
 
 struct json_t;
 
-/* Adds the report of the node that sent `status`. For an older node, which sends none, it is
- * derived from the members that the node hears. */
+/* Adds the report of the node that sent `status`. */
 void link_view_add_own(struct link_set *links, const struct tally_status_result *status);
 /* Adds the reports that the node relays, for the members that have none yet. */
 void link_view_add_relayed(struct link_set *links, const struct tally_status_result *status);

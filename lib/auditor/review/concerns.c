@@ -31,7 +31,6 @@ static const struct {
     [CONCERN_OTHER_MODEL] = {"other_model", REVIEW_WARNING},
     [CONCERN_FILES_UNKNOWN] = {"files_unknown", REVIEW_WARNING},
     [CONCERN_CONTENT_UNKNOWN] = {"content_unknown", REVIEW_WARNING},
-    [CONCERN_OLDER_NODE] = {"older_node", REVIEW_WARNING},
     [CONCERN_PICKLE] = {"pickle", REVIEW_DANGER},
     [CONCERN_SETBACKS] = {"setbacks", REVIEW_WARNING},
     [CONCERN_OPEN_QUESTIONS] = {"open_questions", REVIEW_WARNING},
@@ -428,17 +427,6 @@ static void add_other_models(struct assembly *assembly)
     }
 }
 
-static void add_older_node(struct assembly *assembly)
-{
-    const struct review_request *request = assembly->request;
-    const bool is_unrequested = request->heading.act.by[0] == '\0';
-
-    /* A node that sends warnings also sends the tier. A past review comes from no node. */
-    if (is_unrequested && request->tier == NULL && !request->is_past)
-        ADD(assembly, CONCERN_OLDER_NODE,
-            "a node of an earlier release warns only of an open request");
-}
-
 static void add_setbacks(struct assembly *assembly)
 {
     const size_t count = assembly->request->facts->history.setbacks_count;
@@ -520,7 +508,6 @@ struct review_concerns concerns_of(const struct review_request *request, struct 
         {add_named_warnings, false},
         {add_other_models, true},
         {add_unseen, true},
-        {add_older_node, false},
         {add_pickle, true},
         {add_setbacks, true},
         {add_open_questions, false},
@@ -609,8 +596,8 @@ static void add_request(const struct review_request *request, struct dossier_tex
 {
     const struct review_discussion *discussion = &request->discussion;
     const struct review_concerns concerns = concerns_of(request, region);
-    const uint32_t kinds = CONCERNS_WARNINGS | CONCERN_BIT(CONCERN_OLDER_NODE) |
-                           CONCERN_BIT(CONCERN_PICKLE) | CONCERN_BIT(CONCERN_RETRACTED_CLAIMS) |
+    const uint32_t kinds = CONCERNS_WARNINGS | CONCERN_BIT(CONCERN_PICKLE) |
+                           CONCERN_BIT(CONCERN_RETRACTED_CLAIMS) |
                            CONCERN_BIT(CONCERN_INCOMPLETE);
 
     add_lines(&concerns, kinds, list, region);

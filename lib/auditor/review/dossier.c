@@ -184,8 +184,6 @@ static void add_classes(struct dossier_work *work)
                       statement_of(work, item->input, item->data_class, item->stated_by));
     }
     dossier->data_class = dossier_text(work, work->known->data_class);
-    /* A node that sends no class is too old for a ledger that has any. */
-    if (dossier->data_class == NULL) dossier->data_class = class_word(0);
 }
 
 static void add_authors(struct dossier_work *work)

@@ -232,7 +232,7 @@ struct dossier {
     struct dossier_inputs sources;      /* the source versions and the other bases */
     struct dossier_inputs data;         /* the data sets */
     const char *inputs_incomplete;      /* why it may have further inputs, or NULL */
-    struct dossier_statement *licences; /* of the bases and data sets; none from an old node */
+    struct dossier_statement *licences; /* of the bases and data sets */
     size_t licences_count;
     const char *data_class;                 /* the word for the class of all its data */
     struct dossier_statement *data_classes; /* of each data set */

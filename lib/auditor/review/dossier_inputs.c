@@ -154,20 +154,6 @@ static enum tally_err add_attributed(struct walk *walk, const char *subject)
     return visit_queue(walk);
 }
 
-/* An older node lists no inputs, but its licences name the bases and the data sets. */
-static enum tally_err add_licensed(struct walk *walk)
-{
-    const struct tally_approvals_result *known = walk->work->known;
-    enum tally_err err = TALLY_OK;
-
-    for (size_t i = 0; i < known->licences_count && err == TALLY_OK; i++)
-        err = add_attributed(walk, known->licences[i].input);
-    if (known->licences_count > 0)
-        walk->work->dossier->inputs_incomplete =
-            "the node is too old to list all inherited inputs";
-    return err;
-}
-
 /* Adds the inputs that only the node knows. */
 static enum tally_err add_known(struct walk *walk)
 {
@@ -175,7 +161,6 @@ static enum tally_err add_known(struct walk *walk)
     enum tally_err err = TALLY_OK;
     uint32_t level = 0;
 
-    if (known->inputs_count == 0) return add_licensed(walk);
     for (size_t i = 0; i < known->inputs_count && err == TALLY_OK; i++)
         err = add_attributed(walk, known->inputs[i].subject);
     if (err != TALLY_OK || known->inputs_count < PROVENANCE_BY_MAKER_MAX) return err;

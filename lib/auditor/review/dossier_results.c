@@ -5,11 +5,11 @@
 #include <stdio.h>
 
 #include "auditor/review/dossier_work.h"
+#include "auditor/review/unjudged_results.h"
 #include "base/fail.h"
 #include "base/text/text.h"
-#include "client/older/results.h"
-#include "client/older/wording.h"
 #include "crypto/hash.h"
+#include "formats/event/signed_phrases.h"
 
 enum {
     RESULTS_MAX = 64, /* that represent a suite, or block an approval */
@@ -92,7 +92,7 @@ struct dossier_result dossier_result_of(const struct dossier_work *work,
         result.suite_digest = event->judged.suite_digest;
         result.samples = event->metrics.samples;
         result.measured_model = dossier_text(work, event->measured_model);
-        result.may_be_other_model = wording_doubts_measured_model(event->measured_model);
+        result.may_be_other_model = signed_phrase_doubts_model(event->measured_model);
         add_metrics(&result, &event->metrics, work->region);
         if (judged != NULL) result.outcome = dossier_text(work, judged->outcome);
     }
@@ -227,7 +227,7 @@ enum tally_err dossier_results_add(struct dossier_work *work)
 
     if (known->judged_count == 0) {
         err = read_unjudged(work, known, &history);
-        if (err == TALLY_OK) err = older_results_list(&history, work->records.arena, &own);
+        if (err == TALLY_OK) err = unjudged_results_list(&history, work->records.arena, &own);
         known = &own;
     }
     /* The node lists the newest first, so the limits leave out the oldest. */

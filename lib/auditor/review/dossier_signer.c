@@ -13,10 +13,10 @@
 
 #include "artifact/statements/attest.h"
 #include "base/text/out_values.h"
-#include "client/older/wording.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/outcome.h"
+#include "formats/event/signed_phrases.h"
 
 static const char by_key[] = "the signature was verified with a public key";
 
@@ -81,7 +81,7 @@ void dossier_signer_add(struct dossier_result *result, const struct event *event
     struct region *scratch = region_open();
     json_t *payload = event_json_payload(event, region_arena(scratch));
 
-    if (wording_verified_by_key(event->judged.verifier))
+    if (signed_phrase_trusts_key(event->judged.verifier))
         result->signer_note = by_key;
     else if (out_hash_in(payload, "trust_digest", &trusted))
         result->signer_note =

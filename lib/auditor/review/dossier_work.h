@@ -39,8 +39,8 @@ TALLY_NODISCARD enum tally_err dossier_evidence_add(struct dossier_work *work,
                                                     struct dossier_inputs *inputs);
 /* Fill `retractions`, except for the `reason` of each. */
 TALLY_NODISCARD enum tally_err dossier_retractions_add(struct dossier_work *work);
-/* Fill `results` and `other_results`, as the node has judged them. Below feature level 5, and
- * with an older node, the version's own records take the place of `known->judged`. */
+/* Fill `results` and `other_results`, as the node has judged them. Below feature level 5,
+ * the version's own records take the place of `known->judged`. */
 TALLY_NODISCARD enum tally_err dossier_results_add(struct dossier_work *work);
 /* Fill `history`. It needs the results. */
 TALLY_NODISCARD enum tally_err dossier_history_add(struct dossier_work *work);

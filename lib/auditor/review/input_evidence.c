@@ -37,13 +37,7 @@ static const char *word_of(const struct event *event, const char *field, struct 
     return word == NULL ? "" : word;
 }
 
-static void note_ended(struct listing *listing, const struct tally_hash *attestation)
-{
-    *REGION_MAP_PUT(listing->scratch, &listing->ended, OUT_HEX(attestation->bytes)) = true;
-}
-
-/* Ask the node which attestations of a history that is not empty no longer count. If it is too
- * old to tell, its ledger has no checks, and the retractions decide. */
+/* Ask the node which attestations of a history that is not empty no longer count. */
 static enum tally_err find_ended(struct listing *listing, struct records records,
                                  const char *subject, const struct history *history)
 {
@@ -51,18 +45,12 @@ static enum tally_err find_ended(struct listing *listing, struct records records
                                          .subject = subject,
                                          .from = history->events[0].index};
     struct history ended;
-    bool is_known = false;
-    const enum tally_err err = releases_query_undone(records.cluster, query, records.arena,
-                                                     &ended, &is_known, records.diag);
+    const enum tally_err err =
+        releases_query_undone(records.cluster, query, records.arena, &ended, records.diag);
 
-    for (uint32_t i = 0; i < ended.count; i++) note_ended(listing, &ended.events[i].event.hash);
-    for (uint32_t i = 0; !is_known && i < history->count; i++) {
-        const struct event *event = &history->events[i].event;
-        const struct event_ref *ref = event_ref(event, REL_CORRECTS);
-
-        if (event->type == EVENT_ATTESTATION_RETRACTED && ref != NULL)
-            note_ended(listing, &ref->event_hash);
-    }
+    for (uint32_t i = 0; i < ended.count; i++)
+        *REGION_MAP_PUT(listing->scratch, &listing->ended,
+                        OUT_HEX(ended.events[i].event.hash.bytes)) = true;
     return err;
 }
 
@@ -131,9 +119,8 @@ enum tally_err input_evidence_read(struct records records, const char *subject,
                                    struct region *region, struct dossier_evidence *ret_evidence)
 {
     struct listing listing = {.region = region, .scratch = region_open()};
-    const struct history_search search = {
-        .subject = subject,
-        .types = SEARCH_TYPES(EVENT_ATTESTATION_ATTACHED, EVENT_ATTESTATION_RETRACTED)};
+    const struct history_search search = {.subject = subject,
+                                          .types = SEARCH_TYPES(EVENT_ATTESTATION_ATTACHED)};
     struct history history = {0};
 
     records.arena = region_arena(listing.scratch);

@@ -76,9 +76,9 @@ static enum tally_err read_page(const struct past *past, struct tally_log_query 
     if (query.to == 0 || query.to > past->size) query.to = past->size;
     response->log = (struct tally_log_result){.next = query.from, .size = past->size};
     if (query.from >= query.to) return TALLY_OK;
-    const enum tally_err err = filter == NULL
-                                   ? nodes.calls->log(nodes.client, &query, &page, diag)
-                                   : cluster_search(nodes, &query, filter, &page, diag);
+    const enum tally_err err =
+        filter == NULL ? nodes.calls->log(nodes.client, &query, &page, diag)
+                       : nodes.calls->search(nodes.client, &query, filter, &page, diag);
 
     if (err != TALLY_OK) return err;
     struct tally_bytes *records =

@@ -32,7 +32,7 @@ static enum tally_err set_diff(const struct review_work *work, struct review_req
 static const char *version_to_compare(const struct review_request *request,
                                       const struct dossier_usage *usage)
 {
-    /* The node knows which version thresholds are compared with; an older node does not say. */
+    /* The node knows which version thresholds are compared with. */
     if (request->metrics.version_in_use != NULL) return request->metrics.version_in_use;
     /* An unchanged renewal does not replace a version that is merely approved. */
     if (review_is_unchanged(request) && usage->endpoint == NULL) return NULL;

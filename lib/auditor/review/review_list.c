@@ -179,7 +179,7 @@ static void add_demand(const struct review_work *work, struct review_request *re
     REGION_APPEND(work->region, request->demands, request->demands_count, demand);
 }
 
-/* A node sends its notices among the requirements (governance/eligibility/notice.h). */
+/* A node sends its notices among the requirements. */
 static enum tally_err add_demands(const struct review_work *work,
                                   struct review_request *request,
                                   const struct tally_approval *approval,
@@ -198,8 +198,7 @@ static enum tally_err add_demands(const struct review_work *work,
     return err;
 }
 
-/* A node calls every limit "met" that does not prevent the approval, because released clients
- * take any other word for a miss. */
+/* A node calls every limit "met" that does not prevent the approval. */
 static const char *outcome_of(const struct tally_metric *metric)
 {
     const bool is_relative =

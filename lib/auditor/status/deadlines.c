@@ -131,10 +131,10 @@ static enum tally_err add_approval(struct listing *listing, const struct tally_s
     if (serving_has_grace_period(answer)) {
         const enum tally_err err =
             validity_read(listing->cluster, EVENT_STAGE_TRANSITIONED, answer->check.version,
-                          listing->now_ms, listing->arena, &approvals, listing->diag);
+                          listing->arena, &approvals, listing->diag);
 
         if (err != TALLY_OK) return err;
-        kind = DEADLINE_APPROVAL_OR_GRACE;
+        kind = DEADLINE_GRACE;
     }
     for (uint32_t i = 0; i < approvals.count; i++)
         if (approvals.items[i].deadline.kind != DEADLINE_NONE &&
@@ -274,8 +274,8 @@ static bool has_successor(const struct validity_list *recipes, const struct vali
 static enum tally_err add_records(struct listing *listing, enum event_type type)
 {
     struct validity_list list;
-    enum tally_err err = validity_read(listing->cluster, type, NULL, listing->now_ms,
-                                       listing->arena, &list, listing->diag);
+    enum tally_err err =
+        validity_read(listing->cluster, type, NULL, listing->arena, &list, listing->diag);
 
     for (uint32_t i = 0; err == TALLY_OK && i < list.count; i++) {
         const struct deadline *deadline = &list.items[i].deadline;
@@ -310,9 +310,7 @@ static int is_less_exact(enum deadline_kind kind)
 
 static enum deadline_kind group_of(enum deadline_kind kind)
 {
-    if (kind == DEADLINE_EVIDENCE || kind == DEADLINE_GRACE ||
-        kind == DEADLINE_APPROVAL_OR_GRACE)
-        return DEADLINE_APPROVAL;
+    if (kind == DEADLINE_EVIDENCE || kind == DEADLINE_GRACE) return DEADLINE_APPROVAL;
     return kind == DEADLINE_RECIPE ? DEADLINE_PROPOSAL : kind;
 }
 

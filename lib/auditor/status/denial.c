@@ -10,7 +10,6 @@
 #include "base/count.h"
 #include "base/text/text.h"
 #include "client/read/delegations.h"
-#include "client/read/demands.h"
 #include "crypto/hash.h"
 #include "formats/event/fact_kinds.h"
 #include "governance/policy/policy_text.h"
@@ -215,22 +214,21 @@ static json_t *unknown_authors(struct cluster cluster, const struct event *event
 }
 
 struct json_t *denial_rule_details(struct cluster cluster, const struct event *event,
-                                   const struct tally_outcome *outcome, uint16_t id)
+                                   uint16_t id)
 {
     if (id == RULE_AUTHOR_UNKNOWN) return unknown_authors(cluster, event);
     if (id != RULE_RESPONSIBILITY) return NULL;
-    return delegations_why_not(cluster, event, outcome->time_ms);
+    return delegations_why_not(cluster, event);
 }
 
 /* Returns the sentences that explain a failure of a built-in rule, or of a rule that requires
  * votes for a promotion. NULL if there are none. */
 static json_t *details_of(struct tally_client *client, const struct event *event,
-                          const struct tally_outcome *outcome, const struct policy_rule *rule,
-                          uint16_t id)
+                          const struct policy_rule *rule, uint16_t id)
 {
     if (rule != NULL && policy_asks_approvals(rule) && event->type == EVENT_STAGE_TRANSITIONED)
         return lost_votes(cluster_of(client), event);
-    return denial_rule_details(cluster_of(client), event, outcome, id);
+    return denial_rule_details(cluster_of(client), event, id);
 }
 
 /* ---- the parts of a dry run's `why` ---- */
@@ -261,15 +259,13 @@ struct denial_why denial_why_copy(const struct tally_ask_result *dry_run, struct
     return (struct denial_why){.parts = parts, .count = dry_run->why_parts_count};
 }
 
-bool denial_why_is_unmet(struct denial_why why, const struct policy *policy,
-                         const struct policy_rule *rule, uint32_t clause)
+bool denial_why_is_unmet(struct denial_why why, const struct policy_rule *rule, uint32_t clause)
 {
     for (size_t i = 0; i < why.count; i++) {
         const struct tally_why_part *part = &why.parts[i];
-        const struct clause_name name = {part->rule, part->clause, part->detail};
 
         if (text_same(part->kind, WHY_PERMIT) && text_same(part->rule_name, rule->name) &&
-            demands_is_clause(name, policy, rule, clause))
+            part->rule == rule->id && part->clause == clause)
             return true;
     }
     return false;
@@ -297,7 +293,7 @@ static void put_clauses(json_t *object, const struct policy *policy,
 
         if (clause->type == POLICY_CLAUSE_ACTOR_ROLE)
             out_put(item, "roles", roles_json(policy, clause->actor_roles));
-        if (denial_why_is_unmet(why, policy, rule, i)) out_put(item, "unmet", json_true());
+        if (denial_why_is_unmet(why, rule, i)) out_put(item, "unmet", json_true());
         out_push(list, item);
     }
     out_put(object, "effect", json_string(policy_word_text(POLICY_WORD_EFFECT, rule->effect)));
@@ -320,12 +316,12 @@ static json_t *rules_json(struct tally_client *client, struct arena *arena,
         const char *remedy = overtaken != NULL && denial_fails_latecomer(rule, id)
                                  ? overtaken
                                  : remedy_of(rule, id);
-        json_t *object = json_pack("{s:i, s:s, s:s, s:s*, s:o*}", "id", id, "name",
-                                   rule == NULL ? rule_name(id) : rule->name, "text",
-                                   rule == NULL ? denial_rule_text(event, id, text)
-                                                : rule_text(&policy.policy, rule, text),
-                                   "remedy", remedy, "details",
-                                   details_of(client, event, outcome, rule, id));
+        json_t *object =
+            json_pack("{s:i, s:s, s:s, s:s*, s:o*}", "id", id, "name",
+                      rule == NULL ? rule_name(id) : rule->name, "text",
+                      rule == NULL ? denial_rule_text(event, id, text)
+                                   : rule_text(&policy.policy, rule, text),
+                      "remedy", remedy, "details", details_of(client, event, rule, id));
 
         if (rule != NULL && dry_run != NULL)
             put_clauses(object, &policy.policy, rule, denial_why_of(dry_run));

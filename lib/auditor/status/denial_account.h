@@ -45,10 +45,10 @@ bool denial_needs_several(const struct denial_account *account);
 const char *denial_rule_text(const struct event *event, uint16_t id, char to[POLICY_TEXT_SIZE]);
 /* Returns a new array of further sentences about a failed built-in rule, or NULL. */
 struct json_t *denial_rule_details(struct cluster cluster, const struct event *event,
-                                   const struct tally_outcome *outcome, uint16_t id);
+                                   uint16_t id);
 /* Does the dry run say that a permit lacks the clause with this index? */
-bool denial_why_is_unmet(struct denial_why why, const struct policy *policy,
-                         const struct policy_rule *rule, uint32_t clause);
+bool denial_why_is_unmet(struct denial_why why, const struct policy_rule *rule,
+                         uint32_t clause);
 /* Does the rule fail for a promotion that merely comes after another one? `rule` is NULL for a
  * built-in rule. */
 bool denial_fails_latecomer(const struct policy_rule *rule, uint16_t id);

@@ -7,7 +7,6 @@
 
 #include "auditor/status/denial_account.h"
 #include "base/text/text.h"
-#include "client/read/demands.h"
 #include "formats/event/fact_kinds.h"
 #include "governance/policy/policy_words.h"
 #include "governance/rule_table/rules.h"
@@ -173,9 +172,8 @@ static struct lack listed_lack(const struct denial_account *account,
          i++) {
         const struct tally_demand *demand = &account->request->demands[i];
         const struct tally_demand_facts *facts = &account->demand_facts[i];
-        const struct clause_name name = {facts->rule, facts->clause, demand->text};
 
-        if (demands_is_clause(name, &account->policy, rule, index))
+        if (facts->rule == rule->id && facts->clause == index)
             return (struct lack){.text = demand->lacks,
                                  .states_threshold = text_same(facts->lack, LACK_THRESHOLD),
                                  .states_class = facts->by_class};
@@ -380,7 +378,7 @@ static struct suspects unmet_of_permit(const struct denial_account *account,
     struct suspects unmet = {.count = 0};
 
     for (uint32_t i = 0; i < rule->clauses_count; i++)
-        if (denial_why_is_unmet(account->why, &account->policy, rule, i))
+        if (denial_why_is_unmet(account->why, rule, i))
             unmet.items[unmet.count++] = &rule->clauses[i];
     return unmet.count > 0 ? unmet : all_clauses(rule);
 }

@@ -223,8 +223,7 @@ static void explain_builtin(struct denial_account *account, uint16_t id, const c
     if (id == RULE_VERSION_ENDED && denial_fails(account, RULE_BYTES_REVOKED)) remedy = NULL;
     denial_add(account, facts != NULL ? facts : fill(account, reason),
                with_suggestion(account, id, fill(account, remedy)));
-    json_t *details =
-        denial_rule_details(account->cluster, account->event, account->outcome, id);
+    json_t *details = denial_rule_details(account->cluster, account->event, id);
 
     JSON_EACH (details, item) denial_add(account, json_string_value(item), NULL);
     json_decref(details);

@@ -384,9 +384,7 @@ static enum tally_err add_expiry(struct plan *plan)
 {
     const struct next_steps_query *query = plan->query;
     const uint64_t end_ms = plan->answer->valid_until_ms;
-    /* The period is measured by the node's clock, unless an older node omits its time. */
-    const uint64_t now_ms =
-        plan->answer->as_of_ms != 0 ? plan->answer->as_of_ms : query->now_ms;
+    const uint64_t now_ms = plan->answer->as_of_ms; /* by the node's clock */
     struct validity_list approvals = {.count = 0};
     enum tally_err err = TALLY_OK;
 
@@ -395,7 +393,7 @@ static enum tally_err add_expiry(struct plan *plan)
         return TALLY_OK;
     if (has_cause(plan->steps, "data_withdrawal"))
         err = validity_read(query->cluster, EVENT_STAGE_TRANSITIONED, query->version,
-                            query->now_ms, query->arena, &approvals, query->diag);
+                            query->arena, &approvals, query->diag);
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < approvals.count; i++)
         if (approvals.items[i].deadline.kind == DEADLINE_GRACE &&

@@ -16,9 +16,8 @@ struct next_steps_query {
     const char *version;                 /* its subject */
     bool is_archived;                    /* its model */
     const struct history_policy *policy; /* the one in force */
-    uint64_t now_ms;
-    struct arena *arena;   /* for what is read from the node */
-    struct region *region; /* holds the steps */
+    struct arena *arena;                 /* for what is read from the node */
+    struct region *region;               /* holds the steps */
     struct tally_diag *diag;
 };
 

@@ -265,7 +265,7 @@ static bool needs_renewal(const struct validity_item *item, uint64_t now_ms)
 
     if (item->delegation.renewed) return false;
     if (delegation_lacks_giver(status)) return true;
-    if (status != DELEGATION_ACTIVE && status != DELEGATION_UNKNOWN) return false;
+    if (status != DELEGATION_ACTIVE) return false;
     return now_ms >= nearness_begins_ms(item->record.time_ms, item->deadline.due_ms,
                                         DELEGATIONS_NOTICE_MS);
 }
@@ -279,8 +279,8 @@ static void add_delegations(struct cluster cluster, struct region *region,
     enum tally_err err = arena_open(DELEGATIONS_SIZE_MAX, &notices->delegations_arena);
 
     if (err == TALLY_OK)
-        err = validity_read(cluster, EVENT_DELEGATION_GRANTED, NULL, now_ms,
-                            notices->delegations_arena, &all, NULL);
+        err = validity_read(cluster, EVENT_DELEGATION_GRANTED, NULL, notices->delegations_arena,
+                            &all, NULL);
     if (err != TALLY_OK) return;
     for (uint32_t i = 0; i < all.count; i++)
         if (needs_renewal(&all.items[i], now_ms))

@@ -14,17 +14,10 @@ enum tally_err serving_each(struct output *output, struct tally_client *client,
 {
     struct tally_diag diag = {""};
     struct pages pages = {cluster_of(client), .diag = &diag};
-    bool partial = false;
 
-    while (pages_serving(&pages, query)) {
+    while (pages_serving(&pages, query))
         for (size_t i = 0; i < pages.serving->items_count && pages.err == TALLY_OK; i++)
             if (!visit(context, &pages.serving->items[i])) pages.err = TALLY_E_NO_MEMORY;
-        partial |= pages.serving->partial;
-    }
-    if (partial)
-        output_note(output,
-                    "the node that answered lists only live versions; upgrade tallyd on "
-                    "every node to include rollouts, observations and aliases");
     return pages.err == TALLY_OK ? TALLY_OK : cluster_fail(output, pages.err, &diag);
 }
 

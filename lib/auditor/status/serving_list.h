@@ -11,8 +11,8 @@ struct json_t;
 
 /* Called for each item. Returns false if memory runs out. */
 typedef bool serving_visit(void *context, const struct tally_serving *item);
-/* Calls `visit` for the items of all pages from `query.after` on, and prints a note if the node
- * is too old to list everything. Errors, reported through output_fail: those of
+/* Calls `visit` for the items of all pages from `query.after` on.
+ * Errors, reported through output_fail: those of
  * tally_client_serving(). */
 TALLY_NODISCARD enum tally_err serving_each(struct output *output, struct tally_client *client,
                                             struct tally_serving_query query,

@@ -535,7 +535,7 @@ static const char *own_advice(const struct documents_server *server, unsigned st
     if (status == 401 && strchr(server->authorization, '.') == NULL)
         return "the token of TALLY_TOKEN or TALLY_TOKEN_FILE is unknown or has expired, "
                "or its owner is suspended; replace it, or unset it to use your key";
-    if (status == 405) return "the server is read-only or too old; ask its operator";
+    if (status == 405) return "the server is read-only; ask its operator";
     if (status == 413)
         return "the document is larger than the server or its proxy accepts; ask the operator "
                "to raise the upload size";
@@ -676,8 +676,7 @@ static char *batch_body(struct cached_download *const *entries, size_t count)
 
 /* Asks for these documents, which are wanted at one level, in one request. Returns how many of
  * the first ones the server has not postponed, which is at least one. Those of them that stay
- * unknown need a single download. An older server, or a proxy that allows no POST, leaves all
- * unknown. */
+ * unknown need a single download. A proxy that allows no POST leaves all unknown. */
 static size_t download_batch(struct documents_server *server,
                              struct cached_download *const *entries, size_t count)
 {
@@ -852,14 +851,11 @@ static enum tally_err server_put(const struct documents *store, const struct doc
                                  struct tally_diag *diag)
 {
     struct documents_server *server = store->server;
-    struct request request = {"PUT", "documents", &document->id.hash, document, NULL};
-    enum tally_err err = change(server, &request, diag);
+    /* The caller has checked the document for credentials, or restores it. */
+    const struct request request = {"PUT", "documents", &document->id.hash, document,
+                                    "?store_credentials=true"};
+    const enum tally_err err = change(server, &request, diag);
 
-    /* The caller has checked the document, or restores it. Older servers lack the parameter. */
-    if (err == TALLY_OK && states(server, "credential")) {
-        request.query = "?store_credentials=true";
-        err = exchange(server, &request, diag);
-    }
     if (err != TALLY_OK) return err;
     return confirms(server, "present") ? TALLY_OK : fail_on_reply(server, diag);
 }

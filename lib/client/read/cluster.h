@@ -29,6 +29,8 @@ struct cluster_calls {
     __typeof__(client_answer) *answer;
     __typeof__(tally_client_serving) *serving;
     __typeof__(tally_client_approvals) *approvals;
+    __typeof__(client_validity) *validity;
+    __typeof__(client_search) *search;
     __typeof__(tally_client_ask) *ask;
     __typeof__(tally_client_effects) *effects;
     __typeof__(tally_client_result_free) *free_result;
@@ -36,8 +38,6 @@ struct cluster_calls {
     __typeof__(client_answer_proven) *answer_proven;
     __typeof__(client_poll_nodes) *poll_nodes;
     __typeof__(client_take_objection) *take_objection;
-    __typeof__(client_validity) *validity;
-    __typeof__(client_search) *search;
     __typeof__(client_error_cause) *error_cause;
     __typeof__(client_terms) *terms;
     __typeof__(client_set_terms) *set_terms;
@@ -59,10 +59,11 @@ struct client_terms cluster_terms(struct cluster cluster);
 void cluster_set_terms(struct cluster cluster, struct client_terms terms);
 void cluster_next_node(struct cluster cluster);
 struct trust_memo *cluster_trust_memo(struct cluster cluster);
-/* These three also accept a cluster without a client. */
+/* These four also accept a cluster without a client. */
 void cluster_scope_begin(struct cluster cluster);
 void cluster_scope_end(struct cluster cluster);
 void cluster_scope_renew(struct cluster cluster);
+void cluster_draft_stop(struct cluster cluster, bool drafts_stop);
 
 /* Return true if independent reads share a round trip, so that several of them are faster than
  * the pages of one. A rehearsal and the real run get the same result. */
@@ -78,14 +79,6 @@ TALLY_NODISCARD enum tally_err cluster_tolerate(struct cluster cluster, enum tal
  * `err`. It keeps a partial result from code that relies on a whole one. */
 TALLY_NODISCARD enum tally_err cluster_refuse_partial(struct cluster cluster,
                                                       enum tally_err err);
-
-/* Read a page of records with a filter. Errors: those of tally_client_log(), and TALLY_E_LEVEL
- * without a message if the node is too old for that. */
-TALLY_NODISCARD enum tally_err cluster_search(struct cluster cluster,
-                                              const struct tally_log_query *query,
-                                              const struct log_filter *filter,
-                                              const struct tally_log_result **ret_result,
-                                              struct tally_diag *diag);
 
 /* Get the ledger's id from the node that responds. Errors: those of tally_client_status(). */
 TALLY_NODISCARD enum tally_err cluster_ledger_id(struct cluster cluster,

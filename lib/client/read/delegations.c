@@ -9,7 +9,6 @@
 #include <string.h>
 #include <tally/workflow.h>
 
-#include "base/os/clock.h"
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -66,8 +65,7 @@ static bool fits(const struct validity_item *item, const struct event *event)
 static json_t *cause_of(const struct validity_item *item, const struct event *event)
 {
     static const char *const endings[] = {
-        [DELEGATION_UNKNOWN] = ("did not count: it depends on a compromised key ('tally report "
-                                "access' shows this), or the event is an emergency action"),
+        [DELEGATION_UNKNOWN] = "has a status that only a newer tally knows",
         [DELEGATION_ACTIVE] =
             "is active, but covers no emergency action and no event with eight other parties",
         [DELEGATION_GIVER_SUSPENDED] = "does not count, because its giver was suspended",
@@ -174,7 +172,7 @@ static json_t *causes_of(const struct validity_list *list, const struct event *e
     return causes;
 }
 
-json_t *delegations_why_not(struct cluster cluster, const struct event *event, uint64_t time_ms)
+json_t *delegations_why_not(struct cluster cluster, const struct event *event)
 {
     const struct event_type_info *info = event_type_info(event->type);
     struct validity_list list;
@@ -191,8 +189,8 @@ json_t *delegations_why_not(struct cluster cluster, const struct event *event, u
                                              "each such event",
                                              info->name));
     if (arena_open(ARENA_SIZE_MAX, &arena) == TALLY_OK &&
-        validity_read(cluster, EVENT_DELEGATION_GRANTED, event->actor, time_ms, arena, &list,
-                      NULL) == TALLY_OK &&
+        validity_read(cluster, EVENT_DELEGATION_GRANTED, event->actor, arena, &list, NULL) ==
+            TALLY_OK &&
         history_read(cluster, event->actor, EVENT_PRINCIPAL_UPDATED, arena, &updates, NULL) ==
             TALLY_OK) {
         const struct history_event *update = history_newest(&updates, EVENT_PRINCIPAL_UPDATED);
@@ -223,8 +221,7 @@ enum tally_err tally_delegations_list(struct tally_client *client, const char *p
     enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
 
     if (err == TALLY_OK)
-        err = validity_read(cluster, EVENT_DELEGATION_GRANTED, principal, clock_wall_ms(),
-                            arena, &list, diag);
+        err = validity_read(cluster, EVENT_DELEGATION_GRANTED, principal, arena, &list, diag);
     if (err == TALLY_OK) {
         json_t *rows = json_array();
 
@@ -246,9 +243,8 @@ enum tally_err tally_delegations_explain(struct tally_client *client, const void
 
     if (err == TALLY_OK) err = event_decode(bytes_of(event, size), arena, &decoded, diag);
     if (err == TALLY_OK) {
-        json_t *causes = decoded.actor[0] == '\0'
-                             ? NULL
-                             : delegations_why_not(cluster, &decoded, clock_wall_ms());
+        json_t *causes =
+            decoded.actor[0] == '\0' ? NULL : delegations_why_not(cluster, &decoded);
 
         err = dump(causes == NULL ? json_array() : causes, ret_json);
     }

@@ -15,10 +15,9 @@ const char *delegations_join(const char *const *texts, uint32_t count,
                              char to[DELEGATIONS_TEXT_SIZE]);
 /* Return a new JSON object for a delegation. NULL: out of memory. */
 struct json_t *delegations_json(const struct validity_item *item);
-/* Return a new JSON list of sentences that say why no delegation covers the event at `time_ms`.
+/* Return a new JSON list of sentences that say why no delegation covers the event.
  * The last one is the remedy. NULL if the ledger has no delegations at its feature level, or if
  * the node does not respond. */
-struct json_t *delegations_why_not(struct cluster cluster, const struct event *event,
-                                   uint64_t time_ms);
+struct json_t *delegations_why_not(struct cluster cluster, const struct event *event);
 
 #endif

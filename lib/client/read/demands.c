@@ -1,30 +1,20 @@
 #include "client/read/demands.h"
 
-#include <string.h>
-
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/fact_kinds.h"
-#include "governance/policy/policy_text.h"
-
-bool demands_is_clause(struct clause_name name, const struct policy *policy,
-                       const struct policy_rule *rule, uint32_t clause)
-{
-    char own[POLICY_TEXT_SIZE];
-
-    if (name.rule != 0) return name.rule == rule->id && name.clause == clause;
-    return strcmp(name.text, policy_text_clause(policy, &rule->clauses[clause], own)) == 0;
-}
 
 /* Returns NULL for a built-in requirement, and for a clause that this policy lacks. */
 static const struct policy_clause *clause_of(const struct policy *policy,
-                                             struct clause_name name)
+                                             const struct tally_demand_facts *facts)
 {
-    for (uint32_t i = 0; i < policy->rules_count; i++)
-        for (uint32_t k = 0; k < policy->rules[i].clauses_count; k++)
-            if (demands_is_clause(name, policy, &policy->rules[i], k))
-                return &policy->rules[i].clauses[k];
+    for (uint32_t i = 0; i < policy->rules_count; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+
+        if (rule->id == facts->rule && facts->clause < rule->clauses_count)
+            return &rule->clauses[facts->clause];
+    }
     return NULL;
 }
 
@@ -62,11 +52,10 @@ static enum tally_err take(const struct tally_approvals_result *result, size_t i
     for (size_t i = 0; i < item->demands_count; i++) {
         const struct tally_demand *demand = &item->demands[i];
         const struct tally_demand_facts *facts = &result->demand_facts[index][i];
-        const struct clause_name name = {facts->rule, facts->clause, demand->text};
 
         if (demand->lacks[0] == '\0') continue;
         const struct policy_clause *clause =
-            is_same_policy ? clause_of(&policy->policy, name) : NULL;
+            is_same_policy ? clause_of(&policy->policy, facts) : NULL;
         const struct unmet_demand unmet = {
             .text = arena_printf(arena, "%s: %s", demand->text, demand->lacks),
             .by_votes = text_same(facts->kind, DEMAND_APPROVALS),

@@ -34,15 +34,4 @@ TALLY_NODISCARD enum tally_err demands_read(struct cluster cluster,
                                             struct arena *arena, struct demands *ret_demands,
                                             struct tally_diag *diag);
 
-/* How a node names a clause. An older node sends no numbers, so `rule` is 0, and the clause is
- * the one that has the same text. */
-struct clause_name {
-    uint32_t rule, clause; /* as in struct tally_demand_facts */
-    const char *text;
-};
-/* Does the name stand for the clause with this index in a rule of the policy? The node must
- * have used the same policy. */
-bool demands_is_clause(struct clause_name name, const struct policy *policy,
-                       const struct policy_rule *rule, uint32_t clause);
-
 #endif

@@ -1,9 +1,5 @@
-/* newest - Reads matching records from the newest to the oldest.
- *
- * A node of an earlier release lists records only in ascending order. This reader then asks for
- * ranges that end where the previous one began, and adapts their length so that each holds at
- * most one page. The number of those queries grows with the logarithm of the log's size. One
- * thread. */
+/* newest - Reads the records that match any of several filters, from the newest to the oldest.
+ * One thread. */
 #ifndef READ_NEWEST_H
 #define READ_NEWEST_H
 

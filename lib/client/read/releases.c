@@ -1,6 +1,7 @@
 #include "client/read/releases.h"
 
 #include "base/fail.h"
+#include "base/scoped.h"
 
 static enum tally_err add_release(const struct validity *item, enum event_type type,
                                   struct arena *arena, struct history *undone,
@@ -18,28 +19,21 @@ static enum tally_err add_release(const struct validity *item, enum event_type t
 
 enum tally_err releases_query_undone(struct cluster cluster, struct validity_query query,
                                      struct arena *arena, struct history *ret_undone,
-                                     bool *ret_is_known, struct tally_diag *diag)
+                                     struct tally_diag *diag)
 {
-    enum tally_err err;
+    enum tally_err err = TALLY_OK;
 
     *ret_undone = (struct history){0};
-    *ret_is_known = false;
-    if (cluster.calls->validity == NULL) return TALLY_OK;
     do {
         const struct validity_page *page = NULL;
-        struct tally_diag cause = {""};
 
-        err = cluster.calls->validity(cluster.client, &query, &page, &cause);
-        /* An older node does not know the request, or refuses this type. */
-        if (err == TALLY_E_MALFORMED || err == TALLY_E_INVALID) return TALLY_OK;
-        if (err != TALLY_OK) return fail(diag, err, "%s", cause.text);
+        TRY(cluster.calls->validity(cluster.client, &query, &page, diag));
         for (size_t i = 0; i < page->items_count && err == TALLY_OK; i++)
             err = add_release(&page->items[i], (enum event_type)query.type, arena, ret_undone,
                               diag);
         query.from = page->next > query.from ? page->next : 0;
         cluster.calls->free_result(page);
     } while (err == TALLY_OK && query.from != 0);
-    *ret_is_known = err == TALLY_OK;
     return err;
 }
 
@@ -48,9 +42,8 @@ enum tally_err releases_read_undone(struct cluster cluster, enum event_type type
                                     struct history *ret_undone, struct tally_diag *diag)
 {
     const struct validity_query query = {.type = type, .subject = subject};
-    bool is_known = false;
 
-    return releases_query_undone(cluster, query, arena, ret_undone, &is_known, diag);
+    return releases_query_undone(cluster, query, arena, ret_undone, diag);
 }
 
 enum tally_err releases_remove_undone(struct cluster cluster, struct arena *arena,

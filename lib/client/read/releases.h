@@ -2,8 +2,8 @@
  * longer count.
  *
  * The records do not show that a release depends on a compromised key, directly or through a
- * forged policy, so that its quarantine applies again. The results are unverified responses. An
- * older node reports no such release. Errors are those of history_read(). One thread. */
+ * forged policy, so that its quarantine applies again. The results are unverified responses. 
+ * Errors are those of history_read(). One thread. */
 #ifndef READ_RELEASES_H
 #define READ_RELEASES_H
 
@@ -11,10 +11,12 @@
 #include "formats/record/validity.h"
 
 /* Read the records of a query that no longer count into the arena. Its type is a release or
- * attestation.attached. *ret_is_known is false if the node is too old to tell. */
-TALLY_NODISCARD enum tally_err
-releases_query_undone(struct cluster cluster, struct validity_query query, struct arena *arena,
-                      struct history *ret_undone, bool *ret_is_known, struct tally_diag *diag);
+ * attestation.attached. */
+TALLY_NODISCARD enum tally_err releases_query_undone(struct cluster cluster,
+                                                     struct validity_query query,
+                                                     struct arena *arena,
+                                                     struct history *ret_undone,
+                                                     struct tally_diag *diag);
 
 /* Read the undone releases of `subject` (NULL: of all subjects) into the arena. `type` is
  * version.released or dataset.released. */

@@ -1,8 +1,7 @@
 /* search - Reads only the allowed events that a command needs, newest first.
  *
  * A subject collects results, reports and deployments for years, so a command must not read its
- * whole history. A node selects the events by type and term. With a node of an earlier release
- * the result is the same, but this module selects them, in constant memory.
+ * whole history. A node selects the events by type and term.
  *
  * The results are unverified responses. Errors: those of history_read(). One thread. */
 #ifndef READ_SEARCH_H

@@ -21,10 +21,9 @@ struct validity_list {
 
 /* Reads the events of `subject` and below it (NULL: of all subjects) into the arena. `type` is
  * delegation.granted, recipe.proposed or stage.transitioned. A node judges them by its own
- * clock; `now_ms` is for an older node that cannot. Errors: those of history_read(). */
+ * clock. Errors: those of history_read(). */
 TALLY_NODISCARD enum tally_err validity_read(struct cluster cluster, enum event_type type,
-                                             const char *subject, uint64_t now_ms,
-                                             struct arena *arena,
+                                             const char *subject, struct arena *arena,
                                              struct validity_list *ret_list,
                                              struct tally_diag *diag);
 

@@ -144,7 +144,6 @@ struct tally_service {
     uint32_t cosigners;      /* how many cosignatures a checkpoint is known to need */
     uint32_t missing;        /* consecutive responses that lacked an acknowledged record */
     bool stalled;            /* the sender gave up on its previous batch */
-    bool plain;              /* the leader does not support tally_client_prove_many() */
 
     uint32_t threads_count;
     pthread_t threads[5];

@@ -665,13 +665,11 @@ static enum tally_err check_growth(struct tally_service *service,
 
     memcpy(root.bytes, receipt->root, sizeof root.bytes);
     if (receipt->size == seen->size && hash_equal(&root, &seen->root)) return TALLY_OK;
-    if (receipt->size < seen->size && service->plain) return TALLY_OK; /* no `since` was sent */
     const bool grew =
         seen->size == 0 ||
         (receipt->size > seen->size &&
-         (service->plain ||
-          tally_verify_consistency(seen->size, &seen->root, receipt->size, &root,
-                                   result->growth, result->growth_count) == TALLY_OK));
+         tally_verify_consistency(seen->size, &seen->root, receipt->size, &root, result->growth,
+                                  result->growth_count) == TALLY_OK);
     if (!grew)
         return fail(
             diag, TALLY_E_SPLIT_VIEW,
@@ -700,9 +698,8 @@ static enum tally_err check_repeated_stop(struct tally_service *service,
                   ? stop_find_undoing(cluster, &stop.event, queued->index, false, diag)
                   : stop_find_ended_miss(cluster, &stop.event, queued->index, arena, diag);
     arena_close(arena);
-    /* Metrics may be a pass, whose retry must work without read access and with older nodes. */
-    if (!queued->is_stated_stop &&
-        (err == TALLY_E_ACCESS || err == TALLY_E_MALFORMED || err == TALLY_E_NOT_FOUND))
+    /* Metrics may be a pass, whose retry must work without read access. */
+    if (!queued->is_stated_stop && (err == TALLY_E_ACCESS || err == TALLY_E_NOT_FOUND))
         return TALLY_OK;
     if (err == TALLY_E_CONFLICT)
         tally_diag_set(diag, UNDOING_FORMAT, (unsigned long long)queued->index);
@@ -785,12 +782,7 @@ static enum tally_err get_receipts(struct tally_service *service,
          queued = queued->next)
         query.count++;
     query.since = service->seen.size;
-    if (service->plain) query.since = query.count = 0;
     enum tally_err err = tally_client_prove_many(service->prover, &query, &result, diag);
-    if (err == TALLY_E_MALFORMED && !service->plain) {
-        service->plain = true;
-        return TALLY_OK;
-    }
     if (err == TALLY_E_TIMEOUT) /* a smaller request may finish in time */
         service->together = query.count > 1 ? query.count / 2 : 1;
     if (err == TALLY_E_QUORUM) {
@@ -802,7 +794,7 @@ static enum tally_err get_receipts(struct tally_service *service,
         const enum tally_err worse = check_size(service, diag);
         return worse == TALLY_OK ? err : worse;
     }
-    if (err == TALLY_E_NOT_FOUND && !service->plain && ++service->missing > MISSING_MAX)
+    if (err == TALLY_E_NOT_FOUND && ++service->missing > MISSING_MAX)
         return fail(diag, TALLY_E_SPLIT_VIEW,
                     "the ledger has lost record %llu, which it had acknowledged; keep your "
                     "receipts and trust file as evidence",
@@ -823,7 +815,6 @@ static enum tally_err prove_outgoing(struct tally_service *service,
 {
     if (service->refused != TALLY_OK) /* only this thread writes `refused` */
         return fail(diag, service->refused, "%s", service->trouble);
-    service->plain = false; /* the leader may have changed */
     client_prefer(service->prover, outgoing->leader_url);
     while (outgoing->first != NULL) {
         struct queued_event *queued = outgoing->first;

@@ -110,8 +110,10 @@ struct rpc_response {
     const char *leader_url;  /* as in proto/rpc.proto; NULL as for `message` */
     const char *member_urls; /* the same */
     uint32_t refused_event;  /* of an append with TALLY_E_FAULT, from 1; otherwise 0 */
-    uint32_t error_cause;    /* enum rpc_error_cause; decoding derives it for an older node */
+    uint32_t error_cause;    /* enum rpc_error_cause */
     uint32_t pipeline_max;   /* as in proto/rpc.proto */
+    uint32_t release;        /* of its maker (release.h); encoding takes 0 for this program's */
+    bool is_too_old;         /* the code is TALLY_E_LEVEL because of `release` */
     enum rpc_kind kind;      /* RPC_NONE unless code is TALLY_OK */
     union {
         struct tally_append_result append;
@@ -164,10 +166,17 @@ TALLY_NODISCARD enum tally_err rpc_response_encode(const struct rpc_response *re
                                                    struct buffer **ret_bytes,
                                                    struct tally_diag *diag);
 /* Decodes a response. The errors are those of rpc_request_decode(), but unknown fields are
- * ignored, so that an older client can use a newer node. */
+ * ignored, so that a client works with the nodes of the next release. */
 TALLY_NODISCARD enum tally_err rpc_response_decode(struct bytes bytes, struct arena *arena,
                                                    struct rpc_response *ret_response,
                                                    struct tally_diag *diag);
+/* The same for a response from the network. If release_is_too_old() holds, the result has only
+ * `release`, `is_too_old` and the code TALLY_E_LEVEL. */
+struct release_need;
+TALLY_NODISCARD enum tally_err rpc_response_decode_for(struct release_need need,
+                                                       struct bytes bytes, struct arena *arena,
+                                                       struct rpc_response *ret_response,
+                                                       struct tally_diag *diag);
 /* Encodes an error response. Returns NULL if an allocation fails; the client's call then ends
  * at its deadline. */
 struct buffer *rpc_error_encode(enum tally_err code, const char *message,

@@ -56,7 +56,7 @@ static bool copy_trimmed(const char *text, size_t size, char *to, size_t capacit
     return size < capacity;
 }
 
-/* Older nodes reject a name that is not a path segment as malformed. If the nodes do not
+/* Early feature levels allow only names that are path segments. If the nodes do not
  * respond, the check is left to them when the event is sent. */
 static enum tally_err check_level(struct workflow_run *run, const char *option,
                                   const json_t *list)

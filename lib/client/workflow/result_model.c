@@ -24,6 +24,7 @@
 #include "formats/event/feature.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
+#include "formats/event/signed_phrases.h"
 
 enum {
     KIND_ADAPTER = 1, /* of VersionKind in event.proto */
@@ -339,10 +340,6 @@ enum tally_err result_model_compare(struct workflow_run *run, const json_t *defe
 
 /* ---- the event ---- */
 
-/* Signed records contain this phrase, and released clients search for it, so never reword it.
- * client/older/wording.c and tools/console/wording.js read it. */
-#define MEASURED_RUN_WARNING " (warning: "
-
 enum tally_err take_measured_model(struct workflow_run *run, const struct result_values *file)
 {
     const struct results *results = &file->results;
@@ -372,7 +369,7 @@ enum tally_err take_measured_model(struct workflow_run *run, const struct result
     if (has_model) put_name(file, &text, results->model);
     if (has_model && has_adapter) text_put(&text, " + ");
     if (has_adapter) put_name(file, &text, results->adapter);
-    if (remark[0] != '\0') text_put(&text, MEASURED_RUN_WARNING "%s)", remark);
+    if (remark[0] != '\0') text_put(&text, SIGNED_PHRASE_DOUBT "%s)", remark);
     if (is_other && !file->is_failure) err = refuse_service(run, file->path, measured);
     if (err != TALLY_OK) return err;
     if (remark[0] != '\0' && question.version != NULL) {

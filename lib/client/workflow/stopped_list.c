@@ -37,7 +37,7 @@ static void put_parameter(struct text *route, const char *name, const char *valu
     text_put_percent(route, value, strlen(value), "-._");
 }
 
-/* An older server answers 404 too, and must not seem to say that the model has no versions. */
+/* A wrong address gets 404 too, which must not seem to say that the model has no versions. */
 static bool has_route(struct documents_client *client, const char *location,
                       const struct tally_hash *ledger_id)
 {

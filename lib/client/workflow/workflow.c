@@ -900,7 +900,6 @@ static enum tally_err make_event(struct workflow_run *run)
         run->context->remote == NULL && !context_flag(run->context, "dry-run"))
         run_output_save(run);
     if (err == TALLY_OK && run->row->take != NULL) err = run->row->take(run);
-    /* A node of an older release would only report an undefined value. */
     if (err == TALLY_OK && strstr(out_text_in(run->payload, "cause"), "_FAIRNESS") != NULL &&
         run->row->type != EVENT_APPROVAL_REJECTED)
         err =
@@ -927,10 +926,12 @@ bool workflow_shares_barrier(const struct workflow *row)
 enum tally_err workflow_make(struct workflow_run *run)
 {
     if (!workflow_shares_barrier(run->row)) return make_event(run);
+    cluster_draft_stop(run->cluster, stop_is_possible(run->row->type));
     cluster_scope_begin(run->cluster);
     const enum tally_err err = make_event(run);
 
     cluster_scope_end(run->cluster);
+    cluster_draft_stop(run->cluster, false);
     return err;
 }
 

@@ -38,7 +38,6 @@ enum { WHY_PARTS_MAX = 128 }; /* of one denial */
 #define DEMAND_WARNING    "warning"
 #define DEMAND_APPROVALS  "approvals"
 #define DEMAND_VALID_FOR  "valid_for"
-#define DEMAND_OTHER      "other"
 
 /* struct tally_demand_facts.lack */
 #define LACK_COUNT     "count"

@@ -1,7 +1,6 @@
 /* log_filter - The fields of a LogRequest (proto/rpc.proto) that struct tally_log_query lacks.
  *
- * A zeroed filter changes nothing. A node of an earlier release refuses any other one as
- * TALLY_E_MALFORMED. The bytes are borrowed. */
+ * A zeroed filter changes nothing. The bytes are borrowed. */
 #ifndef RECORD_LOG_FILTER_H
 #define RECORD_LOG_FILTER_H
 

@@ -36,10 +36,10 @@ enum tally_err proof_extra_check_limit(enum proof_limit limit, uint32_t count, s
                                        struct tally_diag *diag)
 {
     size += STATE_RECORD_SIZE_MAX;
-    /* The remedy comes first, because those clients shorten a tile server's message. */
     if (limit == PROOF_LIMIT_SMALL && (count > SMALL_SHOWN_MAX || size > PROOF_EXTRA_SIZE_MAX))
-        return fail(diag, TALLY_E_TOO_LARGE,
-                    "upgrade the client, because the status proof exceeds its limit of 72 KiB");
+        return fail(
+            diag, TALLY_E_TOO_LARGE,
+            "the status proof exceeds 72 KiB, and the request does not accept a large one");
     if (count > PROOF_EXTRA_SHOWN_MAX || size > PROOF_EXTRA_STATUS_SIZE_MAX)
         return fail(diag, TALLY_E_TOO_LARGE,
                     "the answer depends on too many state entries for a status proof, whose "

@@ -53,7 +53,7 @@ struct proof_extra {
 /* The status proofs that a verifier accepts. */
 enum proof_limit {
     PROOF_LIMIT_FULL,  /* PROOF_EXTRA_STATUS_SIZE_MAX and PROOF_EXTRA_SHOWN_MAX */
-    PROOF_LIMIT_SMALL, /* PROOF_EXTRA_SIZE_MAX and 2,048 entries, in earlier releases */
+    PROOF_LIMIT_SMALL, /* PROOF_EXTRA_SIZE_MAX and 2,048 entries, which most proofs keep */
 };
 /* Return the most bytes that an entry takes in the extra data, with its framing. */
 size_t proof_extra_entry_size(const struct shown_entry *entry);

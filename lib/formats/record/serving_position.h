@@ -3,7 +3,7 @@
 #define RECORD_SERVING_POSITION_H
 
 /* Like TALLY_SERVING_APPROVALS, but the node may leave out retired and revoked versions, whose
- * answer is always a no. A node of an earlier release answers with TALLY_E_INVALID. */
+ * answer is always a no. */
 #define SERVING_CURRENT_APPROVALS "current-approvals "
 
 #endif

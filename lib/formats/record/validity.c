@@ -85,7 +85,6 @@ const char *deadline_name(enum deadline_kind kind)
         [DEADLINE_EVIDENCE] = "evidence",
         [DEADLINE_REQUEST] = "request",
         [DEADLINE_PROPOSAL] = "proposal",
-        [DEADLINE_APPROVAL_OR_GRACE] = "approval_or_grace_period",
     };
 
     return names[kind];

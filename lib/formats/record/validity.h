@@ -14,7 +14,7 @@
 /* ---- delegations ---- */
 
 enum delegation_status {
-    DELEGATION_UNKNOWN, /* an older node cannot tell whether it depends on a compromised key */
+    DELEGATION_UNKNOWN, /* a status that only a newer node knows; it is not active */
     DELEGATION_ACTIVE,
     /* It has lapsed (governance/authority/lapse.h), and can still be revoked. Below feature
      * level 5, it counts again when a suspended giver is reinstated. */
@@ -74,7 +74,7 @@ struct recipe_approval {
 
 struct recipe_validity {
     enum recipe_state state;
-    bool judged;      /* false: an older node cannot tell `lost`, `accepted` and `missing` */
+    bool judged;      /* always true; a client of release 0.8.0 reads the rest only then */
     bool accepted;    /* it is open, and a rule of the policy in force accepts it */
     uint32_t missing; /* the approvals that it lacks before it can approve any version */
     const struct recipe_approval *approvals; /* oldest first */
@@ -96,10 +96,9 @@ enum deadline_kind {
     DEADLINE_REVIEW,     /* of an emergency */
     DEADLINE_ERASURE,
     /* No record has the following. They come from the lists of what serves and is pending. */
-    DEADLINE_EVIDENCE,          /* the evidence of an approval becomes too old */
-    DEADLINE_REQUEST,           /* an approval request expires */
-    DEADLINE_PROPOSAL,          /* a recipe expires that still lacks an approval */
-    DEADLINE_APPROVAL_OR_GRACE, /* an older node cannot tell which */
+    DEADLINE_EVIDENCE, /* the evidence of an approval becomes too old */
+    DEADLINE_REQUEST,  /* an approval request expires */
+    DEADLINE_PROPOSAL, /* a recipe expires that still lacks an approval */
 };
 /* Returns the value of `what` in messages and reports, such as "grace_period". */
 const char *deadline_name(enum deadline_kind kind);

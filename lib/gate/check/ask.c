@@ -185,8 +185,7 @@ static enum tally_err ask_node(const struct asking *asking, bool proof, uint32_t
 
 static enum tally_err no_proof(struct tally_diag *diag)
 {
-    return fail(diag, TALLY_E_LEVEL,
-                "the node that answered does not support status proofs; upgrade it");
+    return fail(diag, TALLY_E_LEVEL, "the node that answered sent no status proof");
 }
 
 /* Later rounds allow more time for a proof, unless the call can do without it. */

@@ -69,7 +69,15 @@ static enum tally_err decide_from_own_state(void *context, const struct tally_ga
     struct poll *poll = context;
 
     poll->known_size = last_answer_assess(&(struct cache){gate, question}).size;
-    (void)poll->cluster.calls->poll_nodes(poll->cluster.client, question, take_answer, poll);
+    const enum tally_err polled = poll->cluster.calls->poll_nodes(
+        poll->cluster.client, question, take_answer, poll, diag);
+    const bool has_no =
+        poll->worst.answer != NULL && poll->worst.answer->check.answer != TALLY_OK;
+
+    if (polled == TALLY_E_LEVEL && !has_no) {
+        gate_reply_free(&poll->worst);
+        return polled;
+    }
     if (poll->worst.answer == NULL) return fail(diag, TALLY_E_TIMEOUT, "no node answered");
     const enum tally_err err =
         gate_result_of_reply(question, &poll->worst, TALLY_E_PROOF, "", ret_result);

@@ -481,7 +481,7 @@ static enum tally_err judge_behaviour(struct gate_result *result,
     return answer->check.why == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* A node that does not know hosted models answers for any registration with the same root. */
+/* A yes for another registration with the same root must not pass for the hosted model. */
 static void judge_hosted(struct gate_result *result, const struct tally_hash *digests)
 {
     struct tally_answer *answer = &result->answer;

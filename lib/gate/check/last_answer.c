@@ -20,7 +20,6 @@
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/older/wording.h"
 #include "crypto/hash.h"
 #include "formats/receipt/receipt.h"
 #include "gate/check/layers.h"
@@ -97,6 +96,15 @@ static char *encode(const struct last_answer *answer)
     return text;
 }
 
+/* A file that a release up to 0.7.0 saved has no member `withdrawn`, but one of these texts.
+ * The second is that of a withdrawal that only a question's weight digests reveal. */
+static bool saved_text_is_withdrawal(enum tally_err code, const char *why)
+{
+    return code == TALLY_E_NOT_APPROVED &&
+           (strstr(why, "not approved for this environment: the approval of ") != NULL ||
+            strstr(why, " was withdrawn (record ") != NULL);
+}
+
 static bool decode(const json_t *json, struct last_answer *to)
 {
     const long long code = out_number_in(json, "code"), scope = out_number_in(json, "scope");
@@ -117,7 +125,7 @@ static bool decode(const json_t *json, struct last_answer *to)
     copy_text(to->why.text, sizeof to->why.text, out_text_in(json, "why"));
     to->withdrawn = json_object_get(json, "withdrawn") != NULL
                         ? out_true_in(json, "withdrawn")
-                        : wording_is_withdrawal(to->code, to->why.text);
+                        : saved_text_is_withdrawal(to->code, to->why.text);
     return true;
 }
 

@@ -2,9 +2,11 @@
  *
  * Invariant: the cache gives no yes while a reachable node has a no in a later state. A node
  * without a quorum can neither confirm nor prove an answer, so its yes counts for nothing. It
- * may also lag, so its no counts only if it has more records than the cached proof. */
+ * may also lag, so its no counts only if it has more records than the cached proof. A node
+ * that is too old to be asked may have such a no, so the cache does not answer beside it. */
 #include "base/assert.h"
 #include "base/count.h"
+#include "base/fail.h"
 #include "gate/check/cache.h"
 #include "gate/check/gate_internal.h"
 #include "governance/eligibility/mismatch.h"
@@ -77,11 +79,15 @@ enum tally_err gate_answer_in_outage(struct cluster cluster, const struct cache 
     struct gate_result *cached = NULL;
 
     /* The nodes come first, because a cached yes can end while they are asked. */
-    seen->response =
-        cluster.calls->poll_nodes != NULL &&
-        cluster.calls->poll_nodes(cluster.client, cache->question, take_answer, &states);
+    struct tally_diag unasked = {""};
+    const enum tally_err polled =
+        cluster.calls->poll_nodes == NULL
+            ? TALLY_E_TIMEOUT
+            : cluster.calls->poll_nodes(cluster.client, cache->question, take_answer, &states,
+                                        &unasked);
     enum tally_err err = cache_load(cache, outage, &cached, diag);
 
+    seen->response = polled != TALLY_E_TIMEOUT;
     if (overrules(states.no.answer, cached)) {
         seen->no = true;
         err = take_no(cache, &states.no, ret_result, diag);
@@ -89,6 +95,8 @@ enum tally_err gate_answer_in_outage(struct cluster cluster, const struct cache 
         seen->no = true;
         err = cache_forget(cache, NULL, CACHE_ONE_ENVIRONMENT, diag);
         if (err == TALLY_OK) err = cache_load(cache, outage, ret_result, diag);
+    } else if (polled == TALLY_E_LEVEL) {
+        err = fail(diag, polled, "%s", unasked.text);
     } else if (err == TALLY_OK) {
         *ret_result = cached;
         cached = NULL;

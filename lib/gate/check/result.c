@@ -227,8 +227,7 @@ bool gate_predates_trust_file(const struct trust_chain *chain, const struct gate
            receipt_recovered_ms(receipt) == trust_chain_recovered_ms(chain);
 }
 
-/* The node may be of another release, so its text for a proven warning can differ. One that
- * predates the types of warnings is recognised by its text alone. */
+/* The node may be of another release, so its text for a proven warning can differ. */
 static bool has_warning(const struct tally_answer *answer, const struct tally_warning *warning)
 {
     for (size_t i = 0; i < answer->warnings_count; i++) {

@@ -408,9 +408,9 @@ static void add_starts(struct plan *plan)
              hash_among(root, plan->answers.approved, plan->answers.approved_count));
         const bool recorded = is_recorded(plan, root), starts = again || !recorded;
 
-        /* Below level 4 an observation replaces the others, which an old node does not list. */
+        /* Below level 4 an observation replaces the others. */
         if (!level_has(plan->level, FEATURE_SEVERAL_LIVE_VERSIONS) &&
-            (plan->count > 0 || plan->recorded->partial || is_recorded(plan, NULL)))
+            (plan->count > 0 || is_recorded(plan, NULL)))
             break;
         /* Running servers would otherwise displace each other's observations without end. */
         if (plan->memory != NULL && !again && !recorded && is_displaced(plan, root)) continue;

@@ -153,7 +153,6 @@ static enum tally_err find_withdrawal(struct inquiry *inquiry, const struct verd
         unlisted->reason = REASON_NOT_APPROVED;
         unlisted->cause =
             CAUSE(CAUSE_APPROVAL_WITHDRAWN, finding->index, .subject = finding->subject);
-        /* Released gates recognise a withdrawal by this text, so it must not change. */
         unlisted->why = inquiry_text(
             inquiry, "the approval of %s was withdrawn (record %llu), and %s has its weights",
             finding->subject, (unsigned long long)finding->index, listed->version);
@@ -658,7 +657,7 @@ static struct tally_contents contents_of(const struct registration *registration
                                    registration->keys.count - skipped};
 }
 
-/* Released clients read one text; it holds as many warnings as fit. */
+/* The member `warning` is one text, which holds as many warnings as fit. */
 static const char *join_warnings(struct inquiry *inquiry, const struct warnings *warnings)
 {
     char joined[512];

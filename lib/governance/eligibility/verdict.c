@@ -375,7 +375,6 @@ static const char *cause_text(struct inquiry *inquiry, const struct verdict *ver
                         inquiry_date(inquiry, deadline_ms));
 }
 
-/* Released gates recognise a withdrawal by this text, so it must not change. */
 static const char *withdrawal_text(struct inquiry *inquiry, const struct verdict *verdict)
 {
     const char *named = withdrawn_version(verdict), *with = "";

@@ -209,8 +209,6 @@ static void put_approvers(struct text *text, const struct policy *policy,
     put_age(text, clause->max_age_ms);
 }
 
-/* Released clients recognise this clause by its text, and so does client/older/wording.c in the
- * responses of released nodes. Its wording must therefore not change. */
 static void put_approvals(struct text *text, const struct policy *policy,
                           const struct policy_approvals *clause)
 {

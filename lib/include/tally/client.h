@@ -210,8 +210,7 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_client_prove(
     const struct tally_prove_result **ret_result, struct tally_diag *diag);
 
 /* Works like tally_client_prove() for several consecutive records. If the client is `fresh` and
- * the query sets `count` or `since`, the read is linearizable. An older node that does not
- * support these two fields returns TALLY_E_MALFORMED. */
+ * the query sets `count` or `since`, the read is linearizable. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_client_prove_many(struct tally_client *client, const struct tally_prove_query *query,
                         const struct tally_prove_result **ret_result, struct tally_diag *diag);
@@ -286,8 +285,7 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_client_approvals(
  * is decided again. Use a `fresh` client.
  *
  * `event` is an encoded Event message of at most 48 KiB that names its signers, such as the
- * `data` of a struct tally_batch_event. The errors are those of tally_client_append(). An older
- * node that does not support dry runs returns TALLY_E_MALFORMED. */
+ * `data` of a struct tally_batch_event. The errors are those of tally_client_append(). */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_client_ask(struct tally_client *client, const uint8_t *event, size_t event_size,
                  const struct tally_ask_result **ret_result, struct tally_diag *diag);

@@ -353,7 +353,7 @@ struct tally_approvals_result {
      * 4, while no policy is in force, and for a request that is stuck. */
     const struct tally_approval_metrics *metrics;
     /* If the query names a version, its inputs (beyond 4096, only those with a finding): the
-     * declared ones, and then those that a maker attributed. Older nodes list none. */
+     * declared ones, and then those that a maker attributed. */
     const struct tally_version_input *inputs;
     size_t inputs_count;
     /* If the query names a version, from feature level 5 on: its results, newest first, and at
@@ -367,7 +367,7 @@ struct tally_approvals_result {
      * inputs, oldest first. */
     const struct tally_retraction *retractions;
     size_t retractions_count;
-    /* If the query names a version, its data class or "unknown"; "" from an older node. */
+    /* If the query names a version, its data class or "unknown". */
     const char *data_class;
     /* The classes of the data sets among its inputs. */
     const struct tally_input_class *classes;
@@ -387,11 +387,10 @@ struct tally_remark_facts {
      * "approval_change" (of the answer for an approved version), "request_change" (of an open
      * request) and "unlisted_changes" (the number of changes without a remark). */
     const char *kind;
-    /* The change ends or shortens a yes, or ends a request. Unlisted changes may do so. An
-     * older node does not report that a yes is shortened. */
+    /* The change ends or shortens a yes, or ends a request. Unlisted changes may do so. */
     bool stops;
     /* The version or data set that changes, and the name of the environment of its approval or
-     * request. Each is "" if there is none, and from an older node. */
+     * request. Each is "" if there is none. */
     const char *subject, *environment;
 };
 
@@ -408,7 +407,7 @@ struct tally_why_part {
      * and the rule's name. Otherwise both are "". */
     const char *detail, *rule_name;
     /* The number of that rule and, for "permit" and "lack", the index of the clause in it.
-     * `rule` is 0 if there is none, and from an older node. */
+     * `rule` is 0 if there is none. */
     uint32_t rule, clause;
 };
 
@@ -425,7 +424,7 @@ struct tally_ask_result {
     const char *why;
     const struct tally_effects *effects; /* See tally_client_effects(); NULL if unknown. */
     /* Sentences that tell how an allowed event misses its purpose, or which of its names are
-     * not registered (docs/reference/effects.md). An older node sends none. */
+     * not registered (docs/reference/effects.md). */
     const char *const *remarks;
     size_t remarks_count;
     /* The event makes or retracts a claim that changes another, approved version. */

@@ -54,8 +54,8 @@ struct tally_effects {
 };
 
 /* Performs the dry run of tally_client_ask(), with the same parameters and errors, and also
- * asks for the event's effects. The `effects` of the result are NULL if the node is too old to
- * report them, or if its search failed. They are then unknown, which must not be
+ * asks for the event's effects. The `effects` of the result are NULL if the node's search
+ * failed. They are then unknown, which must not be
  * presented as an absence of effects. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_client_effects(struct tally_client *client, const uint8_t *event, size_t event_size,

@@ -6,11 +6,7 @@
  * 1970.
  *
  * The rules for ownership and threads, and the common errors, are those of tally/client.h. An
- * answer from a node is unverified; tally/gate.h asks and verifies.
- *
- * A node whose release does not support feature level 4 fills in only the `check` part of an
- * answer. Its answer has no inputs, `as_of_ms` is 0, and both the reason of a no and the type
- * of a warning are "unspecified". */
+ * answer from a node is unverified; tally/gate.h asks and verifies. */
 #ifndef TALLY_ELIGIBILITY_H
 #define TALLY_ELIGIBILITY_H
 
@@ -201,9 +197,7 @@ struct tally_serving_result {
     const char *next;
     /* The number of records that the node has applied. */
     uint64_t size;
-    /* The node's release does not support feature level 4. Such a node lists only the live
-     * version of each endpoint, and also the rollout if the query sets `endpoint` and
-     * `without_answers`. `index` and `time_ms` are 0, and the rollout's `version` is "". */
+    /* Always false. */
     bool partial;
 };
 
@@ -223,8 +217,8 @@ struct tally_same_weights {
  * Errors:
  *   TALLY_E_NOT_FOUND  The environment, endpoint or version is not registered.
  *   TALLY_E_INVALID    `question` is invalid.
- *   TALLY_E_LEVEL      `base_root` or `strict` is set, and either the node is too old to
- *                      support them or a proof is requested below feature level 4. */
+ *   TALLY_E_LEVEL      The nodes are too old, or a proof is requested with `base_root` or
+ *                      `strict` below feature level 4. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_client_answer(struct tally_client *client, const struct tally_question *question,
                     const struct tally_answer **ret_answer, struct tally_diag *diag);
@@ -248,7 +242,7 @@ tally_client_same_weights(struct tally_client *client, const char *environment,
  * Errors:
  *   TALLY_E_NOT_FOUND  The environment or the endpoint is not registered.
  *   TALLY_E_INVALID    `query` is invalid.
- *   TALLY_E_LEVEL      The node is too old to support `strict` or `next_level`. */
+ *   TALLY_E_LEVEL      The nodes are too old. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_client_serving(struct tally_client *client, const struct tally_serving_query *query,
                      const struct tally_serving_result **ret_result, struct tally_diag *diag);

@@ -28,7 +28,7 @@ struct tally_member_status {
  * the node reports the first. From TALLY_TROUBLE_READ_ONLY to TALLY_TROUBLE_CLOCK_LATE, the
  * node acknowledges nothing. With the later values it acknowledges blocks but must not lead. */
 enum tally_trouble {
-    /* The node is healthy, or it is an older version that reports only the text `trouble`. */
+    /* The node is healthy. */
     TALLY_TROUBLE_NONE,
     /* The node's disk was full when it started. */
     TALLY_TROUBLE_READ_ONLY,
@@ -136,10 +136,10 @@ struct tally_status_result {
      * listed. */
     uint32_t trouble_kind;
     uint32_t readers; /* A checksum of the node's rules for readers; 0 if anyone may read. */
-    uint32_t reading_flags; /* Bits of enum tally_reading. An older node sets none. */
-    uint64_t clock_ms;      /* The node's wall clock, since 1970; 0 from an older node. */
+    uint32_t reading_flags; /* Bits of enum tally_reading. */
+    uint64_t clock_ms;      /* The node's wall clock, since 1970. */
     /* The node's own report, followed by those that other members sent it in the last three
-     * seconds. An older node returns none. */
+     * seconds. */
     const struct tally_link_report *reports;
     size_t reports_count;
 };

@@ -116,8 +116,7 @@ struct tally_approval_metrics {
 struct tally_demand_facts {
     /* The key of a clause in the policy language, such as "approvals" or "evidence"; one of the
      * built-in requirements "finding" and "proof_size"; or one of the notices "tier" and
-     * "warning", which require nothing. From an older node, every clause but "approvals" and
-     * "valid_for" is "other". */
+     * "warning", which require nothing. */
     const char *kind;
     /* The kind of the shortfall: "count" (too few approvals), "request" (a wait has not begun
      * without a request), "threshold" (a result does not meet one), "missing" (an input has no
@@ -125,7 +124,7 @@ struct tally_demand_facts {
      * requirement is met. */
     const char *lack;
     /* For a clause, the number of its rule in the policy in force, and its index in that rule.
-     * `rule` is 0 for other kinds, and from an older node. */
+     * `rule` is 0 for other kinds. */
     uint32_t rule, clause;
     /* With the lack "count", the approvals that count and those that the clause requires. */
     uint32_t found, needed;

@@ -15,7 +15,6 @@
 #include "governance/authority/person.h"
 #include "governance/eligibility/cause.h"
 #include "governance/eligibility/eligibility.h"
-#include "governance/eligibility/notice.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rules/release/answer_budget.h"
 #include "governance/rules/release/approval_terms.h"
@@ -525,7 +524,7 @@ static enum tally_err add_tier(struct approval_check *checker, struct tally_appr
     char notice[NOTICE_SIZE];
 
     facts.tier = policy_word_text(POLICY_WORD_TIER, tier);
-    (void)snprintf(notice, sizeof notice, NOTICE_TIER "%s", facts.tier);
+    (void)snprintf(notice, sizeof notice, "the rules of the risk tier %s", facts.tier);
     return add_demand(checker, approval, facts, notice, "");
 }
 
@@ -542,7 +541,7 @@ static enum tally_err add_warning(struct approval_check *checker,
     if (copy == NULL || cause_copy(arena, cause, copy) != TALLY_OK) return TALLY_E_NO_MEMORY;
     facts.warning = copy;
     facts.warning_text = text;
-    (void)snprintf(notice, sizeof notice, NOTICE_WARNING "%s: %s", cause.kind, text);
+    (void)snprintf(notice, sizeof notice, "attention to the warning %s: %s", cause.kind, text);
     return add_demand(checker, approval, facts, notice, "");
 }
 

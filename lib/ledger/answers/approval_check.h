@@ -51,7 +51,7 @@ TALLY_NODISCARD enum tally_err approval_check_lapse(const struct approval_check 
                                                     const char **ret_text);
 
 /* After approval_check_try(), append the tier that chooses the gate and the warnings for
- * approvers to the demands (governance/eligibility/notice.h). */
+ * approvers to the demands. A notice lacks nothing. */
 TALLY_NODISCARD enum tally_err approval_check_add_notices(struct approval_check *checker,
                                                           struct tally_approval *approval);
 

@@ -10,7 +10,6 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/fact_kinds.h"
-#include "formats/event/miss_phrases.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_monitor.h"
 #include "governance/policy/policy_text.h"
@@ -54,8 +53,7 @@ static void add_fact(struct why *why, const char *kind, const char *text)
                       .kind = kind, .text = text, .detail = "", .rule_name = ""});
 }
 
-/* `link` comes between the rule's name and the detail. Released clients search for it, so it
- * must not change. */
+/* `link` comes between the rule's name and the detail. */
 static void add_of_rule(struct why *why, const char *kind, const struct policy_rule *rule,
                         uint32_t clause, const char *link, const char *detail)
 {
@@ -188,7 +186,7 @@ static enum tally_err explain_denial(struct store *store, const struct govern *g
     /* A client may ask before it has added the other signers. */
     if (facts->recheck == RECHECK_MISSED) {
         result->miss = MISS_KIND_FAILURE;
-        add_fact(&why, WHY_MISS, "if it is allowed, this result counts " MISS_FAILS);
+        add_fact(&why, WHY_MISS, "if it is allowed, this result counts as a failed evaluation");
     }
     result->why = arena_strdup(why.arena, joined);
     result->why_parts = why.parts;
@@ -211,8 +209,8 @@ static enum tally_err explain_allowed(const struct event *event, const struct fa
     if (event->type == EVENT_EVALUATION_RECORDED && facts->recheck == RECHECK_MISSED) {
         result->miss = MISS_KIND_FAILURE;
         result->miss_of_approval = !facts->recheck_by_policy;
-        text_put(&text, "this result %s, so the ledger counts it " MISS_FAILS ": %s",
-                 result->miss_of_approval ? MISS_OF_APPROVAL
+        text_put(&text, "this result %s, so the ledger counts it as a failed evaluation: %s",
+                 result->miss_of_approval ? "misses a threshold of a current approval"
                                           : "misses a threshold of the policy",
                  facts->recheck_text);
     } else if (event->type == EVENT_EVALUATION_RECORDED &&
@@ -228,7 +226,7 @@ static enum tally_err explain_allowed(const struct event *event, const struct fa
                policy_monitor(governed->policy, governed->view, &miss) ==
                    POLICY_REPORT_BREACH) {
         result->miss = MISS_KIND_BREACH;
-        text_put(&text, "the ledger " MISS_BREACHES " %s %s breach: %s",
+        text_put(&text, "the ledger counts this report as %s %s breach: %s",
                  event->monitoring.kind == POLICY_MONITORING_AVAILABILITY ? "an" : "a",
                  policy_word_text(POLICY_WORD_MONITORING, event->monitoring.kind),
                  threshold_miss_text(&miss, missed));

@@ -5,8 +5,8 @@
  * if a key of its actor was later declared compromised since that record or an earlier one.
  *
  * The ledger has only the commitment, so the text comes from a document store
- * (review/people.h). The index reads no state, and needs only the events of a subject,
- * which every released node lists. One thread at a time. */
+ * (review/people.h). The index reads no state, and needs only the events of a subject.
+ * One thread at a time. */
 #ifndef VIEWS_NAMING_H
 #define VIEWS_NAMING_H
 

@@ -336,10 +336,9 @@ static bool is_first(atomic_uint *kinds, enum rpc_kind kind)
     return (atomic_fetch_or(kinds, bit) & bit) == 0;
 }
 
-/* Released clients search for these words. */
 #define UNCHECKED "this node cannot check the certificate, because "
 
-/* After TALLY_E_NOT_LEADER, a client of any release knows that nothing was recorded, tries the
+/* After TALLY_E_NOT_LEADER, a client knows that nothing was recorded, tries the
  * other nodes, and then times out as in an outage. */
 static enum tally_err report_own_fault(struct access *access, struct reader *reader,
                                        enum rpc_kind kind, const char *fault,

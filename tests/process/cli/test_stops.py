@@ -3,6 +3,7 @@
 
 Method: every stop runs with each optional part broken: the dry run, the document store, the private store and the
 receipt. Faults that last until a time-out get one stop of each subject. A sidecar then gets the same faults.
+Every stop also runs at a node that is too old for the command.
 """
 
 import base64
@@ -25,7 +26,7 @@ from unittest import mock
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.gate_world import together
 from runner.http_api import Client, sandbox, token
-from runner.mock_node import CODE, EFFECTS, Silence, forward, mock_node
+from runner.mock_node import CODE, EFFECTS, Silence, as_too_old, forward, mock_node, responder
 from runner.serving_story import record, serve_version
 from support import check, good, run
 
@@ -174,10 +175,12 @@ def situation(number, options, says, *, every, **variables):
 def commands(refusing):
     kept = ["is missing from the document store", "tally documents upload"]
     lost = ["is missing from the document store", "could not be kept", "without a receipt"]
+    real = os.environ["TALLY_CLUSTER"]
     with (
         node(failing) as fails,
         node(silent) as hangs,
         node(undecodable) as garbles,
+        responder(lambda request: as_too_old(forward(real, request))) as too_old,
         dead_store(listens=True) as hung,
         dead_store(listens=False) as down,
     ):
@@ -188,6 +191,7 @@ def commands(refusing):
                 lambda: situation(2, "--out=alice/receipt", lost, every=True, TALLY_CLUSTER=fails, **nowhere),
                 lambda: situation(3, "", kept, every=False, TALLY_CLUSTER=hangs, TALLY_DOCUMENTS=hung),
                 lambda: situation(4, "", kept, every=False, TALLY_CLUSTER=garbles, TALLY_DOCUMENTS=down),
+                lambda: situation(14, "", [], every=True, TALLY_CLUSTER=too_old),
             ]
         )
     tally("annotate --key=alice --subject=model/scorer --kind=minutes --file=paper1", ACCESS, TALLY_DOCUMENTS=refusing)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Goal: `tally exec --store` needs few round trips to start and to remove a model, and misses no answer by that.
 
-Method: a relay counts the round trips to a real node, and a proxy plays nodes that are older or fail. The gate asks
+Method: a relay counts the round trips to a real node, and a proxy plays nodes that fail. The gate asks
 about each name in the store, so most names are links to one approved model.
 """
 
@@ -16,7 +16,7 @@ from pathlib import Path
 from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from runner.mock_node import CHECK, CODE, FRESH, Message, Question, decode, forward, responder, without
+from runner.mock_node import CHECK, CODE, FRESH, Message, Question, decode, forward, responder
 from runner.release import approve, ledger, record, revoke
 from runner.round_trips import Relay
 from runner.store_gate import bytes_read, gate, serves, starts
@@ -24,7 +24,6 @@ from support import check, good, until
 
 STORE = "--environment=live --store=store"
 BUSY, ACCESS = 9, 32  # error codes
-PIPELINE_MAX = 33  # a field of Response
 MODELS, TRIES = 64, 3
 START_MAX, REMOVAL_MAX = MODELS // 8 + 15, 4  # round trips; the first is 40 for 200 models
 BASE_SIZE = 32 << 20
@@ -77,9 +76,9 @@ def gate_behind(respond: Callable[[Message], Message]) -> Iterator[None]:
             yield
 
 
-def a_round_is_interrupted(url: str, kind: str, count: int) -> None:
+def a_round_is_interrupted(url: str, count: int) -> None:
     """The node answers only part of a round. It confirms nothing, so only the listener can find a no."""
-    first, *later = f"a-{kind}", f"b-{kind}", f"z-{kind}"
+    first, *later = "a-first", "b-later", "z-later"
     names = fill_store(count, first, *later)
     roots = [bytes.fromhex(good("tally", "adapter", "root", "--json", name).json()["manifest_root"]) for name in later]
     confirms, unanswered = True, []
@@ -87,8 +86,7 @@ def a_round_is_interrupted(url: str, kind: str, count: int) -> None:
     def respond(request: Message) -> Message:
         if decode(request.get(CHECK, b"")).get(Question.ROOT) in unanswered or (FRESH in request and not confirms):
             return {CODE: BUSY}
-        response = forward(url, request)
-        return without(response, PIPELINE_MAX) if kind == "older" else response
+        return forward(url, request)
 
     with gate_behind(respond):
         serves(*names)
@@ -138,7 +136,6 @@ def a_shared_base_is_hashed_once() -> None:
 with ledger(1) as nodes:
     approve("common")
     round_trips_are_few(nodes.urls[0])
-    a_round_is_interrupted(nodes.urls[0], "pipelining", 260)  # more than fit into one round trip
-    a_round_is_interrupted(nodes.urls[0], "older", 14)
+    a_round_is_interrupted(nodes.urls[0], 260)  # more than fit into one round trip
     further_connections_are_refused(nodes.urls[0])
     a_shared_base_is_hashed_once()

@@ -23,7 +23,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from runner import rpc_route as rpc
 from runner.installation import ADMINS, certificate, install, read, reader_credential, tally
-from runner.mock_node import CODE, PIPELINE_MAX, TEXT, Message, decode, encode
+from runner.mock_node import CODE, PIPELINE_MAX, RELEASE, TEXT, Message, decode, encode
 from runner.rpc_route import Caller, part, server
 from support import SOURCE, check, good, run, until
 
@@ -127,9 +127,8 @@ def levels(robot: Caller, table: list[tuple[Caller, str, bool]]) -> None:
             for kind, response in zip(requests, responses, strict=True):
                 row = caller.url, level, kind, response
                 check(response.get(CODE, 0) == (0 if kind in allowed else E_ACCESS), row)
-                check(
-                    PIPELINE_MAX in response if kind in allowed else set(response) == {CODE, TEXT, rpc.ERROR_CAUSE}, row
-                )
+                refusal = {CODE, TEXT, rpc.ERROR_CAUSE, RELEASE}
+                check(PIPELINE_MAX in response if kind in allowed else set(response) == refusal, row)
         check(events() == before + (rpc.APPEND in allowed), (caller.url, level))
         status = part(caller.ask({rpc.STATUS: b""}), rpc.STATED)
         check((set(status) <= {1, 2, 3, 12, 13, 14, 16, 20, 25, 32}) == (level == "gate"), status)

@@ -16,7 +16,21 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner import rpc_route as rpc
 from runner.installation import certificate, tally
-from runner.mock_node import CHECKED, CODE, FRESH, PIPELINE_MAX, TEXT, Answer, Message, encode, forward, responder
+from runner.mock_node import (
+    CHECKED,
+    CODE,
+    FRESH,
+    MOCK_RELEASE,
+    PIPELINE_MAX,
+    RELEASE,
+    TEXT,
+    Answer,
+    Message,
+    encode,
+    forward,
+    responder,
+    without,
+)
 from runner.release import ledger
 from runner.rpc_route import Caller, part, server
 from runner.tile_server import free_address
@@ -93,14 +107,14 @@ def responses(caller: Caller, nodes: list[Node], stop: Message) -> None:
     address = b"tcp://127.0.0.1:1"
     play(nodes, lambda _: answer(0, 5) | {rpc.MEMBER_URLS: address, 99: b"newer"})
     held = caller.ask({rpc.CHECK: encode(QUESTION | {10: 60000})})
-    check(held == answer(0, 5) | {99: b"newer"}, held)
+    check(held == answer(0, 5) | {RELEASE: MOCK_RELEASE, 99: b"newer"}, held)
     check(seen(nodes) == [CHECK | {FRESH: 1}], f"a held check becomes a linearizable one: {seen(nodes)}")
     for said in (
         refusal(E_TOO_LARGE) | {rpc.REFUSED_EVENT: 1, rpc.ERROR_CAUSE: 1},
         refusal(E_SIGNERS) | {rpc.ERROR_CAUSE: 3},
     ):
         play(nodes, lambda _, said=said: said)
-        check(caller.ask(stop) == said, said)
+        check(without(caller.ask(stop), RELEASE) == said, said)
     for code in E_BUSY, E_NOT_LEADER, E_TIMEOUT, E_ACCESS:
         play(nodes, lambda _, code=code: refusal(code))
         for request in stop, GET, CHECK | {FRESH: 1}:

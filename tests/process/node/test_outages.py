@@ -117,7 +117,6 @@ def the_lists_expire() -> None:
     install_list("n2", "expired")
     install_list("n3", "expired")
     answered, cause = metric("checks_total"), "its revocation list has expired"
-    # Released clients search for this beginning of the node's message; see released/test_phrases.py.
     expect(f"{CHECK} --cert=gate.pem", TIMEOUT, f":7500: this node cannot check the certificate, because {cause}")
     expect(f"{CHECK} --cert=gate.pem --cache=cache --max-age=1h", 0, "cache")
     expect(f"{CHECK} --cert=stolen.pem --cache=cache --max-age=1h", ACCESS, "is revoked")

@@ -16,6 +16,9 @@ Message = dict[int, Value | list[Value]]
 # The numbers of fields in proto/rpc.proto.
 CHECK, FRESH, ASK, EFFECTS = 10, 9, 13, 16  # Request
 CODE, TEXT, PROVEN, CHECKED, CHAIN, PIPELINE_MAX = 1, 2, 7, 12, 30, 33  # Response
+ERROR_CAUSE, RELEASE, ASKED, EFFECTS_FOUND = 34, 35, 15, 18
+MISS = 7  # AskResponse
+MOCK_RELEASE = 999_000_000
 MORE = 2  # ProveResponse
 
 
@@ -70,6 +73,13 @@ def decode(data: bytes) -> Message:
 def without(message: Message, *numbers: int) -> Message:
     """Return a copy that lacks these fields."""
     return {number: value for number, value in message.items() if number not in numbers}
+
+
+def as_too_old(response: Message) -> Message:
+    """Return a Response without the fields by which a client tells release 0.8.0 from 0.7.0."""
+    newer = {CHECKED: (Answer.CAUSE, Answer.WARNING_CAUSES), ASKED: (MISS,), EFFECTS_FOUND: (MISS,)}
+    bodies = {body: encode(without(decode(response[body]), *newer[body])) for body in newer if body in response}
+    return without(response, PIPELINE_MAX, ERROR_CAUSE) | bodies | {RELEASE: 0}
 
 
 def receive(file: BinaryIO) -> tuple[bytes, bytes]:
@@ -144,7 +154,7 @@ def mock_node(
 
 @contextlib.contextmanager
 def responder(respond: Callable[[Message], Message]) -> Iterator[str]:
-    """Map each Request to its Response with `respond`. Yield the mock's URL."""
+    """Map each Request to its Response with `respond`, which need not state a release. Yield the mock's URL."""
 
     class Handler(socketserver.StreamRequestHandler):
         def handle(self) -> None:
@@ -154,7 +164,7 @@ def responder(respond: Callable[[Message], Message]) -> Iterator[str]:
                 while True:
                     number, request = receive(self.rfile)
                     with contextlib.suppress(Silence):
-                        self.wfile.write(frame(number, encode(respond(decode(request)))))
+                        self.wfile.write(frame(number, encode({RELEASE: MOCK_RELEASE} | respond(decode(request)))))
 
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler) as server:
         server.daemon_threads = True

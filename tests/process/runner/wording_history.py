@@ -1,6 +1,6 @@
 """A history on a sandbox that produces the sentences which code has ever read back, and the means to play it.
 
-Each line of HISTORY is a step: an optional @label, the expected exit or HTTP status, and a command of `tally` or a
+Each line of HISTORY is a step: the expected exit or HTTP status, and a command of `tally` or a
 request to the HTTP API. Commands sign as alice unless they name a key. These words can precede a command:
 
   unverified   run it without the trust file
@@ -48,11 +48,11 @@ def approved(version: str, number: int, inputs: str = "--base=tiny-llama", appro
 0 promote {version} --key=carol"""
 
 
-def answered(label: str, status: int, number: int, options: str = "") -> str:
+def answered(status: int, number: int, options: str = "") -> str:
     """Return the steps that check the folder vNUMBER in every way."""
     return f"""\
 {status} check v{number} {PRODUCTION} {options}
-@{label} {status} unverified check v{number} {PRODUCTION} {options}"""
+{status} unverified check v{number} {PRODUCTION} {options}"""
 
 
 HISTORY = f"""\
@@ -67,26 +67,26 @@ HISTORY = f"""\
 0 base register b1 b1
 
 {approved("brief/1", 1)}
-{answered("unknown", 23, 2)}
-@unregistered 7 check --version=scorer/99 {PRODUCTION}
+{answered(23, 2)}
+7 check --version=scorer/99 {PRODUCTION}
 7 check v2 --environment=nowhere
 
 {approved("scorer/2", 2)}
-{answered("yes", 0, 2)}
+{answered(0, 2)}
 0 check v2 {PRODUCTION} --cache=cache --max-age=1h
-{answered("other_base", 20, 2, "--base=b1")}
+{answered(20, 2, "--base=b1")}
 0 offline check v2 {PRODUCTION} --cache=cache --max-age=1h
 0 exec v2 {PRODUCTION} -- true
 0 endpoint register e2 {PRODUCTION} --kind=online
 0 deploy start e2 --version=scorer/2 --key=carol
 0 deploy activate e2 --root=v2 --key=carol
-@breach 0 monitor e2 --key=carol --kind=drift --from=-1h --report=paper --outcome=within --metrics=psi=0.9
+0 monitor e2 --key=carol --kind=drift --from=-1h --report=paper --outcome=within --metrics=psi=0.9
 0 incident open i1 --severity=high --kind=harm --about=model/scorer/version/2
-{answered("warned", 0, 2)}
-{answered("strict", 30, 2, "--strict")}
+{answered(0, 2)}
+{answered(30, 2, "--strict")}
 0 show scorer/2
 0 withdraw scorer/2 {PRODUCTION} --approval {APPROVERS}
-{answered("withdrawn", 20, 2)}
+{answered(20, 2)}
 20 check v2 {PRODUCTION} --cache=cache --max-age=1h
 20 offline check v2 {PRODUCTION} --cache=cache --max-age=1h
 20 exec v2 {PRODUCTION} -- true
@@ -95,40 +95,40 @@ HISTORY = f"""\
 0 show scorer/2
 
 0 register scorer/3 --base=tiny-llama v3
-{answered("never_approved", 20, 3)}
+{answered(20, 3)}
 0 exec v3 {PRODUCTION} --enforcement=report -- true
 0 request scorer/3 {PRODUCTION}
 16 approve scorer/3
 16 promote scorer/3 --key=carol
 0 approve scorer/3 --key=bob
-@unpermitted 16 promote scorer/3 --key=bob
-@ended_request 0 quarantine scorer/3 --key=bob --cause=safety
-{answered("quarantined", 22, 3)}
-@finding 0 pending scorer/3 --key=carol
+16 promote scorer/3 --key=bob
+0 quarantine scorer/3 --key=bob --cause=safety
+{answered(22, 3)}
+0 pending scorer/3 --key=carol
 16 promote scorer/3 --key=carol
 0 revoke scorer/3 {APPROVERS} --cause=safety
-{answered("revoked", 21, 3)}
+{answered(21, 3)}
 
 {approved("scorer/4", 4, "--base=b1")}
 0 base status b1 --status=deprecated
-{answered("deprecated", 0, 4)}
+{answered(0, 4)}
 0 base status b1 --status=revoked {ADMINS}
-{answered("input_revoked", 22, 4)}
+{answered(22, 4)}
 
 {approved("scorer/5", 5, "--base=tiny-llama --trained-on=d1")}
 0 dataset quarantine d1 --cause=privacy
-{answered("data_quarantined", 27, 5)}
+{answered(27, 5)}
 
 {approved("scorer/6", 6, "--base=tiny-llama --trained-on=d2")}
 0 dataset withdraw d2 --scope=part --effective=2d {ADMINS}
-{answered("grace", 0, 6)}
+{answered(0, 6)}
 0 register scorer/7 --base=tiny-llama --trained-on=d4 v7
 0 dataset withdraw d4 --scope=all {ADMINS}
-{answered("data_withdrawn", 27, 7)}
+{answered(27, 7)}
 
 {approved("scorer/8", 8)}
 0 retire scorer/8 --cause=age
-{answered("retired", 20, 8)}
+{answered(20, 8)}
 
 {approved("old/9", 9)}
 0 register scorer/app --prompts-for=old/9 prompts
@@ -136,34 +136,34 @@ HISTORY = f"""\
 0 approve scorer/app --key=bob
 0 promote scorer/app --key=carol
 0 model archive old --cause=replaced
-{answered("model_archived", 20, 9)}
-@runs_on 0 show scorer/app
+{answered(20, 9)}
+0 show scorer/app
 
 0 register scorer/10 --base=tiny-llama v10
 {approved("scorer/11", 11, "--base=tiny-llama --merges=scorer/10")}
 0 quarantine scorer/10 --key=bob --cause=safety
-{answered("input_quarantined", 22, 11)}
+{answered(22, 11)}
 
 0 register assistant/12 --base=tiny-llama v12
-@request 0 request assistant/12 {PRODUCTION}
+0 request assistant/12 {PRODUCTION}
 0 evaluate assistant/12 {TESTED} --metrics=accuracy=0.5 --once
 0 approve assistant/12 --key=bob
-@threshold 16 promote assistant/12 --key=carol
+16 promote assistant/12 --key=carol
 0 evaluate retract assistant/12 --suite=sample-questions --cause=mistake {ADMINS}
 0 evaluate assistant/12 --category=quality --report=passing.json --once
 0 evaluate assistant/12 --category=quality --report=passing.json --once
 0 pending assistant/12 --key=carol
 0 approve assistant/12 --key=bob
 0 promote assistant/12 --key=carol
-{answered("tested", 0, 12)}
-@miss 0 evaluate assistant/12 --category=quality --report=failing.json --once
+{answered(0, 12)}
 0 evaluate assistant/12 --category=quality --report=failing.json --once
-{answered("evaluation_failed", 28, 12)}
+0 evaluate assistant/12 --category=quality --report=failing.json --once
+{answered(28, 12)}
 0 evaluate retract assistant/12 --event={{last_evaluation}} --cause=mistake {ADMINS}
 0 evaluate assistant/12 --category=quality --report=failing.json --once
 0 evaluate retract assistant/12 --event={{last_evaluation}} --cause=mistake {ADMINS}
-@denied_miss 16 evaluate assistant/12 --category=quality --report=failing.json --key=carol
-@relative_miss 0 evaluate assistant/12 --category=quality --report=lower.json --once
+16 evaluate assistant/12 --category=quality --report=failing.json --key=carol
+0 evaluate assistant/12 --category=quality --report=lower.json --once
 
 0 register assistant/13 --base=tiny-llama v13
 0 evaluate assistant/13 --category=quality --report=best.json
@@ -171,22 +171,22 @@ HISTORY = f"""\
 0 approve assistant/13 --key=bob
 0 promote assistant/13 --key=carol
 0 evaluate retract assistant/13 --suite=sample-questions --cause=mistake {ADMINS}
-{answered("evidence_retracted", 28, 13)}
+{answered(28, 13)}
 0 evaluate assistant/13 --category=quality --report=best.json --once
 
 0 register slow/14 --base=tiny-llama --trained-on=d3 v14
-@no_request 0 show slow/14
+0 show slow/14
 0 request slow/14 {PRODUCTION}
 0 approve slow/14 --key=bob
 0 incident open i3 --severity=low --kind=harm --about=model/slow/version/14
-@demands 0 pending slow/14 --key=carol
-@class 16 promote slow/14 --key=carol
+0 pending slow/14 --key=carol
+16 promote slow/14 --key=carol
 0 register slow/15 --base=tiny-llama v15
 0 request --list=list.csv {PRODUCTION} --dry-run
 
 {approved("scorer/16", 16)}
-@links 0 register scorer/17 --base=tiny-llama --trained-on=d3 v16 --dry-run
-@changed_input 0 register scorer/17 --base=tiny-llama --trained-on=d1 v16 --dry-run
+0 register scorer/17 --base=tiny-llama --trained-on=d3 v16 --dry-run
+0 register scorer/17 --base=tiny-llama --trained-on=d1 v16 --dry-run
 0 run start scorer/r1 --base=tiny-llama --trained-on=d3 --method=lora --hyper-parameters=paper
 0 run complete scorer/r1 --output-root=v16 --flop=1e9
 0 register scorer/17 --base=tiny-llama v16
@@ -196,9 +196,9 @@ HISTORY = f"""\
 
 0 incident open i2 --key=carol --severity=low --kind=outage
 0 breakglass open i2 --key=carol {PRODUCTION} --actions=roll-back --expires=1h --uses-max=1 --review-due=1d
-@emergency 0 quarantine scorer/16 --key=carol --cause=safety --emergency=i2 --dry-run
+0 quarantine scorer/16 --key=carol --cause=safety --emergency=i2 --dry-run
 0 quarantine scorer/17 --key=bob --cause=safety
-{answered("other_name", 22, 16)}
+{answered(22, 16)}
 
 0 keygen --name=dora --out=dora
 18 model create m1 --key=dora --owner=alice --risk-tier=low --record-denial
@@ -208,10 +208,10 @@ HISTORY = f"""\
 0 role grant dora --role=approver {ADMINS}
 {approved("scorer/18", 18, approver="dora")}
 0 key revoke dora --public-key=dora.pub --compromised-since={{last_role}} {ADMINS}
-{answered("key_compromised", 29, 18)}
+{answered(29, 18)}
 
 20 eventually check v1 {PRODUCTION}
-{answered("expired", 20, 1)}
+{answered(20, 1)}
 20 status
 0 list
 0 list scorer
@@ -227,7 +227,7 @@ HISTORY = f"""\
 200 GET /v1/requests
 200 GET /v1/versions
 200 GET /v1/inventory
-@http_miss 200 POST /v1/dry-runs/commands/evaluate {{"event_id": "{EVENT_ID}", "options": {{\
+200 POST /v1/dry-runs/commands/evaluate {{"event_id": "{EVENT_ID}", "options": {{\
 "version": "assistant/1", "category": "quality", "suite": "sample-questions", \
 "tests": "{TESTS_DIGEST}", "metrics": "accuracy=0.1"}}}}
 200 POST /v1/dry-runs/commands/retire {{"event_id": "{EVENT_ID}", \
@@ -243,7 +243,6 @@ HISTORY = f"""\
 class Step:
     """One line of the history."""
 
-    label: str
     status: int
     line: str
 
@@ -251,9 +250,8 @@ class Step:
 def steps() -> Iterator[Step]:
     """Parse the history."""
     for line in filter(None, HISTORY.splitlines()):
-        label, _, rest = line[1:].partition(" ") if line.startswith("@") else ("", "", line)
-        status, _, command = rest.partition(" ")
-        yield Step(label, int(status), command.strip())
+        status, _, command = line.partition(" ")
+        yield Step(int(status), command.strip())
 
 
 class Sandbox(contextlib.ExitStack):

@@ -1,19 +1,18 @@
 #!/usr/bin/env python3
 """Goal: repeated checks on a ledger in use share a checkpoint, and still reflect every acknowledged revocation.
 
-Method: a gateway at each node, and one at a node that predates shared checkpoints.
+Method: a gateway at each node.
 """
 
 import contextlib
 import itertools
-import os
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner import gate_world as world
 from runner.http_api import Client, serve
-from runner.mock_node import Answer, Question, Refusal, ask, mock_node
+from runner.mock_node import Answer, Question, ask
 from runner.release import record, revoke
 from support import check, until
 
@@ -58,23 +57,6 @@ def test_size_limit(url):
     check(size_of(newest) >= newest, "the checkpoint is smaller than the client accepts")
 
 
-def test_older_node(url):
-    refused = []
-
-    def older(question):
-        if Question.EARLIER_SIZE_MIN in question:
-            refused.append(question)
-            raise Refusal(world.MALFORMED)
-        return ask(url, question)
-
-    del os.environ["TALLY_CA"]
-    with mock_node(url, older) as mock, serve("--anonymous=gate", f"--cluster={mock}") as address:
-        client = Client(address)
-        check(all(answer_of(client, "good")["approved"] for _ in range(40)), "an older node's yes was refused")
-    check(0 < len(refused) < 20, f"{len(refused)} of 40 checks had to be repeated")
-
-
 with world.ledger(3) as cluster:
     test_revocation(cluster.urls)
     test_size_limit(cluster.urls[0])
-    test_older_node(cluster.urls[0])

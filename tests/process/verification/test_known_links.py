@@ -11,22 +11,19 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner import gate_world as world
-from runner.gate_world import MALFORMED, PRODUCTION, VERIFIED, expect
-from runner.mock_node import CHAIN, CHECK, CODE, Message, Question, decode, forward, responder
+from runner.gate_world import PRODUCTION, VERIFIED, expect
+from runner.mock_node import CHAIN, Message, forward, responder
 from support import Cluster, check, good, until
 
 NO_TLS = "env", "-u", "TALLY_CA"  # for a mock node
-ACCESS = 32
 MOVES = 2
 
 
-def links_sent(url: str, *words: str, refusal: int = 0) -> int:
-    """Count the links of a verified yes. With `refusal`, the node does not know the field."""
+def links_sent(url: str, *words: str) -> int:
+    """Count the links of a verified yes."""
     counts = []
 
     def respond(request: Message) -> Message:
-        if refusal and Question.KNOWN_CONFIG in decode(request.get(CHECK, b"")):
-            return {CODE: refusal}
         response = forward(url, request)
         chain = response.get(CHAIN, [])
         counts.append(len(chain) if isinstance(chain, list) else 1)
@@ -52,8 +49,6 @@ def main(cluster: Cluster) -> None:
     for stores in ["--out=proof"], ["--cache=cache", "--max-age=1h"]:
         check(sent("--trust=requiring", *stores) == MOVES, f"{stores} lacks links")
     good("tally", "verify", "--trust=after-0", PRODUCTION, "proof", "good")
-    for code in MALFORMED, ACCESS:
-        check(sent("--trust=requiring", refusal=code) == MOVES, "the links of an earlier node")
 
 
 with world.ledger() as started:

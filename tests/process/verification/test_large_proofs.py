@@ -1,18 +1,17 @@
 #!/usr/bin/env python3
-"""Goal: a yes whose status proof exceeds 72 KiB is verified everywhere, and an earlier client is told to upgrade.
+"""Goal: a yes whose status proof exceeds 72 KiB is verified everywhere.
 
 Method: a model that was trained further for 80 weeks, on a ledger at feature level 6, whose entries never change.
 """
 
 import functools
-import http
 import subprocess
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner import gate_world as world
-from runner.gate_world import MALFORMED, PRODUCTION, REVOKED, TOO_LARGE, UNVERIFIED, VERIFIED, expect
+from runner.gate_world import PRODUCTION, REVOKED, TOO_LARGE, VERIFIED, expect
 from runner.mock_node import (
     CHECK,
     CODE,
@@ -37,7 +36,7 @@ LAST = f"week{WEEKS}"
 SMALL_FILE_SIZE = 100 * 1024  # 72 KiB in base64, with a checkpoint
 NO_TLS = "env", "-u", "TALLY_CA"  # for a mock node
 CACHE = "--cache=cache", "--max-age=1h"
-TIMEOUT, ACCESS = 10, 32
+TIMEOUT = 10
 
 
 def train() -> None:
@@ -65,7 +64,7 @@ def test_gates() -> None:
     good("tally", "show", f"assistant/{LAST}")
 
 
-def test_earlier_client(url: str) -> None:
+def test_small_request(url: str) -> None:
     """A request without `large_proof` still gets a small proof."""
     for name, code in ("good", None), (LAST, TOO_LARGE):
         question: Message = {
@@ -75,24 +74,7 @@ def test_earlier_client(url: str) -> None:
         }
         response = forward(url, {CHECK: encode(question), FRESH: 1})
         check(response.get(CODE) == code, str(response))
-        check(code is None or b"upgrade the client" in response[TEXT], str(response))
-
-
-def test_earlier_node(url: str) -> None:
-    """It refuses the field as malformed, or as forbidden if the client may only check."""
-
-    def refuse(code: int, question: Message) -> Message:
-        if Question.LARGE_PROOF in question:
-            raise Refusal(code)
-        return ask(url, question)
-
-    for code in MALFORMED, ACCESS:
-        with mock_node(url, functools.partial(refuse, code)) as earlier:
-            words = f"--cluster={earlier}", PRODUCTION
-            expect(VERIFIED, "--trust=requiring", *words, "good", before=NO_TLS)
-            expect(UNVERIFIED, "--trust=lenient", *words, LAST, before=NO_TLS)
-            said = expect(TOO_LARGE, "--trust=requiring", *words, LAST, before=NO_TLS).text
-            check("upgrade tallyd" in said, said)
+        check(code is None or b"exceeds 72 KiB" in response[TEXT], str(response))
 
 
 def test_overload(url: str) -> None:
@@ -112,7 +94,7 @@ def test_overload(url: str) -> None:
 
 
 def test_tile_server() -> None:
-    """Only an earlier release of the client is refused."""
+    """Any program gets a large proof without asking for one."""
     witness, address = Cosigner(Path.cwd()), free_address()
     witness.up = True
     witness.require("requiring", Path("witnessed"), f"http://{address}")
@@ -120,9 +102,6 @@ def test_tile_server() -> None:
         expect(VERIFIED, "--trust=witnessed", PRODUCTION, LAST)
         path = f"status?root={world.root(LAST)}&environment=production"
         until(lambda: len(server.get(path).body) > SMALL_FILE_SIZE, "the tile server gives any program the proof")
-        refusal = server.get(path, **{"User-Agent": "tally/0.1.0"})
-        check(refusal.status == http.HTTPStatus.BAD_REQUEST, str(refusal.status))
-        check(refusal.body.startswith(b"upgrade the client"), refusal.body.decode())
 
 
 def test_watch(url: str) -> None:
@@ -188,8 +167,7 @@ def main(cluster: Cluster) -> None:
     """Run the tests; the last two need the end of the yes, which the first of them records."""
     train()
     test_gates()
-    test_earlier_client(cluster.urls[0])
-    test_earlier_node(cluster.urls[0])
+    test_small_request(cluster.urls[0])
     test_overload(cluster.urls[0])
     test_tile_server()
     test_watch(cluster.urls[0])

@@ -171,8 +171,8 @@ def lies() -> list[Lie]:
     invented = replay("recent")
     # A ledger of level 3 has TLS keys, but cannot prove a strict answer.
     level_3 = {("lenient", "strict"): UNVERIFIED, ("requiring", "strict"): LEVEL}
-    # A node that ignores digests may be of an older release.
-    old_node = {("lenient", way): UNVERIFIED for way in KEEPS_PROOF}
+    # A lenient gate asks again with fewer digests, and marks that yes as unverified.
+    fewer_digests = {("lenient", way): UNVERIFIED for way in KEEPS_PROOF}
     folders = tuple(way for way in WAYS if way not in ("version", "gateway"))
     elsewhere = {Question.ENVIRONMENT: b"trial"}
     other_root = {Question.ROOT: bytes.fromhex(root("good"))}
@@ -201,7 +201,6 @@ def lies() -> list[Lie]:
         Lie("an old proof before the file's checkpoint", replay("old"), STALE, trust="updated-", ways=("plain",)),
         Lie("an expired trust file", honest, STALE, artifact="good", trust="expired-"),
         Lie("an old level", refuse_proofs(Refusal(LEVEL), invented), PROOF, exceptions=level_3),
-        Lie("an old release", refuse_proofs(Refusal(MALFORMED), invented), PROOF, exceptions=level_3),
         Lie("a large proof", refuse_proofs(Refusal(TOO_LARGE), invented), TOO_LARGE, tolerated=True),
         Lie("a timeout", refuse_proofs(Refusal(TIMEOUT), invented), TIMEOUT, tolerated=True),
         Lie("busy", refuse_proofs(Refusal(BUSY), invented), BUSY, tolerated=True, ways=("plain", "cache")),
@@ -210,10 +209,10 @@ def lies() -> list[Lie]:
             tolerated=True, ways=("plain",)),
         Lie("no lie about digests", honest, REVOKED, artifact="repacked", ways=folders),
         Lie("dropped digests", substitute({}, Question.WEIGHTS), LEVEL, tolerated=True, artifact="repacked",
-            ways=folders, exceptions=old_node),
+            ways=folders, exceptions=fewer_digests),
         Lie("dropped digests and false contents",
             amend(substitute({}, Question.WEIGHTS), {Answer.CONTENTS: b"x" * 64}), LEVEL, tolerated=True,
-            artifact="repacked", ways=("plain", "cache"), exceptions=old_node),
+            artifact="repacked", ways=("plain", "cache"), exceptions=fewer_digests),
     ]  # fmt: skip
 
 

@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "cli/cli.h"
 #include "formats/record/batch.h"
+#include "formats/record/validity.h"
 #include "support/command/cli_run.h"
 
 struct fake_cluster fake;
@@ -164,6 +165,30 @@ static enum tally_err fake_log(struct tally_client *client, const struct tally_l
     return TALLY_OK;
 }
 
+static enum tally_err fake_search(struct tally_client *client,
+                                  const struct tally_log_query *query,
+                                  const struct log_filter *filter,
+                                  const struct tally_log_result **ret_result,
+                                  struct tally_diag *diag)
+{
+    (void)filter;
+    return fake_log(client, query, ret_result, diag);
+}
+
+static enum tally_err fake_validity(struct tally_client *client,
+                                    const struct validity_query *query,
+                                    const struct validity_page **ret_page,
+                                    struct tally_diag *diag)
+{
+    static const struct validity_page nothing;
+
+    (void)client;
+    (void)query;
+    (void)diag;
+    *ret_page = &nothing;
+    return TALLY_OK;
+}
+
 static enum tally_err fake_ask(struct tally_client *client, const uint8_t *event,
                                size_t event_size, const struct tally_ask_result **ret_result,
                                struct tally_diag *diag)
@@ -196,6 +221,8 @@ static const struct cluster_calls fake_calls = {
     .status = fake_status,
     .subject = fake_subject,
     .log = fake_log,
+    .search = fake_search,
+    .validity = fake_validity,
     .ask = fake_ask,
     .effects = fake_ask,
     .free_result = fake_free,

@@ -221,8 +221,7 @@ static enum tally_err search_log(struct tally_client *client,
                                  struct tally_diag *diag)
 {
     (void)client;
-    return ledger_cluster.lacks_search ? TALLY_E_MALFORMED
-                                       : read_page(query, filter, ret_result, diag);
+    return read_page(query, filter, ret_result, diag);
 }
 
 /* The clock of this node is that of the next block. */
@@ -298,7 +297,6 @@ static enum tally_err validity(struct tally_client *client, const struct validit
     struct validity_page *page = must_alloc(sizeof *page);
 
     (void)client;
-    if (ledger_cluster.lacks_validity) return TALLY_E_MALFORMED;
     ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
     *ret_page = page;
     return ledger_validity(run->store, arena, query, run->chain.time_ms, page, diag);

@@ -16,8 +16,6 @@ struct ledger_cluster {
     struct ledger_run run;
     enum tally_err refuse;    /* the next append is refused with this; TALLY_OK: not */
     bool lose_answer;         /* the next append is recorded, and its answer lost */
-    bool lacks_validity;      /* it refuses that request, as a released node does */
-    bool lacks_search;        /* it refuses a log_filter in the same way */
     uint64_t records_read;    /* that its responses have had */
     uint64_t entries_indexed; /* by its searches */
     uint32_t appends;

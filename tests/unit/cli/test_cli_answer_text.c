@@ -30,7 +30,7 @@ static const struct {
     const char *text;
 } caveats[] = {
     {WARNED, "\nbut        an incident is open [incident]\n"},
-    {WARNED, "\nbut        an old node warns\n"},
+    {WARNED, "\nbut        an old ledger warns\n"},
     {WARNED, "\nbut        a newer node warns [of_a_later_release]\n"},
     {UNVERIFIED, "\nunverified too few members cosigned\n"},
     {UNVERIFIED | PROOF, "\nas of      1970-01-03"},
@@ -56,7 +56,7 @@ static struct tally_answer answer_with(const struct remedy_row *row, unsigned tr
                                                 {.subject = "dataset/d"}};
     static const struct tally_warning warnings[] = {
         {"incident", "an incident is open", 9},
-        {"unspecified", "an old node warns", 0},
+        {"unspecified", "an old ledger warns", 0},
         {"of_a_later_release", "a newer node warns", 0}};
 
     return (struct tally_answer){.check = {.answer = row->code,

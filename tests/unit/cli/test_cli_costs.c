@@ -8,7 +8,6 @@
 #include "auditor/log/cluster.h"
 #include "base/text/text.h"
 #include "formats/event/level.h"
-#include "formats/record/serving_position.h"
 #include "ledger/replay/replay_internal.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
@@ -18,15 +17,12 @@
 
 static struct cluster_calls real, counting;
 static size_t items_listed, approvals_asked;
-static bool is_released_node;
 
 static enum tally_err count_serving(struct tally_client *client,
                                     const struct tally_serving_query *query,
                                     const struct tally_serving_result **ret_result,
                                     struct tally_diag *diag)
 {
-    if (is_released_node && text_same(query->after, SERVING_CURRENT_APPROVALS))
-        return TALLY_E_INVALID;
     const enum tally_err err = real.serving(client, query, ret_result, diag);
 
     if (err == TALLY_OK) items_listed += (*ret_result)->items_count;
@@ -49,7 +45,6 @@ static void setup(void)
     counting.serving = count_serving;
     counting.approvals = count_approvals;
     cluster_calls = &counting;
-    is_released_node = false;
 }
 
 static void add_version(const char *version, unsigned weights, const char *options)
@@ -68,11 +63,10 @@ START_TEST(the_list_of_models_judges_no_retired_version)
     team_approve("m/1");
     team_approve("m/2");
     team_do("ann", "retire --version=m/2 --cause=replaced");
-    is_released_node = _i == 1;
     items_listed = 0;
     ck_assert_int_eq(cli_run("list --cluster=u --environment=production"), 0);
     cli_must_print("version 1\n");
-    ck_assert_uint_eq(items_listed, is_released_node ? 2 : 1);
+    ck_assert_uint_eq(items_listed, 1);
 }
 END_TEST
 
@@ -176,7 +170,7 @@ int main(void)
     TCase *all = tcase_create("all");
 
     tcase_add_checked_fixture(all, setup, team_close);
-    tcase_add_loop_test(all, the_list_of_models_judges_no_retired_version, 0, 2);
+    tcase_add_test(all, the_list_of_models_judges_no_retired_version);
     tcase_add_loop_test(all, a_vote_reads_no_inherited_input, 0, 2);
     tcase_add_loop_test(all, a_vote_warns_of_a_forged_input, 0, 2);
     tcase_add_test(all, a_vote_warns_of_an_input_under_a_forged_role);

@@ -285,14 +285,13 @@ START_TEST(list_agrees_about_an_uncompared_signature)
 }
 END_TEST
 
-START_TEST(list_of_an_older_node_omits_what_was_retracted)
+START_TEST(list_omits_what_was_retracted)
 {
     open_with(CHECKED);
     (void)must_attest(FIXTURE_AUTHOR, "dataset/d", OTHER_PASS);
     const struct tally_hash failure = must_attest(FIXTURE_AUTHOR, "dataset/d", CHECK("FAILED"));
 
     team_do("ann", REQUEST "m/1");
-    ledger_cluster.lacks_validity = true;
     must_list_failure(true);
     ck_assert_uint_eq(retract(FIXTURE_AUTHOR, failure), 0);
     must_list_failure(false);
@@ -355,7 +354,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, approval_ends_with_the_key_of_its_evidence);
     tcase_add_loop_test(all, list_follows_the_end_of_a_failure, 0, ENDINGS_COUNT);
     tcase_add_test(all, list_agrees_about_an_uncompared_signature);
-    tcase_add_test(all, list_of_an_older_node_omits_what_was_retracted);
+    tcase_add_test(all, list_omits_what_was_retracted);
     tcase_add_test(all, recipe_needs_the_evidence_too);
     tcase_add_test(all, check_needs_level_8);
     suite_add_tcase(suite, all);

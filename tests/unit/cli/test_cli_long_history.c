@@ -1,6 +1,6 @@
 /* Goal: a command reads no more records as a ledger ages, still finds the old ones that matter,
  * and says what it did not search. Method: commands against a ledger in memory, which counts
- * the records that it returns. It also plays a released node, which cannot search. */
+ * the records that it returns. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -184,7 +184,6 @@ START_TEST(a_rollback_passes_other_models_in_linear_time)
         team_do("ops", "deploy retire --endpoint=e --version=other/1");
     }
     team_deploy("m/1", "a");
-    ledger_cluster.lacks_search = _i == 1;
     ledger_cluster.records_read = 0;
     team_do("ops", "deploy rollback --endpoint=e --cause=health");
     ck_assert_uint_lt(ledger_cluster.records_read, UINT64_C(5) * OTHERS);
@@ -195,19 +194,6 @@ START_TEST(a_rollback_passes_other_models_in_linear_time)
 END_TEST
 
 /* ---- old records that matter ---- */
-
-/* Reviews m/1 at a released node and at a current one, which must agree. */
-static void review(void)
-{
-    ledger_cluster.lacks_search = true;
-    ask("pending --version=m/1");
-    char *released = strdup(cli_run_out);
-
-    ledger_cluster.lacks_search = false;
-    ask("pending --version=m/1");
-    ck_assert(released != NULL && strcmp(released, cli_run_out) == 0);
-    free(released);
-}
 
 START_TEST(nightly_passes_hide_no_old_result)
 {
@@ -221,18 +207,15 @@ START_TEST(nightly_passes_hide_no_old_result)
                 "evaluate m/1 --category=safety --suite=rare --tests=report --result=passed");
     test_nightly(YEAR);
     team_do("ann", REQUEST "m/1");
-    review();
+    ask("pending --version=m/1");
     cli_must_print("did not pass it in at least 1 run");
     cli_must_print("1 miss, apart from older runs that were not searched");
     cli_must_print("safety rare: 2 runs, 0 misses\n");
-    for (int released = 0; released < 2; released++) {
-        ledger_cluster.lacks_search = released;
-        team_do("eve", EVALUATE "--version=m/1 --metrics=auc=0.85 --once");
-        cli_must_print("unchanged");
-        team_do("ria+rob", "override --subject=model/m/version/1 --file=report --dry-run");
-        cli_as("eve", TALLY_E_INVALID, RETRACT "m/1");
-        cli_must_say("too many matching events");
-    }
+    team_do("eve", EVALUATE "--version=m/1 --metrics=auc=0.85 --once");
+    cli_must_print("unchanged");
+    team_do("ria+rob", "override --subject=model/m/version/1 --file=report --dry-run");
+    cli_as("eve", TALLY_E_INVALID, RETRACT "m/1");
+    cli_must_say("too many matching events");
     team_do("eve", RETRACT "m/1 --event=%llu", pass);
     cli_people_close();
 }
@@ -248,7 +231,7 @@ START_TEST(a_renewal_shows_a_breach_among_any_number_of_reports)
         team_do(i % 2 == 0 ? "eve" : "eli",
                 "evaluate m/1 --category=safety --suite=s%d --tests=report --result=passed", i);
     team_do("ann", REQUEST "m/1");
-    review();
+    ask("pending --version=m/1");
     cli_must_print("kind drift, outcome breach");
     cli_must_print("were searched only for stated warnings and breaches");
     /* The reports about one version do not enlarge the review of another. */
@@ -394,7 +377,7 @@ int main(void)
     tcase_add_test(all, a_graph_of_forms_says_if_it_lacks_versions_of_other_models);
     suite_add_tcase(suite, all);
     tcase_set_timeout(rollbacks, 300);
-    tcase_add_loop_test(rollbacks, a_rollback_passes_other_models_in_linear_time, 0, 2);
+    tcase_add_test(rollbacks, a_rollback_passes_other_models_in_linear_time);
     suite_add_tcase(suite, rollbacks);
     tcase_add_test(responses, a_response_of_another_type_or_form_is_harmless);
     suite_add_tcase(suite, responses);

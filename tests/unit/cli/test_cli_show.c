@@ -134,19 +134,9 @@ static enum tally_err count_answer(struct tally_client *client,
     return real->answer(client, question, ret_answer, diag);
 }
 
-static enum tally_err serve_as_released(struct tally_client *client,
-                                        const struct tally_serving_query *query,
-                                        const struct tally_serving_result **ret_result,
-                                        struct tally_diag *diag)
-{
-    return query->after[0] == '\0' ? real->serving(client, query, ret_result, diag)
-                                   : TALLY_E_INVALID;
-}
-
 /* The versions fill more than one page. */
-START_TEST(a_list_takes_pages_and_an_older_node_gives_the_same)
+START_TEST(a_list_takes_pages)
 {
-    static char expected[sizeof cli_run_out];
     char version[16];
 
     open_with_version(LEVEL_NEWEST);
@@ -166,13 +156,8 @@ START_TEST(a_list_takes_pages_and_an_older_node_gives_the_same)
         const char *line = of_model ? "list m --json" : "list --json";
 
         questions = 0;
-        calls.serving = real->serving;
         must_show(line, of_model ? "\"revoked\"" : "\"model/m/version/1\"");
         ck_assert_uint_eq(questions, 0);
-        memcpy(expected, cli_run_out, sizeof expected);
-        calls.serving = serve_as_released;
-        must_show(line, "\"verified\": false");
-        ck_assert(strcmp(cli_run_out, expected) == 0 && questions > 0);
     }
     cluster_calls = real;
     team_close();
@@ -284,10 +269,6 @@ START_TEST(a_release_with_a_compromised_key_is_shown_as_the_ledger_judges_it)
 
     ck_assert((strstr(cli_run_out, "quarantined in production") != NULL) == applies);
     ck_assert((strstr(cli_run_out, "in quarantine") != NULL) == applies);
-
-    ledger_cluster.lacks_validity = true; /* an older node still responds */
-    must_show("get --fresh --subject=model/m/version/1", " in production");
-    ledger_cluster.lacks_validity = false;
     team_close();
 }
 END_TEST
@@ -304,7 +285,7 @@ static Suite *make_suite(void)
     tcase_add_test(cases, a_base_is_never_shown_as_free_of_findings);
     tcase_add_test(cases, a_rejection_is_shown_until_the_next_request);
     tcase_add_test(cases, what_is_not_registered_is_an_error);
-    tcase_add_test(cases, a_list_takes_pages_and_an_older_node_gives_the_same);
+    tcase_add_test(cases, a_list_takes_pages);
     tcase_add_loop_test(cases, an_input_shows_only_findings_that_have_not_ended, 0, OVERRIDES);
     tcase_add_loop_test(cases, an_override_with_a_compromised_key_ends_nothing, 3 * OVERRIDES,
                         (LEVEL_NEWEST + 1) * OVERRIDES);

@@ -1,5 +1,5 @@
 /* Goal: whatever lists a delegation, the approvals of a recipe or their deadlines agrees with
- * the rules, and says "unknown" where a released node cannot tell. Method: commands against a
+ * the rules. Method: commands against a
  * ledger in memory. After each step of a seeded history, the service tries to use every
  * delegation and the recipe, and the lists must predict the decisions. */
 #include <jansson.h>
@@ -95,17 +95,15 @@ static void delegate(const char *scope)
                   scope, story.responsible);
 }
 
-static json_t *ask(const char *command, bool of_released_node)
+static json_t *ask(const char *command)
 {
-    ledger_cluster.lacks_validity = of_released_node;
     ck_assert_msg(cli_run("%s --cluster=u --json", command) == 0, "%s", cli_run_err);
-    ledger_cluster.lacks_validity = false;
     return json_loads(cli_run_out, 0, NULL);
 }
 
-static void must_list(const char *status, bool of_released_node)
+static void must_list(const char *status)
 {
-    json_t *list = ask("delegation list --all", of_released_node);
+    json_t *list = ask("delegation list --all");
 
     ck_assert_str_eq(
         out_text_in(json_array_get(json_object_get(list, "delegations"), 0), "status"), status);
@@ -121,31 +119,13 @@ START_TEST(a_delegation_ends_with_the_key_that_named_its_giver)
 
     team_do("val", "principal update --principal=ci --responsible=ann");
     delegate("d");
-    must_list("active", false);
+    must_list("active");
     team_do(ADMINS, "key revoke --principal=val --public-key=val.pub --compromised-since=%llu",
             since);
     team_denied("ci", "an admin must repeat",
                 "model create --model=d-1 --owner=ann --risk-tier=low");
-    must_list("compromised", false);
+    must_list("compromised");
     cli_must_print("\"since\"");
-    must_list("compromised", true);
-    team_close();
-}
-END_TEST
-
-START_TEST(a_released_node_cannot_tell_what_depends_on_a_key)
-{
-    open_service(LEVEL_NEWEST);
-    const unsigned long long since = records();
-
-    delegate("d");
-    team_do(ADMINS, "key revoke --principal=ria --public-key=ria.pub --compromised-since=%llu",
-            since);
-    must_list("active", false);
-    must_list("unknown", true);
-    ledger_cluster.lacks_validity = true;
-    ck_assert_int_eq(cli_run("recipe show --recipe=s --cluster=u"), 0);
-    cli_must_print("too old to tell");
     team_close();
 }
 END_TEST
@@ -261,7 +241,7 @@ START_TEST(a_long_list_comes_in_pages)
         team_do("ann", "delegation revoke --principal=ci");
         ledger_cluster_free_results();
     }
-    json_t *list = ask("delegation list --all", false);
+    json_t *list = ask("delegation list --all");
 
     ck_assert_uint_eq(json_array_size(json_object_get(list, "delegations")), 260);
     json_decref(list);
@@ -343,38 +323,29 @@ static void take_step(void)
     }
 }
 
-/* A released node is judged by the client's clock, at which nothing has expired. */
 static void compare_delegations(void)
 {
-    json_t *list = ask("delegation list --all", false),
-           *older = ask("delegation list --all", true), *row;
+    json_t *list = ask("delegation list --all"), *row;
     size_t i;
 
     json_array_foreach(json_object_get(list, "delegations"), i, row)
     {
         const char *scope =
             json_string_value(json_array_get(json_object_get(row, "scopes"), 0));
-        const json_t *guess = json_array_get(json_object_get(older, "delegations"), i);
         const bool allowed =
             cli_run("model create --model=%.*s%u --owner=admin --risk-tier=low --key=ci" SENT,
                     (int)strlen(scope) - 1, scope, story.names++) == 0;
 
         ck_assert_msg(allowed == out_is(row, "status", "active"), "%s is %s:\n%s", scope,
                       out_text_in(row, "status"), cli_run_err);
-        if (out_is(row, "status", "expired")) continue;
-        if (out_is(guess, "status", "active") || out_is(guess, "status", "compromised"))
-            ck_assert(json_equal(guess, row));
-        if (allowed)
-            ck_assert(out_is(guess, "status", "active") || out_is(guess, "status", "unknown"));
     }
     json_decref(list);
-    json_decref(older);
 }
 
 /* The version does not match the recipe, but a denial names every rule that fails. */
 static void compare_recipe(void)
 {
-    json_t *recipe = ask("recipe show --recipe=s", false), *status = ask("status", false);
+    json_t *recipe = ask("recipe show --recipe=s"), *status = ask("status");
     const bool approved = out_true_in(recipe, "approved");
 
     ck_assert_int_eq(
@@ -446,7 +417,6 @@ int main(void)
 
     tcase_set_timeout(tests, 60);
     tcase_add_test(tests, a_delegation_ends_with_the_key_that_named_its_giver);
-    tcase_add_test(tests, a_released_node_cannot_tell_what_depends_on_a_key);
     tcase_add_test(tests, a_recipe_shows_and_asks_for_the_approval_that_it_lost);
     tcase_add_test(tests, a_command_says_which_consents_it_ends);
     tcase_add_test(tests, a_stop_is_recorded_although_its_remarks_are_incomplete);

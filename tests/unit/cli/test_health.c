@@ -73,6 +73,8 @@ static const struct {
 
 static struct tally_status_result answers[COUNT];
 static struct tally_member_status members[COUNT][COUNT];
+static struct tally_link_status own_links[COUNT][COUNT - 1];
+static struct tally_link_report own_reports[COUNT];
 
 /* What node `i` says, as one of `nodes`. */
 static void answer(const char *nodes, uint32_t i, struct node *node)
@@ -106,6 +108,19 @@ static void answer(const char *nodes, uint32_t i, struct node *node)
                         : strchr("lw", nodes[i]) != NULL ? TALLY_TROUBLE_DISK_LOW
                                                          : TALLY_TROUBLE_NONE,
     };
+    for (uint32_t k = 0, at = 0; k < COUNT; k++)
+        if (k != i)
+            own_links[i][at++] =
+                (struct tally_link_status){.member = k + 1,
+                                           .heard = members[i][k].reachable,
+                                           .connected = members[i][k].reachable};
+    if (strchr("oO", nodes[i]) != NULL) answers[i].trouble_kind = UINT32_MAX; /* a newer kind */
+    own_reports[i] = (struct tally_link_report){.member = i + 1,
+                                                .trouble_kind = answers[i].trouble_kind,
+                                                .links = own_links[i],
+                                                .links_count = COUNT - 1};
+    answers[i].reports = &own_reports[i];
+    answers[i].reports_count = 1;
     node->status = &answers[i];
 }
 
@@ -145,7 +160,7 @@ START_TEST(a_link_between_followers_is_down)
     struct health health;
 
     for (uint32_t i = 0; i < COUNT; i++) answer("LFF", i, &nodes.list[i]);
-    members[2][1].reachable = false;
+    own_links[2][1] = (struct tally_link_status){.member = 2};
     health_of(&nodes, &health);
     ck_assert_str_eq(health.why, "accepted: n1 is the leader, 3 of 3 voters are available, but "
                                  "the failure of n1 can stop the ledger");

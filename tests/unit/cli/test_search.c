@@ -1,5 +1,5 @@
 /* Goal: a search finds exactly the events that a scan of the whole log finds, in either
- * direction, while the log grows, with a cache of any size, and at a node that cannot search.
+ * direction, while the log grows, and with a cache of any size.
  * Method: random searches of a ledger in memory whose lists have several spans. */
 #include <string.h>
 
@@ -69,7 +69,6 @@ static void check_random_search(const struct history *all, struct arena *arena)
     search.other_types = search.subject != NULL && below(4) == 0;
     search.oldest_first = !search.other_types && below(2) == 0;
     if (!search.other_types && below(4) > 0) search.terms = terms;
-    ledger_cluster.lacks_search = below(4) == 0;
     ck_assert_int_eq(search_add(cluster_of(NULL), &search, most, arena, &found, &cut, NULL),
                      TALLY_OK);
     for (uint32_t i = 0; i < all->count; i++) {

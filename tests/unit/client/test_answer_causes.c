@@ -1,6 +1,5 @@
-/* Goal: a client knows the cause of a no from an older node or cache too, and reads a sentence
- * only then. Method: responses and cache files as release 0.7.0 wrote them, and today's with a
- * misleading text. */
+/* Goal: a client takes the cause of a no from its fields, and reads a sentence only in a cache
+ * file of release 0.7.0. Method: such files, and responses with a misleading text. */
 #include <dirent.h>
 #include <stdio.h>
 #include <string.h>
@@ -60,58 +59,7 @@ static enum tally_err decode(Tally__CheckResponse *message, struct tally_answer 
     return err;
 }
 
-static const struct {
-    enum tally_err code;
-    const char *reason, *why;
-    struct expected {
-        const char *kind;
-        uint64_t record;
-        const char *subject;
-        uint64_t deadline_ms;
-    } want;
-} released[] = {
-    {TALLY_OK, "", "approved as model/m/version/1", {"", 0, "", 0}},
-    {TALLY_E_NOT_APPROVED,
-     "not_approved",
-     WITHDRAWN,
-     {"approval_withdrawn", 41, "model/m/version/1", 0}},
-    {TALLY_E_NOT_APPROVED,
-     "not_approved",
-     "not approved for this environment as model/m/version/1",
-     {"not_approved", 0, "", 0}},
-    {TALLY_E_BLOCKED,
-     "input_revoked",
-     "base/b, which it is built from, is revoked (record 7)",
-     {"input_revoked", 7, "base/b", 0}},
-    {TALLY_E_FAILED,
-     "evaluation_failed",
-     "this artifact failed the safety test s: a (record 1, about model/x) is 2 (record 9, "
-     "about "
-     "model/m/version/2)",
-     {"evaluation_failed", 9, "model/m/version/2", 0}},
-    {TALLY_E_NOT_APPROVED,
-     "approval_expired",
-     "the approval of model/m/version/1 expired at 1970-01-02 00:00:01 UTC",
-     {"approval_expired", 0, "", 86401000}},
-    {TALLY_E_REVOKED, "revoked", "this artifact is revoked (record ", {"revoked", 0, "", 0}},
-};
-
-START_TEST(an_older_node_gives_the_cause_as_text)
-{
-    const struct expected *want = &released[_i].want;
-    Tally__CheckResponse message =
-        message_of(released[_i].code, released[_i].reason, released[_i].why);
-    struct tally_answer answer;
-
-    ck_assert_int_eq(decode(&message, &answer), TALLY_OK);
-    ck_assert_str_eq(answer.cause.kind, want->kind);
-    ck_assert_uint_eq(answer.cause.record, want->record);
-    ck_assert_str_eq(answer.cause.subject, want->subject);
-    ck_assert_uint_eq(answer.cause.deadline_ms, want->deadline_ms);
-}
-END_TEST
-
-START_TEST(the_fields_of_a_new_node_win_over_its_text)
+START_TEST(the_fields_of_a_node_win_over_its_text)
 {
     Tally__CheckResponse message = message_of(TALLY_E_NOT_APPROVED, "not_approved", WITHDRAWN);
     Tally__Cause cause = TALLY__CAUSE__INIT;
@@ -128,8 +76,7 @@ END_TEST
 /* A caller indexes both lists by one count, whatever a node sends. */
 START_TEST(each_warning_has_one_cause)
 {
-    const size_t causes_count = (size_t)_i % 3;
-    const bool is_new = _i >= 3;
+    const size_t causes_count = (size_t)_i;
     Tally__CheckResponse message = message_of(TALLY_OK, "", "approved");
     Tally__AnswerWarning warning = TALLY__ANSWER_WARNING__INIT, *warnings[] = {&warning};
     Tally__Cause cause = TALLY__CAUSE__INIT, *causes[] = {&cause, &cause};
@@ -142,15 +89,15 @@ START_TEST(each_warning_has_one_cause)
     message.n_warnings = 1;
     message.warning_causes = causes;
     message.n_warning_causes = causes_count;
-    message.cause = is_new ? &cause : NULL;
-    if (is_new && causes_count != 1) {
+    message.cause = &cause;
+    if (causes_count != 1) {
         ck_assert_int_ne(decode(&message, &answer), TALLY_OK);
         return;
     }
     ck_assert_int_eq(decode(&message, &answer), TALLY_OK);
     ck_assert_uint_eq(answer.warnings_count, 1);
-    ck_assert_str_eq(answer.warning_causes[0].subject, is_new ? "" : "incident/i");
-    ck_assert_str_eq(answer.warning_causes[0].runs_on, is_new ? "" : "base/b");
+    ck_assert_str_eq(answer.warning_causes[0].subject, "");
+    ck_assert_str_eq(answer.warning_causes[0].runs_on, "");
 }
 END_TEST
 
@@ -246,9 +193,8 @@ static Suite *make_suite(void)
     TCase *all = tcase_create("all");
 
     tcase_add_checked_fixture(all, setup, teardown);
-    tcase_add_loop_test(all, an_older_node_gives_the_cause_as_text, 0, COUNT(released));
-    tcase_add_test(all, the_fields_of_a_new_node_win_over_its_text);
-    tcase_add_loop_test(all, each_warning_has_one_cause, 0, 6);
+    tcase_add_test(all, the_fields_of_a_node_win_over_its_text);
+    tcase_add_loop_test(all, each_warning_has_one_cause, 0, 3);
     tcase_add_test(all, a_node_may_add_warnings_but_not_replace_one);
     tcase_add_test(all, a_stored_withdrawal_stays_a_stop);
     suite_add_tcase(suite, all);

@@ -1,12 +1,10 @@
-/* Goal: complete questions and answers survive the wire, and an older node's yes is never taken
- * as the answer to a question that it did not understand. Method: encode and decode; ask a
- * scripted node that refuses or ignores the new fields. */
+/* Goal: complete questions and answers survive the wire, and a refusal is not taken for a
+ * timeout. Method: encode and decode; ask a scripted node. */
 #include <string.h>
 #include <tally/effects.h>
 #include <tally/eligibility.h>
 
 #include "client/rpc/rpc.h"
-#include "client/terms.h"
 #include "support/check_main.h"
 #include "support/net/fake_node.h"
 
@@ -152,31 +150,7 @@ START_TEST(effects_response)
 }
 END_TEST
 
-/* ---- older nodes ---- */
-
-static struct tally_client *open_node(struct fake_node *node, enum fake_act first,
-                                      unsigned port)
-{
-    struct tally_client *client = NULL;
-
-    *node = (struct fake_node){.script = {first, FAKE_ANSWER}, .script_count = 2};
-    fake_node_open(node, 1, port, NULL);
-    ck_assert_int_eq(
-        tally_client_open(&(struct tally_client_options){.urls = node->url}, &client, NULL),
-        TALLY_OK);
-    return client;
-}
-
-/* FAKE_ANSWER gives only the released fields, like a node that ignored the others. */
-static const struct {
-    enum fake_act first;
-    bool base, strict;
-    enum tally_err want;
-} questions[] = {
-    {FAKE_MALFORMED, true, false, TALLY_E_LEVEL}, {FAKE_MALFORMED, false, true, TALLY_E_LEVEL},
-    {FAKE_ANSWER, true, false, TALLY_E_LEVEL},    {FAKE_ANSWER, false, true, TALLY_E_LEVEL},
-    {FAKE_MALFORMED, false, false, TALLY_OK},
-};
+/* ---- a node ---- */
 
 /* A gate would answer a timeout from its cache. */
 START_TEST(a_timeout_does_not_hide_a_refusal)
@@ -196,110 +170,6 @@ START_TEST(a_timeout_does_not_hide_a_refusal)
 }
 END_TEST
 
-START_TEST(an_older_node_is_asked)
-{
-    const struct tally_question question = {query, questions[_i].base ? base_root : NULL,
-                                            questions[_i].strict, weights, 1};
-    const struct tally_answer *answer = NULL;
-    struct fake_node node;
-    struct tally_client *client = open_node(&node, questions[_i].first, 7001 + (unsigned)_i);
-
-    ck_assert_int_eq(tally_client_answer(client, &question, &answer, NULL), questions[_i].want);
-    if (answer != NULL) {
-        ck_assert_int_eq(answer->check.answer, TALLY_E_REVOKED);
-        ck_assert_str_eq(answer->reason, "unspecified");
-        ck_assert_str_eq(answer->base.subject, "");
-    }
-    tally_client_result_free(answer);
-    tally_client_close(client);
-    fake_node_close(&node);
-}
-END_TEST
-
-/* Returns how many requests a check takes at a node that refuses them all. */
-static unsigned count_requests(struct tally_client *client, struct fake_node *node,
-                               struct proof_terms terms)
-{
-    const struct tally_question question = {.check = query};
-    const struct tally_answer *answer = NULL;
-    const unsigned before = node->requests;
-
-    ck_assert_int_eq(client_answer_proven(client, &question, terms, &answer, NULL),
-                     TALLY_E_LEVEL);
-    return node->requests - before;
-}
-
-/* A request with terms is repeated without them. A watch never accepts a shared checkpoint. */
-START_TEST(shared_checkpoints_are_tried_again)
-{
-    const struct proof_terms shared = {.earlier_size_min = 1};
-    struct fake_node node = {.script = {FAKE_MALFORMED}, .script_count = 1};
-    struct tally_client *client = NULL;
-    const bool watches = _i == 1;
-    unsigned tries = 0;
-
-    fake_node_open(&node, 1, 7040 + (unsigned)_i, NULL);
-    ck_assert_int_eq(
-        tally_client_open(&(struct tally_client_options){.urls = node.url}, &client, NULL),
-        TALLY_OK);
-    if (watches) client_demand_newest(client);
-    ck_assert_uint_eq(
-        count_requests(client, &node,
-                       (struct proof_terms){.cosignatures_min = 1, .earlier_size_min = 1}),
-        2);
-    for (int i = 0; i < 250; i++) tries += count_requests(client, &node, shared) - 1;
-    ck_assert_uint_eq(tries, watches ? 0 : 2);
-    tally_client_close(client);
-    fake_node_close(&node);
-}
-END_TEST
-
-static const struct {
-    struct tally_serving_query query;
-    enum tally_err want;
-} listings[] = {
-    {{.after = "endpoint/a"}, TALLY_OK},
-    {{.after = "endpoint/a 7"}, TALLY_E_LEVEL},
-    {{.strict = true}, TALLY_E_LEVEL},
-    {{.next_level = true}, TALLY_E_LEVEL},
-};
-
-START_TEST(an_older_node_lists)
-{
-    const struct tally_serving_result *page = NULL;
-    struct fake_node node;
-    struct tally_client *client = open_node(&node, FAKE_MALFORMED, 7021 + (unsigned)_i);
-
-    ck_assert_int_eq(tally_client_serving(client, &listings[_i].query, &page, NULL),
-                     listings[_i].want);
-    if (page != NULL) {
-        ck_assert(page->partial && page->items_count == 1);
-        ck_assert_str_eq(page->next, "endpoint/a");
-        ck_assert_str_eq(page->items[0].name, "d");
-        ck_assert_int_eq(page->items[0].answer->check.answer, TALLY_E_BLOCKED);
-        ck_assert_str_eq(page->items[0].answer->warnings[0].text, "w");
-    }
-    tally_client_result_free(page);
-    tally_client_close(client);
-    fake_node_close(&node);
-}
-END_TEST
-
-START_TEST(an_older_node_decides_without_effects)
-{
-    const struct tally_ask_result *result = NULL;
-    struct fake_node node;
-    struct tally_client *client = open_node(&node, FAKE_MALFORMED, 7031);
-
-    ck_assert_int_eq(tally_client_effects(client, root, sizeof root, &result, NULL), TALLY_OK);
-    ck_assert_uint_eq(result->outcome.time_ms, sizeof root);
-    ck_assert_ptr_null(result->effects);
-    tally_client_result_free(result);
-    tally_client_close(client);
-    fake_node_close(&node);
-}
-END_TEST
-
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("client eligibility");
@@ -311,10 +181,6 @@ static Suite *make_suite(void)
     tcase_add_test(all, effects_response);
     tcase_add_test(all, a_full_page_of_answers);
     tcase_add_test(all, a_timeout_does_not_hide_a_refusal);
-    tcase_add_loop_test(all, an_older_node_is_asked, 0, sizeof questions / sizeof questions[0]);
-    tcase_add_loop_test(all, an_older_node_lists, 0, sizeof listings / sizeof listings[0]);
-    tcase_add_test(all, an_older_node_decides_without_effects);
-    tcase_add_loop_test(all, shared_checkpoints_are_tried_again, 0, 2);
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -26,8 +26,7 @@ enum {
 struct mock {
     struct client_net *net;
     char url[64];
-    uint32_t pipeline_max; /* that it advertises */
-    uint64_t known;        /* appends */
+    uint64_t known; /* appends */
     unsigned requests, fresh_requests, seed;
     unsigned busy_percent; /* of its responses */
     size_t hold;           /* it responds when it has this many requests, the last one first */
@@ -80,7 +79,6 @@ static void respond(struct mock *mock, struct client_request *request)
         abort();
     struct rpc_response response = response_to(mock, &asked);
 
-    response.pipeline_max = mock->pipeline_max;
     if (rpc_response_encode(&response, &bytes, NULL) != TALLY_OK) abort();
     client_net_reply(request, buffer_bytes(bytes));
     buffer_release(bytes);
@@ -110,7 +108,7 @@ static void set_up(void)
         const struct client_net_config config = {mock->url, .on_request = on_request,
                                                  .context = mock};
 
-        LOCKED(*mock = (struct mock){.pipeline_max = RPC_PIPELINE_MAX, .seed = i});
+        LOCKED(*mock = (struct mock){.seed = i});
         endpoints_url("tcp://", 1 + i, port, mock->url, sizeof mock->url);
         ck_assert_int_eq(client_net_open(&config, &mock->net, NULL), TALLY_OK);
     }
@@ -293,14 +291,12 @@ START_TEST(each_read_is_settled_although_nodes_refuse_many)
 END_TEST
 
 /* The node never has two requests, so it responds to none. */
-START_TEST(an_older_node_gets_one_request_and_one_timeout_ends_all)
+START_TEST(the_first_read_goes_alone_and_its_timeout_ends_all)
 {
     const struct rpc_request get = {.kind = RPC_GET};
     struct client_read reads[] = {
         {.request = &get, .timeout_ms = 100}, {.request = &get}, {.request = &get}};
 
-    LOCKED(mocks[0].pipeline_max = mocks[1].pipeline_max = 0);
-    (void)read_known();
     LOCKED(mocks[0].hold = mocks[1].hold = 2);
     client_perform_all(client, reads, COUNT(reads));
     for (size_t i = 0; i < COUNT(reads); i++) {
@@ -434,18 +430,6 @@ START_TEST(a_read_that_fails_alone_fails_no_other)
 }
 END_TEST
 
-START_TEST(an_older_node_ends_the_rehearsals)
-{
-    struct walk walk = {.depth = 3, .width = 3};
-
-    LOCKED(mocks[0].pipeline_max = 0);
-    rehearse_walk(&walk);
-    ck_assert_uint_eq(walk.visited, 1 + 3 + 9);
-    ck_assert_uint_eq(walk.rehearsals, 1);
-    ck_assert_uint_eq(count_requests(false), walk.visited);
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("client_reads");
@@ -457,13 +441,12 @@ int main(void)
     tcase_add_test(tc, a_scope_saves_linearizable_reads);
     tcase_add_test(tc, reads_share_round_trips_and_may_be_answered_in_any_order);
     tcase_add_loop_test(tc, each_read_is_settled_although_nodes_refuse_many, 0, 4);
-    tcase_add_test(tc, an_older_node_gets_one_request_and_one_timeout_ends_all);
+    tcase_add_test(tc, the_first_read_goes_alone_and_its_timeout_ends_all);
     tcase_add_test(tc, a_rehearsal_takes_one_pass_for_each_level);
     tcase_add_test(tc, the_real_run_reads_what_the_rehearsals_did_not_reach);
     tcase_add_test(tc, responses_that_caused_an_error_are_read_again);
     tcase_add_test(tc, an_outage_is_waited_for_once);
     tcase_add_test(tc, a_read_that_fails_alone_fails_no_other);
-    tcase_add_test(tc, an_older_node_ends_the_rehearsals);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }

@@ -61,13 +61,14 @@ static enum tally_err answer(struct tally_client *client, const struct tally_que
     return TALLY_OK;
 }
 
-static bool poll_nodes(struct tally_client *client, const struct tally_question *asked,
-                       void (*take)(void *context, const struct tally_answer *answer),
-                       void *context)
+static enum tally_err poll_nodes(struct tally_client *client,
+                                 const struct tally_question *asked,
+                                 void (*take)(void *context, const struct tally_answer *answer),
+                                 void *context, struct tally_diag *diag)
 {
-    (void)client, (void)asked;
+    (void)client, (void)asked, (void)diag;
     for (size_t i = 0; i < own_states_count; i++) take(context, &own_states[i]);
-    return own_states_count > 0;
+    return own_states_count > 0 ? TALLY_OK : TALLY_E_TIMEOUT;
 }
 
 static enum tally_err status(struct tally_client *client,

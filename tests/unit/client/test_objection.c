@@ -56,7 +56,7 @@ static void expect(struct tally_client *client, const char *cause)
 
         for (uint32_t ms = SHORT_MS; ms < WIRE_ENDS_MS; ms *= 2) {
             if (polls)
-                (void)client_poll_nodes(client, &question, no_answer, NULL);
+                (void)!client_poll_nodes(client, &question, no_answer, NULL, NULL);
             else
                 ck_assert_int_ne(ask(client, false, ms), TALLY_OK);
             if (client_take_objection(client, &why) || cause == NULL) break;
@@ -196,7 +196,7 @@ START_TEST(a_socket)
 }
 END_TEST
 
-/* A client repeats a refused request without the fields that an older node does not know. */
+/* A client repeats a refused request without its proof. */
 START_TEST(only_a_proof_overcomes_a_refused_proof)
 {
     struct fake_node node = {.script = {FAKE_MALFORMED, FAKE_ANSWER}, .script_count = 2};

@@ -468,36 +468,13 @@ START_TEST(response_over_the_limit)
 }
 END_TEST
 
-/* The field decides if a node sends it. Only an older node's message is searched. */
 START_TEST(error_cause)
 {
-    static const struct {
-        enum tally_err code;
-        const char *message;
-        enum rpc_error_cause cause;
-    } rows[] = {
-        {TALLY_E_NOT_LEADER, "this node cannot check the certificate, because its list expired",
-         RPC_ERROR_UNCHECKED},
-        {TALLY_E_SIGNERS, "it would exceed the limit of 64 recorded denials",
-         RPC_ERROR_DENIAL_LIMIT},
-        {TALLY_E_NOT_FOUND, "recorded denials", RPC_ERROR_OTHER},
-    };
+    struct rpc_response response = {.code = TALLY_E_NOT_LEADER, .message = "no leader"};
 
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        const size_t size = strlen(rows[i].message);
-        uint8_t older[128] = {0x08, (uint8_t)rows[i].code, 0x12, (uint8_t)size};
-        struct rpc_response response = {.code = rows[i].code, .message = rows[i].message};
-
-        ck_assert_uint_eq(response_again(&response).error_cause, RPC_ERROR_OTHER);
-        response.message = "reworded";
-        response.error_cause = rows[i].cause;
-        ck_assert_uint_eq(response_again(&response).error_cause, rows[i].cause);
-
-        memcpy(older + 4, rows[i].message, size);
-        ck_assert_int_eq(rpc_response_decode(bytes_of(older, 4 + size), arena, &response, NULL),
-                         TALLY_OK);
-        ck_assert_uint_eq(response.error_cause, rows[i].cause);
-    }
+    ck_assert_uint_eq(response_again(&response).error_cause, RPC_ERROR_OTHER);
+    response.error_cause = RPC_ERROR_UNCHECKED;
+    ck_assert_uint_eq(response_again(&response).error_cause, RPC_ERROR_UNCHECKED);
 }
 END_TEST
 

@@ -23,7 +23,6 @@ enum behaviour {
     FAILS,
     SILENT,
     PUSHES_NO,  /* only in response to a held check */
-    OLD,        /* refuses a held check; says no to the ordinary check after that */
     FOLLOWS,    /* redirects a linearizable read; otherwise says no after `size` records */
     HOLDS_ONLY, /* says yes only to a held check */
     HOLDS_YES,  /* says no only to a linearizable check that is not held */
@@ -34,7 +33,6 @@ struct mock {
     char url[64], members[256];
     enum behaviour behaviour;
     atomic_uint requests, size;
-    atomic_bool refused;
 };
 
 static struct mock mocks[NODES];
@@ -74,9 +72,7 @@ static void on_request(void *context, struct client_request *request)
         response.answer.check.size = atomic_fetch_add(&mock->size, 1);
     if (mock->behaviour == FAILS || (mock->behaviour == HOLDS_ONLY && !held))
         response.code = TALLY_E_ACCESS;
-    if (mock->behaviour == OLD && held) response.code = TALLY_E_MALFORMED;
-    if ((mock->behaviour == OLD && asked.fresh && atomic_exchange(&mock->refused, held)) ||
-        (mock->behaviour == PUSHES_NO && held) ||
+    if ((mock->behaviour == PUSHES_NO && held) ||
         (mock->behaviour == HOLDS_YES && asked.fresh && !held))
         response.answer.check.answer = TALLY_E_REVOKED;
     if (response.code != TALLY_OK)
@@ -225,13 +221,6 @@ START_TEST(unreachable_members_make_way_in_a_full_list)
 }
 END_TEST
 
-START_TEST(an_old_node_is_polled)
-{
-    add_mock(OLD, "");
-    expect_no(1);
-}
-END_TEST
-
 START_TEST(neither_silence_nor_a_held_yes_confirms)
 {
     add_mock(_i == 0 ? SILENT : HOLDS_ONLY, "");
@@ -279,7 +268,6 @@ int main(void)
     tcase_add_loop_test(tc, one_honest_node_ends_the_watch, REPEATS_YES, SILENT);
     tcase_add_test(tc, a_periodic_check_s_no_ends_the_watch);
     tcase_add_test(tc, unreachable_members_make_way_in_a_full_list);
-    tcase_add_test(tc, an_old_node_is_polled);
     tcase_add_loop_test(tc, neither_silence_nor_a_held_yes_confirms, 0, 2);
     tcase_add_test(tc, a_watch_closes_during_a_call_and_leaves_the_signal_mask);
     tcase_add_test(tc, a_named_trust_file_must_be_usable);

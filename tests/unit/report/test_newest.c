@@ -24,6 +24,7 @@ static uint32_t type_of(uint64_t index)
 }
 
 static enum tally_err list(struct tally_client *client, const struct tally_log_query *query,
+                           const struct log_filter *filter,
                            const struct tally_log_result **ret_result, struct tally_diag *diag)
 {
     static struct tally_bytes records[LIMIT_MAX];
@@ -31,21 +32,22 @@ static enum tally_err list(struct tally_client *client, const struct tally_log_q
 
     (void)client, (void)diag;
     ck_assert(query->limit >= 1 && query->limit <= LIMIT_MAX && query->from < query->to);
+    ck_assert(filter->newest_first);
     arena_reset(node.arena);
     node.queries++;
     result =
-        (struct tally_log_result){.records = records, .next = query->to, .size = node.size};
-    for (uint32_t i = 0; i < node.count && node.indexes[i] < result.next; i++) {
+        (struct tally_log_result){.records = records, .next = query->from, .size = node.size};
+    for (uint32_t i = node.count; i-- > 0 && node.indexes[i] >= result.next;) {
         const struct record record = {
             .index = node.indexes[i], .time_ms = 1, .kind = RECORD_TERM, .term = {1, 1}};
 
-        if (record.index < query->from ||
+        if (record.index >= query->to ||
             (query->type != 0 && query->type != type_of(record.index)))
             continue;
         const struct bytes bytes = record_encode(&record, node.arena);
         records[result.records_count++] = (struct tally_bytes){bytes.data, bytes.size};
         if (result.records_count == query->limit || result.records_count == node.response_max)
-            result.next = record.index + 1;
+            result.next = record.index;
     }
     *ret_result = &result;
     return TALLY_OK;
@@ -56,7 +58,7 @@ static void free_result(const void *result)
     (void)result;
 }
 
-static const struct cluster_calls calls = {.log = list, .free_result = free_result};
+static const struct cluster_calls calls = {.search = list, .free_result = free_result};
 
 struct reader {
     uint32_t left, page; /* the numbers of records to come, in all and on this page */

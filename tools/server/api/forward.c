@@ -132,19 +132,23 @@ static void confirm_with_quorum(const struct forwarding *forwarding, struct forw
 static void poll_nodes(const struct forwarding *forwarding, struct forwarded *item)
 {
     struct own_states states = {0};
-    struct tally_diag objection = {""};
-
-    (void)client_poll_nodes(forwarding->client, &item->request.question, take_answer, &states);
+    struct tally_diag objection = {""}, unasked = {""};
+    const enum tally_err polled = client_poll_nodes(forwarding->client, &item->request.question,
+                                                    take_answer, &states, &unasked);
     const bool objected = client_take_objection(forwarding->client, &objection);
     const struct tally_answer *answer = states.no != NULL ? states.no : states.yes;
 
     if (states.yes != NULL && (states.no != NULL || objected))
         confirm_with_quorum(forwarding, item);
+    if (item->response == NULL && polled == TALLY_E_LEVEL && states.no == NULL)
+        forward_refuse(item, polled, unasked.text);
     if (item->response == NULL && answer != NULL) {
         if (objected && states.no == NULL)
             forward_refuse(item, TALLY_E_BUSY, objection.text);
         else
-            set_response(item, (struct rpc_response){.kind = RPC_CHECK, .answer = *answer});
+            set_response(item, (struct rpc_response){.release = client_result_release(answer),
+                                                     .kind = RPC_CHECK,
+                                                     .answer = *answer});
     }
     tally_client_result_free(states.yes);
     tally_client_result_free(states.no);

@@ -174,7 +174,7 @@ SCHEMA(records, "Records", "One page of the log.",
        NUMBER("next", "The `from` of the request that continues this one."),
        TEXT("cursor",
             "The `cursor` of the request that continues this one. Unlike `next`, it stays "
-            "valid across a disaster recovery. Only older servers omit it.",
+            "valid across a disaster recovery.",
             MAYBE),
        NUMBER("first_recovery",
               "The index of the log's first disaster recovery, if it has one. A larger `from` "

@@ -32,7 +32,7 @@ enum {
 };
 
 /* Returns NULL, or a static sentence if this machine's clock makes a gate refuse new status
- * proofs. An older node reports only the time of its last record, which may be long ago. */
+ * proofs. */
 static const char *readiness_of_clock(const struct tally_status_result *status)
 {
     const uint64_t now_ms = clock_wall_ms();
@@ -41,7 +41,7 @@ static const char *readiness_of_clock(const struct tally_status_result *status)
     if (ledger_ms > now_ms + STATUS_FUTURE_MS)
         return "the server's clock is more than 5 minutes behind the ledger's, so it cannot "
                "verify answers; check the time on this machine and on the nodes";
-    if (status->clock_ms != 0 && now_ms + PROOF_AGE_MS > ledger_ms + STATUS_NEW_MS)
+    if (now_ms + PROOF_AGE_MS > ledger_ms + STATUS_NEW_MS)
         return "the server's clock is more than 9 minutes ahead of the ledger's, so it cannot "
                "verify answers; check the time on this machine and on the nodes";
     return NULL;

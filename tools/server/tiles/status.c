@@ -54,17 +54,6 @@ static const char *parse_request(const struct http_request *request,
     return NULL;
 }
 
-/* An earlier release would report a proof above its limit as forged. Other programs only store
- * the file, or state no limit. */
-static enum proof_limit limit_of(const struct http_request *request)
-{
-    const char *agent = http_header(request, "User-Agent");
-    const bool is_earlier_release = agent != NULL && text_begins(agent, "tally/") &&
-                                    http_header(request, STATUS_LARGE_HEADER) == NULL;
-
-    return is_earlier_release ? PROOF_LIMIT_SMALL : PROOF_LIMIT_FULL;
-}
-
 const char *status_query_parse(const struct http_request *request,
                                struct eligibility_question *ret_question)
 {
@@ -426,7 +415,7 @@ static struct http_response build_response(struct tiles_status *status,
     (void)parse_request(request, weights, &question);
     const enum tally_err err = prove_answer(&status->replay, &question, limit, &proof, &diag);
 
-    *ret_deferred = err == TALLY_E_TOO_LARGE && limit != limit_of(request);
+    *ret_deferred = err == TALLY_E_TOO_LARGE && limit == PROOF_LIMIT_SMALL;
     if (*ret_deferred) return (struct http_response){0};
     if (err == TALLY_OK) {
         status->proofs++;

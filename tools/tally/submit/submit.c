@@ -189,7 +189,7 @@ static bool warns_last(const struct submit *submit, const struct tally_ask_resul
 
 /* Asks the cluster to evaluate submit->pending. Prints and returns TALLY_E_DENIED if only a
  * precondition would fail and --record-denial is not given. Every other outcome returns
- * TALLY_OK, because an older node does not support the request and the append itself reports
+ * TALLY_OK, because a stop must not depend on its dry run, and the append itself reports
  * other problems. It also fails if a person declines the event (confirm.h).
  *
  * With options.dry_run, it prints the result and returns that of preview_status(), or the

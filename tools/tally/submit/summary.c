@@ -169,16 +169,6 @@ static enum tally_err add_environment(void *context, const struct history_event 
     return has_time(inquiry) ? TALLY_OK : TALLY_E_TIMEOUT;
 }
 
-/* The answers of older nodes have only a status. */
-static const char *reason_of(const struct tally_answer *answer)
-{
-    if (answer->check.answer == TALLY_OK) return "";
-    if (answer->reason[0] != '\0' && !text_same(answer->reason, "unspecified"))
-        return answer->reason;
-    if (answer->check.answer == TALLY_E_REVOKED) return "revoked";
-    return answer->check.answer == TALLY_E_NOT_APPROVED ? "not_approved" : "unspecified";
-}
-
 static struct answer_group *group_of(const struct inquiry *inquiry, const char *reason)
 {
     for (size_t i = 0; i < inquiry->groups_count; i++)
@@ -197,11 +187,11 @@ static bool read_answer(struct inquiry *inquiry, const char *environment)
     if (!has_time(inquiry) ||
         cluster.calls->answer(cluster.client, &question, &answer, &diag) != TALLY_OK)
         return false;
-    struct answer_group *group = group_of(inquiry, reason_of(answer));
+    struct answer_group *group = group_of(inquiry, answer->reason);
 
     if (group == NULL) {
         group = REGION_PUSH(inquiry->region, inquiry->groups, inquiry->groups_count);
-        group->reason = region_strdup(inquiry->region, reason_of(answer));
+        group->reason = region_strdup(inquiry->region, answer->reason);
         group->environments = environment;
     } else {
         group->environments =

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "base/count.h"
-#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -162,8 +161,8 @@ enum tally_err find_delegation(struct workflow_run *run)
     enum tally_err err;
 
     if (workflow_has(run, "delegation")) return TALLY_OK;
-    err = validity_read(run->cluster, EVENT_DELEGATION_GRANTED, run->subject, clock_wall_ms(),
-                        run->arena, &list, &run->diag);
+    err = validity_read(run->cluster, EVENT_DELEGATION_GRANTED, run->subject, run->arena, &list,
+                        &run->diag);
     if (err != TALLY_OK) return find_checked(run, err);
     for (uint32_t i = 0; i < list.count; i++)
         if (!delegation_has_ended(list.items[i].delegation.status))

@@ -105,7 +105,7 @@ static bool is_foreseen_to_stop(const struct tally_ask_result *foreseen, const c
 }
 
 /* Can the dry run stop a version without naming it? A remark that `stops` has no subject if it
- * says that the remarks are incomplete, or if it is from an older node. */
+ * says that the remarks are incomplete. */
 static bool is_partial(const struct tally_ask_result *foreseen)
 {
     const struct tally_effects *effects = foreseen == NULL ? NULL : foreseen->effects;

@@ -169,7 +169,7 @@ static enum tally_err take_inspected_config(struct workflow_run *run,
 }
 
 /* Tell the caller, and through an alias the approvers, that the facts do not come from the
- * files' contents. Released clients compare a draft byte by byte, and expect no alias. */
+ * files' contents. A client that compares the draft must have accepted the alias. */
 static enum tally_err mark_uninspected(struct workflow_run *run)
 {
     const struct command_remote *remote = run->context->remote;

@@ -81,7 +81,6 @@ struct changes {
     json_t *rules;           /* policy rules that begin to apply; NULL: not known */
     struct release outdated; /* the newest one without the next level, or zero */
     bool unknown;            /* the node cannot answer by the rules of a later level */
-    bool only_serving;       /* the node cannot list approvals */
 };
 
 /* An approval is left out if its version is listed as serving in that environment. */
@@ -101,16 +100,15 @@ static bool add_change(void *context, const struct tally_serving *item)
            json_object_set(changes->listed, key, json_true()) == 0;
 }
 
-/* Returns whether the node answers the first page of this list with the error `refusal`. */
-static bool refuses(struct tally_client *client, const char *after, enum tally_err refusal)
+/* Returns whether the node is too old to be asked what the upgrade changes. */
+static bool is_too_old(struct tally_client *client)
 {
-    const struct tally_serving_query query = {
-        .after = after, .next_level = true, .without_answers = true};
+    const struct tally_serving_query query = {.next_level = true, .without_answers = true};
     const struct tally_serving_result *page = NULL;
     const enum tally_err err = cluster_calls->serving(client, &query, &page, NULL);
 
     if (err == TALLY_OK) cluster_calls->free_result(page);
-    return err == refusal;
+    return err == TALLY_E_LEVEL;
 }
 
 static enum tally_err add_application(void *applications, const struct history_event *item)
@@ -230,17 +228,13 @@ static void print_changes(struct output *output, uint32_t level, const struct ch
         return;
     }
     if (json_array_size(changes->items) == 0)
-        out_line(output, "changes", "none; the result stays the same for everything that is %s",
-                 changes->only_serving ? "serving" : "approved or serving");
+        out_line(output, "changes",
+                 "none; the result stays the same for everything that is approved or serving");
     JSON_EACH (changes->items, change) {
         serving_print_json(output, "changes", change);
         effects_print_answer(output, "before:", change);
         effects_print_answer(output, "after: ", json_object_get(change, "next"));
     }
-    if (changes->only_serving)
-        out_line(output, "unchecked",
-                 "versions that are approved but not serving, because the node's tallyd is too "
-                 "old to list them; their answers can change too");
     if (level + 1 < LEVEL_NEWEST)
         out_line(output, "rules",
                  "this compares level %u with the newest level of the node; one upgrade leads "
@@ -265,12 +259,10 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
     if (status->feature_level >= LEVEL_NEWEST) return TALLY_OK;
     changes->outdated = releases[status->feature_level];
     /* A node that supports no later level would answer by the current rules again. */
-    changes->unknown = status->level_support.size == 0 || refuses(client, NULL, TALLY_E_LEVEL);
-    changes->only_serving =
-        changes->unknown || refuses(client, TALLY_SERVING_APPROVALS, TALLY_E_INVALID);
+    changes->unknown = status->level_support.size == 0 || is_too_old(client);
     if (!changes->unknown) err = serving_each(cli->output, client, query, add_change, changes);
     query.after = TALLY_SERVING_APPROVALS;
-    if (err == TALLY_OK && !changes->only_serving)
+    if (err == TALLY_OK && !changes->unknown)
         err = serving_each(cli->output, client, query, add_change, changes);
     if (err == TALLY_OK && status->feature_level + 1 == FEATURE_LEVEL(FEATURE_APPLICATIONS))
         changes->applications = find_applications(cli, client);
@@ -291,7 +283,7 @@ static json_t *level_json(struct cli *cli, uint32_t level, bool already,
     return json_pack("{s:i, s:b, s:b, s:O?, s:b, s:s?, s:O?, s:O?, s:O*}", "feature_level",
                      (int)level, "already", already, "dry_run", cli_flag(cli, "dry-run"),
                      "changes", changes->unknown ? NULL : changes->items, "only_serving",
-                     changes->only_serving, "outdated_release", changes->outdated.commit,
+                     changes->unknown, "outdated_release", changes->outdated.commit,
                      "to_register_again", changes->applications, "rules_to_apply",
                      changes->rules, "effects", effects);
 }

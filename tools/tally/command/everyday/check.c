@@ -268,7 +268,7 @@ static void find_differences(const struct check *check, struct answer_extras *ex
     if (folder->directory == NULL || check->result->cached ||
         (!of_base && (!is_unknown(answer) || question_is_hosted(question))))
         return;
-    if (!of_base && answer->as_of_ms != 0)
+    if (!of_base)
         (void)!same_weights_find(cluster, answer->check.environment, folder->directory,
                                  &folder->manifest, kept_attached(&folder->manifest), same,
                                  NULL);

@@ -16,7 +16,6 @@
 #include "auditor/status/next_steps.h"
 #include "auditor/status/service_output.h"
 #include "base/fail.h"
-#include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/documents/documents.h"
 #include "client/read/catalog_json.h"
@@ -90,7 +89,6 @@ static struct next_steps_query steps_query(struct show *show)
                                      .version = show->subject,
                                      .is_archived = show->model->is_archived,
                                      .policy = &show->policy,
-                                     .now_ms = clock_wall_ms(),
                                      .arena = show->cli->arena,
                                      .region = show->cli->region,
                                      .diag = &show->diag};

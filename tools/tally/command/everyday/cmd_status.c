@@ -115,7 +115,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_REVOKED, "a serving artifact is revoked"},
     {TALLY_E_BLOCKED, "a serving artifact is in quarantine, or was built on a revoked input"},
     {TALLY_E_ABSENT, "an artifact was observed at an endpoint but was never registered"},
-    {TALLY_E_LEVEL, "with --strict: the node is too old to support this option"},
+    {TALLY_E_LEVEL, "the nodes are too old for this program"},
     {TALLY_E_WITHDRAWN,
      "a serving artifact was trained on data that are withdrawn or in quarantine"},
     {TALLY_E_FAILED, "a serving artifact failed the latest evaluation of a test suite"},

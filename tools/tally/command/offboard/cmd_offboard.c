@@ -13,7 +13,7 @@
 
 #define CAUSES "departure compromise misuse investigation"
 #define SERVER_REFUSES                                                                         \
-    "a server newer than 0.6.0 refuses the links, tokens and sign-ins in a suspended "         \
+    "the server refuses the links, tokens and sign-ins in a suspended "                        \
     "principal's name once it has the record"
 
 /* ---- a plain suspension ---- */
@@ -114,7 +114,7 @@ static void revoke_delegations(struct offboard *offboard)
     struct validity_list list = {.count = 0};
     const enum tally_err err =
         validity_read(offboard->cli->cluster, EVENT_DELEGATION_GRANTED, offboard->subject,
-                      clock_wall_ms(), offboard->cli->arena, &list, &diag);
+                      offboard->cli->arena, &list, &diag);
 
     if (!offboard_has_read(offboard, "delegations", err, &diag)) return;
     for (uint32_t i = 0; i < list.count; i++) {

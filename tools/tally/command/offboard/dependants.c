@@ -43,9 +43,8 @@ static enum tally_err list_service(struct offboard *offboard, const char *name,
 {
     const char *subject = OFFBOARD_TEXT(offboard, "principal/%s", name);
     struct validity_list list = {.count = 0};
-    const enum tally_err err =
-        validity_read(offboard->cli->cluster, EVENT_DELEGATION_GRANTED, subject,
-                      clock_wall_ms(), offboard->cli->arena, &list, diag);
+    const enum tally_err err = validity_read(offboard->cli->cluster, EVENT_DELEGATION_GRANTED,
+                                             subject, offboard->cli->arena, &list, diag);
 
     DEPENDS(offboard, "service", name,
             OFFBOARD_TEXT(offboard, "%s needs another responsible person", subject),

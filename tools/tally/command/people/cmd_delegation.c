@@ -1,7 +1,6 @@
 /* The command 'tally delegation list'. */
 #include <jansson.h>
 
-#include "base/os/clock.h"
 #include "client/read/delegations.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
@@ -35,8 +34,8 @@ static enum tally_err run(struct cli *cli)
 
     if (err == TALLY_OK) err = options_connect(cli, true);
     if (err != TALLY_OK) return err;
-    err = validity_read(cli->cluster, EVENT_DELEGATION_GRANTED, service, clock_wall_ms(),
-                        cli->arena, &list, &diag);
+    err = validity_read(cli->cluster, EVENT_DELEGATION_GRANTED, service, cli->arena, &list,
+                        &diag);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     json_t *rows = cli_flag(cli, "json") ? json_array() : NULL;
     uint32_t shown = 0;
@@ -71,8 +70,7 @@ const struct cli_command command_delegation_list = {
         "Shows each delegation with its giver, scope, event types and expiry. Its status is "
         "active or service_suspended, or, if its giver could no longer grant it, "
         "giver_suspended, giver_without_key or giver_not_permitted. A delegation that has "
-        "ended has the status expired, revoked, giver_replaced or compromised. The status is "
-        "unknown if an older node cannot tell whether it depends on a compromised key. The "
+        "ended has the status expired, revoked, giver_replaced or compromised. The "
         "output is an unverified response from one node; 'tally report access' proves it.",
     .examples = "tally delegation list ci",
     .arena_size_max = ARENA_SIZE_MAX,

@@ -237,8 +237,7 @@ static bool is_enough(const struct setup *setup, const struct validity_item *ite
     const struct event_delegation *terms = &event->delegation_granted;
     const enum delegation_status status = item->delegation.status;
 
-    return (status == DELEGATION_ACTIVE || status == DELEGATION_UNKNOWN) &&
-           text_same(event->actor, setup->responsible) &&
+    return status == DELEGATION_ACTIVE && text_same(event->actor, setup->responsible) &&
            lists_all(terms->scopes, terms->scopes_count, json_object_get(wanted, "scopes")) &&
            lists_all(terms->types, terms->types_count, json_object_get(wanted, "types"));
 }
@@ -281,8 +280,8 @@ static enum tally_err plan_delegation(struct setup *setup, struct cluster cluste
     enum tally_err err = take_delegation(&run);
 
     if (err != TALLY_OK) return err;
-    err = validity_read(cluster, EVENT_DELEGATION_GRANTED, setup->subject, clock_wall_ms(),
-                        run.arena, &list, &diag);
+    err = validity_read(cluster, EVENT_DELEGATION_GRANTED, setup->subject, run.arena, &list,
+                        &diag);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     for (uint32_t i = list.count; i-- > 0;) {
         const struct history_event *record = &list.items[i].record;

@@ -59,11 +59,11 @@ static enum tally_err check_server(struct cli *cli, const struct server_address 
     const enum tally_err err = ask_status(cli, server, NULL, &status);
 
     if (err != TALLY_OK || out_true_in(status, "login")) return err;
-    return cli_invalid(cli,
-                       "%s %s; ask its operator, or use a reader certificate or TALLY_TOKEN",
-                       server->text,
-                       out_true_in(status, "sign_in") ? "is too old for 'tally login'"
-                                                      : "offers no sign-in with a provider");
+    return cli_invalid(
+        cli,
+        "%s offers no sign-in with a provider; ask its operator, or use a reader "
+        "certificate or TALLY_TOKEN",
+        server->text);
 }
 
 /* Anything else that was pasted, such as a password, is not sent to the server. */

@@ -1,7 +1,6 @@
 /* tally recipe show, tally recipe list: print recipes from a node's unverified response. */
 #include <jansson.h>
 
-#include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/read/mistakes.h"
 #include "client/read/validity.h"
@@ -14,12 +13,6 @@ enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 
 /* ---- JSON ---- */
 
-/* An older node can tell only that nothing counts for a recipe that has ended. */
-static bool is_known(const struct recipe_validity *validity)
-{
-    return validity->judged || validity->state != RECIPE_OPEN;
-}
-
 static json_t *recipe_json(struct cli *cli, const struct validity_item *item)
 {
     const struct event *event = &item->record.event;
@@ -29,21 +22,19 @@ static json_t *recipe_json(struct cli *cli, const struct validity_item *item)
     for (size_t i = 0; i < validity->approvals_count; i++) {
         const struct recipe_approval *approval = &validity->approvals[i];
 
-        out_push_pack(approvals, "{s:s, s:o, s:o, s:o?, s:s*}", "by", approval->by, "index",
+        out_push_pack(approvals, "{s:s, s:o, s:o, s:o, s:s*}", "by", approval->by, "index",
                       out_json_number(approval->index), "time",
                       out_json_time(approval->time_ms), "counts",
-                      is_known(validity)
-                          ? json_boolean(validity->judged && approval->lost[0] == '\0')
-                          : NULL,
-                      "lost", text_or_null(approval->lost));
+                      json_boolean(approval->lost[0] == '\0'), "lost",
+                      text_or_null(approval->lost));
     }
-    return json_pack(
-        "{s:s, s:s, s:o, s:s, s:o, s:o, s:o?, s:o?}", "recipe", event->subject, "state",
-        recipe_state_name(validity->state), "proposal", out_json_hash(event->hash.bytes),
-        "proposed_by", event->actor, "terms", event_json_payload(event, cli->arena),
-        "approvals", approvals, "approved",
-        is_known(validity) ? json_boolean(validity->accepted && validity->missing == 0) : NULL,
-        "approvals_missing", validity->accepted ? out_json_number(validity->missing) : NULL);
+    return json_pack("{s:s, s:s, s:o, s:s, s:o, s:o, s:o, s:o?}", "recipe", event->subject,
+                     "state", recipe_state_name(validity->state), "proposal",
+                     out_json_hash(event->hash.bytes), "proposed_by", event->actor, "terms",
+                     event_json_payload(event, cli->arena), "approvals", approvals, "approved",
+                     json_boolean(validity->accepted && validity->missing == 0),
+                     "approvals_missing",
+                     validity->accepted ? out_json_number(validity->missing) : NULL);
 }
 
 /* ---- text ---- */
@@ -96,12 +87,11 @@ static void print_suite(struct cli *cli, const struct recipe_suite *suite)
 
 enum { OBSTACLE_SIZE = 96 };
 
-/* Why an open recipe approves no version, or is not known to; otherwise "". */
+/* Why an open recipe approves no version; otherwise "". */
 static const char *obstacle_of(const struct recipe_validity *validity, char to[OBSTACLE_SIZE])
 {
     if (validity->state != RECIPE_OPEN || (validity->accepted && validity->missing == 0))
         return "";
-    if (!validity->judged) return "; the node is too old to tell which approvals still count";
     if (!validity->accepted) return "; no rule of the policy in force accepts it";
     (void)snprintf(to, OBSTACLE_SIZE, "; it needs %u more approval%s", validity->missing,
                    validity->missing == 1 ? "" : "s");
@@ -187,8 +177,8 @@ static enum tally_err run(struct cli *cli)
 
     if (err == TALLY_OK) err = options_connect(cli, true);
     if (err != TALLY_OK) return err;
-    err = validity_read(cli->cluster, EVENT_RECIPE_PROPOSED, subject, clock_wall_ms(),
-                        cli->arena, &recipes, &diag);
+    err = validity_read(cli->cluster, EVENT_RECIPE_PROPOSED, subject, cli->arena, &recipes,
+                        &diag);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     if (subject == NULL) return print_all(cli, &recipes);
     if (recipes.count == 0)

@@ -1,4 +1,4 @@
-#include "client/older/results.h"
+#include "auditor/review/unjudged_results.h"
 
 #include <string.h>
 
@@ -27,8 +27,8 @@ static bool same_kind(const struct event *a, const struct event *b)
             strcmp(a->judged.suite, b->judged.suite) == 0);
 }
 
-enum tally_err older_results_list(const struct history *history, struct arena *arena,
-                                  struct tally_approvals_result *to)
+enum tally_err unjudged_results_list(const struct history *history, struct arena *arena,
+                                     struct tally_approvals_result *to)
 {
     const struct event *registered = &history_newest(history, EVENT_VERSION_REGISTERED)->event;
     const struct tally_hash *root = &event_artifact(registered, "adapter")->manifest_root;
