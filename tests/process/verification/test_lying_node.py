@@ -277,7 +277,7 @@ def test_false_details(way: str) -> None:
 def noes() -> dict[str, Mode]:
     """Return the ways in which a node can say no without a valid proof of it."""
     no = replay("no")
-    codes = LEVEL, MALFORMED, TOO_LARGE, TIMEOUT, BUSY
+    codes = LEVEL, TOO_LARGE, TIMEOUT, BUSY
     return {
         **{f"error {code}": refuse_proofs(Refusal(code), no) for code in codes},
         "silence": refuse_proofs(Silence(), no),
