@@ -543,7 +543,7 @@ static void describe_unknown(const struct nodes *nodes, const struct voters *vot
 
     if (silent != 0)
         put_advice(&text, "the health and some links of ", names_of(health, silent, names),
-                   ", for which neither a response nor a relayed report arrived");
+                   ", for which no report arrived");
     if (gone != 0)
         put_advice(&text, "the state of ", names_of(health, gone, names),
                    ", which neither this client nor any reporting member reaches");
