@@ -56,7 +56,7 @@ func claim(t *testing.T, status Code, root Hash, proof []byte) string {
 		json.NewEncoder(w).Encode(map[string]any{
 			"allowed": true, "verified": true, "proof": string(proof),
 			"answer": map[string]any{
-				"status": status, "approved": true, "verified": true, "manifest_root": root,
+				"status": status, "approved": true, "verified": true, "manifest_root": root, "cause": nil,
 				"version": "model/false/version/1", "environment": "false", "approvers": []string{"false"},
 			},
 		})

@@ -2,7 +2,6 @@ package tally
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -121,6 +120,9 @@ func (c *Client) call(ctx context.Context, method, path string, in, out any) err
 	if len(body) > maxResponseSize {
 		return errorf(ErrTooLarge, "the response to %s exceeds %d MiB", path, maxResponseSize>>20)
 	}
+	if err := checkRelease(path, response.StatusCode, body); err != nil {
+		return err
+	}
 	if raw, ok := out.(*[]byte); ok {
 		*raw = body
 	} else if out != nil {
@@ -175,13 +177,12 @@ func transportError(err error) error {
 func responseError(path string, status int, body []byte) error {
 	var problem struct {
 		Error
-		Reason string                // of a check's no
-		Answer struct{ Cause Cause } // likewise; a server of release 0.7.0 or earlier gives no cause
+		Answer struct{ Cause Cause } // of a check's no
 	}
 	if json.Unmarshal(body, &problem) == nil && problem.Code > 0 {
 		problem.HTTPStatus = status
 		if errors.Is(problem.Code, ErrMayNotRun) {
-			problem.Cause = cmp.Or(problem.Answer.Cause, Cause{Kind: problem.Reason})
+			problem.Cause = problem.Answer.Cause
 		}
 		return &problem.Error
 	}

@@ -45,7 +45,7 @@ type prediction struct {
 	Forecast
 	Verdict     string
 	RemarkTexts []string `json:"remarks"`
-	Stop        *bool    // nil for a server of release 0.6.0
+	Stop        *bool    // nil if the dry run failed
 }
 
 func (c *Client) dryRun(ctx context.Context, event *tallypb.Event, skipEffects bool) (prediction, error) {
@@ -59,9 +59,6 @@ func (c *Client) dryRun(ctx context.Context, event *tallypb.Event, skipEffects b
 	}
 	expected.Allowed = expected.Verdict == "allow"
 	expected.Known = expected.Allowed || expected.Verdict == "deny"
-	if expected.Miss == "" && saysMissFails(expected.Why) {
-		expected.Miss = missFailure
-	}
 	remarks := make([]Remark, len(expected.RemarkTexts))
 	copy(remarks, expected.Remarks)
 	for i, text := range expected.RemarkTexts {
@@ -121,7 +118,7 @@ func (w *Writer) predict(ctx context.Context, d *draft, event *tallypb.Event) (e
 // The search for the warnings of a possible stop is left until the event is recorded.
 func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) error {
 	expected, err := w.predict(ctx, d, event)
-	if d.dryRun && err != nil {
+	if d.dryRun && err != nil || errors.Is(err, ErrLevel) && !d.isStop && !d.mayBeStop() {
 		return err
 	}
 	if err != nil && !errors.Is(err, ErrConflict) { // the ledger reports a conflict itself
@@ -175,16 +172,13 @@ func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRec
 		}
 		err = w.client.call(ctx, http.MethodPost, "/v1/dry-runs/warnings", request, &response)
 	}
-	switch {
-	case err == nil:
-		d.note(response.Warnings...)
-		if response.Refusal != "" {
-			d.objection = response.objection
-		}
-	case httpStatus(err) == http.StatusNotFound:
-		d.notef("warning: the server is too old to search for warnings, so the command may give more")
-	default:
+	if err != nil {
 		d.notef("warning: the search for warnings failed, so the command may give more: %v", err)
+		return
+	}
+	d.note(response.Warnings...)
+	if response.Refusal != "" {
+		d.objection = response.objection
 	}
 }
 

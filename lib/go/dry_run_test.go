@@ -160,14 +160,14 @@ func TestWarnings(t *testing.T) {
 		wantNote(t, result.Notes, "dry run failed")
 	})
 
-	t.Run("a server without the route gives a note", func(t *testing.T) {
+	t.Run("a failed search for warnings gives a note", func(t *testing.T) {
 		writer := f.writerBehind(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 			if r.URL.Path == "/v1/dry-runs/warnings" {
 				next = http.NotFoundHandler()
 			}
 			next.ServeHTTP(w, r)
 		})
-		wantNote(t, need(writer.Append(ctx, newModel("ranker"))).Notes, "too old")
+		wantNote(t, need(writer.Append(ctx, newModel("ranker"))).Notes, "search for warnings failed")
 	})
 
 	quarantine := func(version string, opts ...WriteOption) Result {

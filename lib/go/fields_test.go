@@ -100,8 +100,3 @@ func TestRemarks(t *testing.T) {
 		}
 	})
 }
-
-func TestCauseOfAnOlderServer(t *testing.T) {
-	body := `{"code": 21, "reason": "revoked", "answer": {"status": 21, "reason": "revoked"}}`
-	wantCause(t, responseError("/v1/check", http.StatusUnprocessableEntity, []byte(body)), Cause{Kind: "revoked"})
-}

@@ -21,13 +21,11 @@ type Forecast struct {
 	Why string `json:"why"`
 	// ChangesApproved reports that the event changes the inputs or the risk tier of another
 	// version that is approved, even one that is not serving. The notes name that version.
-	// A server of release 0.6.0 reports only the Effects of such a change.
 	ChangesApproved bool    `json:"changes_approved"`
 	Effects         Effects `json:"effects"`
 
 	// Miss is "failure" if a missed threshold makes the result a failed evaluation, "breach" if one
-	// makes a monitoring report a breach, and otherwise "none". A server of release 0.7.0 or earlier
-	// reports only a failure, so Miss is otherwise empty.
+	// makes a monitoring report a breach, and otherwise "none".
 	Miss string `json:"miss"`
 	// MissOfApproval reports that the threshold is one of a current approval, and not of the policy.
 	MissOfApproval bool `json:"miss_of_approval"`
@@ -49,8 +47,7 @@ type Late struct {
 
 const missFailure = "failure"
 
-// A Remark says how an event may miss its purpose, or what else it changes. A server of release
-// 0.7.0 or earlier gives only the Text.
+// A Remark says how an event may miss its purpose, or what else it changes.
 type Remark struct {
 	// Kind is "advice", "wait", "requirement", or for a change "claim_change", "approval_change",
 	// "request_change" or "unlisted_changes". Later releases may add kinds.
@@ -103,7 +100,7 @@ type EffectAnswer struct {
 	Reason  string `json:"reason"` // such as "not_approved"
 	Why     string `json:"why"`
 	Warning string `json:"warning"`        // all warnings as one text
-	Cause   Cause  `json:"cause,omitzero"` // of a no; zero from a server of release 0.7.0 or earlier
+	Cause   Cause  `json:"cause,omitzero"` // of a no
 }
 
 // Refused reports whether a yes becomes a no, or the artifact starts serving with a no.

@@ -130,7 +130,7 @@ func TestOnce(t *testing.T) {
 			f.alter(t, "/v1/dry-runs", func(response *httptest.ResponseRecorder) {
 				response.Code = status
 				response.Body.Reset()
-				response.Body.WriteString(`{"verdict": "unknown"}`)
+				response.Body.WriteString(`{"verdict": "unknown", "miss": "unknown"}`)
 			})
 			e := newEvaluation("scorer/2")
 			e.Suite = suite
@@ -247,14 +247,14 @@ func (f *fixture) demandAccuracy(t *testing.T) {
 }
 
 // testOnceWithMiss records a pass once, and a miss each time.
-func testOnceWithMiss(t *testing.T, f *fixture, wantMissOfPass string) {
+func testOnceWithMiss(t *testing.T, f *fixture) {
 	ctx := t.Context()
 	need(f.alice.Register(ctx, f.adapter("scorer/1")))
 	f.demandAccuracy(t)
 	pass, miss := newEvaluation("scorer/1"), newEvaluation("scorer/1")
 	pass.Metrics = []Metric{{"acc", "", 0.995}}
 	first := need(f.alice.Evaluate(ctx, pass, Once()))
-	if first.Forecast.Miss != wantMissOfPass {
+	if first.Forecast.Miss != "none" {
 		t.Errorf("a pass has the miss %q", first.Forecast.Miss)
 	}
 	for range 2 {
@@ -267,15 +267,4 @@ func testOnceWithMiss(t *testing.T, f *fixture, wantMissOfPass string) {
 	}
 }
 
-func TestOnceWithMiss(t *testing.T) {
-	inBothBuilds(t, func(t *testing.T, f *fixture) { testOnceWithMiss(t, f, "none") })
-	t.Run("a server without the field", func(t *testing.T) {
-		f := newFixture(t)
-		f.alter(t, "/v1/dry-runs", func(response *httptest.ResponseRecorder) {
-			body := strings.ReplaceAll(response.Body.String(), `"miss"`, `"unheard_of"`)
-			response.Body.Reset()
-			response.Body.WriteString(body)
-		})
-		testOnceWithMiss(t, f, "")
-	})
-}
+func TestOnceWithMiss(t *testing.T) { inBothBuilds(t, testOnceWithMiss) }

@@ -65,7 +65,7 @@ func TestStopsAreRecorded(t *testing.T) {
 				return
 			}
 			w.Header().Set("Content-Type", "application/json")
-			io.WriteString(w, `{"verdict": "deny", "precondition": true, "stop": true,
+			io.WriteString(w, `{"verdict": "deny", "precondition": true, "stop": true, "miss": "none",
 				"failed_rules": [{"id": 7, "name": "head_mismatch"}]}`)
 		})
 		result := need(writer.Retire(ctx, Retirement{Version: "scorer/overtaken", Cause: tallypb.EndCause_END_CAUSE_AGE}))

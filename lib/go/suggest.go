@@ -47,12 +47,7 @@ func (w *Writer) suggestAt(ctx context.Context, route, command string, options a
 		Event    []byte
 		Expected struct{ Remarks []string }
 	}
-	ask := func() error { return w.client.call(ctx, http.MethodPost, route, request, &response) }
-	err := retry(ctx, ask)
-	if saysAcceptIsUnknown(err) {
-		delete(request, "accept")
-		err = retry(ctx, ask)
-	}
+	err := retry(ctx, func() error { return w.client.call(ctx, http.MethodPost, route, request, &response) })
 	if err != nil {
 		return suggestion{}, err
 	}

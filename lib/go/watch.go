@@ -37,7 +37,7 @@ type Watch struct {
 	deadline  time.Time // of the yes
 	lapse     error     // the reason that applies at the deadline
 	failure   error     // of the last attempt, or nil
-	refusedAt time.Time // since when the server has refused access, or zero
+	refusedAt time.Time // since when the server has refused access or been too old, or zero
 	timer     *time.Timer
 }
 
@@ -50,7 +50,7 @@ type Watch struct {
 //   - The client has verified a later stop that may concern the artifact, and no proof that
 //     follows it confirms the yes within 10 seconds ([ErrStale]). With outside witnesses, whose
 //     proofs lag, that time is at least a quarter of maxAge.
-//   - The server has refused access for 5 seconds ([ErrAccess]).
+//   - The server has refused access ([ErrAccess]), or has been too old ([ErrLevel]), for 5 seconds.
 //   - ctx ends. Cancel it to release the watch.
 //
 // The files are read only at the start, unless the answer depends on more than their roots. That
@@ -272,18 +272,19 @@ func (w *Watch) onTimer() {
 	}
 }
 
-// noteOutcome keeps the failure of an attempt for the final error, and ends a watch whose access
-// stays refused.
+// noteOutcome keeps the failure of an attempt for the final error, and ends a watch whose server
+// keeps refusing access or stays too old. Neither is an outage, which the yes may outlast.
 func (w *Watch) noteOutcome(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.failure = err
+	isRefusal := errors.Is(err, ErrAccess) || errors.Is(err, ErrLevel)
 	switch {
 	case err == nil:
 		w.refusedAt = time.Time{}
-	case errors.Is(err, ErrAccess) && w.refusedAt.IsZero():
+	case isRefusal && w.refusedAt.IsZero():
 		w.refusedAt = time.Now()
-	case errors.Is(err, ErrAccess) && time.Since(w.refusedAt) >= accessGrace:
+	case isRefusal && time.Since(w.refusedAt) >= accessGrace:
 		w.end(err)
 	}
 	w.endIfLapsed()

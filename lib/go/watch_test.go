@@ -51,7 +51,7 @@ func TestWatch(t *testing.T) {
 	})
 	t.Run("unproven yes", func(t *testing.T) {
 		w := need(f.client.Watch(t.Context(), byVersion, time.Second))
-		f.replace(t, "/v1/check", []byte(`{"allowed": true, "answer": {"status": 0}}`))
+		f.replace(t, "/v1/check", []byte(`{"allowed": true, "answer": {"status": 0, "cause": null}}`))
 		wantEnd(t, w, ErrTimeout)
 	})
 	t.Run("access", func(t *testing.T) {
