@@ -1,7 +1,6 @@
 """Dry runs, and the effects of an event on what is serving."""
 
 import asyncio
-from types import SimpleNamespace
 
 import pytest
 from test_eligibility import PRODUCTION, approved_version, people  # noqa: F401
@@ -98,7 +97,7 @@ def test_a_dry_run_signs_nothing(people):  # noqa: F811
     assert (result.effects.known, signed) == (True, [])
 
 
-def test_unknown_effects_are_not_none(ledger, monkeypatch):
+def test_unknown_effects_are_not_none(ledger):
     def creation(name):
         return ledger.draft("model create", model=name, owner="author", risk_tier="low")
 
@@ -111,11 +110,6 @@ def test_unknown_effects_are_not_none(ledger, monkeypatch):
         ledger.record(creation("skipped-too"), skip_effects=True, record_denial=False),
         ledger.post(creation("posted")).result(),
     ]
-    # An older node answers only the request without effects.
-    older = {name: getattr(_ledger.lib, name) for name in dir(_ledger.lib)}
-    older["tally_client_effects"] = older["tally_client_ask"]
-    monkeypatch.setattr(_ledger, "lib", SimpleNamespace(**older))
-    unknown += [ledger.record(creation("older"), dry_run=dry) for dry in (True, False)]
     assert [result.effects for result in unknown] == [Effects()] * len(unknown)
     assert not Effects().none
 

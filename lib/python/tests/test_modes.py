@@ -17,7 +17,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 import pytest
-from runner.mock_node import Answer, Message, ask, mock_node
+from runner.mock_node import Answer, Message, as_too_old, ask, forward, mock_node, responder
 from support import Cluster, until
 from test_eligibility import approved_version, people  # noqa: F401
 from test_litellm import DeniedError, proxy  # noqa: F401
@@ -34,6 +34,7 @@ TABLE = {
     "an outage": (BLOCKS, TOLERATES, TOLERATES),
     "a no before an outage": (BLOCKS, BLOCKS, TOLERATES),
     "a forged proof": (BLOCKS, BLOCKS, TOLERATES),
+    "a node that is too old": (BLOCKS, BLOCKS, TOLERATES),
 }
 WITH_MLFLOW = importlib.util.find_spec("mlflow") is not None
 KINDS = ("mlflow",) if WITH_MLFLOW else ("exec", "chart", "vllm", "litellm")
@@ -261,13 +262,18 @@ def test_every_gate_in_every_mode(request, cluster, people, tmp_path, monkeypatc
     def restarted(setups: list[Setup], host: str = "") -> list[Setup]:
         return [replace(one, timeout=2, cache=Path(f"{one.cache}{host}")) for one in setups]
 
-    with mock_node(cluster.urls[0], node) as liar, contextlib.ExitStack() as stack:
+    with (
+        mock_node(cluster.urls[0], node) as liar,
+        responder(lambda request: as_too_old(forward(cluster.urls[0], request))) as too_old,
+        contextlib.ExitStack() as stack,
+    ):
         gates, nodes = Gates(request, stack), cluster.env["TALLY_CLUSTER"]
         stopper = stack.enter_context(connect(key=[cluster.key("approver"), cluster.key("admin")]))
         good, stopped = fleet("modes-good", nodes), fleet("modes-stopped", nodes)
         deceived = fleet("modes-deceived", liar)
         with patient():
             together(new_gate, {"a yes": deceived})
+            together(new_gate, {"a node that is too old": fleet("modes-outdated", too_old)})
         for setup in good + stopped:  # one at a time, because they have the usual short timeout
             together(new_gate, {"a yes": [setup]})
         stopper.command("revoke", version="modes-stopped/1", cause="safety", skip_effects=True)

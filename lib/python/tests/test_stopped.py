@@ -45,10 +45,10 @@ def test_a_stop_is_listed_and_a_failure_is_no_empty_list(people, server, tmp_pat
         with pytest.raises(NotFoundError, match="model/reachde is not registered"):
             ledger.stopped("reachde")
         with (
-            tally_ledger.connect(documents=f"{url}/no/such/route") as older,
+            tally_ledger.connect(documents=f"{url}/no/such/route") as misdirected,
             pytest.raises(SystemRefusedError),
         ):
-            older.stopped("reached")
+            misdirected.stopped("reached")
         process.terminate()
         process.wait()
         with pytest.raises(TallyError) as raised:

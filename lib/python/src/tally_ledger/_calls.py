@@ -26,7 +26,7 @@ def error(code: int, why: str = "") -> TallyError:
 
 
 class UnreachableError(DeadlineError, SystemRefusedError):
-    """A server does not answer. Released programs catch this as `SystemRefusedError`."""
+    """A server does not answer. Like every error of a document store, it is a system error."""
 
     remedy = ""
 

@@ -68,8 +68,8 @@ class Effects:
     effects have no items either.
 
     Attributes:
-        known: False if no dry run has reported the effects, for example because the node is too
-            old. `total`, `refused` and `items` are then None.
+        known: False if no dry run has reported the effects, for example because it failed or was
+            skipped. `total`, `refused` and `items` are then None.
         complete: False if the effects are unknown, or if there may be more than `total`.
         total: The number of effects, including those that `items` omits.
         refused: How many of them are a new no; see `Effect.refused`.

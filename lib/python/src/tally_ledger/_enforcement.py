@@ -21,7 +21,7 @@ from ._assessment import Assessment
 from ._calls import call, chars, setting, text
 from ._gate import Gate
 from ._tally import ffi, lib
-from .errors import AbsentError, TallyError, WrongLedgerError
+from .errors import TallyError, WrongLedgerError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Sequence
@@ -194,11 +194,6 @@ class _AssessingGate(Gate):
         self.struct.source, self.struct.max_age_ms = before
 
 
-def reason_of(decision: Decision) -> str:
-    """An older node gives only a code."""
-    return "unknown" if decision.answer.code == AbsentError.code else decision.answer.reason
-
-
 def first_match(candidates: Sequence[T], ask: Callable[[T], Decision], miss: str) -> Decision:
     """Ask about each candidate until the reason is not `miss`, also that of a stored no.
 
@@ -220,7 +215,7 @@ def first_match(candidates: Sequence[T], ask: Callable[[T], Decision], miss: str
                 raise
             missed = problem
             continue
-        if reason_of(decision) != miss:
+        if decision.answer.reason != miss:
             return decision
         if not isinstance(missed, TallyError):
             missed = decision

@@ -41,7 +41,6 @@ from ._thresholds import Metric, metrics_of
 from ._watch import Watch
 from .errors import (
     InvalidError,
-    MalformedError,
     TallyError,
 )
 
@@ -1067,7 +1066,7 @@ class Ledger:
     def _ask_first(
         self, event: Any, subject: str, *, record_denial: bool, skip_effects: bool
     ) -> DryRun | None:
-        """Do a dry run, or return None if the node cannot.
+        """Do a dry run, or return None if it fails and the event is to be sent anyway.
 
         Unless `record_denial` is set, raise DeniedError if only preconditions would fail.
         """
@@ -1076,8 +1075,6 @@ class Ledger:
         try:
             with self._client(brief=stop) as client:
                 expected = ask(dry_run_of, function, client, event.data, event.size)
-        except MalformedError:  # an older node does not support dry runs
-            return None
         except TallyError as failure:
             if not record_denial and not stop:
                 raise

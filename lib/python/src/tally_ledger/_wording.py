@@ -1,7 +1,6 @@
 """Every search of the package for the wording of a message.
 
-Each concerns a text that is already stored and has no field for the fact. The texts of older nodes
-need no search here, because libtally derives the fields from them.
+Each concerns a text that is already stored and has no field for the fact.
 """
 
 from __future__ import annotations

@@ -30,14 +30,12 @@ from .._signers import SharedKey
 from .._tally import ffi, lib
 from .._wording import says_number_is_taken
 from ..errors import (
-    AbsentError,
     DeniedError,
     InvalidError,
     MismatchError,
     NotApprovedError,
     NotFoundError,
     RefusedError,
-    RevokedError,
     TallyError,
     WrongLedgerError,
 )
@@ -403,8 +401,6 @@ def _rules(result: Any) -> tuple[int, ...]:
 
 
 def _stops(answer: Answer) -> bool:
-    if answer.reason == "unspecified":  # an older node gives only a code
-        return answer.code not in (NotApprovedError.code, AbsentError.code)
     return answer.reason not in UNAPPROVED
 
 
@@ -416,14 +412,11 @@ def _yes(decision: Decision) -> Verdict:
 
 
 def _refusal(answer: Answer) -> Verdict:
-    reason = "revoked" if answer.code == RevokedError.code else answer.reason  # for older nodes
-    ban = reason if reason in BANS else ""
+    ban = answer.reason if answer.reason in BANS else ""
     return Verdict(answer.manifest_root, _why(answer), ban, cause=answer.cause)
 
 
 def _why(answer: Answer) -> str:
-    if answer.reason == "unspecified":
-        return answer.why
     if answer.reason != "not_approved":
         return f"{answer.why} ({answer.reason})"
     return (
