@@ -1,5 +1,5 @@
-// The only module of the console that searches for a phrase. Every other decision uses a field, which the server
-// supplies for older nodes too. A signed record cannot gain a field, so the phrases in records are read here.
+// The only module of the console that searches for a phrase. Every other decision uses a field.
+// A signed record cannot gain a field, so the phrases in records are read here.
 
 /**
  * Whether the client that recorded an evaluation warned that it may be about another model. The phrase is that of

@@ -85,7 +85,7 @@ function content(effects) {
       'The effects on serving artifacts are unknown',
       h.p(
         'This event may stop something that is serving. The console has no report of its effects, for example ',
-        'because the dry run failed, the node runs an older release or the console is read-only.',
+        'because the dry run failed or the console is read-only.',
       ),
     );
   const { complete, total, items } = effects;
