@@ -238,7 +238,8 @@ def unchecked_volumes():
     check(dry_run(deployment).status == 0, "the label denies a Deployment, which then could not be scaled down")
 
 
-def plugin_pod(release):
+def unpinned_plugin_pod(release):
+    """A Pod with the vLLM plugin that lacks the variables for its mode and its cache."""
     document = unchecked()
     settings = {"ENVIRONMENT": "production", "CLUSTER": release.values["cluster"], "TRUST": "/tally/trust/ledger.trust"}
     settings["REQUIRE_APPROVED_MODEL"] = "1"
@@ -252,7 +253,11 @@ def plugin_pod(release):
 
 
 def plugin_pods(release):
-    document = plugin_pod(release)
+    document = unpinned_plugin_pod(release)
+    settings = {"ENFORCEMENT": "enforce", "ENFORCEMENT_FILE": "/tally/trust/enforcement"}
+    settings |= {"CACHE": "/cache", "MAX_AGE": "1h"}
+    server = document["spec"]["containers"][0]
+    server["env"] += [{"name": f"TALLY_{name}", "value": value} for name, value in settings.items()]
     admitted(dry_run(document), "a Pod with the plugin")
     changes = {"args": None, "env/0/value": "staging", "env/1": None, "env/3": None, "volumeMounts": []}
     for path, value in changes.items():

@@ -173,10 +173,10 @@ class Release:
 
         return eventually(phase, "the observer ends") == "Succeeded", kubectl("logs", f"job/{name}", "-n", "tally").out
 
-    def template(self, source=CHARTS / "tally-gate/templates/_pod.tpl", **values):
+    def template(self, **values):
         """Render _pod.tpl as a user's chart does, and return the containers and the volumes."""
         Path("user/templates").mkdir(parents=True, exist_ok=True)
-        shutil.copy(source, "user/templates/_pod.tpl")
+        shutil.copy(CHARTS / "tally-gate/templates/_pod.tpl", "user/templates/_pod.tpl")
         Path("user/Chart.yaml").write_text("{apiVersion: v2, name: user, version: 1.0.0}", encoding="ascii")
         parts = (f'"{one}" (include "tally-gate.{one}" .Values | fromYamlArray)' for one in ("containers", "volumes"))
         Path("user/templates/parts.yaml").write_text("{{ dict " + " ".join(parts) + " | toJson }}", encoding="ascii")

@@ -4,6 +4,7 @@ Each mode has a namespace, so that one revocation and one outage test all three.
 """
 
 import json
+import re
 import time
 import urllib.request
 from typing import Any
@@ -12,9 +13,9 @@ from support import Result, check, run
 
 import admission
 import gate_world as world
-from admission import GATE, SERVER_MOUNTS, WATCHER, admitted, changed, denied, with_template
+from admission import GATE, SERVER_MOUNTS, WATCHER, admitted, changed, denied, unpinned_plugin_pod, with_template
 from gate_world import Release, create, dry_run, end_of, is_ready, mount, pod, status_of
-from kube import HERE, eventually, get, kubectl, try_kubectl
+from kube import eventually, get, kubectl, try_kubectl
 
 ENFORCE, FAIL_OPEN, REPORT = NAMESPACES = world.NAMESPACE, "fail-open", "report"
 MODE = {"name": "TALLY_ENFORCEMENT", "value": "enforce"}
@@ -39,24 +40,28 @@ def switch(namespace: str, text: str, *options: str) -> Result:
 # ---- admission
 
 
-def released_pod(release: Release) -> Document:
-    """The largest one, which must stay within the cost limits of the policies."""
-    document, base = pod("released", "good", base="base"), {"volume": "base"}
+def fixed_mode_pod(release: Release) -> Document:
+    """A Pod whose gates lack the options for modes. It is the largest one, which must stay within the cost limits."""
+    document, base = pod("fixed", "good", base="base"), {"volume": "base"}
     more = [{"model": {"volume": f"model-{number}"}, "base": base} for number in range(2, 9)]
     for inputs in more:
         world.with_volume(document, inputs["model"]["volume"], "good")
-    with_template(release, document, source=HERE / "pod-0.6.0.tpl", model={"volume": "model"}, base=base, more=more)
-    return admission.with_agent(document)
+    text = json.dumps(with_template(release, document, model={"volume": "model"}, base=base, more=more))
+    return admission.with_agent(json.loads(re.sub(r', "--(gate|enforcement[^"]*)"', "", text)))
 
 
-def without_modes(release: Release) -> None:
-    """With values for 0.6.0 and without the mutating policy, the workloads of that release are admitted."""
-    admitted(dry_run(released_pod(release)), "the released template")
-    warned(dry_run(changed(admission.plugin_pod(release), f"{SERVER}/envFrom", ENV_FROM)), "envFrom could choose")
+def default_values(release: Release) -> None:
+    """Without a mode in the values and without the mutating policy, gates still have the emergency switch."""
+    warned(dry_run(fixed_mode_pod(release)), "always enforces")
+    unpinned = changed(unpinned_plugin_pod(release), f"{SERVER}/envFrom", ENV_FROM)
+    denied(dry_run(unpinned), "envFrom could choose", "envFrom without the variables")
     added = "enforcement", "temporaryEnforcement", "tileServers", "monitoring", "observer.observeTolerated"
     rendered = release.helm("template", *(f"--set={name}=null" for name in added)).out
     check(rendered == release.helm("template").out, "the chart needs a default that --reuse-values would omit")
-    check("--follow-modes" not in rendered, "the observer has an option that 0.6.0 refuses")
+    containers, _ = release.template(model={"volume": "model"})
+    check(containers == release.template(model={"volume": "model"}, followNamespace=True)[0], containers)
+    refusal = run("helm", "template", "user", "--set=followNamespace=false")
+    check(refusal.status != 0 and "remove the value" in refusal.err, refusal.text)
 
 
 def gates_cannot_choose(release: Release) -> None:
@@ -78,10 +83,10 @@ def gates_cannot_choose(release: Release) -> None:
 
 
 def plugins_cannot_choose(release: Release) -> None:
-    released, env = admission.plugin_pod(release), f"{SERVER}/env"
-    warned(result := dry_run(released), "may not follow")
+    unpinned, env = unpinned_plugin_pod(release), f"{SERVER}/env"
+    warned(result := dry_run(unpinned), "may not follow")
     warned(result, "without a cache")
-    correct = changed(changed(released, env, lambda old: [MODE, FILE, *CACHE, *old]), f"{SERVER}/envFrom", ENV_FROM)
+    correct = changed(changed(unpinned, env, lambda old: [MODE, FILE, *CACHE, *old]), f"{SERVER}/envFrom", ENV_FROM)
     admitted(dry_run(correct), "a plugin that follows its namespace")
     indirect = {"name": MODE["name"], "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}
     for path, value, reason in (
@@ -112,7 +117,7 @@ def mutations(release: Release) -> None:
     document = changed(pod("mutated", "good"), "/metadata/namespace", "unlisted")
     result = eventually(lambda: "tally-watcher" in (found := dry_run(document)).out and found, "the policy mutates")
     check("--gate" not in result.out, "a Pod follows the ConfigMap of an unlisted namespace")
-    result = dry_run(changed(admission.plugin_pod(release), f"{SERVER}/envFrom", ENV_FROM))
+    result = dry_run(changed(unpinned_plugin_pod(release), f"{SERVER}/envFrom", ENV_FROM))
     tiles = {"name": "TALLY_TILE_SERVERS", "value": ",".join(TILES)}
     check(result.json()["spec"]["containers"][0]["env"][-3:] == [MODE, FILE, tiles], result.text)
     document = changed(world.with_volume(pod("two", "good"), "second", "good"), "/metadata/namespace", "pod-network")
@@ -125,7 +130,7 @@ def mutations(release: Release) -> None:
 
 
 def choice_of_mode(release: Release) -> None:
-    check("--gate" not in dry_run(pod("mutated", "good")).out, "values for 0.6.0 add an option that it refuses")
+    check("--gate" in dry_run(pod("mutated", "good")).out, "without a mode in the values, a gate has no switch")
     for name in FAIL_OPEN, REPORT, "unlisted", "pod-network":
         labels = {"tally/environment": "production"}
         labels |= {"pod-security.kubernetes.io/enforce": "privileged"} if name == "pod-network" else {}
@@ -140,10 +145,8 @@ def choice_of_mode(release: Release) -> None:
     for name, lines in (ENFORCE, ["enforce", EMERGENCY]), (FAIL_OPEN, ["fail-open", EMERGENCY]), (REPORT, ["report"]):
         text = get(f"/api/v1/namespaces/{name}/configmaps/tally-trust")["data"]["enforcement"]
         check(text.splitlines() == lines, f"{name}: {text}")
-    unpinned = changed(admission.plugin_pod(release), f"{SERVER}/envFrom", ENV_FROM)
-    eventually(lambda: dry_run(unpinned).status != 0, "the policies are in force")
-    released = released_pod(release)
-    eventually(lambda: "always enforces" in (found := dry_run(released)).err and found.status == 0, "the policy warns")
+    tiled = with_template(release, pod("tiled", "good"), model={"volume": "model"})
+    eventually(lambda: dry_run(tiled).status == 0 and dry_run(pod("bare", "good")).status, "the policies are in force")
     denied(dry_run(changed(admission.unchecked(), "/metadata/namespace", REPORT)), "must be checked", "no gate")
     gates_cannot_choose(release)
     plugins_cannot_choose(release)

@@ -43,7 +43,7 @@ def install(release):
     several = admission.several_models(release)
     admission.plugin_pods(release)
     admission.trust_file()
-    modes.without_modes(release)
+    modes.default_values(release)
     release.upgrade(mutate=True)
     eventually(lambda: dry_run(pod("mutated", "good")).status == 0, "the policy mutates")
     admission.admitted(dry_run(several), "two models without the template")

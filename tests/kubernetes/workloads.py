@@ -72,7 +72,7 @@ def samples() -> dict[str, Document]:
     most = pod("sample", "scorer", base="base")
     for number in range(2, 9):
         world.with_volume(most, f"model-{number}", "scorer")
-    plugin = admission.plugin_pod(SimpleNamespace(values={"cluster": os.environ["TALLY_CLUSTER"]}))
+    plugin = admission.unpinned_plugin_pod(SimpleNamespace(values={"cluster": os.environ["TALLY_CLUSTER"]}))
     found = {
         "annotated": plain,
         "complete": complete,

@@ -19,8 +19,7 @@ maxAge: 1h
 # The URLs of further tile servers, if the trust file requires outside witnesses.
 tileServers: []
 
-# What a gate does without a yes: "enforce", "fail-open" or "report". Running Pods follow a change. Any of these needs
-# images of 0.7.0 or later. If no mode is set anywhere, gates enforce, and cannot be switched while they run.
+# What a gate does without a yes: "enforce", "fail-open" or "report". Running Pods follow a change. Empty means "enforce".
 enforcement: ""
 # The emergency switch, such as "fail-open until 2030-01-31T18:00:00Z". A namespace in "report" ignores it.
 temporaryEnforcement: ""
@@ -54,7 +53,7 @@ namespaces: {}
 endpoints: {}
 
 monitoring:
-  # Whether watchers serve metrics. This needs images of 0.7.0 or later.
+  # Whether watchers serve metrics.
   enabled: false
   # The port for a Pod's first model. Each further model takes the next one.
   port: 7780

@@ -55,7 +55,7 @@ def pod(root: str, *, tolerated: bool = False, refused: bool = False, server: st
 
 def visit(mode: str | int, *items: Document, endpoint: str = "", observe: bool = False, outage: bool = False) -> str:
     """Return the observer's log."""
-    options = argparse.Namespace(key="carol", replica="kubernetes", follow_modes=True, observe_tolerated=observe)
+    options = argparse.Namespace(key="carol", replica="kubernetes", observe_tolerated=observe)
     observer = CODE["Observer"](options, api := Api(mode, items))
     observer.unreachable = outage  # as after its first timeout
     with contextlib.redirect_stdout(log := io.StringIO()), contextlib.redirect_stderr(log):
@@ -107,7 +107,7 @@ def modes(approved: str) -> None:
         return [(one["deployment_observed"].get("gate_mode", "stop"), one["claimed_time_ms"]) for one in events]
 
     def expect(words: str, text: str, *items: Document, written: str = "", renew_ms: int = 86400000) -> list[int]:
-        options = argparse.Namespace(key="carol", replica="kubernetes", follow_modes=True, observe_tolerated=False)
+        options = argparse.Namespace(key="carol", replica="kubernetes", observe_tolerated=False)
         observer, before = CODE["Observer"](options, api := Api(text, items)), len(stated())
         observer.renew_ms, api.written = renew_ms, written
         observer.visit("serving", "modes")
@@ -138,7 +138,7 @@ def modes(approved: str) -> None:
 
 def one_status(approved: str) -> None:
     """`tally cluster status` waits for a silent node, which must not delay the deletions in each further namespace."""
-    options = argparse.Namespace(key="carol", replica="kubernetes", follow_modes=True, observe_tolerated=False)
+    options = argparse.Namespace(key="carol", replica="kubernetes", observe_tolerated=False)
     observer = CODE["Observer"](options, Api("enforce", (pod(approved),)))
     with mock.patch.object(observer, "tally", wraps=observer.tally) as spy:
         observer.visit("first", "modes")

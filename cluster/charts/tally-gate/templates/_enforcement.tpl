@@ -1,16 +1,4 @@
 {{/*
-"true" if the gates get the options for enforcement modes. An image of 0.6.0 refuses these options, and a digest does not
-tell the version, so one of the values that need them must be set. With --reuse-values, all of these can be missing.
-*/}}
-{{- define "tally-gate.hasModes" -}}
-{{- $set := list (.Values.monitoring).enabled }}
-{{- range append (values .Values.namespaces) .Values }}
-{{- $set = concat $set (list .enforcement .temporaryEnforcement) }}
-{{- end }}
-{{- if compact $set }}true{{ end }}
-{{- end }}
-
-{{/*
 The enforcement file, for a list of the chart's values and a namespace's. The chart's temporary mode is for emergencies,
 so it leaves a namespace in "report" alone: "fail-open" would stop models there. Of two temporary modes, the one
 with the later end counts, so that an expired one masks nothing.
@@ -51,14 +39,4 @@ tally-trust at its usual place, such as one with the vLLM plugin or `tally exec`
 - name: lackingModeEnv
   expression: >-
     variables.trusting.filter(c, !variables.modeEnv.all(wanted, c.?env.orValue([]).exists(e, e.name == wanted.name)))
-{{- end }}
-
-{{/* A policy cannot see what envFrom sets, but env takes precedence over it. */}}
-{{- define "tally-gate.envFromRule" -}}
-expression: >-
-  variables.isExempt || variables.lackingModeEnv.all(c, c.?envFrom.orValue([]).all(source,
-    !'TALLY_ENFORCEMENT_FILE'.startsWith(source.?prefix.orValue(''))))
-message: >-
-  envFrom could choose the enforcement mode of a container that mounts tally-trust; set TALLY_ENFORCEMENT=enforce and
-  TALLY_ENFORCEMENT_FILE=/tally/trust/enforcement in its env
 {{- end }}

@@ -19,7 +19,7 @@ relative paths, repeated slashes and dots. A path with ".." can be anywhere.
 {{- end }}
 
 {{/*
-A CEL condition for a list of two commands: are they the same, apart from the options that an image of 0.6.0 lacks? A gate
+A CEL condition for a list of two commands: are they the same, apart from the options for modes and metrics? A gate
 without some of these is never more tolerant than its namespace.
 */}}
 {{- define "tally-gate.sameCommand" -}}
@@ -106,8 +106,7 @@ expression that replaces `object`, such as the template of a workload.
   expression: >-
     ['tally', 'check', '--environment=' + variables.environment, '--cluster={{ .Values.cluster }}',
      '--trust=/tally/trust/ledger.trust', {{ if $reader }}'--cert=/tally/reader/reader.pem', {{ end }}
-     '--cache=/tally/state/cache', '--max-age={{ .Values.maxAge }}']
-    {{- if include "tally-gate.hasModes" . }} + variables.modeArguments{{ end }}
+     '--cache=/tally/state/cache', '--max-age={{ .Values.maxAge }}'] + variables.modeArguments
 - name: mounts
   expression: >-
     [{'name': dyn('tally-state'), 'mountPath': dyn('/tally/state')},

@@ -10,11 +10,12 @@ and with:
   resources     optional
   digests       optional: true if the gates are to use the value digests of that release
   kubeVersion   optional: .Capabilities.KubeVersion.Version
-These need an image of 0.7.0 or later, and are optional:
-  followNamespace   true if the gates are to follow the enforcement mode of the namespace; otherwise they always enforce
-  metricsPort       the port for the first watcher's metrics, such as 7780; it implies followNamespace
+  metricsPort   optional: the port for the first watcher's metrics, such as 7780
 */}}
 {{- define "tally-gate.containers" -}}
+{{- if and (hasKey . "followNamespace") (not .followNamespace) }}
+{{- fail "followNamespace cannot be false, because gates always follow the mode of their namespace; remove the value" }}
+{{- end }}
 {{- $common := list "tally" "check" (print "--environment=" .environment) (print "--cluster=" .cluster) }}
 {{- $common = append $common "--trust=/tally/trust/ledger.trust" }}
 {{- $mounts := list (dict "name" "tally-state" "mountPath" "/tally/state") }}
@@ -24,9 +25,7 @@ These need an image of 0.7.0 or later, and are optional:
 {{- end }}
 {{- $common = concat $common (list "--cache=/tally/state/cache" (print "--max-age=" (.maxAge | default "1h"))) }}
 {{- $mounts = append $mounts (dict "name" "tally-trust" "mountPath" "/tally/trust" "readOnly" true) }}
-{{- if or .followNamespace .metricsPort }}
 {{- $common = concat $common (list "--gate" "--enforcement=enforce" "--enforcement-file=/tally/trust/enforcement") }}
-{{- end }}
 {{- $env := list }}
 {{- with .tileServers }}
 {{- $env = append $env (dict "name" "TALLY_TILE_SERVERS" "value" (join "," .)) }}

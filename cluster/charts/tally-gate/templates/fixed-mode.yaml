@@ -1,6 +1,6 @@
 {{- $name := printf "%s-enforcement" .Release.Name }}
-# Warns about a Pod that may not follow the enforcement mode of its namespace. Workloads that were written for 0.6.0 are
-# like that, and must still be admitted.
+# Warns about a Pod that may not follow the enforcement mode of its namespace. Such a Pod is admitted, because it is
+# never more tolerant than its namespace.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata: {name: {{ $name }}}
@@ -13,14 +13,12 @@ spec:
     {{- include "tally-gate.variables" . | nindent 4 }}
     {{- include "tally-gate.pluginVariables" . | nindent 4 }}
   validations:
-    {{- if include "tally-gate.hasModes" . }}
     - expression: >-
         variables.inits.all(c, !(c.name in variables.ownNames) ||
           [c.?command, c.?startupProbe.?exec.?command, c.?readinessProbe.?exec.?command].all(command,
             !command.hasValue() || variables.modeArguments.all(a, a in command.value())))
       message: >-
-        the gate of this Pod always enforces, whatever the mode of its namespace; copy the current _pod.tpl, and pass it
-        followNamespace: true
+        the gate of this Pod always enforces, whatever the mode of its namespace; copy the current _pod.tpl
     - expression: variables.isExempt || size(variables.lackingModeEnv) == 0
       message: >-
         a container that mounts tally-trust may not follow the mode of its namespace; set TALLY_ENFORCEMENT=enforce and
@@ -37,9 +35,6 @@ spec:
           (c.command + c.?args.orValue([])).exists(word, word.matches('^--cache(=|$)')))
       message: >-
         without a cache, tally exec blocks in an outage even under fail-open; set TALLY_CACHE and TALLY_MAX_AGE in its env
-    {{- else }}
-    - {{ include "tally-gate.envFromRule" . | indent 6 | trim }}
-    {{- end }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -21,7 +21,7 @@ spec:
           !{{ include "tally-gate.getsGates" $ }} ? [] : [
             JSONPatch{op: 'add', path: '/spec/initContainers', value: {{ include "tally-gate.mutatedInits" $ }}},
             JSONPatch{op: 'add', path: '/spec/volumes', value: {{ include "tally-gate.mutatedVolumes" $ }}}]
-    # These variables take precedence over those of envFrom and of the image. A plugin of 0.6.0 ignores them.
+    # These variables take precedence over those of envFrom and of the image.
     - patchType: JSONPatch
       jsonPatch:
         expression: >-

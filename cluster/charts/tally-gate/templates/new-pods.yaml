@@ -75,9 +75,13 @@ spec:
       message: >-
         a Pod may not choose its enforcement mode; TALLY_ENFORCEMENT can only be enforce, and TALLY_ENFORCEMENT_FILE only
         /tally/trust/enforcement, in an ordinary container that mounts all of tally-trust at /tally/trust with readOnly
-    {{- if include "tally-gate.hasModes" . }}
-    - {{ include "tally-gate.envFromRule" . | indent 6 | trim }}
-    {{- end }}
+    # A policy cannot see what envFrom sets, but env takes precedence over it.
+    - expression: >-
+        variables.isExempt || variables.lackingModeEnv.all(c, c.?envFrom.orValue([]).all(source,
+          !'TALLY_ENFORCEMENT_FILE'.startsWith(source.?prefix.orValue(''))))
+      message: >-
+        envFrom could choose the enforcement mode of a container that mounts tally-trust; set TALLY_ENFORCEMENT=enforce and
+        TALLY_ENFORCEMENT_FILE=/tally/trust/enforcement in its env
     - expression: size(variables.names) == size(variables.positions)
       message: the annotation tally/volume names more than 8 volumes; use several Pods, or Tally's vLLM plugin
     - expression: >-

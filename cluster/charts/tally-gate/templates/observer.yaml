@@ -55,9 +55,7 @@ spec:
                 {{- if $observer.keySecret }}
                 - --key=/tally/key/observer.key
                 {{- end }}
-                {{- if include "tally-gate.hasModes" . }}
-                - --follow-modes # an observer of 0.6.0 fails here, instead of deleting tolerated Pods
-                {{- end }}
+                - --follow-modes # without it, an observer of 0.8.0 would delete tolerated Pods
                 {{- if $observer.observeTolerated }}
                 - --observe-tolerated
                 {{- end }}
