@@ -37,7 +37,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no link to {{ $labels.member }}, which other members reach"
           do: "Run 'tally cluster status', which shows the direction that fails and what it puts at risk. Check the peer addresses, and the firewalls between the two nodes."
-      # The second condition also finds a node of a release that has no tally_node_ready.
+      # The second condition compares the nodes, so it does not depend on what a node believes about itself.
       - alert: TallyNodeNotReady
         expr: >
           (tally_node_ready == 0
@@ -68,8 +68,8 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} differs from those of the other nodes by {{ $value | humanizeDuration }}"
           do: "Repair the machine's time synchronisation. A node rejects blocks whose time is ahead of its clock."
-      # A ledger with a single voter has no redundancy by design. The count serves for a leader of a release that has
-      # no tally_node_failure_tolerated.
+      # A ledger with a single voter has no redundancy by design. The count serves while the leader lacks a member's
+      # report, and tally_node_failure_tolerated is therefore NaN.
       - alert: TallyNoFailureTolerated
         expr: >
           max by (job) (tally_node_voters_available and tally_node_voters > 1

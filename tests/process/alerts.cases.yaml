@@ -52,7 +52,7 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="TallyLinkDown", alertstate="firing", job="tally", instance="n1", member="n3", severity="warning"}', value: 1}
 
-  - name: three voters lack a link, have older followers, or have an older leader and a failure
+  - name: three voters lack a link, lack a report, or lack a report and a voter
     interval: 1m
     input_series:
       - {series: 'up{job="tally-a", instance="n1"}', values: "1x15"}
@@ -64,6 +64,7 @@ tests:
       - {series: 'tally_node_failure_tolerated{job="tally-b", instance="n1"}', values: "NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN"}
       - {series: 'tally_node_voters{job="tally-c", instance="n1"}', values: "3x15"}
       - {series: 'tally_node_voters_available{job="tally-c", instance="n1"}', values: "2x15"}
+      - {series: 'tally_node_failure_tolerated{job="tally-c", instance="n1"}', values: "NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN"}
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 11m
@@ -283,7 +284,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="TallyBucketFails", instance="often"}', value: 1}
 
-  - name: a follower of an older release stands still, a busy mirror trails, and another is no longer verified
+  - name: a follower stands still, a busy mirror trails, and another is no longer verified
     interval: 1m
     input_series:
       - {series: 'up{job="tally", instance="n1"}', values: "1x30"}
