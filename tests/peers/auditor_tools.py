@@ -99,7 +99,7 @@ def check_spreadsheet(folder, kind, *source):
 
 
 def main():
-    python = python_packages("cyclonedx-python-lib[json-validation]==11.12.0") / "python"
+    python = python_packages("cyclonedx-python-lib[json-validation]==11.14.0") / "python"
     table = Path(SOURCE, "lib/auditor/report/mlbom/licences.c").read_text(encoding="utf-8")
     identifiers = re.findall(r'"([^"]+)"', table[table.index("identifiers[]") : table.index("operators[]")])
     with tempfile.TemporaryDirectory() as name, Cluster(nodes=1) as cluster:

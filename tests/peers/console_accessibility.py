@@ -19,7 +19,7 @@ from support import SOURCE, check, good
 sys.path.insert(0, SOURCE + "/cluster")
 from demo_ledger import demo_ledger
 
-AXE_VERSION = "4.14.1"
+AXE_VERSION = "4.14.2"
 TAGS = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
 LOOKS = list(itertools.product((1280, 390), (False, True)))  # the width, and whether the scheme is dark
 HEIGHT = 6000  # tall enough that the parts of a page that load on scrolling are in view

@@ -74,7 +74,7 @@ def go_client() -> list[str | Path]:
     Path("go").mkdir()
     good(generator, "-generate=types,client", "-package=main", "-o=go/api.go", DESCRIPTION, timeout=600)
     Path("go/main.go").write_text(GO, encoding="utf-8")
-    for line in ("mod init client", "get github.com/oapi-codegen/runtime@v1.10.1", "mod tidy", "build"):
+    for line in ("mod init client", "get github.com/oapi-codegen/runtime@v1.11.1", "mod tidy", "build"):
         good("go", *line.split(), cwd="go", timeout=900)
     code = re.sub(r"//.*|`.*`", "", Path("go/api.go").read_text(encoding="utf-8"))
     types = dict(re.findall(r"^type (\w+) (struct \{\n.*?\n\}|[^\n]*)", code, re.MULTILINE | re.DOTALL))

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Goal: the OpenAPI description has no error under Redocly's recommended rules.
 
-process/gateway/test_gateway.py checks that the server gives this description. The script needs npm and Node.js 20.19.
+process/gateway/test_gateway.py checks that the server gives this description. The script needs npm and Node.js 22.13.
 """
 
 import os
@@ -15,5 +15,5 @@ from support import SOURCE, good
 from peer_cache import npm_package
 
 os.environ.update(REDOCLY_TELEMETRY="off", REDOCLY_SUPPRESS_NOTIFICATIONS="true")  # no usage data, no update check
-redocly = npm_package("@redocly/cli@2.83.0") / "redocly"
+redocly = npm_package("@redocly/cli@2.101.1") / "redocly"
 good(redocly, "lint", "--extends=recommended", "--format=stylish", Path(SOURCE, "docs/reference/openapi.json"))
