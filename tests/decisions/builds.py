@@ -11,8 +11,9 @@ from pathlib import Path
 from transcripts import Build
 
 ROOT = Path(__file__).resolve().parents[2]
-RELEASE, COMMIT = "0.7.0", "55b3a786c40991f306b8a0359c853e54194bcd5e"
-AT_RELEASED_LEVEL = ("--level=7",)  # the release's `ageing` has no such option, and ends at its newest level
+RELEASE, COMMIT = "0.8.0", "2e90fe5e7636d9dbd8cd489f4118d434b9b49755"
+LEVEL = 8  # the release's newest feature level
+AT_RELEASED_LEVEL = (f"--level={LEVEL}",)  # the options with which `ageing` ends there
 FOLDER = ROOT / "build/decisions" / RELEASE
 PROGRAMS = ("eligibility_driver", "eligibility_driver_small", "ageing")
 
@@ -29,11 +30,11 @@ def build(source: Path, targets: tuple[str, ...] = PROGRAMS) -> Build:
 def checkout() -> Build:
     """Return the programs in TALLY_BIN_DIR if that is set, and otherwise update build/release."""
     if not (folder := os.environ.get("TALLY_BIN_DIR")):
-        return build(ROOT)._replace(ageing_options=AT_RELEASED_LEVEL)
+        return build(ROOT)
     for name in PROGRAMS:
         if not Path(folder, name).exists():
             sys.exit(f"decisions: {folder} has no program {name}; build that target, or unset TALLY_BIN_DIR")
-    return Build(Path(folder).resolve(), AT_RELEASED_LEVEL)
+    return Build(Path(folder).resolve())
 
 
 def extract_release() -> None:

@@ -14,25 +14,27 @@ from functools import partial
 from random import Random
 
 import caps
-from all_pinned import RELEASED_PINNED
+from all_pinned import ALL_PINNED
 from history import Policy
 from pinned import Script
 from session import Driver, Session
 
 import generated
 import transcripts
+from builds import AT_RELEASED_LEVEL, LEVEL
 from transcripts import Build, Transcript
 
 # The kind, the caps and the levels of the histories of one seed. Only `general` works below level 4.
 ROUND = (
-    ("general", "real", "1-1 2-2 3-3 4-4 5-5 6-6 7-7 1-3 2-4 1-7 3-7 6-7"),
-    ("evidence", "real", "4-4 5-5 6-6 7-7 4-7"),
-    ("services", "real", "4-4 5-5 6-6 7-7 4-7"),
-    ("classes", "real", "7-7 6-7"),
-    ("service_classes", "real", "7-7"),
-    ("general", "small", "7-7 1-7"),
-    ("evidence", "small", "7-7 6-7"),
-    ("services", "small", "7-7"),
+    ("general", "real", "1-1 2-2 3-3 4-4 5-5 6-6 7-7 8-8 1-3 2-4 1-8 3-8 6-7 7-8"),
+    ("evidence", "real", "4-4 5-5 6-6 7-7 8-8 4-8 7-8"),
+    ("services", "real", "4-4 5-5 6-6 7-7 8-8 4-8"),
+    ("classes", "real", "7-7 8-8 6-8"),
+    ("service_classes", "real", "7-7 8-8"),
+    ("checks", "real", "8-8 7-8"),
+    ("general", "small", "7-7 8-8 1-8"),
+    ("evidence", "small", "7-7 8-8 6-8"),
+    ("services", "small", "7-7 8-8"),
 )
 SAMPLE_SEEDS = range(1, 3)
 SAMPLE_PINNED_SHARE = 0.15
@@ -43,7 +45,7 @@ Pinned = tuple[int, Policy, Callable[[Script], None]]
 
 def name_pinned() -> dict[str, Pinned]:
     named, counts = {}, Counter[str]()
-    for level, policy, script in RELEASED_PINNED:
+    for level, policy, script in ALL_PINNED:
         counts[script.__name__] += 1
         named[f"pinned/{script.__name__}/{counts[script.__name__]}"] = (level, policy, script)
     return named
@@ -84,11 +86,12 @@ def find(name: str) -> Callable[[Build], Transcript] | None:
     """Return the function that plays this history on a build, or None if no history has the name."""
     if pinned := PINNED.get(name):
         return lambda build: transcripts.of_driver(build, caps.needs_small(pinned[2]), partial(play_pinned, pinned))
-    if found := re.fullmatch(rf"generated/({'|'.join(generated.GENERATORS)})/([1-7])-([1-7])/(real|small)/\d+", name):
+    kinds, level = "|".join(generated.GENERATORS), f"[1-{LEVEL}]"
+    if found := re.fullmatch(rf"generated/({kinds})/({level})-({level})/(real|small)/\d+", name):
         kind, first, last, size = found.groups()
         play = partial(generated.play, kind, int(first), int(last), name)
         return lambda build: transcripts.of_driver(build, size == "small", play)
     if found := re.fullmatch(r"aged/([\w=,-]+)(?:/(\d+))?", name):
         options, last_day = ["--" + each for each in found[1].split(",")], found[2]
-        return lambda build: transcripts.of_ageing(build, options, last_day)
+        return lambda build: transcripts.of_ageing(build, [*options, *AT_RELEASED_LEVEL], last_day)
     return None

@@ -7,6 +7,7 @@ from random import Random
 
 import events
 from generator import Generator
+from generator_checks import CheckGenerator
 from generator_classes import ClassGenerator, ServiceClassGenerator
 from generator_evidence import EvidenceGenerator
 from generator_registrations import ADMINS
@@ -21,6 +22,7 @@ GENERATORS = {
     "services": ServiceGenerator,
     "classes": ClassGenerator,
     "service_classes": ServiceClassGenerator,
+    "checks": CheckGenerator,
 }
 
 

@@ -26,7 +26,6 @@ UNCOMPARED_VERBS = ("caps", "types", "tally", "http", "parity")
 
 class Build(NamedTuple):
     programs: Path
-    ageing_options: tuple[str, ...] = ()
 
 
 class TranscribingDriver(Driver):
@@ -67,7 +66,7 @@ def of_ageing(build: Build, options: list[str], last_day: str | None) -> Transcr
     """Play the organisation, to its end or to `last_day`. The transcript is streamed, because it is long."""
     reading, writing = os.pipe()
     process = subprocess.Popen(
-        [build.programs / "ageing", *options, *build.ageing_options],
+        [build.programs / "ageing", *options],
         cwd=Path(__file__).resolve().parents[2],  # both builds read the checkout's policy
         env=dict(os.environ, TALLY_TRANSCRIPT=f"/dev/fd/{writing}"),
         pass_fds=[writing],

@@ -234,7 +234,5 @@ PINNED_CLASSES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, FORBIDDEN, approval_needs_the_retraction_of_a_personal_copy),
     (7, Policy(assessed_classes=(INTERNAL,)), class_of_the_event_replaces_no_correction),
     (7, Policy(), older_digest_is_no_listed_file),
-]
-PINNED_CLASSES_AT_LEVEL_8: list[tuple[int, Policy, Callable[[Script], None]]] = [
-    (level, ASSESSED, source_without_data) for level in (7, 8)
+    *((level, ASSESSED, source_without_data) for level in (7, 8)),
 ]

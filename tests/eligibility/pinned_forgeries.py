@@ -226,8 +226,5 @@ PINNED_FORGERIES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(quality=(Clause(test_data="not_training"),)), a_retraction_hid_training_data),
     (7, Policy(quality=(Clause(subject="model/b"),)), a_retraction_hid_an_ancestor),
     (7, RELATIVE, an_interrupted_request_keeps_its_results),
-]
-# The digests of the last release do not cover these.
-PINNED_TESTED_RELEASES: list[tuple[int, Policy, Callable[[Script], None]]] = [
-    (level, Policy(tested_releases=True), a_release_needs_its_pass) for level in (7, 8)
+    *((level, Policy(tested_releases=True), a_release_needs_its_pass) for level in (7, 8)),
 ]
