@@ -1,4 +1,4 @@
-"""A history with findings, overrides, deployments and aliases, in commands that every release with status proofs has.
+"""A history with findings, overrides, deployments and aliases, which each release with status proofs has recorded.
 
 It needs a ledger with the default policy and the environment production. Each artifact is a folder in the
 current directory, and the tables give the exit status of `tally check` for it."""
@@ -11,6 +11,7 @@ import struct
 from support import check, run
 
 YES, NOT_APPROVED, REVOKED, QUARANTINED, UNKNOWN, WITHDRAWN, FAILED = 0, 20, 21, 22, 23, 27, 28  # tally/err.h
+WARNING = 30  # of a strict check
 RELEASED_ANSWERS = {
     "fine": YES,
     "overridden": YES,
@@ -51,16 +52,12 @@ class Recorder:
     def __init__(self, tally, key):
         self.tally, self.key = tally, key
 
-    def by(self, roles, line):
+    def signers(self, roles):
         first, *others = roles.split("+")
-        self.tally(
-            [
-                *line.split(),
-                "--key=" + self.key(first),
-                *(["--with=" + ",".join(map(self.key, others))] if others else []),
-                "--ack=committed",
-            ]
-        )
+        return ["--key=" + self.key(first), *(["--with=" + ",".join(map(self.key, others))] if others else [])]
+
+    def by(self, roles, line):
+        self.tally([*line.split(), *self.signers(roles), "--ack=committed"])
 
     def base(self, name):
         write_weights(name, "", {"model_type": "llama"}, ["model.embed_tokens.weight", "lm_head.weight"])
@@ -119,7 +116,7 @@ def record(tally, key):
     for model in "quarantined", "released", "overridden":
         by("reviewer", f"quarantine --version={model}/1 --cause=security")
     by("reviewer+reviewer2", "release --version=released/1 --report=sound-data/rows.csv")
-    by("reviewer+reviewer2", "set aside --subject=model/overridden/version/1 --file=sound-data/rows.csv")
+    by("reviewer+reviewer2", "override --subject=model/overridden/version/1 --file=sound-data/rows.csv")
     by("evaluator", "evaluate --version=failed/1 --category=safety --suite=refusal --tests=sound-data --result=failed")
     by("steward+admin", "base status --base=poisoned-base --status=revoked")
     by("steward", "dataset withdraw --dataset=withdrawn-data --scope=part --records-count=1")

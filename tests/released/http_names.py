@@ -15,6 +15,7 @@ API = """/v1/health /v1/ledger /v1/openapi.json /v1/status?environment=productio
     /v1/inventory /v1/inventory.csv /v1/decided-review?version=fine/1 /v1/service-periods /v1/signature-requests
     /v1/documents/{hash} /v1/diff?from=fine/1&to=fine/1 /v1/impact?subject=dataset/sound-data /v1/stops
     /v1/decisions/{request}"""
+API_SERVERS = "gateway", "console", "server"
 GET = {
     "node": "/livez /readyz /metrics",
     "notifier": "/metrics",
@@ -43,11 +44,6 @@ GET = {
 GET["server"] = GET["console"] + " " + GET["tiles"].replace("/metrics", "")
 
 
-def running(services, *names):
-    """Those of these listeners that the release had."""
-    return [name for name in names if name not in ("server", "monitoring") or "server" in services.processes]
-
-
 def posts(services, facts, note):
     """The requests that have a body. None of them records a new event."""
     event = services.request("gateway", "/v1/drafts", facts["draft"]).json()["event"]
@@ -57,7 +53,7 @@ def posts(services, facts, note):
     file = pathlib.Path("unsigned.pending")
     unsigned = {"pending": base64.b64encode(file.read_bytes()).decode()}
     file.unlink()
-    for server in running(services, "gateway", "console", "server"):
+    for server in API_SERVERS:
         yield server, "/v1/signature-requests", unsigned
         yield server, "/v1/check", {"environment": "production", "root": facts["root"]}
         yield server, "/v1/drafts", facts["draft"]
@@ -81,7 +77,7 @@ def posts(services, facts, note):
 
 def resources(services):
     """The lines of each list and of its newest item. The item of an empty list does not exist."""
-    for server in running(services, "gateway", "console", "server"):
+    for server in API_SERVERS:
         for name in "models", "versions", "bases", "datasets", "endpoints", "requests", "people":
             page = services.request(server, f"/v1/{name}")
             check(page.status == http.HTTPStatus.OK, f"{server} /v1/{name}: {page.text}")
@@ -118,7 +114,7 @@ def prepare(services, server, kind, query):
 def routes(services, facts):
     note = services.request("tiles", "/latest").text
     origin, size = note.splitlines()[:2]
-    consoles = running(services, "console", "server")
+    consoles = "console", "server"
     packs = {name: prepare(services, name, "pack", "subject=fine/1") for name in consoles}
     reports = {name: prepare(services, name, "download", "report=approvals") for name in consoles}
     asked = services.request(consoles[0], "/api/records?subject=model/fine&type=approval.requested")
@@ -133,7 +129,7 @@ def routes(services, facts):
         "version": "model/fine/version/1",
     }
     requests = list(posts(services, facts, note))
-    requests += [(name, path, None) for name in running(services, *GET) for path in GET[name].split()]
+    requests += [(name, path, None) for name in GET for path in GET[name].split()]
     lines = list(resources(services))
     for server, path, body in requests:
         method = "GET" if body is None else "PUT" if "{upload}" in path else "POST"
@@ -148,7 +144,7 @@ def routes(services, facts):
 
 def metrics(services):
     """The name and type of each metric, and the names of its labels."""
-    for server in running(services, "node", "notifier", "tiles", "witness", "monitoring"):
+    for server in "node", "notifier", "tiles", "witness", "monitoring":
         page = services.request(server, "/metrics").text
         for name, kind in re.findall(r"^# TYPE (\S+) (\S+)$", page, re.MULTILINE):
             yield f"{server} {name}: {kind}"

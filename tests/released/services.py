@@ -83,11 +83,11 @@ class Services(contextlib.ExitStack):
     def log(name):
         return pathlib.Path(name + ".log").read_text()
 
-    def request(self, name, path, body=None, method="POST"):
+    def request(self, name, path, body=None, method="POST", token="full.token"):
         """Send a GET request, or one with `method` if there is a body, which is bytes or a JSON object."""
         headers = {}
         if name in ("gateway", "server"):
-            headers["Authorization"] = "Bearer " + pathlib.Path("full.token").read_text().strip()
+            headers["Authorization"] = "Bearer " + pathlib.Path(token).read_text().strip()
         if body is not None:
             headers["Content-Type"] = "application/json" if isinstance(body, dict) else "application/octet-stream"
             body = json.dumps(body) if isinstance(body, dict) else body

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Goal: programs that use a release's Go module, or host its WebAssembly module, keep working.
 
-Method: as in test_lists.py, the list that is made from this checkout must have every line of each release's list.
+Method: as in test_lists.py, the list that is made from this checkout must have every line of the last release's list.
 
 test_bindings.py go [DIR]      the exported names of lib/go, with their types
 test_bindings.py wasm [DIR]    the interface of the WebAssembly module that is committed in lib/go
@@ -17,8 +17,9 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / "process"))
 from runner.verifier_page import built
-from support import SOURCE, check, good
+from support import SOURCE, good
 
+import promises
 import wasm_names
 
 GO_MODULE = Path(SOURCE, "lib/go")
@@ -43,16 +44,6 @@ def wasm(module: Path) -> set[str]:
     return set(wasm_names.names(module))
 
 
-def compare(name: str, today: set[str]) -> None:
-    paths = sorted(HERE.glob("*/" + name))
-    check(paths, f"no release left {name}")
-    for path in paths:
-        released = set(path.read_text(encoding="utf-8").splitlines())
-        gone = sorted(released - today)
-        check(not gone, f"released in {path.parent.name}/{name}, and gone or changed:\n" + "\n".join(gone))
-        print(f"the {len(released)} lines of {path.parent.name}/{name} still hold")
-
-
 def main() -> None:
     match sys.argv[1:2]:
         case ["go"]:
@@ -64,9 +55,9 @@ def main() -> None:
         case _:
             sys.exit(__doc__)
     if sys.argv[2:]:
-        Path(sys.argv[2], name).write_text("\n".join(sorted(today)) + "\n", encoding="utf-8")
+        promises.write(Path(sys.argv[2], name), today)
     else:
-        compare(name, today)
+        promises.compare(name, today)
 
 
 if __name__ == "__main__":

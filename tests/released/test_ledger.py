@@ -23,6 +23,7 @@ import history
 import level_5
 import level_6
 import level_7
+import level_8
 from runner.soft_passkey import SoftPasskey
 from support import check, good, run, until
 
@@ -48,6 +49,7 @@ REWORDED = {
     '"a rule of the policy in force"': '"a rule of the policy in force denies the event"',
     "these bytes are (revoked|in quarantine)": r"this artifact is \1",
     "built on bytes that are revoked": "this artifact is built from a revoked input",
+    "tally report bundle --subject=": "tally report bundle --version=",  # a question with an option's former spelling
 }
 QUESTIONS = [
     "tallyd config --config=every_key.yaml",
@@ -56,7 +58,7 @@ QUESTIONS = [
     "tally get %s --json" % VERSION,
     "tally log %s --json" % VERSION,
 ] + ["tally report %s --from-log=log --json" % report for report in (
-    "access", "breakglass", "bundle " + VERSION, "changes", "compromised", "compute", "denied", "derived --base=base/tiny-llama-1.1b",
+    "access", "breakglass", "bundle --version=scorer/2", "changes", "compromised", "compute", "denied", "derived --base=base/tiny-llama-1.1b",
     "exports", "live", "overdue --at=2100-01-01", "times --threshold=1")]
 TYPED = {
     "tally model create --key=keys/author --model=later --owner=author --risk-tier=low --out=later.tlog-proof": 0,
@@ -162,6 +164,8 @@ def differences(question, old):
         rows = answer("%s --on=%s" % (question, old[1][0]["covers"]["moment"][:10]))[1][0]["rows"]
         for before, row in zip(old[1][0]["rows"], rows, strict=True):
             row["warning"] = row["warning"][:len(before["warning"])]
+            for key in "observations", "observed_running_ms", "not_observed_ms":  # they run until that moment
+                before.pop(key, None)
         return list(changed(old[1][0]["rows"], rows))
     if " report derived " in question and "answers" in old[1][0]["rows"][0]:  # they depend on the clock
         then = answer("%s --at=%s" % (question, old[1][0]["covers"]["newest_record"]))
@@ -231,6 +235,8 @@ def go_on(archive):
                 level_6.check_answers()
             if level_7.exists():
                 level_7.check_answers()
+            if level_8.exists():
+                level_8.check_answers()
             names = {"version": "unapproved/1", "endpoint": "east"} if has_history else {"version": "scorer/1", "endpoint": "north"}
             for command, status in TYPED.items():
                 result = run(*command.format(**names).split())
@@ -249,6 +255,8 @@ def go_on(archive):
                 level_6.go_on(RECORDER)
             if level_7.exists():
                 level_7.go_on(RECORDER)
+            if level_8.exists():
+                level_8.go_on(RECORDER)
             variants()
             good("tally", "export", "upgraded-log")
             good("tally", "audit", "--from-log=upgraded-log")
@@ -277,6 +285,7 @@ def record_history():
     level_5.record(RECORDER)
     level_6.record(RECORDER)
     level_7.record(RECORDER)
+    level_8.record(RECORDER)
     history.check_proofs("tally", "tally", history.answers_at(feature_level()))
 
 
@@ -289,7 +298,7 @@ def main():
         with node():
             record_history()
             receipts += ["tally verify %s --json" % os.path.dirname(page) for page in sorted(glob.glob("*/evidence.html"))]
-            of_levels = level_5.questions() + level_6.questions() + level_7.questions()
+            of_levels = level_5.questions() + level_6.questions() + level_7.questions() + level_8.questions()
             answers = {question: answer(question) for question in QUESTIONS + receipts + of_levels}
         pathlib.Path("answers.json").write_text(json.dumps(answers, indent=1))
         return

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Goal: what a release offered is still there: commands and options, exit statuses, the C interface, schemas, the gateway's
-API and the Python package. Method: each release left sorted lists in a folder here; the same lists, made from this build,
-must say all that they say. They may say more.
+"""Goal: what the last release offered is still there: commands and options, exit statuses, the C interface, schemas, the gateway's
+API and the Python package. Method: that release left sorted lists in a folder here; the same lists, made from this build,
+must say all that they say, except for its removals. They may say more.
 
 test_lists.py [DIR]     with DIR: write the lists of this build there (tests/released/make)"""
 import json
@@ -13,6 +13,7 @@ import sys
 import tempfile
 
 import openapi_names
+import promises
 import python_names
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -25,16 +26,15 @@ def said(*words):
     return subprocess.run([str(word) for word in words], check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-def usage(command, words, aliases=None):
+def usage(command, words):
     """"tally model create: --key= --model= [--json]": what must be given, then what may be. The name of a value is for people; of
-    words to choose from, each one counts. An option and its alias are one word, of which "--version=|--subject=" is an example."""
+    words to choose from, each one counts."""
     line = []
     for word in words:
         left, right = ("[", "]") if word[0] == "[" else ("", "")
         option, equals, value = word.strip("[]").partition("=")
         choices = value.split("|") if re.fullmatch(r"[a-z]+(\|[a-z]+)+", value) else [""]
-        spellings = [option] + ([aliases[option]] if option in (aliases or {}) else [])
-        line += [left + "|".join(one + equals + choice for one in spellings) + right for choice in choices]
+        line += [left + option + equals + choice + right for choice in choices]
     return " ".join([command + ":"] + sorted(line, key=lambda word: (word[0] == "[", word)))
 
 
@@ -47,14 +47,11 @@ def commands():
         words = ["ARGUMENT-%d" % number for number, _ in enumerate(arguments.split(), 1)]
         if arguments.startswith("["):
             words = ["[%s]" % word for word in words]
-        aliases = {}
         named = re.findall(r"(--[a-z-]+)( \(required\))?", "".join(re.findall(r"^Common options: .*", section, re.M)))
         for option, text in described.findall(section) + [(common[one][0], common[one][1] + mark) for one, mark in named]:
-            for alias in re.findall(r"\(alias: (--[a-z-]+)\)", text):
-                aliases[option.partition("=")[0]] = alias
             words.append(option if text.endswith("(required)") else "[%s]" % option)
             words += ["[%s]" % variable for variable in re.findall(r"\(default: (\$\w+)\)", text)]
-        yield usage("tally " + name.strip(), words, aliases)
+        yield usage("tally " + name.strip(), words)
     for command, options in re.findall(r"^(tallyd [a-z]+)((?: \S+)*)", said(BUILD / "bin/tallyd", "help"), re.M):
         yield usage(command, options.split())
 
@@ -108,42 +105,13 @@ def python():
 LISTS = (commands, errors, interface, schemas, openapi, python)
 
 
-def spellings(words):
-    """The words without their brackets, and each name of an option by itself."""
-    return {one for word in words for one in re.split(r"\|(?=--)", word.strip("[]"))}
-
-
-def faults(released, today):
-    """What a released list says and today's does not. A command, function or route may get options, and may do without
-    one that it needed."""
-    now = dict(line.split(":", 1) for line in today if line.startswith(("tally ", "tallyd ", "call ")))
-    for line in released:
-        command, _, words = line.partition(":")
-        if command in now:
-            then, words = set(words.split()), set(now[command].split())
-            offered, needed = spellings(words), spellings(word for word in then if word[0] != "[")
-            yield from sorted("%s %s" % (command, word) for word in then if not spellings([word]) <= offered)
-            yield from sorted("%s without %s" % (command, word) for word in words
-                              if word[0] != "[" and not spellings([word]) & needed)
-        elif line not in today:
-            yield line
-
-
 def main():
-    today = {make.__name__ + ".txt": set(make()) for make in LISTS}
-    for folder in sys.argv[1:]:
-        for name, lines in today.items():
-            pathlib.Path(folder, name).write_text("\n".join(sorted(lines)) + "\n")
-        return 0
-    gone = lines = 0
-    for path in sorted(path for name in today for path in HERE.glob("*/" + name)):
-        released = path.read_text().splitlines()
-        lines += len(released)
-        for fault in faults(released, today[path.name]):
-            gone += 1
-            print("FAILED: released in %s, relied on by users, and gone or changed: %s" % (path.parent.name, fault))
-    print("%d released lines, %d of them broken" % (lines, gone))
-    return 0 if lines and not gone else 1
+    for make in LISTS:
+        name = make.__name__ + ".txt"
+        if sys.argv[1:]:
+            promises.write(pathlib.Path(sys.argv[1], name), set(make()))
+        else:
+            promises.compare(name, set(make()))
 
 
-sys.exit(main())
+main()

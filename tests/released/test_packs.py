@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Goal: the page of a released evidence pack never changes. Method: each release left packs whose pages have every
-kind of comparison, or the account of an interval. Today's program verifies them. That also pins what a page takes from
-outside lib/auditor/evidence: the algorithms of compare/, the encodings of events, and the classes of files.
+kind of comparison, the account of an interval, or the past of a version. Today's program verifies them. That also pins
+what a page takes from outside lib/auditor/evidence: the algorithms of compare/, the encodings of events, and the
+classes of files.
 
 test_packs.py DIR [COUNT]    write packs to DIR (tests/released/make), and COUNT more of random versions"""
 import json
@@ -198,6 +199,34 @@ def write_interval_packs(out):
     check(" while stopped" in page, "the pack of the environment has no account of its stops")
 
 
+def write_past_packs(out):
+    """From edition 7 on, a pack tells an ordinary end from a stop, and says whether the gates obeyed a stop."""
+    def record(*lines):
+        for line in lines:
+            tally(line, "--key=alice")
+
+    record("model create --model=past --owner=alice --risk-tier=low",
+           "endpoint register --endpoint=past --environment=production --kind=online")
+    for number in 1, 2:
+        write_folder(f"past-{number}", weights(220 + number))
+        record(f"register --model=past --version={number} --base=tiny-llama --kind=full past-{number}")
+        approve(f"past/{number}")
+        record(f"deploy start --endpoint=past --version=past/{number}",
+               f"deploy activate --endpoint=past --root=past-{number}")
+    record("retire --version=past/1 --cause=replaced",
+           "observe --endpoint=past --replica=one --method=files --root=past-2 --gate-mode=enforce --renew-within=1h",
+           "quarantine --version=past/2 --cause=safety", "observe --endpoint=past --replica=one --stopped",
+           "model create --model=unchanged --owner=alice --risk-tier=low")
+    write_folder("unchanged", weights(99) | PROMPTS[0])
+    record("register --model=unchanged --version=1 --base=other --kind=full unchanged")
+    approve("unchanged/1")
+    for name, version, text in (("past-replaced", "past/1", "replaced"), ("past-stopped", "past/2", "control worked"),
+                                ("known-weights", "unchanged/1", "they are those of")):
+        tally(f"report pack --out={out / name} --version={version}")
+        page = (out / name / "evidence.html").read_text(encoding="utf-8")
+        check(text in page, f"the pack of {version} does not say '{text}'")
+
+
 def write_packs(out, count):
     def pack(name, *options):
         tally(f"report pack --out={out / name}", *options)
@@ -229,6 +258,7 @@ def write_packs(out, count):
     tally("", *promote)
     pack("judged", "--version=judged/1")
     write_interval_packs(out)
+    write_past_packs(out)
 
 
 def main():

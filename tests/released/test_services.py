@@ -2,8 +2,8 @@
 """Goal: the services of a release continue from their state after an upgrade, and keep their routes and metrics.
 
 Method: a release left a small ledger with the state of every service, and events that the services had not seen yet.
-Today's programs start on it. Each check asks for something that a service with empty state could not do. Then the
-running servers must have every route and metric in the release's lists.
+Today's programs start on it. Each check asks for something that a service with empty state could not do. On the
+last release's state, the running servers must also have every route and metric in its lists.
 
 test_services.py DIR OUT     create that state in DIR with these programs, and the lists in OUT (tests/released/make)"""
 
@@ -26,6 +26,7 @@ from support import SOURCE, check, good, run, until
 
 import history
 import http_names
+import promises
 import server
 from services import PORTS, Services
 
@@ -35,6 +36,7 @@ CACHED = "tally", "check", "--environment=production", "--cache=cache", "--max-a
 OTHERS = "tiles", "witness", "gateway", "notifier", "console"
 DELIVERED = ["by-sidecar", "by-batch"]  # the models about which the release has sent a message
 REPORT, NAME = "An evaluation report.\n", "The author's name"
+OFFLINE_REPORT = "A report that waits in an outbox.\n"
 AUTHORSHIP = 1  # the meaning of a signature
 PKCS8_ED25519 = bytes.fromhex("302e020100300506032b657004220420")  # precedes the seed
 # The target fails while the file `paused` exists, so that messages stay in its queue.
@@ -45,10 +47,17 @@ targets:
 """
 
 
+def no_node():
+    """The ledger's URL with a port at which nothing listens."""
+    return os.environ["TALLY_CLUSTER"].rpartition(":")[0] + ":7499"
+
+
 def enter():
     """Move the ledger in this folder to a network of its own, set its variables, and return its address."""
     net = f"127.{random.randint(20, 219)}.{random.randint(2, 251)}."
     released = re.search(r"TALLY_NET=([\d.]+\.)0/24", pathlib.Path("env").read_text())[1]
+    for path in pathlib.Path("cache").glob("members-*"):  # it has the URL in the genesis, which is on a third network
+        path.write_text(re.sub(r"127\.\d+\.\d+\.", net, path.read_text()))
     for path in map(pathlib.Path, ["env", "n1.yaml", "notify.yaml", "server.yaml", "witnessed.trust"]):
         if path.exists():
             path.write_text(path.read_text().replace(released, net))
@@ -165,6 +174,26 @@ def record_over_http(services):
     }
 
 
+def fill_outbox():
+    """Queue a registration and its failure during an outage. The first draft teaches the outbox the model's facts."""
+    def queue(*words, outage=()):
+        good("env", *outage, "offline_draft", "keys/author", "outbox", *words)
+
+    good("tally", "role", "grant", *ADMINS, "--principal=author", "--role=evaluator")
+    outage = "OUTAGE=1", "TALLY_CLUSTER=" + no_node()
+    for name, settings in ("online", ()), ("offline", outage):
+        history.write_weights(name, "adapter_", {"peft_type": "LORA", "r": 2}, ["q.lora_A.weight", "q.lora_B.weight"])
+        queue("register", name, "model=quarantined", "version=" + name, "base=sound-base", outage=settings)
+    pathlib.Path("offline.txt").write_text(OFFLINE_REPORT)
+    failure = "version=quarantined/offline category=safety suite=refusal tests=fine result=failed report=offline.txt"
+    pathlib.Path("uploads").touch()  # while this is a file, the report stays in the outbox
+    queue("evaluate", "", *failure.split(), "documents=uploads/store", outage=outage)
+    for name in "offline.txt", "uploads":
+        pathlib.Path(name).unlink()
+    for path in pathlib.Path("outbox.documents").glob("*/destination.json"):
+        path.write_text(path.read_text().replace(os.getcwd(), "."))
+
+
 def make(out):
     options = f"--dir={os.getcwd()}", "--nodes=1", "--policy=default", "--people=" + PEOPLE
     good(SOURCE + "/cluster/local", "make", *options)
@@ -178,6 +207,7 @@ def make(out):
         facts["salted"] = next(path.name for path in salted if NAME.encode() in path.read_bytes())
         # The tile server and the witness serve the proof of a membership change.
         good("tally", "cluster", "move", "n1", f"--peer-url=tls+tcp://{services.host}:7401", *ADMINS)
+        fill_outbox()
         server.configure(services)
         server.request_signature(services)
         services.start(*OTHERS, "server")
@@ -193,7 +223,7 @@ def make(out):
         wait_for_cosignature(services, facts["size"], facts["root"])
         wait_for_server(services, facts["size"], facts["root"])
         for name, lines in lists(services, facts).items():
-            (out / name).write_text("\n".join(sorted(lines)) + "\n")
+            promises.write(out / name, lines)
         services.stop(*OTHERS, "server")
         create_model("missed")
     pathlib.Path("paused").unlink()
@@ -230,6 +260,8 @@ def saved_replay():
 
 def with_the_node(services, facts, released_replay):
     services.start("node")
+    if any(pathlib.Path("cache").glob("members-*")):
+        ask_known_members()  # first, because an answer replaces the cache's URL with that in the ledger
     services.start("gateway", "notifier", "console")
     retry = services.request("gateway", "/v1/commands/model-create", facts["command"])
     check(retry.json().get("index") == facts["index"], f"the sidecar forgot its event: {retry.status} {retry.text}")
@@ -260,6 +292,21 @@ def with_the_node(services, facts, released_replay):
         server.check_state(services, {facts["hash"]: REPORT, facts["salted"]: NAME})
 
 
+def ask_known_members():
+    """A gate finds the node that only its cache knows. The cache has no answer about this artifact."""
+    answer = run(*CACHED, "--gate", "--cluster=" + no_node(), "offline")
+    check(answer.status == history.UNKNOWN, f"the gate did not ask its known members:\n{answer.text}")
+
+
+def send_outbox():
+    good("tally", "outbox", "--send", "outbox")
+    answer = run("tally", "check", "--environment=production", "offline")
+    check(answer.status == history.FAILED, f"the outbox lost the failure:\n{answer.text}")
+    name = hashlib.sha256(OFFLINE_REPORT.encode()).hexdigest()
+    report = good("tally", "documents", "get", "--documents=uploads/store", name).out
+    check(report == OFFLINE_REPORT, "the outbox lost the report")
+
+
 def go_on(release):
     # The sidecar drops events after a day, by the time of their file, so the files get today's time.
     good("tar", "--touch", "-xJf", release / "services.tar.xz")
@@ -268,9 +315,11 @@ def go_on(release):
         replay = saved_replay()
         without_a_node(services, facts)
         with_the_node(services, facts, replay)
-        for name, today in lists(services, facts).items():
-            gone = sorted(set((release / name).read_text().splitlines()) - today)
-            check(not gone, f"released in {release.name}/{name}, and gone or changed:\n" + "\n".join(gone))
+        if release == promises.last_release():
+            for name, today in lists(services, facts).items():
+                promises.compare(name, today)
+        if os.path.exists("outbox"):
+            send_outbox()
         services.stop(*(name for name in services.processes if name != "node"), "node")
 
 
@@ -285,7 +334,7 @@ def main():
     for archive in archives:
         with tempfile.TemporaryDirectory(prefix="tally-released-") as folder, contextlib.chdir(folder):
             go_on(archive.parent)
-        print(f"the services of {archive.parent.name} continue from their state, with all routes and metrics")
+        print(f"the services of {archive.parent.name} continue from their state")
 
 
 if __name__ == "__main__":
