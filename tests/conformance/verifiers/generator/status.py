@@ -7,7 +7,7 @@ from generator import paper
 from generator.case import Case, read_folder, released
 from generator.paper import Proof, flip
 
-RELEASES = {3: "03c9530", 4: "8c4dfcb", 5: "d97317c", 6: "fb83f7a"}  # by feature level
+RELEASES = {3: "03c9530", 4: "8c4dfcb", 5: "d97317c", 6: "fb83f7a", 8: "2e90fe5"}  # by feature level
 CENTURY = {"max-age": "36500d"}
 PRODUCTION = {"environment": "production"} | CENTURY
 TUNED, REVOKED = "openai:ft:gpt-4o-mini:acme::kept", "openai:ft:gpt-4o-mini:acme::lost"
@@ -142,6 +142,37 @@ def answers_of_level_6() -> Iterator[Case]:
     yield from altered_entries(revoked, "status-6")
 
 
+def answers_of_level_8() -> Iterator[Case]:
+    def answer(name: str, reason: str, description: str, cause: str = "", *warnings: str) -> Case:
+        case = of_release(8, name, reason, description, "level-8-" + name, name)
+        return replace(case, question=PRODUCTION | {"strict": True}, answer={"reason": cause, "warnings": [*warnings]})
+
+    failed = "evaluation_failed"
+    yield answer("late-pass", "failed", "The only pass was drafted before the failure, and was denied.", failed)
+    yield answer("overtaken", "revoked", "The revocation was drafted before a quarantine of the version.", "revoked")
+    yield answer("independent", "approved", "A validator's pass cleared the failure.")
+    named = answer("named-author", "failed", "The pass after the failure is by a named author of the run.", failed)
+    yield named
+    yield from altered_entries(named, "status-8")
+    yield answer("declared", "approved", "A policy has a rule for personal data, and the merge's data are public.")
+    description = "A policy has a rule for personal data, and the merge's source declares no data."
+    yield answer("undeclared", "strict", description, "warning", "stricter_policy")
+    checked = answer("checked", "approved", "The policy requires checked data, and a check failed after the approval.")
+    yield checked
+    yield checked.but(
+        "status-8-other-model",
+        "other-question",
+        "The model folder is another approved artifact.",
+        model=read_folder(released(RELEASES[8]) / "independent"),
+    )
+    yield checked.but(
+        "status-8-state-path-changed",
+        "state",
+        "One bit of the proof in the state tree is changed.",
+        proof=checked.proof.changed(paper.MAP_PROOF, flip),
+    )
+
+
 def faults() -> Iterator[Case]:
     case = of_release(5, "approved", "approved", "The version is approved for production.", "released")
     good, ledger = case.proof, released(RELEASES[5])
@@ -203,4 +234,5 @@ def faults() -> Iterator[Case]:
 def cases() -> Iterator[Case]:
     yield from answers()
     yield from answers_of_level_6()
+    yield from answers_of_level_8()
     yield from faults()
