@@ -34,10 +34,9 @@
 
 enum {
     WORDS_MAX = 256,
-    /* What popt returns: the position of an option, plus one of these. */
+    /* What popt returns: CODE_NAME plus the position of an option, or CODE_HELP. */
     CODE_NAME = 1,
-    CODE_ALIAS = CODE_NAME + CLI_OPTIONS_MAX,
-    CODE_HELP = CODE_ALIAS + CLI_OPTIONS_MAX,
+    CODE_HELP = CODE_NAME + CLI_OPTIONS_MAX,
     TABLE_ROWS = CODE_HELP + 1, /* including the row that ends the table */
 };
 
@@ -166,20 +165,18 @@ static void popt_table(const struct cli_command *command, struct poptOption tabl
 
         table[count++] = (struct poptOption){
             .longName = option->name, .argInfo = kind, .val = CODE_NAME + (int)i};
-        if (option->alias != NULL)
-            table[count++] = (struct poptOption){
-                .longName = option->alias, .argInfo = kind, .val = CODE_ALIAS + (int)i};
     }
     table[count++] =
         (struct poptOption){.longName = "help", .argInfo = POPT_ARG_NONE, .val = CODE_HELP};
     table[count] = (struct poptOption){0};
 }
 
-/* Check and store one option's value, which must outlive the command. `name` is the spelling
- * that was used. Returns 0 or CLI_USAGE. */
-static int take_option(struct cli *cli, size_t position, const char *name, const char *value)
+/* Check and store one option's value, which must outlive the command. Returns 0 or
+ * CLI_USAGE. */
+static int take_option(struct cli *cli, size_t position, const char *value)
 {
     const struct cli_option *option = &cli->command->options[position];
+    const char *name = option->name;
     uint64_t number = 0;
 
     if (cli->options[position].value != NULL) return usage(cli, "--%s is given twice", name);
@@ -558,21 +555,14 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
 {
     int status = 0;
     int value = 0;
-    const char *spellings[CLI_OPTIONS_MAX] = {NULL}; /* under which each option was given */
 
     while (status == 0 && (value = poptGetNextOpt(context)) > 0) {
         if (value == CODE_HELP) return -1;
-        const size_t position = (size_t)(value - CODE_NAME) % CLI_OPTIONS_MAX;
-        const struct cli_option *option = &cli->command->options[position];
-        const char *spelling = value >= CODE_ALIAS ? option->alias : option->name;
+        const size_t position = (size_t)(value - CODE_NAME);
         char *text = poptGetOptArg(context);
 
-        if (text != NULL) (void)keep_text(texts, option->type, text);
-        if (spellings[position] != NULL && spellings[position] != spelling)
-            return usage(cli, "--%s and --%s are two names of one option; give only --%s",
-                         option->name, option->alias, option->name);
-        spellings[position] = spelling;
-        status = take_option(cli, position, spelling, text);
+        if (text != NULL) (void)keep_text(texts, cli->command->options[position].type, text);
+        status = take_option(cli, position, text);
     }
     if (status == 0 && value < -1) status = refuse_option(cli, context, value);
     if (status == 0 && cli->command->takes_program && cli->program_count == 0)

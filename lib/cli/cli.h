@@ -3,10 +3,10 @@
  * Each command is one `struct cli_command`. The parser, the help texts, the manual page and the
  * Markdown reference all read these tables, so they cannot disagree.
  *
- * Grammar       tally COMMAND [--option=value ...] [ARGUMENT ...]. A repeated option (also
- *               under its alias), an empty value, a number outside its range and an unknown
- *               option make the command line invalid, with exit status 64. Any other exit
- *               status is an enum tally_err.
+ * Grammar       tally COMMAND [--option=value ...] [ARGUMENT ...]. A repeated option, an empty
+ *               value, a number outside its range and an unknown or abbreviated option make the
+ *               command line invalid, with exit status 64. Any other exit status is an enum
+ *               tally_err.
  * Versions      A leading argument MODEL/VERSION may replace --version or --subject.
  * Output        Results go to `out`; errors and notes go to `err`.
  * Threads       Read-only commands may run concurrently after the first command lookup. */
@@ -45,7 +45,6 @@ enum cli_type {
 
 struct cli_option {
     const char *name;
-    const char *alias; /* a former name, which only the parser and the help know; or NULL */
     enum cli_type type;
     bool required;
     bool from_trust;      /* an optional address defaults to the trust file's server too */

@@ -70,7 +70,6 @@ static const struct cli_section sections[] = {
      "snapshot drill, snapshot restore, cluster recover, cluster acknowledge, bench"},
     {"other", "Work with raw events, and get help",
      "append, sign, outbox, events, events describe, schema, help, man, version"},
-    {"aliases", NULL, "set aside"},
 };
 
 const struct cli_section *cli_section_at(size_t n)
@@ -112,9 +111,8 @@ static const char common_introduction[] =
 
 static bool same_option(const struct cli_option *a, const struct cli_option *b)
 {
-    return text_same(a->name, b->name) && text_same(a->alias, b->alias) &&
-           text_same(a->argument, b->argument) && text_same(a->text, b->text) &&
-           text_same(a->variable, b->variable);
+    return text_same(a->name, b->name) && text_same(a->argument, b->argument) &&
+           text_same(a->text, b->text) && text_same(a->variable, b->variable);
 }
 
 bool cli_is_common(const struct cli_option *option)
@@ -212,18 +210,18 @@ static void list_section(const struct cli_section *section, size_t column, FILE 
 
 void cli_help_all(bool all, FILE *out)
 {
-    const struct cli_section *section = sections;
+    size_t n = 0;
 
     (void)fputs("usage: tally COMMAND [--option=value ...] [ARGUMENT ...]\n"
                 "Tally is an append-only audit ledger for changes to AI models.\n\n",
                 out);
-    for (; section->title != NULL && (all || section->topic == NULL); section++) {
-        list_section(section, all ? SUMMARY_COLUMN : SHORT_COLUMN, out);
+    for (; n < COUNT(sections) && (all || sections[n].topic == NULL); n++) {
+        list_section(&sections[n], all ? SUMMARY_COLUMN : SHORT_COLUMN, out);
         (void)fputc('\n', out);
     }
     if (!all) (void)fputs("More commands, which 'tally help GROUP' lists:\n", out);
-    for (; section->title != NULL; section++)
-        summary_line(section->topic, section->title, SHORT_COLUMN, out);
+    for (; n < COUNT(sections); n++)
+        summary_line(sections[n].topic, sections[n].title, SHORT_COLUMN, out);
     (void)fprintf(out,
                   "%s'tally help COMMAND' describes one command, and 'tally help --all' lists "
                   "them all.\n'tally help TOPIC' explains options, variables, exit-codes or "
@@ -235,9 +233,9 @@ bool cli_help_group(const char *word, FILE *out)
 {
     const struct cli_command *command = NULL;
 
-    for (const struct cli_section *section = sections; section->title != NULL; section++) {
-        if (!text_same(section->topic, word)) continue;
-        list_section(section, SUMMARY_COLUMN, out);
+    for (size_t n = 0; n < COUNT(sections); n++) {
+        if (!text_same(sections[n].topic, word)) continue;
+        list_section(&sections[n], SUMMARY_COLUMN, out);
         return true;
     }
     for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++)
@@ -299,13 +297,26 @@ const char *cli_unknown(const char *first, const char *second, char to[OUTPUT_ME
         text_put(&text, "; 'tally help %s' lists the commands that start with '%s'", first,
                  first);
     for (size_t wanted = 0; wanted < UNLIKE && found == 0 && group == both; wanted++)
-        for (const struct cli_section *section = sections; section->title != NULL; section++)
-            for (size_t n = 0; (command = cli_section_command(section, n)) != NULL; n++)
+        for (size_t i = 0; i < COUNT(sections); i++)
+            for (size_t n = 0; (command = cli_section_command(&sections[i], n)) != NULL; n++)
                 if (edits(command, typed) == wanted && found++ < SUGGESTIONS_MAX)
                     text_put(&text, "%s 'tally %s'", found == 1 ? "; did you mean" : " or",
                              command->name);
     text_put(&text, "%s", found > 0 ? "?" : "");
     return to;
+}
+
+/* Return the option for a server's TLS file that `typed` stands for, or NULL. Such words look
+ * more like --cert and --cert-key, which a server has too, but for its reader certificate. */
+static const char *tls_option_meant(const struct cli_command *command, const char *typed)
+{
+    const char *meant = NULL;
+
+    if (text_same(typed, "certificate")) meant = "tls-cert";
+    if (text_same(typed, "certificate-key") || text_same(typed, "key")) meant = "tls-key";
+    for (size_t i = 0; meant != NULL && i < command->options_count; i++)
+        if (text_same(command->options[i].name, meant)) return meant;
+    return NULL;
 }
 
 const char *cli_unknown_option(const struct cli_command *command, const char *word,
@@ -321,9 +332,12 @@ const char *cli_unknown_option(const struct cli_command *command, const char *wo
     for (size_t i = 0; i < command->options_count; i++)
         likeness_offer(&likeness, command->options[i].name);
     likeness_offer(&likeness, "help");
+    /* An option that exists was written with one dash. */
+    const char *meant = likeness.exists ? typed : tls_option_meant(command, typed);
+
+    if (meant == NULL) meant = likeness.nearest;
     text_put(&text, "%s: no such option", word);
-    if (likeness.exists || likeness.nearest[0] != '\0') /* one that exists lacks a dash */
-        text_put(&text, "; did you mean --%s?", likeness.exists ? typed : likeness.nearest);
+    if (meant[0] != '\0') text_put(&text, "; did you mean --%s?", meant);
     return to;
 }
 
@@ -338,13 +352,12 @@ static const char *summary_sentence(const struct cli_command *command,
     return to;
 }
 
-/* Format an option's description, followed by its alias and its environment variable. */
+/* Format an option's description, followed by its environment variable. */
 static const char *option_help(const struct cli_option *option, char *to, size_t size)
 {
     struct text text = text_begin(to, size);
 
     text_put(&text, "%s", option->text);
-    if (option->alias != NULL) text_put(&text, " (alias: --%s)", option->alias);
     if (option->variable != NULL) text_put(&text, " (default: $%s)", option->variable);
     return to;
 }
@@ -519,8 +532,7 @@ static void man_section(const struct cli_section *section, FILE *out)
     const struct cli_command *command = NULL;
 
     (void)fputs(".SH ", out);
-    for (const char *at = section->title != NULL ? section->title : section->topic; *at != '\0';
-         at++)
+    for (const char *at = section->title; *at != '\0'; at++)
         (void)fputc(toupper((unsigned char)*at), out);
     (void)fputc('\n', out);
     for (size_t n = 0; (command = cli_section_command(section, n)) != NULL; n++)
@@ -673,11 +685,7 @@ static void print_option(FILE *out, const struct cli_option *option, bool requir
     (void)option_syntax(option, syntax);
     put_code(&code, syntax, strlen(syntax), true);
     (void)fprintf(out, "| %s%s |", buffer, required ? " (required)" : "");
-    struct text help = text_begin(buffer, sizeof buffer);
-
-    text_put(&help, "%s", option->text);
-    if (option->alias != NULL) text_put(&help, " (alias: --%s)", option->alias);
-    print_cell(out, buffer);
+    print_cell(out, option->text);
     if (option->variable != NULL) (void)fprintf(out, " `%s`", option->variable);
     (void)fputs(" |\n", out);
 }
@@ -843,7 +851,6 @@ void cli_markdown(const char *variables, FILE *out)
         "folder. This holds for each path of a list, and never for a text such as a comment.");
     (void)fputs("- [Common options](#common-options)\n- [Variables](#variables)\n", out);
     for (size_t n = 0; n < COUNT(sections); n++) {
-        if (sections[n].title == NULL) continue;
         (void)fprintf(out, "- [%s]", sections[n].title);
         print_anchor(out, "", sections[n].title);
         (void)fputc('\n', out);
@@ -856,7 +863,6 @@ void cli_markdown(const char *variables, FILE *out)
         print_option(out, cli_common_at(n), false);
     (void)fputc('\n', out);
     (void)fprintf(out, "## Variables\n\n```text\n%s```\n\n", variables);
-    for (size_t n = 0; n < COUNT(sections); n++)
-        if (sections[n].title != NULL) print_section(out, &sections[n]);
+    for (size_t n = 0; n < COUNT(sections); n++) print_section(out, &sections[n]);
     print_exit_statuses(out);
 }

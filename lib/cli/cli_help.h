@@ -60,7 +60,7 @@ void cli_markdown(const char *variables, FILE *out);
 struct cli_section {
     const char
         *topic; /* for `tally help TOPIC`; NULL: `tally help` lists the commands itself */
-    const char *title;    /* NULL for the aliases, which only the manual page lists */
+    const char *title;
     const char *commands; /* their names, separated by ", " */
 };
 

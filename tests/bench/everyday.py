@@ -164,7 +164,7 @@ def record_history(sites: Sites, records: int) -> None:
     sites.tally("ada", f"deploy start --endpoint=one --version=scorer/{STOPPED}")
     sites.tally("ada", f"deploy activate --endpoint=one --root=adapter-{STOPPED}")
     while (missing := records - until(sites.leader, "a node leads")["records"]) > 0:
-        sites.tally("ada", f"bench --key=ada --subject=model/notes --size=400 --batch=8 --seconds=1 --rate={missing}")
+        sites.tally("ada", f"bench --key=ada --subject=model/notes --size=400 --batch=8 --duration=1 --rate={missing}")
 
 
 def time_commands(sites: Sites, number: int, times: Times) -> None:

@@ -49,5 +49,5 @@ def load_etcd(urls: list[str], mode: Mode, seconds: int) -> Figures:
 
 def load_tally(cluster: Cluster, mode: Mode, seconds: int, *options: str, size: int = EVENT_SIZE) -> Figures:
     return dict(cluster.tally("bench", "--key=" + cluster.key("author"), f"--clients={mode[0]}", f"--batch={mode[1]}",
-                              f"--size={size}", f"--seconds={seconds}", "--json", *options,
+                              f"--size={size}", f"--duration={seconds}", "--json", *options,
                               timeout=seconds + 120).json())

@@ -108,7 +108,7 @@ def line(command: str, pairs: Iterator[tuple[str, str]]) -> str:
 def command(step: Step, denied: bool) -> str:
     if step.command == "wait":
         return f"# step {step.id}: the clock reaches {moment(step.time)}"
-    name = {"close": "withdraw", "classify": "correct"}.get(step.command, step.command)
+    name = {"close": "withdraw", "classify": "correct", "set aside": "override"}.get(step.command, step.command)
     text, notes = line(name, options(step)), [f"step {step.id}"]
     if step.artifact:
         text += " " + step.artifact.root

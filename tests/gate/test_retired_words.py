@@ -20,7 +20,7 @@ REPORTED = [
 ]
 ALLOWED = [
     ("docs/a.md", "`tally set aside`, --stolen-keys, blocks_mended, an amendment, a compiler"),
-    ("lib/a.c", 'int slip; /* anew */ put("stolen", slip); add("set aside");'),
+    ("lib/a.c", 'int slip; /* anew */ put("stolen", slip);'),
     ("tools/console/a.js", "show(`the key ${stolen} is revoked`);"),
 ]
 

@@ -41,8 +41,8 @@ RETIRED = {
     r"these bytes": "this artifact",
 }
 GENERATED = "tests/conformance/verifiers/cases/"  # it has the pages of released packs
-# Released values that programs compare as whole strings.
-FROZEN_COMMAND, FROZEN_VALUE = "set aside", "rests on what a stolen key signed"
+# A released value that programs compare as a whole string.
+FROZEN_VALUE = "rests on what a stolen key signed"
 EXEMPT = ("tests/", "tools/dev/", "lib/auditor/evidence/page/legacy/page_edition1.c")
 
 PATTERNS = {
@@ -55,7 +55,7 @@ SCRIPT_TEXT = {
     ".js": re.compile(rf"//[^\n]*|/\*.*?\*/|{STRING}|`(?:\\.|[^`\\])*`", re.DOTALL),
     ".py": re.compile(rf'#[^\n]*|""".*?"""|{STRING}', re.DOTALL),
 }
-QUOTED_CODE = re.compile(r"`[^`\n]+`|\]\([^)]*\)|\$?\{[^}]*\}|" + f'"{FROZEN_COMMAND}",|{FROZEN_VALUE}')
+QUOTED_CODE = re.compile(r"`[^`\n]+`|\]\([^)]*\)|\$?\{[^}]*\}|" + FROZEN_VALUE)
 
 
 def prose_of(path: PurePosixPath, text: str) -> Iterator[tuple[int, str]]:
@@ -69,7 +69,7 @@ def prose_of(path: PurePosixPath, text: str) -> Iterator[tuple[int, str]]:
             if found[0][0] in "/#":
                 if path.suffix == ".h":
                     yield found.start(), found[0]
-            elif " " in found[0] and found[0][1:-1] != FROZEN_COMMAND:  # one word is a key, not a message
+            elif " " in found[0]:  # one word is a key, not a message
                 yield found.start() + 1, found[0][1:-1]
 
 

@@ -75,11 +75,6 @@ static const struct workflow_option effort[] = {
 };
 
 /* The members that `override` and its alias share. */
-#define OVERRIDE                                                                               \
-    .type = EVENT_CORRECTION_RECORDED, .found = "field licence kind retracts data_class",      \
-    .more = objection, .take = take_override, .find = find_objection,                          \
-    .example = "--subject=base/tiny-llama-1.1b --file=reasons.pdf --with=bob"
-
 static const struct workflow rows[] = {
     /* ---- Manage people, keys and roles ---- */
     {.name = "organisation register",
@@ -726,7 +721,11 @@ static const struct workflow rows[] = {
      .text = "This cannot be undone.",
      .example = "credit-scorer/6 --cause=age"},
     {.name = "override",
-     OVERRIDE,
+     .type = EVENT_CORRECTION_RECORDED,
+     .found = "field licence kind retracts data_class",
+     .more = objection,
+     .take = take_override,
+     .find = find_objection,
      .summary = "override a finding, so that it no longer applies",
      .text =
          "A finding is a revocation, a quarantine, a failed evaluation or a withdrawal of "
@@ -739,13 +738,8 @@ static const struct workflow rows[] = {
          "still applies to everything else.\n\nA rejection, a risk assessment, a deprecation "
          "or the warning about a retirement can be overridden as well. If a finding is open "
          "under the same subject, select "
-         "the event to override with --event."},
-    {.name = "set aside",
-     .alias_of = "override",
-     OVERRIDE,
-     .summary = "run 'tally override' under another name",
-     .text = "This command is an alias of 'tally override' and has the same options; see "
-             "'tally help override'."},
+         "the event to override with --event.",
+     .example = "--subject=base/tiny-llama-1.1b --file=reasons.pdf --with=bob"},
     {.name = "correct",
      .type = EVENT_CORRECTION_RECORDED,
      .found = "field retracts",

@@ -47,8 +47,7 @@ struct workflow_option {
 
 /* One command. Lists of field names are separated by single spaces. */
 struct workflow {
-    const char *name;     /* of the command: "dataset quarantine" */
-    const char *alias_of; /* the documented name, if `name` is only an alias; or NULL */
+    const char *name; /* of the command: "dataset quarantine" */
     enum event_type type;
     const char *found;  /* fields that are always looked up; they have no option */
     const char *filled; /* fields that are looked up if their option is absent */

@@ -183,7 +183,7 @@ def test_a_service_ships_adapters_by_a_recipe(tmp_path, capsys, caplog):
         assert audit.json()["denied"] == 1
         assert audit.json()["events"] > 9 * (ADAPTERS - 1)
 
-        subject, out = "--subject=model/customer-0/version/1", f"--out={tmp_path / 'pack'}"
+        subject, out = "--version=model/customer-0/version/1", f"--out={tmp_path / 'pack'}"
         good("tally", "report", "pack", subject, out, trust, ca, f"--from-log={cluster.urls[0]}")
         page = "".join(path.read_text() for path in (tmp_path / "pack").glob("*.html"))
         text = re.sub(r"<[^>]*>", "", page)

@@ -142,7 +142,7 @@ def the_whole_day(person, device):
     proven = subprocess.run(words, env=offline, capture_output=True, text=True, check=False)
     check(proven.returncode == 0 and "officer" in proven.stdout, proven)
 
-    tally("report pack --subject=scorer/1 --out=pack --from-log=" + os.environ["TALLY_CLUSTER"])
+    tally("report pack --version=scorer/1 --out=pack --from-log=" + os.environ["TALLY_CLUSTER"])
     proven = subprocess.run(["tally", "verify", "pack"], env=offline, capture_output=True, text=True, check=False)
     page = Path("pack/evidence.html").read_text(encoding="utf-8")
     check(proven.returncode == 0 and "by passkey (user verified" in page, proven)
@@ -390,7 +390,7 @@ def ask_and_answer(person):
     alice = ["principal/alice"]
     check(told == [("question", alice), ("answer", ["principal/officer"]), ("answer", alice)], told)
     check(all(one["link"].endswith("#/review/scorer/2/production") for one in messages("discussion")), "the links")
-    tally("report pack --subject=scorer/2 --out=discussed --from-log=" + os.environ["TALLY_CLUSTER"])
+    tally("report pack --version=scorer/2 --out=discussed --from-log=" + os.environ["TALLY_CLUSTER"])
     page = re.sub("<[^>]*>", "", Path("discussed/evidence.html").read_text(encoding="utf-8"))
     check("asked a question about a request" in page and "replied to a question" in page, "the evidence page")
 

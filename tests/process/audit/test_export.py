@@ -164,7 +164,7 @@ def check_snapshot(cluster: Cluster, trust: str) -> None:
     """One of many records that was cut short goes on where it ended; what does not belong there is not taken."""
     snapshot = cluster.path("snapshot")
     while cluster.status()["nodes"][0]["records"] < 4 * 256:
-        good("tally", "bench", "--key=" + cluster.key("author"), "--batch=256", "--seconds=1",
+        good("tally", "bench", "--key=" + cluster.key("author"), "--batch=256", "--duration=1",
              "--cluster=" + cluster.env["TALLY_CLUSTER"], "--ca=" + cluster.env["TALLY_CA"])
         cluster.wait()
 

@@ -80,7 +80,7 @@ def main() -> None:
         packs = []
         for source in ["--from-log=" + log], ["--from-log=" + cluster.urls[0], "--ca=" + cluster.env["TALLY_CA"]]:
             packs.append(cluster.path("pack-%d" % len(packs)))
-            rows = good("tally", "report", "pack", "--subject=" + VERSION, *source, "--trust=" + trust, "--out=" + packs[-1],
+            rows = good("tally", "report", "pack", "--version=" + VERSION, *source, "--trust=" + trust, "--out=" + packs[-1],
                         "--json").json()["rows"]
             check({"subject": VERSION, "records": 3, "proven": "complete"} in rows, rows)
         cluster.local("stop")

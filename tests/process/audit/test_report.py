@@ -120,11 +120,11 @@ def check_all(source, hashes, stolen):
     about("denied", names=["denied"])
     about("exports", names=["export"])
     about("times", "--threshold=100000", names=["late"])
-    about("bundle", "--subject=model/m/version/1",
+    about("bundle", "--version=model/m/version/1",
           names=["base", "data", "model", "code", "run", "completed", "version", "denied", "approval",
                  "incident", "update"])
     # The incident about its source concerns the merge too.
-    about("bundle", "--subject=model/m/version/2",
+    about("bundle", "--version=model/m/version/2",
           names=["base", "other", "data", "model", "code", "run", "completed", "version", "merge",
                  "incident", "update"])
     about("derived", "--base=base/b", names=["version", "merge"])

@@ -241,7 +241,7 @@ def failures_are_not_taken_for_answers() -> None:
     with scripted((404, {}, b"")):
         page = tally("bob", f"pending {there}", says="answered 404").out
         check("unreadable in" in page and "missing in" not in page, page)
-        tally("bob", f"report pack --subject=model/scorer/version/1 --out=pack {there}", IO)
+        tally("bob", f"report pack --version=model/scorer/version/1 --out=pack {there}", IO)
     with scripted((200, {"Content-Type": "application/octet-stream"}, b"other")):
         check(not tally("bob", get, CORRUPT).out, "unverified content was printed")
     write("large", 1024 * 1024 + 2)

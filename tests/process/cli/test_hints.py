@@ -41,7 +41,7 @@ def subjects(shell: Shell) -> None:
         reports = {shell.type(f"tally report derived --csv {form} 2>/dev/null") for form in forms}
         check(len(reports) == 1, f"the forms of {subject} differ")
     for report in "derived", "bundle", "mlbom":
-        for form in "scorer/1-q4_k_m", version, f"--subject={version}":
+        for form in "scorer/1-q4_k_m", version, f"--version={version}":
             shell.type(f"tally report {report} {form} >/dev/null")
     check("exactly one" in shell.type("! tally report derived base/tiny-llama --dataset=loans_2025"), "two subjects")
     check("'tally list scorer'" in shell.type("! tally report derived model/scorer"), "a model has no remedy")

@@ -171,7 +171,7 @@ def passphrases(cluster):
     )
     where = ["--cluster=" + cluster.urls[0], "--ca=" + cluster.env["TALLY_CA"], f"--key={key}"]
     check(in_terminal(["tally", "pending", *where], [])[0] == 0, "a command that signs nothing")
-    status, shown = in_terminal(["tally", "bench", *where, "--seconds=1", "--clients=3"], ["one secret"])
+    status, shown = in_terminal(["tally", "bench", *where, "--duration=1", "--clients=3"], ["one secret"])
     check(status == 0, shown)
     new = pathlib.Path(cluster.key("new"))
     good("tally", "keygen", "--name=new", f"--out={new}", "--passphrase")
@@ -191,7 +191,7 @@ def pins(cluster, held):
     script(held, 'echo run >>"$0.runs"; exec tally-signer-pkcs11 "$@"')
     private(key, key.read_text().replace("signer pkcs11", "signer test"))
     with mock.patch.dict(os.environ, TALLY_PKCS11_PIN_FILE=str(private(held.folder / "wrong", "515151\n"))):
-        result = cluster.tally("bench", f"--key={key}", "--seconds=1", "--clients=4")
+        result = cluster.tally("bench", f"--key={key}", "--duration=1", "--clients=4")
     check(result.status != 0 and "rejected the PIN" in result.text and "515151" not in result.text, result.text)
     check((held.folder / "bin/tally-signer-test.runs").read_text() == "run\n", "the PIN was tried again")
     held.token("other")

@@ -78,7 +78,7 @@ def verify_every_age(machines: Machines) -> None:
         "tally trust update && grep former ledger.trust | cmp - history",
         "tally trust --old=first.trust --out=new.trust",
         "tally audit --trust=first.trust",
-        "tally report pack --trust=first.trust --subject=scorer/1 --out=pack",
+        "tally report pack --trust=first.trust --version=scorer/1 --out=pack",
         "tally export --trust=first.trust exported",
         "tally audit --trust=first.trust --from-log=exported",
     ):

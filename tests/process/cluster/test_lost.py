@@ -93,7 +93,7 @@ def recover(machines: Machines) -> None:
     index = json.loads(machines.type("n1", "tally verify --json receipt-1"))["index"]
     machines.type("n9", "tally prove --index=%d --out=again && tally verify --trust=recovered/ledger.trust again" % index)
     machines.type("n1", "tally trust update && tally verify receipt-1 && tally verify ../n9/again")
-    machines.type("n9", "tally report changes && tally report pack --subject=scorer/1 --out=pack && tally verify pack")
+    machines.type("n9", "tally report changes && tally report pack --version=scorer/1 --out=pack && tally verify pack")
 
 
 def join_and_rebuild(machines: Machines) -> None:

@@ -152,7 +152,7 @@ def update_trust(cluster, url):
     # Without its version, the file cannot follow the chain, and it requires the removed member's cosignature.
     write(lambda text: text.replace("group members 2", "group members 3").replace("# tally config", "# config"))
     check("--trust-admins" in update("--timeout=3", expect=14), "who else can be believed is not named")
-    update("--believe-admins", "--stolen-keys=0")
+    update("--trust-admins", "--stolen-keys=0")
 
 
 def browser_follows(cluster, url, early, index):

@@ -19,7 +19,7 @@ def records(cluster):
 
 def restart_during_run(cluster):
     before = records(cluster)
-    command = ["tally", "bench", "--key=" + cluster.key("author"), "--seconds=8", "--rate=50"]
+    command = ["tally", "bench", "--key=" + cluster.key("author"), "--duration=8", "--rate=50"]
     with subprocess.Popen(command, env=os.environ | cluster.env, text=True, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT) as load:
         until(lambda: records(cluster) > before + 10, "the load has begun")
@@ -35,13 +35,13 @@ def restart_during_run(cluster):
 
 
 with Cluster() as cluster:
-    result = cluster.tally("bench", "--key=" + cluster.key("author"), "--seconds=1", "--rate=2")
+    result = cluster.tally("bench", "--key=" + cluster.key("author"), "--duration=1", "--rate=2")
     check(result.status == 0 and "disk writes are not measured" not in result.text, result.text)
     restart_during_run(cluster)
 
     stopped = cluster.env["TALLY_CLUSTER"].split(",")[0]
     cluster.local("kill", "--node=n1")
-    result = cluster.tally("bench", "--key=" + cluster.key("author"), "--seconds=1", "--rate=2")
+    result = cluster.tally("bench", "--key=" + cluster.key("author"), "--duration=1", "--rate=2")
     check(result.status == 0, result.text)
     check(f"{stopped} does not respond" in result.text, result.text)
     check("not measured" in result.out and "p50 0.00" not in result.out, result.text)

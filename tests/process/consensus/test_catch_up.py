@@ -20,7 +20,7 @@ def records(cluster):
 
 def bench(cluster, urls, seconds, clients, batch):
     return ["tally", "bench", "--cluster=" + urls, "--ca=" + cluster.env["TALLY_CA"], "--key=" + cluster.key("author"),
-            "--clients=%d" % clients, "--batch=%d" % batch, "--size=1024", "--seconds=%d" % seconds]
+            "--clients=%d" % clients, "--batch=%d" % batch, "--size=1024", "--duration=%d" % seconds]
 
 
 def main():

@@ -230,7 +230,7 @@ def main() -> None:
         os.environ.update(cluster.env)
         site = Site(cluster)
         where = site.host + ":7700", "https://%s:7700/" % NAME
-        options = ["--certificate=" + site.certificate, "--key=" + site.key]
+        options = ["--tls-cert=" + site.certificate, "--tls-key=" + site.key]
         with console(*where, *options):
             names(site)
             renewal(site)

@@ -107,7 +107,7 @@ def main():
                 log.wait(index + 1)
                 until(lambda: "auditor.example" in reloaded(person, index), "the page has the cosignature")
                 person.sees("main", "record", "Verified.")
-                good("tally", "report", "pack", "--subject=scorer/1", "--out=pack")
+                good("tally", "report", "pack", "--version=scorer/1", "--out=pack")
                 downloads_tell_what_is_witnessed()
             good("tally", "verify", "pack")
             check(not browser.ask("document.getElementById('failure').textContent"), "a failure is reported")

@@ -53,7 +53,7 @@ def spoil(cluster, family, name="n2", part=0.5):
 
 def story(cluster):
     while len(cluster.records(cluster.urls[0])) < RECORDS:
-        result = cluster.tally("bench", "--key=" + cluster.key("author"), "--clients=2", "--batch=64", "--size=1024", "--seconds=1")
+        result = cluster.tally("bench", "--key=" + cluster.key("author"), "--clients=2", "--batch=64", "--size=1024", "--duration=1")
         check(result.status == 0, "bench: " + result.text)
         cluster.wait()
     make_tables(cluster)

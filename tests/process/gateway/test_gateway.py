@@ -67,7 +67,7 @@ def unsafe_options_are_refused():
         ("--proxy-secret-file=tokens", "no caller would have access"),
         # The certificate does not exist, so nothing could listen even if a check were missing.
         ("--listen=0.0.0.0:0 --tokens=tokens", "requires HTTPS"),
-        ("--listen=0.0.0.0:0 --anonymous=full --certificate=x --certificate-key=x", "loopback"),
+        ("--listen=0.0.0.0:0 --anonymous=full --tls-cert=x --tls-key=x", "loopback"),
         ("--anonymous=full --public-url=https://acme.example/", "--public-url"),
         ("--anonymous=yes", "gate or full"),
         ("--tokens=open", "anyone may write"),
@@ -320,7 +320,7 @@ def certificates_and_proxies():
     issued = ("-CA", "issuer.pem", "-CAkey", "issuer.pem.key", "-addext", "basicConstraints=CA:FALSE")
     for name in ("server", "reader", "serving", "read"):
         certificate(name, "-addext", f"subjectAltName=DNS:{name}", *issued)
-    tls = "--certificate=server.pem --certificate-key=server.pem.key --client-ca=issuer.pem"
+    tls = "--tls-cert=server.pem --tls-key=server.pem.key --client-ca=issuer.pem"
     with serve(*tls.split(), "--full-clients=x,reader", "--gate-clients=serving") as address:
         for name, ledger, log in (("reader", 200, 200), ("serving", 200, 403), ("read", 401, 401)):
             context = ssl.create_default_context(cafile="issuer.pem")

@@ -136,7 +136,7 @@ def unsafe_sidecars_are_refused(address):
         (usual.replace(" --state=other", ""), "requires --state"),
         (usual + " --anonymous=full", "--anonymous=full"),
         (usual + " --public-url=https://acme.example/", "--public-url"),
-        (usual.replace(address, "0.0.0.0:0") + " --certificate=x --certificate-key=x", "loopback"),
+        (usual.replace(address, "0.0.0.0:0") + " --tls-cert=x --tls-key=x", "loopback"),
         (f"--listen={address} " + " ".join(SIDECAR), "another process"),
     ):
         result = run("tally", "gateway", *options.split(), timeout=30)

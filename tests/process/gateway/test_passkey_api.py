@@ -149,7 +149,7 @@ def audit(ledger):
     ledger.cluster.wait()
     good("tally", "audit", *ledger.log)
     check("(passkey,UV,BE)" in good("tally", "report", "changes", *ledger.log).out, "the report")
-    good("tally", "report", "pack", "--subject=c/1", "--out=pack", *ledger.log)
+    good("tally", "report", "pack", "--version=c/1", "--out=pack", *ledger.log)
     good("tally", "verify", ledger.trust, "pack")
     pages = "".join(page.read_text(encoding="utf-8") for page in Path("pack").glob("*.html"))
     check("by passkey (user verified, may be synced)" in pages, "the page of the evidence pack")

@@ -31,7 +31,7 @@ def main() -> None:
             """Send batches as the job, and return the number of records that they added."""
             before = by_job()
             cluster.tally("bench", "--key=" + cluster.key("job"), "--clients=2", f"--batch={batch}", "--size=400",
-                          "--seconds=1")
+                          "--duration=1")
             return by_job() - before
 
         def fill(batch: int) -> None:
@@ -71,7 +71,7 @@ def main() -> None:
         def refused() -> bool:
             """One batch leaves a debt of half an hour. A slow node may cause a timeout instead."""
             result = cluster.tally("bench", "--key=" + cluster.key("author"), "--clients=1", "--batch=2000",
-                                   "--size=400", "--seconds=1", "--timeout=1")
+                                   "--size=400", "--duration=1", "--timeout=1")
             return "principal/author is over its limit of 1 event a second" in result.text
 
         until(refused, "the rate limit refuses a batch")

@@ -19,7 +19,7 @@ def published(cluster: Cluster) -> int:
 
 def grow(cluster: Cluster, size: int, batch: int) -> None:
     """Append small events until the published log has at least `size` records."""
-    options = (f"--key={cluster.key('author')}", "--seconds=1", "--size=300", f"--batch={batch}")
+    options = (f"--key={cluster.key('author')}", "--duration=1", "--size=300", f"--batch={batch}")
     cluster.wait()
     while published(cluster) < size:
         done = cluster.tally("bench", *options)

@@ -135,7 +135,7 @@ def readers_while_it_grows(ledger, log):
         readers = [pool.submit(reader) for _ in range(2)]
         try:
             while log.size() <= 256:
-                ledger.machines.type("n1", "tally bench --key=alice --size=256 --batch=4 --seconds=1")
+                ledger.machines.type("n1", "tally bench --key=alice --size=256 --batch=4 --duration=1")
         except BaseException:
             log.process.kill()
             raise
@@ -293,7 +293,7 @@ def restricted(machines):
     good("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
          "-subj", "/CN=log", "-addext", "subjectAltName=IP:" + address.split(":")[0],
          "-keyout", "log.key", "-out", "log.crt")  # fmt: skip
-    options = ("--token-file=token", "--certificate=log.crt", "--certificate-key=log.key")
+    options = ("--token-file=token", "--tls-cert=log.crt", "--tls-key=log.key")
     with ledger.server(*options, address=address) as log:
         log.tls = ssl.create_default_context(cafile="log.crt")
         for log.token in "", TOKEN[:-1], TOKEN + "0":

@@ -267,7 +267,7 @@ def test_tls_and_token(logs):
     address = free_address()
     good("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=witness", "-out", certificate,
          "-keyout", key, "-addext", "subjectAltName=IP:" + address.split(":")[0])  # fmt: skip
-    options = [f"--token-file={token}", f"--certificate={certificate}", f"--certificate-key={key}", "--wait=60s"]
+    options = [f"--token-file={token}", f"--tls-cert={certificate}", f"--tls-key={key}", "--wait=60s"]
     with static_log(logs, "1") as log, witness_run(new(logs, "tls"), log.option, *options, address=address) as witness:
         witness.tls = witness.copy.tls = ssl.create_default_context(cafile=certificate)
         expect(witness, logs.request("1"), 200)

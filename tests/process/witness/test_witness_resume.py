@@ -36,7 +36,7 @@ def main():
         Cluster(nodes=1) as cluster,
         tile_server(cluster.path("tiles"), env=os.environ | cluster.env) as log,
     ):
-        options = ("--seconds=1", "--clients=4", f"--rate={RATE}", "--json")
+        options = ("--duration=1", "--clients=4", f"--rate={RATE}", "--json")
         load = cluster.tally("bench", "--key=" + cluster.key("author"), *options)
         check(load.status in {0, 10}, load.text)  # 10: nothing was committed in that second
         check(load.json()["events"] <= RATE, load.text)

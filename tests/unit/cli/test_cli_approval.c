@@ -176,8 +176,8 @@ START_TEST(options_of_level_4_are_refused)
         "withdraw --version=m/1 --environment=production --approval",
         "deploy activate --endpoint=e --root=report --add",
         "observe --endpoint=e --method=files --root=report --add",
-        "set aside --subject=model/m/version/1 --file=report --entirely",
-        "set aside --subject=model/m/version/1 --file=report --for=m/1",
+        "override --subject=model/m/version/1 --file=report --entirely",
+        "override --subject=model/m/version/1 --file=report --for=m/1",
     };
 
     for (size_t i = 0; i < COUNT(lines); i++) {

@@ -75,15 +75,14 @@ static void approve(void)
 
 /* ---- an answer ---- */
 
-/* `set aside` finds what there is to answer, once. What follows from it begins with level 3:
+/* `override` finds what there is to answer, once. What follows from it begins with level 3:
  * test_legacy_power. */
 START_TEST(overrides)
 {
-    static const char line[] = "set aside --subject=model/m/version/2 --file=report --out=";
+    static const char line[] = "override --subject=model/m/version/2 --file=report --out=";
 
     cli_run_write_text("report", "why");
-    cli_as("approver", TALLY_E_NOT_FOUND,
-           "set aside --subject=model/m/version/2 --file=report");
+    cli_as("approver", TALLY_E_NOT_FOUND, "override --subject=model/m/version/2 --file=report");
     cli_must_say("no finding is open here");
     cli_as("evaluator", 0, TEST "--suite=a --result=failed --out=a");
     cli_as("evaluator", 0, TEST "--suite=b --result=passed --out=b");

@@ -17,7 +17,7 @@ static const struct {
     {"console --cluster=tcp://127.0.0.1:7500 --listen=[2001:db8::1]:80",
      "add --tls-cert=FILE --tls-key=FILE"},
     {"console --cluster=tcp://127.0.0.1:7500 --listen=127.0.0.1", "expected ADDRESS:PORT"},
-    {"console --cluster=tcp://127.0.0.1:7500 --certificate=a", "must be given together"},
+    {"console --cluster=tcp://127.0.0.1:7500 --tls-cert=a", "must be given together"},
     {"console --cluster=tcp://127.0.0.1:7500 --public-url=acme.example/tally", "use the form"},
     {"console --cluster=tcp://127.0.0.1:7500 --public-url=https://a.example/?b=c",
      "use the form"},

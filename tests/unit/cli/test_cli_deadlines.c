@@ -74,7 +74,7 @@ END_TEST
 START_TEST(an_override_permits_nothing_new)
 {
     team_do("ria", WITHDRAW "-1h");
-    team_do("ria+rob", "set aside --subject=dataset/d --file=report");
+    team_do("ria+rob", "override --subject=dataset/d --file=report");
     team_wait(31 * TEAM_DAY_MS);
     team_answer("a", "yes");
     team_answer("b", "data_withdrawn");

@@ -16,7 +16,7 @@
 #include "support/command/ledger_cluster.h"
 
 #define TEST     "--category=safety --suite=jailbreaks --tests=eve.pub" /* any file will do */
-#define OVERRIDE "set aside --subject=model/m/version/1 --file=report"
+#define OVERRIDE "override --subject=model/m/version/1 --file=report"
 #define REQUEST  "request --environment=production --version="
 
 /* m/1 is the folder `a`, was trained on dataset/d and is live. */

@@ -15,7 +15,7 @@
 #define MONITOR                                                                                \
     "monitor --endpoint=e --kind=drift --outcome=breach --from=-1d "                           \
     "--report=report "
-#define OVERRIDE "set aside --file=report --with=approver --subject="
+#define OVERRIDE "override --file=report --with=approver --subject="
 
 static void expect_check(const char *version, int want)
 {

@@ -6,7 +6,6 @@
 
 #include "base/count.h"
 #include "cli/cli_help.h"
-#include "client/workflow/workflow.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 
@@ -23,14 +22,6 @@ __attribute__((format(printf, 2, 3))) static const char *find(const char *from,
     return strstr(from, text);
 }
 
-static bool is_alias(const struct cli_command *command)
-{
-    for (size_t n = 0; workflow_row(n) != NULL; n++)
-        if (strcmp(workflow_row(n)->name, command->name) == 0)
-            return workflow_row(n)->alias_of != NULL;
-    return false;
-}
-
 START_TEST(every_command_is_in_one_section)
 {
     const struct cli_command *command = NULL, *member = NULL;
@@ -40,11 +31,8 @@ START_TEST(every_command_is_in_one_section)
         int count = 0;
 
         for (size_t i = 0; (section = cli_section_at(i)) != NULL; i++) {
-            for (size_t k = 0; (member = cli_section_command(section, k)) != NULL; k++) {
-                if (member != command) continue;
-                ck_assert_int_eq(section->title == NULL, is_alias(command));
-                count++;
-            }
+            for (size_t k = 0; (member = cli_section_command(section, k)) != NULL; k++)
+                count += member == command;
         }
         ck_assert_msg(count == 1, "'%s' is in %d sections of cli_help.c", command->name, count);
     }
@@ -61,7 +49,7 @@ START_TEST(overview)
     ck_assert_int_eq(cli_run("help"), 0);
     for (const char *at = cli_run_out; *at != '\0'; at++) lines += *at == '\n';
     ck_assert_int_le(lines, 45);
-    for (size_t i = 0; (section = cli_section_at(i))->title != NULL; i++) {
+    for (size_t i = 0; (section = cli_section_at(i)) != NULL; i++) {
         ck_assert_int_eq(cli_run("help"), 0);
         if (section->topic != NULL) {
             ck_assert_ptr_nonnull(find(cli_run_out, "\n  %s  ", section->topic));
@@ -130,7 +118,7 @@ START_TEST(all_summaries)
         const bool listed =
             find(cli_run_out, "\n  %-22s %.20s", command->name, command->summary) != NULL;
 
-        ck_assert_msg(listed != is_alias(command), "%s", command->name);
+        ck_assert_msg(listed, "%s", command->name);
     }
     ck_assert_int_eq(cli_run("help --all check"), TALLY_E_INVALID);
     ck_assert_int_eq(cli_run("help --all --markdown"), TALLY_E_INVALID);
@@ -208,8 +196,8 @@ START_TEST(markdown_is_complete)
     for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++) {
         const char *begin = find(cli_run_out, "\n### tally %s\n", command->name);
 
-        ck_assert_msg((begin == NULL) == is_alias(command), "%s", command->name);
-        if (begin != NULL) check_reference(command, begin);
+        ck_assert_msg(begin != NULL, "%s", command->name);
+        check_reference(command, begin);
     }
 }
 END_TEST

@@ -1,6 +1,5 @@
-/* Goal: an option whose kind of subject is clear accepts the bare name and the full subject,
- * and `override` works under both of its names. Method: commands on a ledger in memory; the
- * events of two spellings are compared. */
+/* Goal: an option whose kind of subject is clear accepts the bare name and the full subject.
+ * Method: commands on a ledger in memory; the events of two spellings are compared. */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -128,17 +127,6 @@ START_TEST(an_alias_is_found_under_both_spellings)
 }
 END_TEST
 
-START_TEST(override_has_two_names)
-{
-    static const char *const names[] = {"override", "set aside"};
-
-    team_do("ria", "quarantine --version=m/1 --cause=security");
-    team_answer("a", "quarantined");
-    team_do("ria+rob", "%s --subject=model/m/version/1 --file=report", names[_i]);
-    ck_assert_int_eq(cli_run("check --cluster=u --environment=production a"), TALLY_OK);
-}
-END_TEST
-
 START_TEST(help_of_register_shows_both_spellings)
 {
     ck_assert_int_eq(cli_run("register --help"), 0);
@@ -147,13 +135,12 @@ START_TEST(help_of_register_shows_both_spellings)
 }
 END_TEST
 
-START_TEST(the_table_of_signatures_omits_aliases)
+START_TEST(the_table_of_signatures_lists_commands)
 {
     ck_assert_int_eq(
         cli_run("help --signatures=%s/tools/policies/default.yaml", getenv("TALLY_SOURCE_DIR")),
         0);
     cli_must_print("| `override` |");
-    ck_assert_ptr_null(strstr(cli_run_out, "`set aside`"));
 }
 END_TEST
 
@@ -194,7 +181,7 @@ END_TEST
 static const char *const reports[][2] = {
     {"derived --base=b", "derived --base=base/b"},
     {"derived --dataset=d", "derived --dataset=dataset/d"},
-    {"bundle --subject=m/1", "bundle --subject=model/m/version/1"},
+    {"bundle --version=m/1", "bundle --version=model/m/version/1"},
 };
 
 START_TEST(both_spellings_make_the_same_report)
@@ -211,16 +198,16 @@ END_TEST
 
 START_TEST(pack_accepts_the_short_form)
 {
-    ck_assert_msg(cli_run(REPORT, "pack --subject=m/1 --out=pack") == 0, "%s", cli_run_err);
+    ck_assert_msg(cli_run(REPORT, "pack --version=m/1 --out=pack") == 0, "%s", cli_run_err);
     ck_assert_msg(cli_run("verify --trust=trust pack") == 0, "%s", cli_run_err);
 }
 END_TEST
 
 START_TEST(reports_refuse_other_subjects)
 {
-    ck_assert_int_eq(cli_run(REPORT, "bundle --subject=model/m"), TALLY_E_INVALID);
+    ck_assert_int_eq(cli_run(REPORT, "bundle --version=model/m"), TALLY_E_INVALID);
     cli_must_say("'model/m' is not model/<name>/version/");
-    ck_assert_int_eq(cli_run(REPORT, "bundle --subject=m"), TALLY_E_INVALID);
+    ck_assert_int_eq(cli_run(REPORT, "bundle --version=m"), TALLY_E_INVALID);
     ck_assert_int_eq(cli_run(REPORT, "derived --base=B"), TALLY_E_INVALID);
     cli_must_say("--base=B: the value must be base/<name>");
 }
@@ -238,9 +225,8 @@ int main(void)
     tcase_add_loop_test(all, register_refuses_other_subjects, 0, (int)COUNT(refusals));
     tcase_add_test(all, approval_accepts_the_subject_of_an_environment);
     tcase_add_test(all, an_alias_is_found_under_both_spellings);
-    tcase_add_loop_test(all, override_has_two_names, 0, 2);
     tcase_add_test(all, help_of_register_shows_both_spellings);
-    tcase_add_test(all, the_table_of_signatures_omits_aliases);
+    tcase_add_test(all, the_table_of_signatures_lists_commands);
     tcase_add_test(all, the_table_of_signatures_reads_permit_rules);
     tcase_add_test(all, the_table_of_signatures_has_room_for_all_roles);
     suite_add_tcase(suite, all);

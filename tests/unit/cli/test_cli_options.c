@@ -1,5 +1,5 @@
-/* Tests the conventions that the options of all commands follow: durations, aliases, and one
- * name for one meaning. A command line that ends with --help is parsed but not run. */
+/* Tests the conventions that the options of all commands follow: durations, and one name
+ * for one meaning. A command line that ends with --help is parsed but not run. */
 #include <stdio.h>
 #include <string.h>
 
@@ -24,14 +24,13 @@ static bool is(const char *text, const char *wanted)
     return text != NULL && strcmp(text, wanted) == 0;
 }
 
-/* Count the options of the command that have this name or alias. */
+/* Count the options of the command that have this name. */
 static int spelled(const struct cli_command *command, const char *spelling)
 {
     int count = 0;
 
     for (size_t i = 0; i < command->options_count; i++)
-        count +=
-            is(command->options[i].name, spelling) + is(command->options[i].alias, spelling);
+        count += is(command->options[i].name, spelling);
     return count;
 }
 
@@ -96,24 +95,16 @@ END_TEST
 static void check_spellings(const struct cli_command *command, const struct cli_option *option)
 {
     const char *value = option->type == CLI_FLAG ? "" : "=1";
-    char row[64];
+    char part[64];
 
     ck_assert_msg(spelled(command, option->name) == 1, "%s --%s", command->name, option->name);
-    if (option->alias == NULL) return;
-    ck_assert_int_eq(spelled(command, option->alias), 1);
-    ck_assert_int_eq(cli_run("%s --%s%s --help", command->name, option->alias, value), 0);
-    (void)snprintf(row, sizeof row, "\n  --%s%s", option->alias, value[0] == '\0' ? " " : "=");
-    ck_assert_ptr_null(strstr(cli_run_out, row));
-    ck_assert_int_eq(cli_run("%s --%s%s --%s%s --help", command->name, option->alias, value,
-                             option->name, value),
-                     CLI_USAGE);
-    cli_must_say("are two names of one option");
-    ck_assert_int_eq(cli_run("%s --%s%s --%s%s --help", command->name, option->name, value,
-                             option->alias, value),
-                     CLI_USAGE);
+    (void)snprintf(part, sizeof part, "%.*s", (int)strlen(option->name) - 1, option->name);
+    if (part[0] == '\0' || spelled(command, part) > 0) return;
+    ck_assert_msg(cli_run("%s --%s%s --help", command->name, part, value) == CLI_USAGE,
+                  "%s takes the abbreviation --%s", command->name, part);
 }
 
-START_TEST(no_two_options_share_a_spelling)
+START_TEST(an_option_has_one_spelling)
 {
     for_each_option(check_spellings);
 }
@@ -132,20 +123,25 @@ START_TEST(every_server_has_the_same_tls_options)
 }
 END_TEST
 
-/* Each line gives a released spelling and the option that it means. */
-static const char *const released[] = {
-    "console --certificate=a --tls-cert=a",     "console --key=a --tls-key=a",
-    "gateway --certificate=a --tls-cert=a",     "gateway --certificate-key=a --tls-key=a",
-    "tiles --certificate=a --tls-cert=a",       "tiles --certificate-key=a --tls-key=a",
-    "witness run --certificate=a --tls-cert=a", "witness run --certificate-key=a --tls-key=a",
-    "report pack --subject=a --version=a",      "report bundle --subject=a --version=a",
-    "bench --seconds=1 --duration=1",           "trust update --believe-admins --trust-admins",
+/* A command line and its error. No hint may offer --cert or --cert-key for HTTPS. */
+static const char *const refused[][2] = {
+    {"console --certificate=a", "no such option; did you mean --tls-cert?"},
+    {"console --key=a", "no such option; did you mean --tls-key?"},
+    {"gateway --certificate=a", "no such option; did you mean --tls-cert?"},
+    {"tiles --certificate-key=a", "no such option; did you mean --tls-key?"},
+    {"witness run --certificate-key=a", "no such option; did you mean --tls-key?"},
+    {"gateway -key=a", "no such option; did you mean --key?"},
+    {"check --certificate=a", "no such option; did you mean --cert?"},
+    {"report pack --subject=m/1", "--subject=m/1: no such option"},
+    {"bench --seconds=1", "--seconds=1: no such option"},
+    {"trust update --believe-admins", "--believe-admins: no such option"},
+    {"set aside --subject=base/b", "'set' is not a command"},
 };
 
-START_TEST(released_spellings_keep_their_meaning)
+START_TEST(other_spellings_are_refused)
 {
-    ck_assert_int_eq(cli_run("%s --help", released[_i]), CLI_USAGE);
-    cli_must_say("are two names of one option");
+    ck_assert_int_eq(cli_run("%s --help", refused[_i][0]), CLI_USAGE);
+    cli_must_say(refused[_i][1]);
 }
 END_TEST
 
@@ -153,7 +149,7 @@ END_TEST
 
 /* The story ends years before the present. */
 static const char *const reports[][2] = {
-    {"bundle --version=m/1", "bundle --subject=model/m/version/1"},
+    {"bundle --version=m/1", "bundle --version=model/m/version/1"},
     {"times --threshold=1s", "times --threshold=1"},
     {"changes --csv --to=-1h", "changes --csv"},
     {"changes --csv --to=+1h", "changes --csv"},
@@ -189,9 +185,9 @@ int main(void)
 
     tcase_add_test(table, no_option_refuses_a_duration);
     tcase_add_loop_test(table, a_number_means_seconds, 0, (int)COUNT(timeouts));
-    tcase_add_test(table, no_two_options_share_a_spelling);
+    tcase_add_test(table, an_option_has_one_spelling);
     tcase_add_test(table, every_server_has_the_same_tls_options);
-    tcase_add_loop_test(table, released_spellings_keep_their_meaning, 0, (int)COUNT(released));
+    tcase_add_loop_test(table, other_spellings_are_refused, 0, (int)COUNT(refused));
     suite_add_tcase(suite, table);
     tcase_add_checked_fixture(report, report_story_open, report_story_close);
     tcase_add_loop_test(report, both_forms_make_the_same_report, 0, (int)COUNT(reports));

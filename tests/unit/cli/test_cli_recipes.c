@@ -490,7 +490,7 @@ START_TEST(a_pack_shows_the_recipe_and_the_delegation)
     team_do("cem", "recipe withdraw --recipe=r");
     cli_fleet_export();
     ck_assert_msg(cli_run("report pack --from-log=log --trust=trust --out=pack %s",
-                          _i == 0 ? "--subject=c-1/1" : "--environment=production") == 0,
+                          _i == 0 ? "--version=c-1/1" : "--environment=production") == 0,
                   "%s", cli_run_err);
     const char *page = (const char *)cli_run_read("pack/evidence.html").data;
     /* Only a version's pack has the table of thresholds. */

@@ -20,7 +20,7 @@
 #include "support/ledger/paper_ledger.h"
 
 #define PACK    "report pack --from-log=log --trust=trust --jobs=1 --out=pack "
-#define VERSION "--subject=model/m/version/1"
+#define VERSION "--version=model/m/version/1"
 
 static struct stage_run run;
 static struct tally_hash transition;
@@ -294,7 +294,7 @@ START_TEST(refused)
     ck_assert_int_eq(cli_run("report pack --from-log=log --out=pack " VERSION),
                      TALLY_E_INVALID);
     ck_assert_ptr_nonnull(strstr(cli_run_err, "give --trust=FILE"));
-    ck_assert_int_eq(cli_run(PACK "--subject=model/m/version/9"), TALLY_E_NOT_FOUND);
+    ck_assert_int_eq(cli_run(PACK "--version=model/m/version/9"), TALLY_E_NOT_FOUND);
     ck_assert_int_eq(cli_run(PACK "--environment=moon"), TALLY_E_NOT_FOUND);
     ck_assert_int_eq(cli_run(PACK VERSION " --from=2030-01-01"), TALLY_E_NOT_FOUND);
     ck_assert(!cli_run_exists("pack"));
@@ -460,7 +460,7 @@ START_TEST(signed_together)
     const uint64_t index = audit_rows_event(EVENT_VERSION_REGISTERED, true);
     const struct record record = log_dir_record(&audit_rows.log, index);
     ck_assert_uint_eq(record.event.signers[0].batch_size, 3);
-    (void)snprintf(subject, sizeof subject, "--subject=%s",
+    (void)snprintf(subject, sizeof subject, "--version=%s",
                    log_dir_event(&audit_rows.log, index).subject);
     make(subject);
     ck_assert_msg(cli_run("verify --trust=trust pack") == 0, "%s", cli_run_err);

@@ -20,7 +20,7 @@
 #include "support/command/ledger_cluster.h"
 
 #define AS      cli_fleet_as
-#define VERSION "--subject=model/a/version/1"
+#define VERSION "--version=model/a/version/1"
 #define STEP    "--version=a/1 --environment=production"
 #define PROOF   "status/a@1@production.tlog-proof"
 
@@ -201,7 +201,7 @@ START_TEST(metrics_beside_thresholds)
        "evaluate --version=a/2 --category=quality --suite=s --tests=why.md "
        "--result=passed --metrics=auc=0.51,loss=1.5,f1=0.7");
     AS("author", 0, "request --version=a/2 --environment=production");
-    make("--subject=model/a/version/2");
+    make("--version=model/a/version/2");
     says("auc0.51at least 0.8: missed (rule good, for production)"
          "at most 0.01 below the version in use: not judged by this page (rule good");
     says("suite s, recorded as passed");
@@ -308,9 +308,8 @@ START_TEST(erasure_spares_other_events)
     AS("everyone", 0,
        "evaluate --version=a/1 --category=quality --suite=s --tests=report.html "
        "--result=passed --report=why.md");
-    AS("admin", 0,
-       "erase request " VERSION " --commitments=why.md --ground=objection --due=30d");
-    AS("admin", 0, "erase execute " VERSION " --method=destroyed --documents=other");
+    AS("admin", 0, "erase request a/1 --commitments=why.md --ground=objection --due=30d");
+    AS("admin", 0, "erase execute a/1 --method=destroyed --documents=other");
     make(VERSION);
     says("erased, as record");
     says("Loans of 2025 are missing."); /* the rationale of the change request */

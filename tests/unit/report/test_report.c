@@ -162,7 +162,7 @@ END_TEST
 
 START_TEST(bundle)
 {
-    ASK("bundle --subject=model/m/version/1", BASE, DATASET, MODEL, RUN, RUN_END, VERSION,
+    ASK("bundle --version=model/m/version/1", BASE, DATASET, MODEL, RUN, RUN_END, VERSION,
         EVALUATION, APPROVAL, ATTESTATION, CORRECTION, SECOND, DENIED, INCIDENT);
     ck_assert_str_eq(cell(0, "part"), "base");
     ck_assert_str_eq(cell(5, "part"), "registration");
@@ -171,10 +171,10 @@ START_TEST(bundle)
     ck_assert_ptr_nonnull(strstr(cell(7, "signed_by"), "approve:"));
     ck_assert_str_eq(cell(11, "decision"), "denied");
     /* Through the merge: the first version's registration and what it is made of. */
-    ASK("bundle --subject=model/m/version/2", BASE, OTHER_BASE, DATASET, MODEL, RUN, RUN_END,
+    ASK("bundle --version=model/m/version/2", BASE, OTHER_BASE, DATASET, MODEL, RUN, RUN_END,
         VERSION, SECOND);
-    ASK("bundle --subject=model/m/version/3", OTHER_BASE, MODEL, THIRD);
-    ASK("bundle --subject=model/m/version/3 --to=2023-11-14T22:13:33", OTHER_BASE, MODEL);
+    ASK("bundle --version=model/m/version/3", OTHER_BASE, MODEL, THIRD);
+    ASK("bundle --version=model/m/version/3 --to=2023-11-14T22:13:33", OTHER_BASE, MODEL);
 }
 END_TEST
 
@@ -199,8 +199,8 @@ START_TEST(derived_of_nothing)
     ck_assert_int_eq(cli_run("report derived --base=base/b --dataset=dataset/d %s", line),
                      TALLY_E_INVALID);
     ck_assert_int_eq(cli_run("report derived --base=dataset/d %s", line), TALLY_E_INVALID);
-    ck_assert_int_eq(cli_run("report bundle --subject=model/m %s", line), TALLY_E_INVALID);
-    ck_assert_int_eq(cli_run("report bundle --subject=model/m/version/9 %s", line),
+    ck_assert_int_eq(cli_run("report bundle --version=model/m %s", line), TALLY_E_INVALID);
+    ck_assert_int_eq(cli_run("report bundle --version=model/m/version/9 %s", line),
                      TALLY_E_NOT_FOUND);
 }
 END_TEST
@@ -381,7 +381,7 @@ START_TEST(forged_signature)
     record.event.signers[0].signature[5] ^= 1;
     log_dir_put(&report_story.log, BASE, &record);
     log_dir_write(&report_story.log, "log");
-    ck_assert_int_eq(cli_run("report bundle --subject=model/m/version/1 --from-log=log"),
+    ck_assert_int_eq(cli_run("report bundle --version=model/m/version/1 --from-log=log"),
                      TALLY_E_SIGNATURE);
     ck_assert_str_eq(cli_run_out, "");
 }

@@ -41,7 +41,7 @@ START_TEST(failed_under_another_name)
     cli_run_write("trust", paper_trust_of(&run.run.fixture, 0), 0644);
     ck_assert_int_eq(mkdir("log", 0755), 0);
     log_dir_write(&dir, "log");
-    ck_assert_int_eq(cli_run("report bundle --subject=model/m/version/2 --from-log=log "
+    ck_assert_int_eq(cli_run("report bundle --version=model/m/version/2 --from-log=log "
                              "--trust=trust --jobs=1"),
                      0);
     ck_assert_int_eq(strstr(cli_run_out, "evaluation.recorded  model/high/version/1") != NULL,

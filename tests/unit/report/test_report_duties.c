@@ -324,7 +324,7 @@ START_TEST(one_digest)
     size_t i;
 
     bytes_hex(first.bytes, sizeof first.bytes, hex);
-    ck_assert_uint_gt(ask("bundle --subject=" VERSION, 0), 8);
+    ck_assert_uint_gt(ask("bundle --version=" VERSION, 0), 8);
     json_array_foreach(json_object_get(report, "rows"), i, row)
     {
         const json_t *details = json_object_get(row, "details");

@@ -21,7 +21,7 @@
 
 #define AS       cli_fleet_as
 #define EVALUATE "evaluate --version=a/1 --tests=report --result=passed "
-#define OVERRIDE "set aside --file=report --with=approver --subject="
+#define OVERRIDE "override --file=report --with=approver --subject="
 #define WITHDRAW "dataset withdraw --dataset=d --scope=all --records-count=1 --effective="
 
 static json_t *report;
@@ -221,7 +221,7 @@ START_TEST(pack_has_findings_under_other_names)
     cli_fleet_register("c/1", 1, "");
     AS("everyone", 0, "revoke --version=c/1 --cause=safety --with=approver");
     const char *page =
-        pack_text(_i == 0 ? "--subject=model/a/version/1" : "--environment=production");
+        pack_text(_i == 0 ? "--version=model/a/version/1" : "--environment=production");
     expect_text(page, "everyone revoked model/c/version/1");
     if (_i == 0) expect_text(page, "model/a/version/1 contains weights of this version");
 }
@@ -251,7 +251,7 @@ START_TEST(pack_tells_what_records_mean)
     AS("everyone", 0, OVERRIDE "dataset/d");
     AS("everyone", 0, OVERRIDE "dataset/d --for=a/1");
     AS("everyone", 0, OVERRIDE "dataset/d --entirely");
-    const char *page = strstr(pack_text("--subject=model/a/version/1"), "\nSummary\n");
+    const char *page = strstr(pack_text("--version=model/a/version/1"), "\nSummary\n");
     const char *withdrawal =
         strstr(page, "approver withdrew the approval of model/a/version/1 in production.");
 
@@ -296,9 +296,9 @@ START_TEST(thresholds_decide_what_passed)
     (void)ask("overdue --max-age=36500d");
     ck_assert_int_eq(strstr(cli_run_out, "did not pass") != NULL, misses);
     ck_assert_int_eq(strstr(cli_run_out, miss) != NULL, misses);
-    (void)ask("bundle --subject=model/a/version/1");
+    (void)ask("bundle --version=model/a/version/1");
     ck_assert_int_eq(strstr(cli_run_out, miss) != NULL, misses);
-    (void)ask("bundle --subject=model/c/version/1"); /* the same weights */
+    (void)ask("bundle --version=model/c/version/1"); /* the same weights */
     ck_assert_int_eq(strstr(cli_run_out, miss) != NULL, misses);
     ck_assert_ptr_null(strstr(cli_run_out, "RESULT_MEASURED"));
 }
@@ -333,11 +333,11 @@ START_TEST(views_agree_on_inherited_data)
     ck_assert_uint_eq(ask("derived --dataset=d"), 3);
     expect(1, "subject", "model/c/version/1");
     ck_assert_uint_eq(ask("derived --dataset=copy"), 3);
-    (void)ask("bundle --subject=model/c/version/1");
+    (void)ask("bundle --version=model/c/version/1");
     ck_assert_ptr_nonnull(strstr(cli_run_out, "dataset/d"));
     ck_assert_int_eq(
         cli_run(
-            "report pack --subject=model/a/version/2 --from-log=log --trust=trust --out=pack"),
+            "report pack --version=model/a/version/2 --from-log=log --trust=trust --out=pack"),
         0);
     ck_assert_int_eq(cli_run("verify --trust=trust --json pack"), 0);
     ck_assert_ptr_nonnull(strstr(cli_run_out, "dataset/d"));
@@ -392,13 +392,13 @@ START_TEST(lineage_follows_an_overlap_in_either_order)
     ck_assert_uint_eq(ask(text), 1);
     expect(0, "subject", "model/a/version/1");
     (void)snprintf(text, sizeof text, "dataset/%s", other);
-    (void)ask("bundle --subject=model/a/version/1");
+    (void)ask("bundle --version=model/a/version/1");
     ck_assert(has_row("dataset.quarantined", text));
-    (void)ask("bundle --subject=model/a/version/2");
+    (void)ask("bundle --version=model/a/version/2");
     ck_assert(!has_row("dataset.quarantined", text));
     ck_assert_int_eq(
         cli_run(
-            "report pack --subject=model/a/version/1 --from-log=log --trust=trust --out=pack"),
+            "report pack --version=model/a/version/1 --from-log=log --trust=trust --out=pack"),
         0);
     ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
 }
@@ -414,8 +414,8 @@ START_TEST(a_bundle_has_the_findings_against_other_versions)
     AS("everyone", 0, "release --version=a/1 --report=report --with=approver");
     AS("everyone", 0, "revoke --version=a/1 --cause=safety --with=approver");
     cli_fleet_export();
-    (void)ask(_i == 0 ? "bundle --subject=model/a/version/2"
-                      : "bundle --subject=model/c/version/1");
+    (void)ask(_i == 0 ? "bundle --version=model/a/version/2"
+                      : "bundle --version=model/c/version/1");
     ck_assert(has_row("version.revoked", "model/a/version/1"));
     ck_assert(has_row("version.quarantined", "model/a/version/1"));
     ck_assert(has_row("version.released", "model/a/version/1"));
@@ -433,9 +433,9 @@ START_TEST(a_bundle_has_the_failure_of_weights_that_were_saved_again)
     AS("evaluator", 0,
        "evaluate --version=a/1 --tests=report --result=failed --category=safety --suite=s");
     cli_fleet_export();
-    (void)ask("bundle --subject=model/a/version/2");
+    (void)ask("bundle --version=model/a/version/2");
     ck_assert(has_row("evaluation.recorded", "model/a/version/1"));
-    (void)ask("bundle --subject=model/a/version/3");
+    (void)ask("bundle --version=model/a/version/3");
     ck_assert(!has_row("evaluation.recorded", "model/a/version/1"));
 }
 END_TEST

@@ -64,7 +64,6 @@ static const struct {
      TALLY_OK,
      "\"environment\":\"production\""},
     {"override", NULL, {{"subject", "base/b"}}, TALLY_E_INVALID, "--file is missing"},
-    {"set aside", NULL, {{"subject", "base/b"}}, TALLY_E_INVALID, "--file is missing"},
     {"model create",
      NULL,
      {{0}},

@@ -193,17 +193,12 @@ static const struct workflow *row_at(size_t n)
     return n == 0 ? &workflow_register : workflow_row(n - 1);
 }
 
-static bool is_offered(const struct workflow *row)
-{
-    return row->alias_of == NULL && remote_offers(row);
-}
-
 const struct workflow *write_command_at(size_t n)
 {
     const struct workflow *row;
 
     for (size_t i = 0; (row = row_at(i)) != NULL; i++)
-        if (is_offered(row) && n-- == 0) break;
+        if (remote_offers(row) && n-- == 0) break;
     return row;
 }
 
@@ -227,7 +222,7 @@ static const struct workflow *command_named(const char *name)
 
     for (size_t i = 0; (row = row_at(i)) != NULL; i++)
         if (row->name[0] == name[0] && strcmp(write_command_name(row, own), name) == 0) break;
-    return row != NULL && is_offered(row) ? row : NULL;
+    return row != NULL && remote_offers(row) ? row : NULL;
 }
 
 static int compare_options(const void *a, const void *b)

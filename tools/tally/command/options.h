@@ -180,11 +180,9 @@ TALLY_NODISCARD enum tally_err options_period(struct cli *cli, const char *name,
 #define HTTP_OPTION_TLS_CERT                                                                   \
     OPTION_TEXT("tls-cert", "FILE",                                                            \
                 "serve HTTPS with this PEM certificate chain; the file is reloaded when it "   \
-                "changes",                                                                     \
-                .alias = "certificate")
+                "changes")
 #define HTTP_OPTION_TLS_KEY                                                                    \
-    OPTION_TEXT("tls-key", "FILE", "private key of the certificate, in PEM format",            \
-                .alias = "certificate-key")
+    OPTION_TEXT("tls-key", "FILE", "private key of the certificate, in PEM format")
 #define HTTP_OPTION_PUBLIC_URL                                                                 \
     OPTION_TEXT("public-url", "URL",                                                           \
                 "URL at which users reach this server through a reverse proxy, such as "       \

@@ -265,8 +265,7 @@ void workflow_table(FILE *out, const struct policy *policy)
     for (size_t i = 0; i < COUNT(others); i++)
         print_row(out, policy, others[i].name, others[i].type);
     for (size_t n = 0; workflow_row(n) != NULL; n++)
-        if (workflow_row(n)->alias_of == NULL)
-            print_row(out, policy, workflow_row(n)->name, workflow_row(n)->type);
+        print_row(out, policy, workflow_row(n)->name, workflow_row(n)->type);
 }
 
 enum { ROWS_MAX = 96, RACES_MAX = 16, TEXTS_SIZE = 320 * 1024 };

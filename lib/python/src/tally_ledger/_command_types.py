@@ -94,7 +94,6 @@ Command = Literal[
     "run complete",
     "run fail",
     "run start",
-    "set aside",
     "withdraw",
 ]
 

@@ -444,12 +444,10 @@ static const struct cli_option times_options[] = {
                     "omit differences of at most this duration (default 5m)"),
     COMMON_OPTIONS};
 static const struct cli_option bundle_options[] = {
-    OPTION_TEXT("version", "MODEL/VERSION", "version whose records to list", .alias = "subject",
-                .required = true),
+    OPTION_TEXT("version", "MODEL/VERSION", "version whose records to list", .required = true),
     INTERVAL_OPTIONS, COMMON_OPTIONS};
 static const struct cli_option mlbom_options[] = {
-    OPTION_TEXT("version", "MODEL/VERSION", "version to describe", .alias = "subject",
-                .required = true),
+    OPTION_TEXT("version", "MODEL/VERSION", "version to describe", .required = true),
     LOG_OPTIONS};
 static const struct cli_option derived_options[] = {
     /* It precedes --version, so that an argument stands for it. */
@@ -468,8 +466,7 @@ static const struct cli_option derived_options[] = {
     COMMON_OPTIONS};
 
 static const struct cli_option pack_options[] = {
-    OPTION_TEXT("version", "MODEL/VERSION", "version whose history to document",
-                .alias = "subject"),
+    OPTION_TEXT("version", "MODEL/VERSION", "version whose history to document"),
     ENVIRONMENT_OPTION,
     INTERVAL_OPTIONS,
     OPTION_TEXT(

@@ -74,10 +74,8 @@ static const struct cli_option options[] = {
     OPTION_TEXT(
         "tls-cert", "FILE",
         "serve HTTPS with this PEM certificate chain, which browsers must trust; the file "
-        "is reloaded when it changes",
-        .alias = "certificate"),
-    OPTION_TEXT("tls-key", "FILE", "private key of the certificate, in PEM format",
-                .alias = "key"),
+        "is reloaded when it changes"),
+    OPTION_TEXT("tls-key", "FILE", "private key of the certificate, in PEM format"),
     OPTION_TEXT("links-by", "FILE[,FILE]",
                 "require an access link signed by one of these public keys, such as alice.pub "
                 "(default: anyone who can connect has access)"),

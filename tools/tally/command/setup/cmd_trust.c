@@ -314,8 +314,7 @@ static const struct cli_option update_options[] = {
     EXPIRES,
     OPTION_FLAG("trust-admins",
                 "if too few of the members in the trust file remain, trust the administrators' "
-                "signatures on the membership changes instead",
-                .alias = "believe-admins"),
+                "signatures on the membership changes instead"),
     STOLEN_KEYS,
     AUDIT_JOBS,
     CLI_CLIENT,
@@ -465,8 +464,7 @@ const struct cli_command command_trust_require = {
         "then fails if it cannot verify a yes, instead of marking the yes as unverified. New "
         "trust files already have the line. Only editing the file by hand removes it.\n\n"
         "The command contacts no node. The ledger must be at feature level 3, at level 4 for "
-        "checks with --base or --strict, and at level 5 for checks with --endpoint. Programs "
-        "of release 0.3.0 and earlier ignore the line.",
+        "checks with --base or --strict, and at level 5 for checks with --endpoint.",
     .examples = "tally trust require --trust=acme.trust",
     CLI_EXITS(require_exits),
     .run = run_require,
@@ -524,8 +522,7 @@ const struct cli_command command_trust_documents = {
     .description =
         "Commands that use the file then store and read documents on the server at URL, unless "
         "--documents or $TALLY_DOCUMENTS names another store. They authenticate with the "
-        "user's enrolled key.\n\nThe command contacts no server. Programs of release 0.3.0 "
-        "and earlier ignore the line that it adds.",
+        "user's enrolled key.\n\nThe command contacts no server.",
     .examples = "tally trust documents --trust=acme.trust https://tally.example/",
     CLI_EXITS(documents_exits),
     .run = run_documents,
