@@ -310,10 +310,7 @@ class Story:
         """Return the models whose creation was acknowledged."""
         load = Load(self.old, self.new, {APPROVED: YES, REVOKED_BEFORE: REVOKED}, (APPROVED, REVOKED_DURING))
         load.continues("before the upgrade")
-        self.install(self.computer)
-        check(self.runs_the_installed_program(self.computer, "tally-witness"), "apt has not restarted the witness")
         self.alice.type(documented("tally snapshot save acme-before"))
-        load.continues("Alice's computer and the witness are upgraded")
 
         for node in self.nodes:
             self.upgrade_a_node(node, load)
@@ -328,6 +325,8 @@ class Story:
         check(self.runs_the_installed_program(self.server, "tally-server"), "apt has not restarted the server")
         load.continues("the server has restarted")
         load.server_restarts = False
+        self.install(self.computer)
+        check(self.runs_the_installed_program(self.computer, "tally-witness"), "apt has not restarted the witness")
         load.continues("everything is upgraded")
         load.end()
         return load.acknowledged

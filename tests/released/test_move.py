@@ -31,9 +31,8 @@ UPLOAD = b"A document that no event names yet.\n"
 
 def steps():
     """Return the page's blocks of commands. The first sets the variables."""
-    page = pathlib.Path(SOURCE, "docs/reference/older-releases.md").read_text()
-    section = page.partition("## Move to one server\n")[2].partition("\n## ")[0]
-    return [textwrap.dedent(block) for block in re.findall(r"```sh\n(.*?) *```", section, re.DOTALL)]
+    page = pathlib.Path(SOURCE, "docs/operations/move-to-one-server.md").read_text()
+    return [textwrap.dedent(block) for block in re.findall(r"```sh\n(.*?) *```", page, re.DOTALL)]
 
 
 def leave_work(services):
