@@ -75,7 +75,7 @@ pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET libprotobuf-c)
 pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(EVENT REQUIRED IMPORTED_TARGET libevent_openssl libevent_extra libevent_core)
-find_path(CURL_HEADERS curl/curl.h REQUIRED) # the library is loaded at run time
+pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.87)
 find_package(nng CONFIG REQUIRED)
 include(lib/archives.cmake)
 if(TALLY_LIBRARY_ONLY)

@@ -20,7 +20,10 @@ target_link_libraries(tallyd PRIVATE tally_build_id tally_node ${POPT})
 install(TARGETS tallyd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
 # tallyd-portable and tallyd-wheel have the code of tallyd, and link everything except glibc statically.
-set(static)
+if(NOT TALLY_CURL_ARCHIVE)
+  return()
+endif()
+set(static ${TALLY_CURL})
 foreach(name rocksdb snappy lz4 bz2 popt yaml sqlite3 ${TALLY_ARCHIVES} stdc++ gcc_eh)
   find_library(STATIC_${name} lib${name}.a HINTS ${CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES} NO_CMAKE_FIND_ROOT_PATH)
   if(NOT STATIC_${name})

@@ -1,4 +1,4 @@
-# tally links everything except libc statically, so that an auditor needs only one file.
+# With TALLY_CURL_ARCHIVE, tally links everything except libc statically, so that an auditor needs only one file.
 # One archive has its commands, its server, and the folders of lib that only it and the verifier need.
 tally_sources(sources tally/command tally/submit server ../lib/auditor ../lib/bucket ../lib/cli ../lib/gate/models
   ../lib/gate/supervisor ../lib/output ../lib/pending)
@@ -41,7 +41,7 @@ if(sources)
 endif()
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/tally/main.c)
   add_executable(tally tally/main.c)
-  set(static)
+  set(static ${TALLY_CURL})
   foreach(name cjose popt yaml sqlite3 ${TALLY_ARCHIVES})
     find_library(STATIC_${name} lib${name}.a REQUIRED)
     list(APPEND static ${STATIC_${name}})
@@ -51,6 +51,8 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/tally/main.c)
   set(archives $<TARGET_FILE:tally_ledger> $<TARGET_FILE:tally_http_server> tally_llhttp)
   add_dependencies(tally tally_ledger tally_http_server)
   target_link_libraries(tally PRIVATE tally_build_id tally_cli ${archives} tally_static_lib ${static} Threads::Threads m)
+  # A shared libcurl must use the system's OpenSSL and zlib, and not the copies in the program.
+  target_link_options(tally PRIVATE LINKER:--exclude-libs,libssl.a:libcrypto.a:libz.a:libzstd.a)
   install(TARGETS tally RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
   # The console offers the page that cluster/verifier builds, and looks for it where a package installs it.
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/share/tally)
@@ -66,7 +68,7 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/tally/main.c)
 
   # tally-static contains glibc too; see cluster/static. The linker warns about glibc's loadable modules, which static.c
   # switches off. tally-relinkable is an object file with everything but glibc, whose licence requires one.
-  if(NOT TALLY_SANITIZE AND NOT TALLY_FUZZ)
+  if(TALLY_CURL_ARCHIVE AND NOT TALLY_SANITIZE AND NOT TALLY_FUZZ)
     foreach(program tally-static tally-relinkable)
       add_executable(${program} EXCLUDE_FROM_ALL tally/main.c tally/static.c)
       add_dependencies(${program} tally_ledger tally_http_server)

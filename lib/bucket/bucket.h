@@ -41,7 +41,7 @@ struct bucket {
 /* Reads no file and sends nothing. Errors: TALLY_E_INVALID (the URL or the region). */
 TALLY_NODISCARD enum tally_err bucket_open(struct bucket *bucket, struct tally_diag *diag);
 void bucket_close(struct bucket *bucket); /* a zeroed struct is accepted */
-/* Checks the credentials file, the proxy and libcurl, and sends nothing. Errors:
+/* Checks the credentials file and the proxy, and sends nothing. Errors:
  * TALLY_E_INVALID. */
 TALLY_NODISCARD enum tally_err bucket_check(const struct bucket *bucket,
                                             struct tally_diag *diag);

@@ -1,4 +1,5 @@
-# The module tally_ledger._tally: libtally and all that it needs in one file, which asks for libc alone. pip runs this.
+# The module tally_ledger._tally: libtally and its libraries in one file. pip runs this. The module needs the system's libc
+# and libcurl, or only libc with TALLY_CURL_ARCHIVE, which cluster/wheel sets.
 cmake_minimum_required(VERSION 3.25...4.4)
 project(tally_ledger NONE)
 
@@ -8,14 +9,13 @@ set(packages gcc libc6-dev pkg-config protobuf-c-compiler libprotobuf-c-dev libn
 find_program(COMPILER NAMES cc gcc clang)
 find_program(PROTOC_C protoc-c)
 find_program(PKG_CONFIG_EXECUTABLE pkg-config)
-set(needs COMPILER CURL_HEADERS PROTOC_C PKG_CONFIG_EXECUTABLE Python_Development.Module_FOUND)
+set(needs COMPILER PROTOC_C PKG_CONFIG_EXECUTABLE CURL_FOUND Python_Development.Module_FOUND)
 if(COMPILER)
   enable_language(C)
-  find_path(CURL_HEADERS curl/curl.h)
   find_package(Python COMPONENTS Interpreter Development.Module)
 endif()
 include(../archives.cmake)
-set(archives)
+set(archives ${TALLY_CURL})
 foreach(name ${TALLY_ARCHIVES})
   find_library(ARCHIVE_${name} lib${name}.a)
   list(APPEND archives ${ARCHIVE_${name}})

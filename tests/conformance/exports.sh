@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What the built files ask for and offer: libtally.so exports tally_* and nothing else, libtally.a defines nothing else globally,
-# and tally needs libc and nothing more (not under a sanitizer, which adds its own library).
+# and tally needs only libc, and libcurl without TALLY_CURL_ARCHIVE (not under a sanitizer, which adds its own library).
 set -eu
 sanitizer=${1:-}
 cd "$TALLY_BUILD_DIR"
@@ -27,7 +27,9 @@ undeclared=$(comm -13 <(printf '%s\n' "$declared") <(sort -u <<<"$exported"))
 [ -z "$undeclared" ] || fail "in libtally.so and not declared TALLY_API in lib/include/tally:" $undeclared
 
 if [ -z "$sanitizer" ] && [ -x bin/tally ]; then
-  needed=$(ldd bin/tally | awk '{print $1}' | grep -vE '^(linux-vdso\.so|libc\.so|libm\.so|/lib.*/ld-linux)' || true)
+  allowed='libc|libm|ld-linux.*'
+  grep -q '^TALLY_CURL_ARCHIVE:[A-Z]*=.' CMakeCache.txt || allowed+='|libcurl'
+  needed=$(objdump -p bin/tally | awk '$1 == "NEEDED" {print $2}' | grep -vE "^($allowed)\.so" || true)
   [ -z "$needed" ] || fail "tally needs more than libc:" $needed
 fi
 # The system's libcurl must use the system's OpenSSL and zlib, not the copies in tally.

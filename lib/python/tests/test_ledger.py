@@ -30,8 +30,10 @@ def test_every_error_has_a_type_and_most_say_what_to_do():
 
 
 def test_the_module_brings_its_libraries_along():
-    needed = good("ldd", _tally.__file__).out.split("\n\t")
-    assert [line for line in needed if not re.search(r"linux-vdso|libc\.so|/ld-linux", line)] == []
+    """Only the wheel contains libcurl too."""
+    dynamic = good("readelf", "--dynamic", _tally.__file__).out
+    needed = set(re.findall(r"\(NEEDED\).*\[([a-z]+)", dynamic))
+    assert {"libc"} <= needed <= {"libc", "ld", "libcurl"}
 
 
 def test_a_receipt_is_verified_without_a_node(ledger, tmp_path):

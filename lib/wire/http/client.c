@@ -1,8 +1,7 @@
-/* What both transports share: the checks of a request, the limits and decoding of a reply,
- * and the messages.
+/* The checks of a request, the limits and decoding of a reply, and the messages. transport.c
+ * moves the bytes.
  *
- * A transport only moves bytes into a struct http_exchange, so a call behaves alike with and
- * without libcurl. The size limit applies before and after decompression. Only the first
+ * The size limit applies before and after decompression. Only the first
  * failure of an exchange is reported. A reply's text reaches a message only through
  * http_reply_reason(), which removes secrets and control characters. */
 #include "wire/http/client.h"
@@ -31,15 +30,6 @@
 /* ---- collecting a reply ---------------------------------------------------------------- */
 
 enum { GZIP_WINDOW = MAX_WBITS + 16, CHUNK_SIZE = 16 * 1024 };
-
-enum tally_err http_exchange_fail_at_proxy(struct http_exchange *exchange, long status)
-{
-    exchange->unreachable = status >= 502 && status <= 504;
-    exchange->proxy_refused = status == 407;
-    (void)snprintf(exchange->failure, sizeof exchange->failure,
-                   "the proxy answered with status %ld", status);
-    return TALLY_E_IO;
-}
 
 enum tally_err http_exchange_fail(struct http_exchange *exchange, const char *failure)
 {
@@ -337,10 +327,7 @@ static const char *check_request(struct http_exchange *exchange)
             return "a request header contains a control character or has an invalid name";
         exchange->headers[exchange->headers_count++] = call->headers.items[i];
     }
-    if (call->signing != NULL)
-        return http_transport_signs()
-                   ? NULL
-                   : "a bucket needs libcurl 7.87 or later; " HTTP_INSTALL_CURL;
+    if (call->signing != NULL) return NULL;
     add_default(exchange, "User-Agent", "tally/" TALLY_VERSION);
     add_default(exchange, "Accept-Encoding", "gzip");
     return NULL;
@@ -349,7 +336,6 @@ static const char *check_request(struct http_exchange *exchange)
 static enum tally_err prepare_exchange(struct http_exchange *exchange, struct tally_diag *diag)
 {
     const struct http_call *call = exchange->call;
-    const struct http_proxy *proxy = &exchange->proxy;
     const char *invalid = check_request(exchange);
 
     if (invalid != NULL) return fail(diag, TALLY_E_INVALID, "%s", invalid);
@@ -357,19 +343,7 @@ static enum tally_err prepare_exchange(struct http_exchange *exchange, struct ta
     exchange->body_max = call->body_max == 0 ? HTTP_REPLY_SIZE : call->body_max;
     /* gzip enlarges data that it cannot compress. */
     exchange->encoded_max = exchange->body_max + exchange->body_max / 256 + 1024;
-    const enum tally_err err =
-        http_proxy_choose(call->proxy, &exchange->url, &exchange->proxy, diag);
-    if (err != TALLY_OK || proxy->url == NULL || proxy->is_http ||
-        http_transport_curl() != NULL)
-        return err;
-    if (proxy->variable == NULL)
-        tally_diag_set(diag, "an HTTPS or SOCKS proxy needs libcurl; " HTTP_INSTALL_CURL);
-    else
-        tally_diag_set(diag,
-                       "the HTTPS or SOCKS proxy in %s needs libcurl; add %.80s to NO_PROXY, "
-                       "or " HTTP_INSTALL_CURL,
-                       proxy->variable, exchange->url.host);
-    return TALLY_E_INVALID;
+    return http_proxy_check(call->proxy, &exchange->url, &exchange->proxy, diag);
 }
 
 enum tally_err http_call_check(const struct http_call *call, struct tally_diag *diag)
@@ -380,14 +354,6 @@ enum tally_err http_call_check(const struct http_call *call, struct tally_diag *
 }
 
 /* ---- the call -------------------------------------------------------------------------- */
-
-/* A pointer to a struct http_client_connection is the state of this transport. */
-static const struct http_transport *transport(void)
-{
-    const struct http_transport *curl = http_transport_curl();
-
-    return curl != NULL ? curl : &http_transport_basic;
-}
 
 static void explain_failure(const struct http_exchange *exchange, enum tally_err err,
                             struct tally_diag *diag)
@@ -412,15 +378,17 @@ static void explain_failure(const struct http_exchange *exchange, enum tally_err
     if (err != TALLY_E_TIMEOUT)
         text_put(&text, exchange->untrusted ? "the certificate of " : "the request to ");
     text_put(&text, "%.120s", exchange->url.authority);
-    if (proxy->url != NULL) text_put(&text, " through the proxy %.60s", proxy->authority);
-    /* Callers add a remedy for an untrusted certificate, which needs the space. */
-    if (proxy->url != NULL && proxy->variable != NULL && !exchange->untrusted)
-        text_put(&text, " (from %s; NO_PROXY lists exceptions)", proxy->variable);
+    if (proxy->url != NULL && proxy->variable == NULL)
+        text_put(&text, " through the proxy %.60s", proxy->authority);
     if (err == TALLY_E_TIMEOUT)
         text_put(&text, exchange->silent ? " does not respond" : " did not reply in time");
     else
         text_put(&text, " %s: %s", exchange->untrusted ? "is not trusted" : "failed",
                  exchange->failure);
+    /* Callers add a remedy for an untrusted certificate, which needs the space. */
+    if (proxy->url != NULL && proxy->variable != NULL && !exchange->untrusted)
+        text_put(&text, " (%s names the proxy %.60s; NO_PROXY lists exceptions)",
+                 proxy->variable, proxy->authority);
     if (proxy->url == NULL && proxy->variable != NULL && exchange->status == 0)
         text_put(&text, " (the proxy in %s is not used for loopback)", proxy->variable);
     tally_diag_set(diag, "%s", buffer);
@@ -449,7 +417,7 @@ void http_connection_close(struct http_client_connection *connection)
 
     if (connection == NULL) return;
     block_sigpipe(&pipe, &before);
-    transport()->close(connection);
+    http_transport_close(connection);
     restore_sigpipe(&pipe, &before);
 }
 
@@ -459,26 +427,26 @@ static enum tally_err send_request(struct http_exchange *exchange)
     const uint64_t now_ms = clock_monotonic_ms();
     const struct http_progress start = {
         .began_ms = now_ms, .moved_ms = now_ms, .alive_ms = now_ms};
-    void *state = call->kept != NULL ? *call->kept : NULL;
+    struct http_client_connection *connection = call->kept != NULL ? *call->kept : NULL;
     sigset_t pipe, before;
 
     block_sigpipe(&pipe, &before);
     exchange->progress = start;
-    exchange->progress.reused = state != NULL;
-    enum tally_err err = transport()->send(exchange, &state);
+    exchange->progress.reused = connection != NULL;
+    enum tally_err err = http_transport_send(exchange, &connection);
 
     if (exchange->stale) {
-        transport()->close(state);
-        state = NULL;
+        http_transport_close(connection);
+        connection = NULL;
         exchange->failure[0] = '\0';
         exchange->stale = exchange->unreachable = false;
         exchange->progress = start;
         exchange->progress.alive_ms = clock_monotonic_ms();
-        err = transport()->send(exchange, &state);
+        err = http_transport_send(exchange, &connection);
     }
-    if (err != TALLY_OK || call->kept == NULL) transport()->close(state);
+    if (err != TALLY_OK || call->kept == NULL) http_transport_close(connection);
     restore_sigpipe(&pipe, &before);
-    if (call->kept != NULL) *call->kept = err == TALLY_OK ? state : NULL;
+    if (call->kept != NULL) *call->kept = err == TALLY_OK ? connection : NULL;
     return err;
 }
 

@@ -1,9 +1,9 @@
 /* client - A blocking HTTP/1.1 and HTTPS client.
  *
- * It uses the system's libcurl, and a basic transport if there is none; see
- * docs/internals/decisions/http-client-libcurl.md. The client verifies the server's certificate
- * and name, decodes gzip, and follows no redirects. It raises no SIGPIPE. Thread-safe, but a
- * connection belongs to one thread at a time. */
+ * It uses libcurl; docs/internals/decisions/http-client-libcurl.md explains how it is linked.
+ * The client verifies the server's certificate and name, decodes gzip, and follows no
+ * redirects. It raises no SIGPIPE. Thread-safe, but a connection belongs to one thread at a
+ * time. */
 #ifndef HTTP_CLIENT_H
 #define HTTP_CLIENT_H
 
@@ -82,8 +82,8 @@ struct http_reply {
     uint32_t retry_after_s; /* the pause that Retry-After asks for, or 0; callers bound it */
     char type[64];          /* the Content-Type header, truncated; "" if there is none */
     const char *headers;    /* for http_reply_header(); part of the allocation of `body` */
-    bool proxied;           /* a proxy could read the request, and may have written the reply */
-    bool proxy_login;       /* that proxy was sent a credential */
+    bool proxied;           /* a proxy may have read the request and written the reply */
+    bool proxy_login;       /* that proxy's URL has a credential */
 };
 
 /* Send a request. A reply with any status is a success. Errors: TALLY_E_INVALID (the method,

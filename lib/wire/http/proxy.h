@@ -1,8 +1,13 @@
-/* proxy - Chooses the proxy for a request.
+/* proxy - Checks the proxy that is configured for a request.
  *
- * The variables are curl's: https_proxy or HTTPS_PROXY, http_proxy, all_proxy or ALL_PROXY, and
- * no_proxy or NO_PROXY. They never apply to a loopback address, which would be another machine
- * for the proxy. Thread-safe while nothing changes the environment. */
+ * libcurl talks to the proxy, and applies no_proxy. This module adds three rules for which
+ * libcurl has no option; docs/internals/decisions/http-client-libcurl.md gives the reasons.
+ *
+ * - The proxy variables never apply to a loopback address.
+ * - A malformed proxy is an invalid setting, and not an unreachable host.
+ * - The caller learns the proxy, so that it can keep the proxy's credential out of messages.
+ *
+ * Thread-safe while nothing changes the environment. */
 #ifndef HTTP_PROXY_H
 #define HTTP_PROXY_H
 
@@ -11,23 +16,17 @@
 #include "wire/http/url.h"
 
 struct http_proxy {
-    const char *url;      /* may contain a password; NULL: connect directly */
-    const char *variable; /* that names a proxy, even one that loopback excludes, or NULL */
+    const char *url; /* may contain a password; NULL: connect directly */
+    /* The variable that names a proxy, even one that loopback excludes, or NULL. If it is set,
+     * no_proxy may still make libcurl connect directly. */
+    const char *variable;
     char authority[HTTP_AUTHORITY_SIZE]; /* of `url`, for messages */
-    bool is_http;                        /* its scheme is neither https nor one of SOCKS */
 };
 
 /* `setting` is a proxy's URL, "none", or NULL to read the environment. Errors: TALLY_E_INVALID
- * (the proxy's URL, which the diag does not repeat). */
-TALLY_NODISCARD enum tally_err http_proxy_choose(const char *setting,
-                                                 const struct http_url *url,
-                                                 struct http_proxy *ret_proxy,
-                                                 struct tally_diag *diag);
-
-/* These two need a proxy whose `url` is set. The first returns its host and port. */
-void http_proxy_address(const struct http_proxy *proxy, struct http_url *ret_address);
-/* Sets *ret_value to the value of the header Proxy-Authorization, which the caller frees, or to
- * NULL if the URL has no credentials. Returns false if memory runs out. */
-TALLY_NODISCARD bool http_proxy_authorization(const struct http_proxy *proxy, char **ret_value);
+ * (the proxy's URL, which the diag does not repeat), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err http_proxy_check(const char *setting, const struct http_url *url,
+                                                struct http_proxy *ret_proxy,
+                                                struct tally_diag *diag);
 
 #endif

@@ -1,4 +1,4 @@
-/* transport - The interface between client.c and its two transports. */
+/* transport - The state of a call, which client.c, transport.c and liveness.c share. */
 #ifndef HTTP_TRANSPORT_H
 #define HTTP_TRANSPORT_H
 
@@ -10,8 +10,6 @@
 #define HTTP_MALFORMED     "the reply is not valid HTTP"
 #define HTTP_TRUNCATED     "the connection closed before the reply was complete"
 #define HTTP_NO_CONNECTION "cannot connect"
-#define HTTP_INSTALL_CURL                                                                      \
-    "install libcurl (libcurl4 on Debian) and use a tally that is not static"
 
 /* The state of liveness.c. Times are those of clock_monotonic_ms(). */
 struct http_progress {
@@ -51,25 +49,16 @@ struct http_exchange {
     struct http_progress progress;
 };
 
-struct http_transport {
-    /* Sends the request and stores the reply. *state starts as NULL, and holds what a later
-     * call can use again. Errors: TALLY_E_INVALID (the authorities cannot be read),
-     * TALLY_E_TIMEOUT, TALLY_E_IO, TALLY_E_NO_MEMORY. */
-    enum tally_err (*send)(struct http_exchange *exchange, void **state);
-    void (*close)(void *state); /* NULL is accepted */
-};
-
-/* Loads libcurl at the first call. Returns NULL if that is impossible. */
-const struct http_transport *http_transport_curl(void);
-extern const struct http_transport http_transport_basic;
-/* Returns whether libcurl is loaded and can sign a request to S3. */
-bool http_transport_signs(void);
+/* Sends the request and stores the reply. *kept starts as NULL, and holds what a later call can
+ * use again. Errors: TALLY_E_INVALID (the authorities cannot be read), TALLY_E_TIMEOUT,
+ * TALLY_E_IO, TALLY_E_NO_MEMORY. */
+enum tally_err http_transport_send(struct http_exchange *exchange,
+                                   struct http_client_connection **kept);
+void http_transport_close(struct http_client_connection *connection); /* NULL is accepted */
 
 /* Sets `failure` unless it is set already, and returns TALLY_E_IO. */
 enum tally_err http_exchange_fail(struct http_exchange *exchange, const char *failure);
-/* Sets `failure` and `unreachable` for a proxy's refusal, and returns TALLY_E_IO. */
-enum tally_err http_exchange_fail_at_proxy(struct http_exchange *exchange, long status);
-/* A transport waits for the network for at most this long, and then calls the next function. */
+/* The transport waits for the network at most this long, and then calls the next function. */
 uint32_t http_exchange_wait_ms(const struct http_exchange *exchange);
 /* Returns false if the transport must give up with TALLY_E_TIMEOUT. `fd` is its socket, or -1
  * if it has none yet, and the two numbers count the bytes of this request and its reply. It may

@@ -1,51 +1,24 @@
-/* The transport on the system's libcurl, which it loads at run time. */
-#define CURL_DISABLE_DEPRECATION /* older versions lack the replacement of CURLOPT_PROTOCOLS */
-#define CURL_DISABLE_TYPECHECK
+/* Sends a request with libcurl, and moves the bytes of its reply into a struct http_exchange.
+ *
+ * It must work with the system's libcurl, and with the small one of released programs. */
+#include "wire/http/transport.h"
+
+#define CURL_DISABLE_TYPECHECK /* its macros reject callbacks with const parameters */
 #include <curl/curl.h>
-#include <dlfcn.h>
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/auxv.h>
 #include <unistd.h>
 
 #include "base/count.h"
 #include "base/text/inert.h"
-#include "wire/http/transport.h"
 
-enum {
-    VERSION_MIN = 0x074400,         /* 7.68 */
-    SIGNING_VERSION_MIN = 0x075700, /* 7.87, which signs all headers and a given body hash */
-    POLL_MS_MAX = 1000,             /* as in curl_easy_perform() */
-};
+enum { POLL_MS_MAX = 1000 }; /* as in curl_easy_perform() */
 
-#define FUNCTIONS(X)                                                                           \
-    X(version_info)                                                                            \
-    X(global_init)                                                                             \
-    X(easy_init)                                                                               \
-    X(easy_setopt)                                                                             \
-    X(multi_init)                                                                              \
-    X(multi_setopt)                                                                            \
-    X(multi_add_handle)                                                                        \
-    X(multi_perform)                                                                           \
-    X(multi_poll)                                                                              \
-    X(multi_info_read)                                                                         \
-    X(multi_remove_handle)                                                                     \
-    X(multi_cleanup)                                                                           \
-    X(easy_getinfo)                                                                            \
-    X(easy_reset) X(easy_cleanup) X(easy_strerror) X(slist_append) X(slist_free_all)
-
-/* Written once, by load(). */
-static struct {
-#define MEMBER(name) __typeof__(curl_##name) *(name);
-    FUNCTIONS(MEMBER)
-    bool loaded, signs;
-} curl;
-
-struct state {
+struct http_client_connection {
     CURLM *multi; /* holds the open connection */
     CURL *handle;
     int fd; /* the socket that was opened last, or -1; only for reading its counters */
@@ -53,43 +26,25 @@ struct state {
 
 struct transfer {
     struct http_exchange *exchange;
-    struct state *state;
-    CURL *handle; /* that of `state` */
+    struct http_client_connection *connection;
+    CURL *handle; /* that of `connection` */
     struct curl_slist *headers;
     size_t head_received; /* in bytes, with interim replies */
     bool refused;         /* libcurl has not accepted an option */
     char error[CURL_ERROR_SIZE];
 };
 
-/* A static program has no dynamic linker, and a library for another glibc can crash it. */
-static void load(void)
-{
-    void *library =
-        getauxval(AT_BASE) == 0 ? NULL : dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
-    bool complete = true;
-
-    if (library == NULL) return;
-#define FIND(name)                                                                             \
-    curl.name = (__typeof__(curl.name))dlsym(library, "curl_" #name);                          \
-    complete = complete && curl.name != NULL;
-    FUNCTIONS(FIND)
-    if (!complete || curl.global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) return;
-    const curl_version_info_data *version = curl.version_info(CURLVERSION_FIRST);
-    curl.loaded =
-        version->version_num >= VERSION_MIN && (version->features & CURL_VERSION_SSL) != 0;
-    curl.signs = version->version_num >= SIGNING_VERSION_MIN;
-}
-
 /* ---- callbacks ----------------------------------------------------------------------- */
 
 static curl_socket_t on_socket(void *context, curlsocktype purpose,
                                struct curl_sockaddr *address)
 {
-    struct state *state = context;
+    struct http_client_connection *connection = context;
 
     (void)purpose;
-    state->fd = socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
-    return state->fd;
+    connection->fd =
+        socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+    return connection->fd;
 }
 
 static struct bytes trimmed(const char *from, const char *end)
@@ -133,7 +88,7 @@ static size_t on_body(const char *data, size_t one, size_t size, void *exchange)
 
 #define SET(option, value)                                                                     \
     (transfer->refused |=                                                                      \
-     curl.easy_setopt(transfer->handle, CURLOPT_##option, value) != CURLE_OK)
+     curl_easy_setopt(transfer->handle, CURLOPT_##option, value) != CURLE_OK)
 
 /* libcurl omits a header "Name:", and sends "Name;" as an empty one. */
 static void add_header(struct transfer *transfer, const char *name, const char *value)
@@ -146,7 +101,7 @@ static void add_header(struct transfer *transfer, const char *name, const char *
                  : value[0] == '\0' ? ";"
                                     : ": ",
                  value == NULL ? "" : value) >= 0) {
-        longer = curl.slist_append(transfer->headers, line);
+        longer = curl_slist_append(transfer->headers, line);
         explicit_bzero(line, strlen(line));
         free(line);
     }
@@ -195,25 +150,21 @@ static void set_signing(struct transfer *transfer, const struct http_signing *si
     SET(PASSWORD, signing->secret);
 }
 
-/* OpenSSL's two variables replace the system's authorities, as in the basic transport. */
+/* OpenSSL's two variables replace the system's authorities, also for an HTTPS proxy. As in
+ * OpenSSL, the file may be absent, because an image may have only the folder. */
 static void set_authorities(struct transfer *transfer)
 {
     const char *own = transfer->exchange->call->ca_file;
     const char *file = secure_getenv("SSL_CERT_FILE"), *folder = secure_getenv("SSL_CERT_DIR");
+    char *system_file = nullptr;
 
-    if (file != NULL) {
-        if (access(file, R_OK) != 0) file = NULL;
-        SET(CAINFO, file);
-        (void)curl.easy_setopt(transfer->handle, CURLOPT_PROXY_CAINFO, file);
-    }
-    if (own != NULL) SET(CAINFO, own);
-    if (own != NULL || folder != NULL) {
-        const CURLcode code =
-            curl.easy_setopt(transfer->handle, CURLOPT_CAPATH, own != NULL ? NULL : folder);
-
-        transfer->refused |= code != CURLE_OK && code != CURLE_NOT_BUILT_IN;
-    }
-    if (folder != NULL) (void)curl.easy_setopt(transfer->handle, CURLOPT_PROXY_CAPATH, folder);
+    (void)curl_easy_getinfo(transfer->handle, CURLINFO_CAINFO, &system_file);
+    if (file == nullptr) file = system_file;
+    if (file != nullptr && access(file, R_OK) != 0) file = nullptr;
+    SET(CAINFO, own != nullptr ? own : file);
+    SET(PROXY_CAINFO, file);
+    if (own != nullptr || folder != nullptr) SET(CAPATH, own != nullptr ? nullptr : folder);
+    if (folder != nullptr) SET(PROXY_CAPATH, folder);
     SET(SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     SET(SSL_OPTIONS, (long)CURLSSLOPT_NO_PARTIALCHAIN);
 }
@@ -223,10 +174,11 @@ static void set_connection(struct transfer *transfer)
 {
     struct http_exchange *exchange = transfer->exchange;
 
-    SET(PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
+    SET(PROTOCOLS_STR, "http,https");
     SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     SET(PROXY, exchange->proxy.url == NULL ? "" : exchange->proxy.url);
-    SET(NOPROXY, "");
+    if (exchange->call->proxy != nullptr)
+        SET(NOPROXY, ""); /* otherwise libcurl reads no_proxy */
     SET(HEADEROPT, (long)CURLHEADER_SEPARATE);
     SET(SUPPRESS_CONNECT_HEADERS, 1L);
     SET(USERAGENT, "tally/" TALLY_VERSION);             /* for the proxy */
@@ -234,7 +186,7 @@ static void set_connection(struct transfer *transfer)
     SET(NOSIGNAL, 1L);
     SET(ERRORBUFFER, transfer->error);
     SET(OPENSOCKETFUNCTION, on_socket);
-    SET(OPENSOCKETDATA, transfer->state);
+    SET(OPENSOCKETDATA, transfer->connection);
     SET(HEADERFUNCTION, on_header);
     SET(HEADERDATA, transfer);
     SET(WRITEFUNCTION, on_body);
@@ -273,7 +225,7 @@ static const char *cause(struct transfer *transfer, CURLcode code)
     case CURLE_PEER_FAILED_VERIFICATION:
         return strstr(error, "subject name") != NULL ? "hostname mismatch" : error;
     default:
-        return curl.easy_strerror(code);
+        return curl_easy_strerror(code);
     }
 }
 
@@ -289,7 +241,7 @@ static bool is_unreachable(const struct transfer *transfer, CURLcode code)
     if (code != CURLE_SSL_CONNECT_ERROR && code != CURLE_SEND_ERROR && code != CURLE_RECV_ERROR)
         return false;
     if (transfer->head_received > 0 || strstr(transfer->error, " alert ") != NULL) return false;
-    (void)curl.easy_getinfo(transfer->handle, CURLINFO_OS_ERRNO, &number);
+    (void)curl_easy_getinfo(transfer->handle, CURLINFO_OS_ERRNO, &number);
     return number == ECONNRESET || number == EPIPE ||
            strstr(transfer->error, "reset by peer") != NULL ||
            strstr(transfer->error, "SSL_ERROR_SYSCALL") != NULL ||
@@ -300,31 +252,40 @@ static bool goes_on(const struct transfer *transfer)
 {
     curl_off_t sent = 0;
 
-    (void)curl.easy_getinfo(transfer->handle, CURLINFO_SIZE_UPLOAD_T, &sent);
-    return http_exchange_goes_on(transfer->exchange, transfer->state->fd, (uint64_t)sent,
+    (void)curl_easy_getinfo(transfer->handle, CURLINFO_SIZE_UPLOAD_T, &sent);
+    return http_exchange_goes_on(transfer->exchange, transfer->connection->fd, (uint64_t)sent,
                                  transfer->head_received + transfer->exchange->size);
 }
 
 /* Works like curl_easy_perform(), but liveness.c decides when to give up. */
 static CURLcode run(const struct transfer *transfer)
 {
-    CURLM *multi = transfer->state->multi;
-    CURLMcode failure = curl.multi_add_handle(multi, transfer->handle);
+    CURLM *multi = transfer->connection->multi;
+    CURLMcode failure = curl_multi_add_handle(multi, transfer->handle);
     int running = 1, queued = 0;
 
-    while (failure == CURLM_OK && (failure = curl.multi_perform(multi, &running)) == CURLM_OK &&
+    while (failure == CURLM_OK && (failure = curl_multi_perform(multi, &running)) == CURLM_OK &&
            running > 0 && goes_on(transfer)) {
         const uint32_t wait_ms = http_exchange_wait_ms(transfer->exchange);
 
-        failure = curl.multi_poll(multi, NULL, 0, (int)min_u64(wait_ms, POLL_MS_MAX), NULL);
+        failure = curl_multi_poll(multi, NULL, 0, (int)min_u64(wait_ms, POLL_MS_MAX), NULL);
     }
-    const CURLMsg *done = curl.multi_info_read(multi, &queued);
+    const CURLMsg *done = curl_multi_info_read(multi, &queued);
     const CURLcode code = done != NULL          ? done->data.result
                           : failure == CURLM_OK ? CURLE_OPERATION_TIMEDOUT
                                                 : CURLE_FAILED_INIT;
 
-    (void)curl.multi_remove_handle(multi, transfer->handle);
+    (void)curl_multi_remove_handle(multi, transfer->handle);
     return code;
+}
+
+static enum tally_err fail_at_proxy(struct http_exchange *exchange, long status)
+{
+    exchange->unreachable = status >= 502 && status <= 504;
+    exchange->proxy_refused = status == 407;
+    (void)snprintf(exchange->failure, sizeof exchange->failure,
+                   "the proxy answered with status %ld", status);
+    return TALLY_E_IO;
 }
 
 static enum tally_err perform(struct transfer *transfer)
@@ -333,11 +294,11 @@ static enum tally_err perform(struct transfer *transfer)
     const CURLcode code = run(transfer);
     long status = 0, tunnel = 0;
 
-    (void)curl.easy_getinfo(transfer->handle, CURLINFO_RESPONSE_CODE, &status);
-    (void)curl.easy_getinfo(transfer->handle, CURLINFO_HTTP_CONNECTCODE, &tunnel);
+    (void)curl_easy_getinfo(transfer->handle, CURLINFO_RESPONSE_CODE, &status);
+    (void)curl_easy_getinfo(transfer->handle, CURLINFO_HTTP_CONNECTCODE, &tunnel);
     exchange->status = (unsigned)status;
     if (status == 407 && exchange->proxy.url != NULL) tunnel = status;
-    if (tunnel >= 300) return http_exchange_fail_at_proxy(exchange, tunnel);
+    if (tunnel >= 300) return fail_at_proxy(exchange, tunnel);
     if (code == CURLE_OK)
         return status >= 200 ? TALLY_OK : http_exchange_fail(exchange, HTTP_TRUNCATED);
     if (code == CURLE_OPERATION_TIMEDOUT) return TALLY_E_TIMEOUT;
@@ -347,58 +308,53 @@ static enum tally_err perform(struct transfer *transfer)
     return http_exchange_fail(exchange, cause(transfer, code));
 }
 
-static struct state *open_state(void)
+/* If this fails, so does curl_easy_init(). */
+static void start_libcurl(void)
 {
-    struct state *state = malloc(sizeof *state);
-
-    if (state == NULL) return NULL;
-    *state = (struct state){curl.multi_init(), curl.easy_init(), -1};
-    if (state->multi != NULL) (void)curl.multi_setopt(state->multi, CURLMOPT_MAXCONNECTS, 1L);
-    return state;
+    (void)curl_global_init(CURL_GLOBAL_DEFAULT);
 }
 
-static enum tally_err send_request(struct http_exchange *exchange, void **kept)
+static struct http_client_connection *open_connection(void)
 {
-    if (*kept == NULL) *kept = open_state();
-    struct state *state = *kept;
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    struct http_client_connection *connection = malloc(sizeof *connection);
 
-    if (state == NULL || state->multi == NULL || state->handle == NULL)
+    if (connection == nullptr) return nullptr;
+    (void)pthread_once(&once, start_libcurl);
+    *connection = (struct http_client_connection){
+        .handle = curl_easy_init(), .multi = curl_multi_init(), .fd = -1};
+    if (connection->multi != nullptr)
+        (void)curl_multi_setopt(connection->multi, CURLMOPT_MAXCONNECTS, 1L);
+    return connection;
+}
+
+enum tally_err http_transport_send(struct http_exchange *exchange,
+                                   struct http_client_connection **kept)
+{
+    if (*kept == nullptr) *kept = open_connection();
+    struct http_client_connection *connection = *kept;
+
+    if (connection == nullptr || connection->multi == nullptr || connection->handle == nullptr)
         return TALLY_E_NO_MEMORY;
-    struct transfer transfer = {.exchange = exchange, .state = state, .handle = state->handle};
+    struct transfer transfer = {
+        .exchange = exchange, .connection = connection, .handle = connection->handle};
 
     set_connection(&transfer);
     set_authorities(&transfer);
     set_request(&transfer);
-    if (exchange->call->signing != NULL) set_signing(&transfer, exchange->call->signing);
-    const enum tally_err err =
-        transfer.refused
-            ? http_exchange_fail(exchange, "the system's libcurl refuses an option")
-            : perform(&transfer);
-    curl.easy_reset(transfer.handle);
-    curl.slist_free_all(transfer.headers);
+    if (exchange->call->signing != nullptr) set_signing(&transfer, exchange->call->signing);
+    const enum tally_err err = transfer.refused
+                                   ? http_exchange_fail(exchange, "libcurl refuses an option")
+                                   : perform(&transfer);
+    curl_easy_reset(transfer.handle);
+    curl_slist_free_all(transfer.headers);
     return err;
 }
 
-static void close_state(void *kept)
+void http_transport_close(struct http_client_connection *connection)
 {
-    struct state *state = kept;
-
-    if (state == NULL) return;
-    if (state->handle != NULL) curl.easy_cleanup(state->handle);
-    if (state->multi != NULL) (void)curl.multi_cleanup(state->multi);
-    free(state);
-}
-
-const struct http_transport *http_transport_curl(void)
-{
-    static const struct http_transport transport = {send_request, close_state};
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-
-    (void)pthread_once(&once, load);
-    return curl.loaded ? &transport : NULL;
-}
-
-bool http_transport_signs(void)
-{
-    return http_transport_curl() != NULL && curl.signs;
+    if (connection == nullptr) return;
+    curl_easy_cleanup(connection->handle);
+    (void)curl_multi_cleanup(connection->multi);
+    free(connection);
 }

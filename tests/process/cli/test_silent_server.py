@@ -2,7 +2,7 @@
 """Goal: a command uses one connection to the server, learns once that the server is silent, and waits for a slow one.
 
 Method: a proxy before a real server misbehaves in one way for each case, and counts connections and requests. The
-cases run at the same time, with each transport. An empty libcurl.so.4 selects the basic one.
+cases run at the same time.
 """
 
 import concurrent.futures
@@ -74,9 +74,9 @@ class Proxy(http.server.ThreadingHTTPServer):
 
     target = ""
 
-    def __init__(self, transport, admits=lambda _: True, *, shakes_hands=True, closes=False, piece=1 << 30):
+    def __init__(self, admits=lambda _: True, *, shakes_hands=True, closes=False, piece=1 << 30):
         super().__init__((self.target.split(":")[0], next(PORTS)), Handler)
-        self.transport, self.admits, self.shakes_hands = transport, admits, shakes_hands
+        self.admits, self.shakes_hands = admits, shakes_hands
         self.closes, self.piece = closes, piece
         self.connections, self.requests, self.ended = 0, [], threading.Event()
         self.name, self.url = f"v{self.server_port}", f"https://{self.server_address[0]}:{self.server_port}/"
@@ -88,7 +88,7 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.server_close()
 
     def tally(self, line, status=0, says=""):
-        return tally(self.transport, self.url, line, status, says)
+        return tally(self.url, line, status, says)
 
     def register(self):
         """Upload four documents."""
@@ -99,33 +99,33 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.tally(f"register --key=alice --model=scorer --version={self.name} --base=base/tiny-llama {self.name}")
 
 
-def tally(transport, url, line, status=0, says=""):
-    result = run("env", *transport, "tally", *line.split(), f"--documents={url}")
-    check(result.status == status and says in result.text, f"{transport} {line}: exit {result.status}\n{result.text}")
+def tally(url, line, status=0, says=""):
+    result = run("tally", *line.split(), f"--documents={url}")
+    check(result.status == status and says in result.text, f"{line}: exit {result.status}\n{result.text}")
     return result
 
 
-def uploads_share_a_connection(transport):
-    with Proxy(transport) as proxy:
+def uploads_share_a_connection():
+    with Proxy() as proxy:
         proxy.register()
         check((proxy.connections, proxy.requests) == (1, ["PUT"] * 4), (proxy.connections, proxy.requests))
 
 
-def a_review_shares_a_connection(transport):
-    with Proxy(transport) as proxy:
+def a_review_shares_a_connection():
+    with Proxy() as proxy:
         proxy.tally("pending --key=bob", says="| Because")
         check(proxy.connections == 1 < len(proxy.requests), (proxy.connections, proxy.requests))
 
 
-def a_closed_connection_is_replaced(transport):
-    with Proxy(transport, closes=True) as proxy:
+def a_closed_connection_is_replaced():
+    with Proxy(closes=True) as proxy:
         proxy.register()
         check(proxy.requests == ["PUT"] * 4, proxy.requests)
 
 
-def a_dead_connection_is_replaced(transport):
+def a_dead_connection_is_replaced():
     """A firewall has dropped the first connection, and the server is well."""
-    with Proxy(transport, lambda handler: handler.path == HEALTH or len(handler.server.requests) != 2) as proxy:
+    with Proxy(lambda handler: handler.path == HEALTH or len(handler.server.requests) != 2) as proxy:
         proxy.register()
         check(proxy.requests == ["PUT"] * 5, proxy.requests)
 
@@ -136,45 +136,45 @@ def review_without_server(proxy):
     check(proxy.connections == 2, f"{proxy.connections} connections, and not one and its probe")
 
 
-def a_voter_is_told_before_signing(transport):
-    with Proxy(transport, shakes_hands=False) as proxy:
+def a_voter_is_told_before_signing():
+    with Proxy(shakes_hands=False) as proxy:
         proxy.tally("approve scorer/1 --key=bob --dry-run", says="the warnings about this version may therefore be")
 
 
-def no_handshake(transport):
-    with Proxy(transport, shakes_hands=False) as proxy:
+def no_handshake():
+    with Proxy(shakes_hands=False) as proxy:
         review_without_server(proxy)
 
 
-def no_reply(transport):
-    with Proxy(transport, lambda _: False) as proxy:
+def no_reply():
+    with Proxy(lambda _: False) as proxy:
         review_without_server(proxy)
 
 
-def no_second_reply(transport):
+def no_second_reply():
     answers = iter([True])
-    with Proxy(transport, lambda _: next(answers, False)) as proxy:
+    with Proxy(lambda _: next(answers, False)) as proxy:
         review_without_server(proxy)
 
 
-def no_connection(transport):
+def no_connection():
     """The listener's queue is full, so it answers no SYN."""
     address = Proxy.target.split(":")[0], next(PORTS)
     with socket.create_server(address, backlog=0), socket.create_connection(address):
         url = f"https://{address[0]}:{address[1]}/"
-        tally(transport, url, "annotate --key=alice --subject=model/scorer --kind=minutes --file=note", IO, SILENT)
+        tally(url, "annotate --key=alice --subject=model/scorer --kind=minutes --file=note", IO, SILENT)
 
 
-def a_stop_is_recorded(transport):
-    with Proxy(transport, lambda _: False) as proxy:
+def a_stop_is_recorded():
+    with Proxy(lambda _: False) as proxy:
         line = f"incident open --key=bob --incident={proxy.name} --severity=high --kind=harm --comment=Leak"
         said = proxy.tally(line, says=SILENT).text
         check("tally documents upload" in said and proxy.requests == ["PUT"], f"{proxy.requests}\n{said}")
 
 
-def no_witness_is_awaited(transport):
+def no_witness_is_awaited():
     """The store has found the server silent, so the command does not ask it for the cosignature."""
-    with Proxy(transport, lambda _: False) as proxy:
+    with Proxy(lambda _: False) as proxy:
         trust = f"{proxy.name}.trust"
         good("tally", "trust", "witness", f"--add={MockWitness('.', proxy.name).vkey}", f"--out={trust}")
         good("tally", "trust", "witness", f"--log-url={proxy.url}", f"--trust={trust}")
@@ -183,13 +183,13 @@ def no_witness_is_awaited(transport):
         check(proxy.requests == ["PUT"], proxy.requests)
 
 
-def the_log_is_silent(transport):
-    with Proxy(transport, lambda _: False) as proxy:
-        result = run("env", *transport, "tally", "audit", f"--from-log={proxy.url}")
+def the_log_is_silent():
+    with Proxy(lambda _: False) as proxy:
+        result = run("tally", "audit", f"--from-log={proxy.url}")
         check(result.status != 0 and SILENT in result.text and proxy.requests == ["GET"], result.text)
 
 
-def a_slow_reply_is_awaited(transport):
+def a_slow_reply_is_awaited():
     """The reply waits until the client has probed the server three times."""
     probes = threading.Semaphore(0)
 
@@ -199,14 +199,14 @@ def a_slow_reply_is_awaited(transport):
             return True
         return all(probes.acquire(timeout=60) for _ in range(3))
 
-    with Proxy(transport, admits) as proxy:
+    with Proxy(admits) as proxy:
         proxy.tally(f"documents get {NOTE.hexdigest()}")
         check(proxy.requests == ["GET"], proxy.requests)
 
 
-def a_slow_transfer_goes_on(transport):
+def a_slow_transfer_goes_on():
     """It lasts longer than the timeout, and no probe would be answered."""
-    with Proxy(transport, lambda handler: handler.server.connections == 1, piece=64 * 1024) as proxy:
+    with Proxy(lambda handler: handler.server.connections == 1, piece=64 * 1024) as proxy:
         said = proxy.tally("pending --key=bob --timeout=5s", says="| A long card").text
         check("unreadable" not in said, said)
 
@@ -231,19 +231,16 @@ def main():
         ):
             good("tally", *line.split(), "--key=alice")
         Path("adapter/README.md").write_text("A short card\n")
-        Path("basic").mkdir()
-        Path("basic/libcurl.so.4").touch()
-        transports = (), (f"LD_LIBRARY_PATH={Path('basic').resolve()}",)
         with serve("--tokens=tokens", "--documents=documents", "--upload-quota=16") as Proxy.target:
             good(
                 *("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=tally", "-out", "https.crt"),
                 *("-keyout", "https.key", "-addext", f"subjectAltName=IP:{Proxy.target.split(':')[0]}"),
             )
             TLS.load_cert_chain("https.crt", "https.key")
-            for case, transport in itertools.product(COUNTED, transports):
-                case(transport)
-            with concurrent.futures.ThreadPoolExecutor(2 * len(WAITING)) as pool:
-                for future in [pool.submit(case, transport) for case in WAITING for transport in transports]:
+            for case in COUNTED:
+                case()
+            with concurrent.futures.ThreadPoolExecutor(len(WAITING)) as pool:
+                for future in [pool.submit(case) for case in WAITING]:
                     future.result()
 
 

@@ -4,7 +4,7 @@ count.
 
 Method: the ledger, which restricts reading, the server and the signer are set up as docs/operations/signer.md says.
 The page's own steps run in a namespace that reaches only an HTTP proxy, with tokens of a small issuer. The GitHub job
-installs the static `tally`, and the GitLab job the one that uses libcurl. The Kubernetes job finds its tokens on a
+installs the static `tally`, and the GitLab job the ordinary one. The Kubernetes job finds its tokens on a
 mount of its own. test_job_signer.py tries each check of the signer.
 """
 

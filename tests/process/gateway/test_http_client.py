@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Goal: the HTTP client reaches what curl reaches, keeps its limits, and discloses no secret, with and without libcurl.
-Method: http_peer calls raw sockets that play servers and proxies. An empty libcurl.so.4 selects the basic transport."""
+"""Goal: the HTTP client reaches what curl reaches, keeps its limits, and discloses no secret.
+Method: http_peer calls raw sockets that play servers and proxies."""
 
 import contextlib
 import gzip
@@ -85,7 +85,7 @@ def reply(body: bytes, *headers: str) -> bytes:
     return OK + "\r\n".join([*headers, f"Content-Length: {len(body)}", "", ""]).encode() + body
 
 
-def messages(curl: bool) -> None:
+def messages() -> None:
     """Methods, headers and framing."""
     expect("cannot connect", call())
     expect("307 7 x", against(b"HTTP/1.1 307 X\r\nLocation: /a\r\nRetry-After: 7\r\nContent-Length: 1\r\n\r\nx"))
@@ -94,7 +94,7 @@ def messages(curl: bool) -> None:
     check(requests[-1].startswith(b"PUT /s3cret HTTP/1.1\r\n"), requests[-1])
     expect("200 0 salt", against(OK + b"X-Note:  salt \r\nContent-Length: 99999\r\n\r\n", method="HEAD"))
     for early in (b"HTTP/1.1 100 Continue\r\n\r\n", b"HTTP/1.1 103 Early Hints\r\nX-Note: early\r\n\r\n"):
-        expect("200 0 x" if curl else "needs libcurl", against(early + reply(b"x")))
+        expect("200 0 x", against(early + reply(b"x")))
     for value, seconds in (
         ("Sun, 06 Nov 1994 08:49:37 GMT", 37),
         ("Sunday, 06-Nov-94 08:50:00 GMT", 60),
@@ -162,7 +162,15 @@ def tunnel(connection: socket.socket) -> None:
     secured(answering(reply(b"x")))(connection)
 
 
-def proxies(curl: bool) -> None:
+def socks(connection: socket.socket) -> None:
+    """Accept a SOCKS 5 request without a password, and then play the server."""
+    for answer in b"\5\0", b"\5\0\0\1" + bytes(6):
+        connection.recv(512)
+        connection.sendall(answer)
+    secured(answering(reply(b"x")))(connection)
+
+
+def proxies() -> None:
     """Only the proxy is ever given the name hooks.test."""
     url = "https://hooks.test/s3cret"
     with serving(answering(reply(b"direct"))):
@@ -170,10 +178,14 @@ def proxies(curl: bool) -> None:
         expect("200 0 direct", call(URL, "", "POST", "none", http_proxy=PROXY))
     expect("http_proxy is not used for loopback", call(http_proxy=PROXY))
     expect("proxy in HTTPS_PROXY is not valid", call(url, HTTPS_PROXY="http://bot:1/s3cret@proxy"))
-    if not curl:
-        expect("proxy in HTTPS_PROXY needs libcurl", call(url, HTTPS_PROXY=PROXY.replace("http", "socks5")))
-        expect("proxy needs libcurl", call(URL, "", "POST", PROXY.replace("http", "https")))
-    expect(f"through the proxy {HOST}:{PROXY_PORT} (from all_proxy", call(url, all_proxy=PROXY))
+    expect(f"(all_proxy names the proxy {HOST}:{PROXY_PORT};", call(url, all_proxy=PROXY))
+    expect(f"through the proxy {HOST}:{PROXY_PORT} failed", call(url, "", "POST", PROXY))
+    with serving(socks, (HOST, PROXY_PORT)):
+        expect("200 0 x", call(url, "own.crt", HTTPS_PROXY=f"socks5h://{HOST}:{PROXY_PORT}"))
+    with serving(secured(answering(reply(b"x"))), (HOST, PROXY_PORT)):
+        secure = PROXY.replace("http", "https")
+        expect("is not trusted", call("http://hooks.test/", http_proxy=secure))
+        expect("200 0 x", call("http://hooks.test/", http_proxy=secure, SSL_CERT_FILE="own.crt"))
     with serving(tunnel, (HOST, PROXY_PORT)):
         expect("200 0 x", call(url, "own.crt", HTTPS_PROXY=PROXY, NO_PROXY="ooks.test,hooks.test:80"))
         check(requests[-2].startswith(b"CONNECT hooks.test:443 "), requests[-2])
@@ -236,6 +248,23 @@ def outages() -> None:
             check(text.startswith("unreachable: ") == (status > 500), text)
 
 
+def exclusions() -> None:
+    """libcurl resolves the names below `localhost` itself, but they are not exempt from the proxy variables."""
+    with socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        port = unused.getsockname()[1]
+    url = f"http://x.a.localhost:{port}/"
+    with (
+        serving(answering(reply(b"direct")), ("127.0.0.1", port)),
+        serving(answering(reply(b"proxied")), (HOST, PROXY_PORT)),
+    ):
+        for excluded in "*", "b.test, A.Localhost", ".a.localhost", "x.a.localhost":
+            expect("200 0 direct", call(url, http_proxy=PROXY, NO_PROXY=excluded))
+        for other in "", "xa.localhost", "x.a":
+            expect("200 0 proxied", call(url, http_proxy=PROXY, no_proxy=other))
+        expect("200 0 proxied", call(url, "", "POST", PROXY, no_proxy="*"))
+
+
 def second_address() -> None:
     """In a mount namespace, a name has two addresses. The queue of one is full, so it answers no SYN."""
     Path("hosts").write_text(f"{NET}.1 two.test\n{NET}.2 two.test\n", encoding="ascii")
@@ -257,7 +286,7 @@ def second_address() -> None:
 
 
 def main() -> None:
-    """Run everything with each transport."""
+    """Run everything without this machine's proxies and authorities."""
     for name in [name for name in os.environ if name.lower().endswith("_proxy") or name.startswith("SSL_CERT_")]:
         del os.environ[name]
     for name in ("own", "other"):
@@ -268,17 +297,14 @@ def main() -> None:
     Path("hashed").mkdir()
     Path("hashed/own.crt").symlink_to("../own.crt")
     good("openssl", "rehash", "hashed")
-    for curl in (True, False):
-        if not curl:
-            Path("libcurl.so.4").touch()
-            os.environ["LD_LIBRARY_PATH"] = str(Path.cwd())
-        messages(curl)
-        limits()
-        encodings()
-        authorities()
-        proxies(curl)
-        outages()
-        second_address()
+    messages()
+    limits()
+    encodings()
+    authorities()
+    proxies()
+    exclusions()
+    outages()
+    second_address()
 
 
 with tempfile.TemporaryDirectory(prefix="tally-http-") as folder:

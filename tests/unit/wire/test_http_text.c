@@ -1,5 +1,5 @@
-/* Goal: NO_PROXY excludes exactly the hosts that it names, and a quoted refusal is inert,
- * bounded and free of secrets. Method: tables. */
+/* Goal: a proxy is found and checked as the manual says, and a quoted refusal is inert, bounded
+ * and free of secrets. Method: tables. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,43 +8,43 @@
 #include "wire/http/proxy.h"
 
 static const struct {
-    const char *list, *url;
-    bool direct;
-} exclusions[] = {
-    {"", "https://a.test", false},
-    {"*", "https://a.test", true},
-    {"b.test, A.Test", "https://x.a.test", true},
-    {".a.test", "https://a.test.", true},
-    {"*.a.test", "https://x.a.test", true},
-    {"a.test", "https://xa.test", false},
-    {"a.test", "https://a.test.b", false},
-    {".,:,[,/,:443", "https://a.test", false},
-    {"a.test:443", "https://a.test", true},
-    {"a.test:443", "https://a.test:8443", false},
-    {"10.1.2.3", "https://10.1.2.3", true},
-    {"2.3", "https://10.1.2.3", false},
-    {"10.0.0.0/15", "https://10.1.2.3", true},
-    {"10.0.0.0/15", "https://10.2.2.3", false},
-    {"10.0.0.0/33", "https://10.0.0.0", false},
-    {"fd00::/8", "https://[fd12::1]", true},
-    {"fd00::1", "https://[fd00:0::1]", true},
-    {"[fd00::1]:443", "https://[fd00::1]", true},
-    {"fd00::1", "https://[fd00::2]", false},
-    {"", "https://localhost", true},
-    {"", "https://[::1]", true},
+    const char *variable, *value, *url;
+    const char *authority; /* "": no proxy; NULL: it is refused */
+} proxies[] = {
+    {"https_proxy", "bot:secret@proxy.test:3128/", "https://a.test", "proxy.test:3128"},
+    {"HTTPS_PROXY", "SOCKS5H://[fd00::1]", "https://a.test", "[fd00::1]"},
+    {"ALL_PROXY", "https://proxy.test:1", "http://a.test", "proxy.test:1"},
+    {"http_proxy", "proxy.test", "http://a.test", "proxy.test"},
+    {"http_proxy", "proxy.test", "https://a.test", ""},
+    {"HTTP_PROXY", "proxy.test", "http://a.test", ""},
+    {"https_proxy", "", "https://a.test", ""},
+    {"all_proxy", "proxy.test", "http://localhost", ""},
+    {"all_proxy", "proxy.test", "http://127.1.2.3", ""},
+    {"all_proxy", "proxy.test", "https://[::1]", ""},
+    {"all_proxy", "ftp://bot:secret@proxy.test", "https://a.test", nullptr},
+    {"all_proxy", "http://proxy.test:65536", "https://a.test", nullptr},
+    {"all_proxy", "http://bot:1/secret@proxy.test", "https://a.test", nullptr},
+    {"all_proxy", "bot:1#secret@proxy.test", "https://a.test", nullptr},
+    {"all_proxy", "http://bot:secret@", "https://a.test", nullptr},
 };
 
-START_TEST(no_proxy_excludes_what_it_names)
+START_TEST(a_proxy_is_found_and_checked)
 {
+    static const char *const variables[] = {"https_proxy", "HTTPS_PROXY", "http_proxy",
+                                            "HTTP_PROXY",  "all_proxy",   "ALL_PROXY"};
+    struct tally_diag diag = {};
     struct http_proxy proxy;
     struct http_url url;
 
-    ck_assert_int_eq(setenv("https_proxy", "bot:secret@proxy.test:3128/", 1), 0);
-    ck_assert_int_eq(unsetenv("no_proxy"), 0);
-    ck_assert_int_eq(setenv("NO_PROXY", exclusions[_i].list, 1), 0);
-    ck_assert(http_url_parse(exclusions[_i].url, &url));
-    ck_assert_int_eq(http_proxy_choose(NULL, &url, &proxy, NULL), TALLY_OK);
-    ck_assert_str_eq(proxy.authority, exclusions[_i].direct ? "" : "proxy.test:3128");
+    for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
+        ck_assert_int_eq(unsetenv(variables[i]), 0);
+    ck_assert_int_eq(setenv(proxies[_i].variable, proxies[_i].value, 1), 0);
+    ck_assert(http_url_parse(proxies[_i].url, &url));
+    const enum tally_err err = http_proxy_check(nullptr, &url, &proxy, &diag);
+
+    ck_assert_int_eq(err, proxies[_i].authority == nullptr ? TALLY_E_INVALID : TALLY_OK);
+    if (err == TALLY_OK) ck_assert_str_eq(proxy.authority, proxies[_i].authority);
+    ck_assert_ptr_null(strstr(diag.text, "secret"));
 }
 END_TEST
 
@@ -79,8 +79,8 @@ static Suite *make_suite(void)
     TCase *all = tcase_create("all");
 
     tcase_set_timeout(all, 120);
-    tcase_add_loop_test(all, no_proxy_excludes_what_it_names, 0,
-                        sizeof exclusions / sizeof exclusions[0]);
+    tcase_add_loop_test(all, a_proxy_is_found_and_checked, 0,
+                        sizeof proxies / sizeof proxies[0]);
     tcase_add_loop_test(all, a_reason_is_inert_and_has_no_secret, 0,
                         sizeof reasons / sizeof reasons[0]);
     suite_add_tcase(suite, all);
