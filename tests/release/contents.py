@@ -15,15 +15,15 @@ from pathlib import Path
 from cyclonedx.schema import SchemaVersion
 from cyclonedx.validation.json import JsonStrictValidator
 
-CLIENT = "libevent* libjansson-dev nng libprotobuf-c-dev libsodium-dev libssl-dev"
+CLIENT = "curl libevent* libjansson-dev nng libprotobuf-c-dev libsodium-dev libssl-dev"
 PROGRAM = f"{CLIENT} libpopt-dev libsqlite3-dev libyaml-dev libzstd-dev zlib1g-dev *llhttp*"
 TALLY = f"{PROGRAM} libcjose-dev *expat* markdown-it linkify-it tweetnacl libjs-cryptojs"
 EXPECTED = {
-    "tally_*.deb/usr/bin/tally *.whl/*/tally": f"{TALLY} libc.so.6 libcurl.so.4 libgit2.so.1.5 libgit2.so.1.9",
+    "tally_*.deb/usr/bin/tally *.whl/*/tally": f"{TALLY} libc.so.6 libgit2.so.1.5 libgit2.so.1.9",
     "tallyd_*.deb *.whl/*/tallyd": f"{PROGRAM} librocksdb-dev libsnappy-dev libstdc++-*-dev libgcc-*-dev",
     "*-static-*/tally": f"{TALLY} libc6-dev",
     "*-static-*/tally.o": TALLY,
-    "*.whl/*.so": f"{CLIENT} libcurl.so.4",
+    "*.whl/*.so": CLIENT,
     "tally_ledger-*.whl": "cffi",
     "libtally0_*.deb": "libnng.so.1 libssl.so.3 libcurl.so.4",
     "*/tally-signer-pkcs11": "libp11-kit.so.0",

@@ -105,7 +105,7 @@ class Story:
                 check(result.status == 0, f"{step.where}: exit status {result.status}")
             else:
                 self.shells[step.prompt].follow(step)
-        self.server.as_root("ldconfig -p | grep -F libcurl.so; ldconfig -p | grep -F libgit2.so")
+        self.server.as_root("ldconfig -p | grep -F libgit2.so")
 
     def another_run_restarts_nothing(self) -> None:
         """This run logs in as root, once on each machine."""

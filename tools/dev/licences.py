@@ -14,6 +14,7 @@ SAME_IN_SPDX = "Apache-2.0 BSD-2-Clause BSD-3-Clause CC-BY-3.0 CC-BY-4.0 CC-BY-S
 SPDX = {name.lower(): name for name in SAME_IN_SPDX.split()} | {
     "apache-2-llvm-exceptions": "Apache-2.0 WITH LLVM-exception",
     "cc0": "CC0-1.0",
+    "curl": "curl",
     "expat": "MIT",
     "gpl-2": "GPL-2.0-only",
     "gpl-2+": "GPL-2.0-or-later",

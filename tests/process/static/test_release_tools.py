@@ -38,7 +38,8 @@ def check_libraries() -> None:
     uses = {item["ref"]: set(map(names.get, item["dependsOn"])) for item in sbom["dependencies"]}
     client, node = uses["client"], uses["node.tgz/node"]
     only_client = {"embedded libssl-dev", "embedded markdown-it", "embedded linkify-it", "embedded node-tweetnacl"}
-    check(only_client | {"loaded libcurl.so.4", "shared libc.so.6"} <= client, f"tally has {client}")
+    check(only_client | {"loaded libgit2.so.1.9", "shared libc.so.6"} <= client, f"tally has {client}")
+    check(len(client & {"embedded curl", "shared libcurl.so.4"}) == 1, f"tally has {client}")
     check("shared libssl.so.3" in node and not only_client & node, f"tallyd has {node}")
     check(any("llhttp" in name for name in client & node), "llhttp is missing")
     check(uses["node.tgz"] == node, "an archive lacks the libraries of its member")

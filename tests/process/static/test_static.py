@@ -123,6 +123,19 @@ def through_a_proxy(url: str, log_host: str, trust: str) -> None:
         server.shutdown()
 
 
+def with_system_authorities(command: list[str]) -> None:
+    """Without TALLY_LOG_CA, the authority is found where each distribution keeps it."""
+    command = [word for word in command if not word.startswith("TALLY_LOG_CA=")]
+    refused = run(*command[: command.index("check")], "audit", "--from-log=https://log.test:7900")
+    check("is not trusted" in refused.text, refused.text)
+    indexed = good("openssl", "x509", "-in", "root/log.crt", "-noout", "-subject_hash").out.strip() + ".0"
+    folders = "etc/ssl/certs", "usr/lib/ssl/certs", "etc/pki/ca-trust/extracted/pem/directory-hash"
+    for path in "etc/ssl/certs/ca-certificates.crt", *(f"{folder}/{indexed}" for folder in folders):
+        put(path, Path("root/log.crt").read_text(encoding="ascii"))
+        check(good(*command).json()["verified"], f"the yes is not verified with {path}")
+        Path("root", path).unlink()
+
+
 def with_names(url: str) -> None:
     """A witnessed yes needs the node and the tile server, and both are reached by name."""
     node, address = url.removeprefix("tls+tcp://").split(":")[0], free_address()
@@ -139,6 +152,7 @@ def with_names(url: str) -> None:
     with tile_server("log", f"--trust={trust}", "--tls-cert=root/log.crt", "--tls-key=log.key", address=address):
         put("etc/hosts", "".join(f"{host} {name}.test\n" for name, host in addresses.items()))
         check(good(*command).json()["verified"], "the yes is not verified")
+        with_system_authorities(command)
         put("etc/hosts", "")
         through_a_proxy(url, addresses["log"], trust.name)
         if AS_ROOT:
