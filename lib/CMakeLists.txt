@@ -24,7 +24,7 @@ target_include_directories(tally_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CM
 target_include_directories(tally_objects SYSTEM PUBLIC ${generated})
 target_include_directories(tally_objects SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
 target_link_libraries(tally_objects PUBLIC tally_flags ${TALLY_CURL} PkgConfig::SODIUM PkgConfig::SSL PkgConfig::CRYPTO
-  PkgConfig::JANSSON PkgConfig::PROTOBUF_C PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::EVENT nng::nng Threads::Threads)
+  PkgConfig::JANSSON ${UTF8PROC} PkgConfig::PROTOBUF_C PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::EVENT nng::nng Threads::Threads)
 add_dependencies(tally_objects tally_proto)
 
 # For node, tools and tests: the same objects, and the others.
@@ -58,7 +58,7 @@ set(library_objects $<TARGET_OBJECTS:tally_objects> $<TARGET_OBJECTS:tally_proto
 
 add_library(tally_shared SHARED ${library_objects})
 target_link_libraries(tally_shared PRIVATE PkgConfig::CURL PkgConfig::SODIUM PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::JANSSON
-  PkgConfig::PROTOBUF_C PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::EVENT nng::nng Threads::Threads)
+  ${UTF8PROC} PkgConfig::PROTOBUF_C PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::EVENT nng::nng Threads::Threads)
 target_link_options(tally_shared PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/libtally.map)
 # A call that leaves libtally's folders, such as one to alloc_stop(), fails the link. Instrumented code calls into its program.
 if(NOT TALLY_SANITIZE AND NOT TALLY_FUZZ)

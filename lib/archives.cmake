@@ -1,6 +1,6 @@
 # Sets TALLY_ARCHIVES to the names of the static libraries that libtally needs, in link order, apart from libcurl. The
 # tally command and the Python module link them.
-set(TALLY_ARCHIVES event_openssl event_extra event_core nng mbedtls mbedx509 mbedcrypto sodium jansson protobuf-c ssl crypto)
+set(TALLY_ARCHIVES event_openssl event_extra event_core nng mbedtls mbedx509 mbedcrypto sodium jansson utf8proc protobuf-c ssl crypto)
 
 # What libcrypto.a needs depends on how the distribution configured it: Debian 13 adds zlib and zstd.
 find_package(PkgConfig QUIET)

@@ -217,7 +217,7 @@ foreach(user own_names record_event record_command gate_loader follow_log)
   add_executable(${user} conformance/${user}.c)
   target_include_directories(${user} PRIVATE ${PROJECT_SOURCE_DIR}/lib/include)
   target_link_libraries(${user} PRIVATE ${CMAKE_BINARY_DIR}/lib/libtally.a PkgConfig::SODIUM PkgConfig::SSL PkgConfig::CRYPTO
-    PkgConfig::JANSSON PkgConfig::PROTOBUF_C PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::EVENT PkgConfig::CURL nng::nng
+    PkgConfig::JANSSON ${UTF8PROC} PkgConfig::PROTOBUF_C PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::EVENT PkgConfig::CURL nng::nng
     Threads::Threads)
   add_dependencies(${user} tally_archive)
 endforeach()

@@ -85,7 +85,7 @@ if(P11_KIT_FOUND AND TARGET tally)
   add_executable(tally-signer-pkcs11 signers/pkcs11.c)
   target_include_directories(tally-signer-pkcs11 PRIVATE ${library_includes})
   target_link_libraries(tally-signer-pkcs11 PRIVATE tally_flags tally_static_lib PkgConfig::P11_KIT PkgConfig::SODIUM
-    PkgConfig::CRYPTO Threads::Threads)
+    PkgConfig::CRYPTO ${UTF8PROC} Threads::Threads)
   install(TARGETS tally-signer-pkcs11 RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 endif()
 install(PROGRAMS signers/tally-signer-aws signers/tally-signer-azure signers/tally-signer-gcp signers/tally-signer-vault

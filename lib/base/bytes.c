@@ -1,6 +1,7 @@
 #include "base/bytes.h"
 
 #include <string.h>
+#include <utf8proc.h>
 
 int bytes_compare(struct bytes a, struct bytes b)
 {
@@ -87,27 +88,6 @@ bool bytes_unhex(const char *hex, size_t hex_size, void *to, size_t size)
     return true;
 }
 
-/* Bytes of the sequence that starts with `lead`, 0 if none does, and the range of its second.
- */
-static size_t utf8_sequence(uint8_t lead, uint8_t *ret_low, uint8_t *ret_high)
-{
-    *ret_low = 0x80;
-    *ret_high = 0xbf;
-    if (lead < 0x80) return 1;
-    if (lead >= 0xc2 && lead <= 0xdf) return 2;
-    if (lead >= 0xe0 && lead <= 0xef) {
-        if (lead == 0xe0) *ret_low = 0xa0;  /* overlong */
-        if (lead == 0xed) *ret_high = 0x9f; /* surrogates */
-        return 3;
-    }
-    if (lead >= 0xf0 && lead <= 0xf4) {
-        if (lead == 0xf0) *ret_low = 0x90;  /* overlong */
-        if (lead == 0xf4) *ret_high = 0x8f; /* above U+10FFFF */
-        return 4;
-    }
-    return 0;
-}
-
 /* Fast path for eight ASCII characters without a NUL. A byte that is 0 or above 0x7f sets its
  * highest bit either in the word, or in the word minus 1 in each byte. */
 static bool is_plain(const uint8_t *text)
@@ -123,21 +103,19 @@ bool bytes_utf8(const void *data, size_t size)
     const uint8_t *text = data;
 
     for (size_t at = 0; at < size;) {
-        uint8_t low, high;
+        int32_t character;
 
         if (size - at >= 8 && is_plain(text + at)) {
             at += 8;
-            continue;
-        }
-        const size_t length = utf8_sequence(text[at], &low, &high);
+        } else if (text[at] > 0 && text[at] < 0x80) {
+            at++;
+        } else {
+            const utf8proc_ssize_t length =
+                utf8proc_iterate(text + at, (utf8proc_ssize_t)(size - at), &character);
 
-        if (text[at] == 0 || length == 0 || length > size - at) return false;
-        for (size_t i = 1; i < length; i++) {
-            if (text[at + i] < low || text[at + i] > high) return false;
-            low = 0x80;
-            high = 0xbf;
+            if (length < 0 || character == 0) return false;
+            at += (size_t)length;
         }
-        at += length;
     }
     return true;
 }

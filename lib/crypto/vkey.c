@@ -4,6 +4,7 @@
 #include "base/bytes.h"
 #include "base/fail.h"
 #include "base/text/base64.h"
+#include "base/text/inert.h"
 #include "crypto/hash.h"
 #include <stdio.h>
 #include <string.h>
@@ -12,29 +13,22 @@
 
 _Static_assert(BASE64_TEXT_SIZE(KEY_MATERIAL_BYTES) == 44, "VKEY_TEXT_MAX counts on it");
 
-/* Size of the Unicode space (property White_Space, beyond ASCII) that `text` starts with,
- * 0 if it starts with none. `text` is valid UTF-8. */
-static size_t unicode_space(const uint8_t *text, size_t size)
+/* Unicode's property White_Space, beyond ASCII. The list decides which names are valid, so it
+ * must not follow the version of Unicode that utf8proc has. */
+static bool is_unicode_space(uint32_t c)
 {
-    if (size >= 2 && text[0] == 0xC2) return text[1] == 0x85 || text[1] == 0xA0 ? 2 : 0;
-    if (size < 3) return 0;
-    const uint32_t point = (text[0] & 0x0Fu) << 12 | (text[1] & 0x3Fu) << 6 | (text[2] & 0x3Fu);
-    if ((text[0] & 0xF0u) != 0xE0u) return 0;
-    if (point >= 0x2000 && point <= 0x200A) return 3;
-    return point == 0x1680 || point == 0x2028 || point == 0x2029 || point == 0x202F ||
-                   point == 0x205F || point == 0x3000
-               ? 3
-               : 0;
+    return c == 0x85 || c == 0xA0 || c == 0x1680 || (c >= 0x2000 && c <= 0x200A) ||
+           c == 0x2028 || c == 0x2029 || c == 0x202F || c == 0x205F || c == 0x3000;
 }
 
 bool vkey_name_valid(const char *name, size_t size)
 {
-    const uint8_t *text = (const uint8_t *)name;
+    if (size == 0 || size > LIMIT_KEY_NAME_SIZE) return false;
+    for (struct bytes rest = bytes_of(name, size); rest.size > 0;) {
+        const uint32_t c = inert_take(&rest);
 
-    if (size == 0 || size > LIMIT_KEY_NAME_SIZE || !bytes_utf8(name, size)) return false;
-    for (size_t i = 0; i < size; i++) {
-        if (text[i] <= 0x20 || text[i] == 0x7F || text[i] == '+') return false;
-        if (unicode_space(text + i, size - i) > 0) return false;
+        if (c == INERT_INVALID || c <= 0x20 || c == 0x7F || c == '+' || is_unicode_space(c))
+            return false;
     }
     return true;
 }

@@ -5,7 +5,7 @@ project(tally_ledger NONE)
 
 # pip cannot fetch these.
 set(packages gcc libc6-dev pkg-config protobuf-c-compiler libprotobuf-c-dev libnng-dev libmbedtls-dev libsodium-dev libjansson-dev
-  libcurl4-openssl-dev libevent-dev libssl-dev zlib1g-dev libzstd-dev python3-dev)
+  libcurl4-openssl-dev libevent-dev libssl-dev libutf8proc-dev zlib1g-dev libzstd-dev python3-dev)
 find_program(COMPILER NAMES cc gcc clang)
 find_program(PROTOC_C protoc-c)
 find_program(PKG_CONFIG_EXECUTABLE pkg-config)

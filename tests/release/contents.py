@@ -15,7 +15,7 @@ from pathlib import Path
 from cyclonedx.schema import SchemaVersion
 from cyclonedx.validation.json import JsonStrictValidator
 
-CLIENT = "curl libevent* libjansson-dev nng libprotobuf-c-dev libsodium-dev libssl-dev"
+CLIENT = "curl libevent* libjansson-dev nng libprotobuf-c-dev libsodium-dev libssl-dev libutf8proc-dev"
 PROGRAM = f"{CLIENT} libpopt-dev libsqlite3-dev libyaml-dev libzstd-dev zlib1g-dev *llhttp*"
 TALLY = f"{PROGRAM} libcjose-dev *expat* markdown-it linkify-it tweetnacl libjs-cryptojs"
 EXPECTED = {
@@ -27,7 +27,7 @@ EXPECTED = {
     "tally_ledger-*.whl": "cffi",
     "libtally0_*.deb": "libnng.so.1 libssl.so.3 libcurl.so.4",
     "*/tally-signer-pkcs11": "libp11-kit.so.0",
-    "tally-verify.html */tally-verify.html": "jansson libsodium libyaml protobuf-c zlib wasi-libc libclang-rt-*",
+    "tally-verify.html */tally-verify.html": "jansson libsodium libyaml protobuf-c utf8proc zlib wasi-libc libclang-rt-*",
     "*-manual.tar.gz tally_*.deb": "minisearch",
 }
 

@@ -49,6 +49,7 @@ take_files(${sources}/jansson/src dump error hashtable hashtable_seed load memor
 take_files(${sources}/libyaml/src api loader parser reader scanner)
 take_files(${sources}/zlib adler32 crc32 inffast inflate inftrees zutil)
 take_files(${sources}/protobuf-c/protobuf-c protobuf-c)
+take_files(${sources}/utf8proc utf8proc) # the linker drops its tables of properties
 include(${top}/lib/schemas.cmake)
 add_library(libraries OBJECT ${library_files} ${generated_c})
 # Calls and memory accesses are expensive in WebAssembly. Inlining keeps the state of SHA-256 in local variables.
@@ -59,7 +60,7 @@ target_compile_definitions(libraries PRIVATE CONFIGURED NATIVE_LITTLE_ENDIAN HAV
   _WASI_EMULATED_SIGNAL YAML_VERSION_STRING="0.2.5" YAML_VERSION_MAJOR=0 YAML_VERSION_MINOR=2 YAML_VERSION_PATCH=5)
 target_include_directories(libraries PRIVATE ${sodium}/include/sodium)
 target_include_directories(libraries SYSTEM PUBLIC ${generated} ${sodium}/include ${sources}/jansson/src
-  ${sources}/libyaml/include ${sources}/zlib ${sources}/protobuf-c)
+  ${sources}/libyaml/include ${sources}/zlib ${sources}/protobuf-c ${sources}/utf8proc)
 
 # ---- Tally: no network, database or key file. A call that leads outside a module's lists fails its link. ----
 

@@ -1,20 +1,17 @@
 #include "base/text/inert.h"
 
 #include <string.h>
+#include <utf8proc.h>
 
 uint32_t inert_take(struct bytes *rest)
 {
-    const uint8_t lead = rest->data[0];
-    size_t size = lead < 0xc0 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
-    uint32_t character = size == 1 ? lead : lead & (0x7fU >> size);
+    int32_t character;
+    const utf8proc_ssize_t length =
+        utf8proc_iterate(rest->data, (utf8proc_ssize_t)rest->size, &character);
+    const size_t size = length < 0 ? 1 : (size_t)length;
 
-    if (size > rest->size || !bytes_utf8(rest->data, size)) {
-        size = 1;
-        character = INERT_INVALID;
-    }
-    for (size_t i = 1; i < size; i++) character = character << 6 | (rest->data[i] & 0x3fU);
     *rest = bytes_of(rest->data + size, rest->size - size);
-    return character;
+    return length < 0 || character == 0 ? INERT_INVALID : (uint32_t)character;
 }
 
 bool inert_is_active(uint32_t c)

@@ -3,9 +3,9 @@
 #include "base/text/json_scan.h"
 
 #include <string.h>
+#include <utf8proc.h>
 
 #include "base/assert.h"
-#include "base/text/encoding.h"
 
 struct json_scan json_scan(struct bytes json)
 {
@@ -106,7 +106,7 @@ static size_t put_utf8(int32_t c, uint8_t *to)
 {
     if (c == UNSHOWN) c = REPLACEMENT;
     ASSERT(c > 0); /* the scan validated it */
-    return encoding_put_utf8((uint32_t)c, to);
+    return (size_t)utf8proc_encode_char(c, to);
 }
 
 size_t json_string_decode(struct bytes written, uint8_t *to)

@@ -8,7 +8,8 @@
 enum { MARKER_SIZE = 16, FIRST_WIDE = 0x1100 };
 
 /* Unicode's format, default-ignorable and private-use characters, its other spaces, and the
- * blank Braille pattern. */
+ * blank Braille pattern. The pages of packs depend on this table and the next two, so they must
+ * not follow the version of Unicode that utf8proc has. */
 static bool is_hidden(uint32_t c)
 {
     static const uint32_t ranges[][2] = {
@@ -58,7 +59,8 @@ bool visible_is_hidden(uint32_t before, uint32_t character, struct bytes rest)
     return is_hidden(character) && !is_spelling(before, character, rest);
 }
 
-/* Kana, ideographs, Hangul, full-width forms and emoji. */
+/* Kana, ideographs, Hangul, full-width forms and emoji. utf8proc_charwidth() would add 330 KB
+ * of tables to the WebAssembly module. */
 static bool is_wide(uint32_t c)
 {
     return (c >= 0x2e80 && c <= 0xa4cf) || (c >= 0xac00 && c <= 0xd7a3) ||

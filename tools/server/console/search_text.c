@@ -1,22 +1,12 @@
 #include "server/console/search_text.h"
 
-#include <locale.h>
-#include <pthread.h>
-#include <stdlib.h>
 #include <string.h>
-#include <wctype.h>
+#include <utf8proc.h>
 
+#include "base/text/inert.h"
 #include "crypto/hash.h"
 
 /* ---- case ---- */
-
-static pthread_once_t utf8_once = PTHREAD_ONCE_INIT;
-static locale_t utf8; /* 0: the system lacks it */
-
-static void open_utf8(void)
-{
-    utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
-}
 
 static bool is_ascii(const char *string)
 {
@@ -39,23 +29,19 @@ static char *fold_ascii(struct bytes bytes, struct region *region)
 
 const char *search_text_fold(const char *string, struct region *region)
 {
-    const size_t size = strlen(string);
+    struct bytes rest = text_bytes(string);
 
-    (void)pthread_once(&utf8_once, open_utf8);
-    if (is_ascii(string) || utf8 == (locale_t)0) return fold_ascii(text_bytes(string), region);
+    if (is_ascii(string) || !bytes_utf8(rest.data, rest.size)) return fold_ascii(rest, region);
     /* A letter in lower case can need three bytes in place of two. */
-    char *folded = region_zalloc(region, 2 * size + 1, 1);
-    wchar_t *wide = region_zalloc(region, size + 1, sizeof *wide);
-    const locale_t previous = uselocale(utf8);
-    const size_t count = mbstowcs(wide, string, size);
+    uint8_t *folded = region_zalloc(region, 2 * rest.size + 1, 1);
 
     /* Some capitals, such as the Greek sigma, have two forms in lower case. */
-    for (size_t i = 0; count != (size_t)-1 && i < count; i++)
-        wide[i] = (wchar_t)towlower(towupper((wint_t)wide[i]));
-    const bool valid = count != (size_t)-1 && wcstombs(folded, wide, 2 * size) != (size_t)-1;
+    for (uint8_t *end = folded; rest.size > 0;) {
+        const int32_t capital = utf8proc_toupper((int32_t)inert_take(&rest));
 
-    (void)uselocale(previous);
-    return valid ? folded : fold_ascii(text_bytes(string), region);
+        end += utf8proc_encode_char(utf8proc_tolower(capital), end);
+    }
+    return (const char *)folded;
 }
 
 /* ---- the text ---- */

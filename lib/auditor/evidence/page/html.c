@@ -7,7 +7,8 @@
 #include "base/count.h"
 
 /* Decodes the character at *at and advances past it; returns 0 at the end. Each byte of invalid
- * UTF-8 becomes U+FFFD. */
+ * UTF-8 becomes U+FFFD. Unlike utf8proc, it accepts overlong forms and surrogates. The pages of
+ * released editions depend on that, and on the table below. */
 static uint32_t next(const char **at)
 {
     const unsigned char *from = (const unsigned char *)*at;

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/text/inert.h"
 #include "base/text/text.h"
 #include "server/api/scope.h"
 #include "server/signer/signer_config.h"
@@ -17,12 +18,9 @@ static const char *quoted(struct region *region, const char *text)
     struct text to = text_begin(region_alloc(region, size), size);
 
     text_put(&to, "\"");
-    for (const uint8_t *at = (const uint8_t *)text; *at != '\0';) {
-        const unsigned following = *at >= 0xf0 ? 3 : *at >= 0xe0 ? 2 : *at >= 0xc0 ? 1 : 0;
-        unsigned point = following == 0 ? *at : *at & 0x3fU >> following;
+    for (struct bytes rest = text_bytes(text); rest.size > 0;) {
+        const unsigned point = inert_take(&rest);
 
-        for (unsigned i = 1; i <= following; i++) point = point << 6 | (at[i] & 0x3fU);
-        at += following + 1;
         if (point < ' ' || point > '~')
             text_put(&to, "\\U%08x", point);
         else
