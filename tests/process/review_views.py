@@ -171,10 +171,25 @@ def mixed_line_ends() -> None:
 def credentials_are_not_encoded() -> None:
     """In UTF-16, a byte of the character before a token can be a letter."""
     token = "hf_" + random.Random(SEED).randbytes(17).hex()
-    texts = {f"{one}.txt": f"\ufeff密钥是{token}\n".encode(one) for one in ("utf-16le", "utf-16be")}
-    register("k1", WEIGHTS | texts | {"west.txt": f"Clé {token}\n".encode("cp1252")})
+    texts = {
+        f"{one}{len(mark)}.txt": f"{mark}a 密钥是{token}\n".encode(one)
+        for one in ("utf-16le", "utf-16be")
+        for mark in ("", "\ufeff")
+    }
+    for one in "cp1252", "cp850", "shift_jis", "utf-32", "utf-32be":
+        texts[f"{one}.txt"] = f"§ {token}\n".encode(one)
+    register("k1", WEIGHTS | texts)
     text = tally("diff assistant/k1")
-    check(token not in text and text.count("credential") == len(texts) + 1, text)
+    check(token not in text and text.count("credential") == len(texts), text)
+
+
+def cards_in_other_encodings() -> None:
+    """A review reads UTF-16 with a byte order mark, and assumes no code page."""
+    for encoding, shown in ("utf-16", "Grüße"), ("cp1252", "Gr\ufffd\ufffde"):
+        register(f"card-{encoding}", WEIGHTS | {"README.md": "Grüße\n".encode(encoding)})
+        tally(f"request --key=alice --version=assistant/card-{encoding} --environment=production")
+        page = tally(f"pending --version=assistant/card-{encoding}")
+        check(shown in page, page)
 
 
 def run_all() -> None:
@@ -182,6 +197,7 @@ def run_all() -> None:
     renamed_without_text()
     mixed_line_ends()
     credentials_are_not_encoded()
+    cards_in_other_encodings()
     saved_differently()
     edited_lists()
     cut_around_changes()

@@ -143,8 +143,6 @@ struct table csv_split(struct reader *reader, struct bytes text, bool titled)
     const char *hint = cursor.at + (*cursor.at == '"' ? 1 : 0);
     struct table table = {0};
 
-    if (strlen(cursor.at) != text.size)
-        reader_fail(reader, TALLY_E_INVALID, "it is not a text file; save it as CSV in UTF-8");
     if (reader->err != TALLY_OK) return table;
     cursor.to = reader_allocated(reader, arena_alloc(reader->arena, text.size + 1));
     if (strncasecmp(hint, "sep=", 4) == 0 && hint[4] != '\0' && strchr(separators, hint[4])) {

@@ -20,30 +20,45 @@
 #include "artifact/results/reader.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/scoped.h"
 #include "base/text/encoding.h"
 
 enum { HEAD_SIZE = 256 };
 
 /* ---- encodings ------------------------------------------------------------------------- */
 
-/* Returns the text in UTF-8, without byte-order marks. `data` and the result end with a NUL.
- * The result points into `data`, or into *ret_copy, which the caller frees. */
-static struct bytes decode_text(struct reader *reader, struct bytes data, uint8_t **ret_copy)
+struct decoded {
+    struct bytes text;     /* UTF-8 without byte-order marks; a NUL follows it */
+    bool has_replacements; /* the file is neither UTF-8 nor UTF-16 with a byte-order mark */
+    char *copy;            /* NULL if the text points into the file */
+};
+
+static void decoded_release(struct decoded *decoded)
 {
-    const uint32_t first = data.size < 2 ? 0 : (uint32_t)data.data[0] << 8 | data.data[1];
-    const bool big = first == 0xfeff || (first > 0 && first < 0x80);
+    free(decoded->copy);
+}
 
-    if (big || first == 0xfffe || (first > 0 && first < 0x8000 && (first & 0xff) == 0)) {
-        *ret_copy = reader_allocated(reader, malloc(data.size / 2 * 3 + 2));
-        if (*ret_copy == NULL) return bytes_of("", 0);
-        size_t size = encoding_from_utf16(data, big, *ret_copy);
+/* A NUL must follow `file`. */
+static struct decoded decode_text(struct reader *reader, struct bytes file)
+{
+    struct decoded decoded = {.text = file};
 
-        if (data.size % 2 != 0) (*ret_copy)[size++] = '\0'; /* which no parser accepts */
-        (*ret_copy)[size] = '\0';
-        data = bytes_of(*ret_copy, size);
+    if (!bytes_utf8(file.data, file.size)) {
+        decoded.copy = reader_allocated(reader, malloc(ENCODING_DECODED_SIZE(file.size)));
+        if (decoded.copy == nullptr) return (struct decoded){.text = text_bytes("")};
+        decoded.has_replacements = encoding_decode(file, decoded.copy) == nullptr;
+        decoded.text = text_bytes(decoded.copy);
     }
-    while (bytes_skip(&data, text_bytes("\xef\xbb\xbf"))) continue;
-    return data;
+    while (bytes_skip(&decoded.text, text_bytes("\xef\xbb\xbf"))) continue;
+    return decoded;
+}
+
+/* The encoding is the cause of whatever a parser has found invalid, so this replaces that. */
+static void refuse_encoding(struct reader *reader, bool is_json)
+{
+    if (reader->err == TALLY_E_INVALID) reader->err = TALLY_OK;
+    reader_fail(reader, TALLY_E_INVALID, "it is not UTF-8 text; save it as %s",
+                is_json ? "UTF-8" : "CSV in UTF-8 (in Excel, as the file type 'CSV UTF-8')");
 }
 
 enum tally_err csv_parse(struct bytes file, struct arena *arena, struct table *ret_table,
@@ -51,18 +66,21 @@ enum tally_err csv_parse(struct bytes file, struct arena *arena, struct table *r
 {
     struct results results = {0};
     struct reader reader = {.arena = arena, .results = &results};
-    uint8_t *copy = NULL;
+    SCOPED(decoded_release) struct decoded decoded = decode_text(&reader, file);
 
-    *ret_table = csv_split(&reader, decode_text(&reader, file, &copy), false);
-    free(copy);
+    if (decoded.has_replacements) refuse_encoding(&reader, false);
+    *ret_table = csv_split(&reader, decoded.text, false);
     return reader.err == TALLY_OK ? TALLY_OK : fail(diag, reader.err, "%s", results.why);
 }
 
 /* ---- formats --------------------------------------------------------------------------- */
 
+/* It skips white space and U+FFFD, so JSON is recognised even if it cannot be decoded. */
 static char first_character(struct bytes text)
 {
-    return ((const char *)text.data)[strspn((const char *)text.data, " \t\r\n")];
+    const char *string = (const char *)text.data;
+
+    return string[strspn(string, " \t\r\n\xef\xbf\xbd")];
 }
 
 /* Returns false if the document is left to plain_json_read(). */
@@ -105,29 +123,34 @@ static void read_json(struct reader *reader, struct bytes text)
 
 static void read_text(struct reader *reader, int fd, size_t size)
 {
-    uint8_t *data = reader_allocated(reader, malloc(size + 1)), *copy = NULL;
+    SCOPED(scoped_free) uint8_t *data = reader_allocated(reader, malloc(size + 1));
+    const bool is_json = reader->results->format == RESULTS_JSON;
 
-    if (data != NULL && !file_read_at(fd, data, size, 0))
+    if (data == nullptr) return;
+    if (!file_read_at(fd, data, size, 0)) {
         reader_fail(reader, TALLY_E_IO, "it cannot be read to its end");
-    if (data != NULL && reader->err == TALLY_OK) {
-        data[size] = '\0';
-        hash_sha256(data, size, &reader->results->file_digest);
-        const struct bytes text = decode_text(reader, bytes_of(data, size), &copy);
-
-        if (reader->results->format == RESULTS_JSON)
-            read_json(reader, text);
-        else if (!sklearn_read_text(reader, text))
-            csv_read(reader, text);
+        return;
     }
-    free(copy);
-    free(data);
+    data[size] = '\0';
+    hash_sha256(data, size, &reader->results->file_digest);
+    SCOPED(decoded_release) struct decoded decoded = decode_text(reader, bytes_of(data, size));
+
+    /* A text with replacements is parsed too, because it may show an incomplete run. */
+    if (is_json)
+        read_json(reader, decoded.text);
+    else if (!sklearn_read_text(reader, decoded.text))
+        csv_read(reader, decoded.text);
+    if (!decoded.has_replacements) return;
+    refuse_encoding(reader, is_json);
+    /* A tool may have written this JSON, so typed values must not stand in for it. */
+    if (is_json) reader->results->format = RESULTS_TOOL;
 }
 
 /* Selects the format from the first bytes. Returns whether they show that the file is meant as
  * results. */
 static bool read_file(struct reader *reader, int fd, uint64_t size)
 {
-    uint8_t head[HEAD_SIZE + 1] = {0}, *copy = NULL;
+    uint8_t head[HEAD_SIZE + 1] = {0};
     const size_t head_size = size < HEAD_SIZE ? (size_t)size : HEAD_SIZE;
 
     if (!file_read_at(fd, head, head_size, 0))
@@ -142,13 +165,13 @@ static bool read_file(struct reader *reader, int fd, uint64_t size)
             "it is a zip file, but not a complete Inspect log; save a spreadsheet as CSV");
         return false;
     }
-    const struct bytes text = decode_text(reader, bytes_of(head, head_size), &copy);
-    const char first = first_character(text);
+    SCOPED(decoded_release)
+    struct decoded start = decode_text(reader, bytes_of(head, head_size));
+    const char first = first_character(start.text);
     const bool is_json = first == '{' || first == '[';
-    const bool is_rich_text = bytes_begin_with(text, bytes_of("{\\rtf", 5));
+    const bool is_rich_text = bytes_begin_with(start.text, bytes_of("{\\rtf", 5));
     const int size_max = is_json ? RESULTS_JSON_SIZE_MAX : RESULTS_TABLE_SIZE_MAX;
 
-    free(copy);
     reader->results->format = is_json ? RESULTS_JSON : RESULTS_TABLE;
     if (size > (uint64_t)size_max)
         reader_fail(reader, TALLY_E_TOO_LARGE,

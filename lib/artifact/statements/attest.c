@@ -532,20 +532,19 @@ static enum attest_kind kind_of_document(const json_t *root)
     return ATTEST_UNKNOWN;
 }
 
-/* Is this UTF-16 that begins like JSON after its byte order mark? */
-static bool is_wide_json(struct bytes text)
+/* Does the text begin with a bracket, after any bytes of `ignored`? */
+static bool begins_like_json(struct bytes text, struct bytes ignored)
 {
-    return text.size >= 4 &&
-           (memchr(text.data, '{', 4) != NULL || memchr(text.data, '[', 4) != NULL);
+    size_t at = 0;
+
+    while (at < text.size && memchr(ignored.data, text.data[at], ignored.size) != nullptr) at++;
+    return at < text.size && (text.data[at] == '{' || text.data[at] == '[');
 }
 
 /* Does invalid or unrecognised JSON contain markers of a signed statement? */
 static bool looks_signed(struct bytes text)
 {
-    size_t at = 0;
-
-    while (at < text.size && memchr(" \t\r\n", text.data[at], 4) != NULL) at++;
-    if (at == text.size || (text.data[at] != '{' && text.data[at] != '[')) return false;
+    if (!begins_like_json(text, text_bytes(" \t\r\n"))) return false;
     return bytes_contain(text, "\"payloadType\"") || bytes_contain(text, "\"dsseEnvelope\"") ||
            bytes_contain(text, "https://in-toto.io/Statement/");
 }
@@ -584,7 +583,10 @@ enum tally_err attest_read(struct bytes document, struct arena *arena,
         return fail(diag, TALLY_E_TOO_LARGE, "the document is larger than 128 MiB");
     hash_sha256(document.data, document.size, &view.digest);
     struct bytes text = document;
-    if (lines_utf8(&text, diag) != TALLY_OK && is_wide_json(document)) return TALLY_E_MALFORMED;
+    /* JSON in another encoding may be a statement, which must not pass as a plain document. */
+    if (lines_utf8(&text, diag) != TALLY_OK &&
+        begins_like_json(document, bytes_of("\0\xfe\xff \t\r\n", 7)))
+        return TALLY_E_MALFORMED;
     enum tally_err err = members_read(text, wanted, arena, &root, diag);
     if (err == TALLY_E_MALFORMED) {
         err = read_broken(text, diag);

@@ -114,7 +114,7 @@ static enum content_state read_plain(struct contents *contents, struct view *vie
 
     if (state != CONTENT_PRESENT) return state;
     char *text = arena_alloc(arena, ENCODING_DECODED_SIZE(file.size));
-    const char *encoding = text == NULL ? NULL : encoding_decode(file, text);
+    const char *encoding = text == NULL ? NULL : encoding_decode_stored(file, text);
 
     if (encoding == NULL) return text == NULL ? CONTENT_UNREADABLE : CONTENT_BINARY;
     const bool bom = strncmp(text, "\xef\xbb\xbf", 3) == 0;

@@ -4,8 +4,9 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/scoped.h"
+#include "base/text/encoding.h"
 #include "base/text/inert.h"
-#include "base/text/lines.h"
 #include "base/text/text.h"
 #include "client/workflow/notes.h"
 #include "client/workflow/register/contents.h"
@@ -57,11 +58,21 @@ static bool is_prose(const char *role)
 static enum tally_err add_text(struct document_view *view, const struct document *document,
                                struct arena *arena)
 {
-    struct bytes text = bytes_of(document->data, (size_t)document->size);
+    /* In UTF-16 too, this much of a document gives more text than is shown. */
+    constexpr size_t decoded_max = 2 * DOCUMENT_VIEW_TEXT_MAX + 8;
+    struct bytes file = bytes_of(document->data, (size_t)document->size);
 
-    if (lines_utf8(&text, NULL) != TALLY_OK || memchr(text.data, 0, text.size) != NULL ||
-        text_begins((const char *)text.data, "%PDF-"))
+    if (encoding_of_mark(file) == nullptr && memchr(file.data, 0, file.size) != nullptr)
         return TALLY_OK;
+    if (file.size > decoded_max) file.size = decoded_max;
+    SCOPED(scoped_free) char *decoded = malloc(ENCODING_DECODED_SIZE(file.size));
+
+    if (decoded == nullptr) return TALLY_E_NO_MEMORY;
+    (void)encoding_decode(file, decoded);
+    struct bytes text = text_bytes(decoded);
+
+    (void)bytes_skip(&text, text_bytes("\xef\xbb\xbf"));
+    if (bytes_begin_with(text, text_bytes("%PDF-"))) return TALLY_OK;
     if (text.size > DOCUMENT_VIEW_TEXT_MAX) {
         text.size = DOCUMENT_VIEW_TEXT_MAX;
         view->truncated = true;

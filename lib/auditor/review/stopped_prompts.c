@@ -99,7 +99,7 @@ static struct file file_of(const struct version_side *side,
     if (contents_bytes(side->contents, listed->path, &stored) == CONTENT_PRESENT) {
         char *text = allocated(malloc(ENCODING_DECODED_SIZE(stored.size)));
 
-        if (encoding_decode(stored, text) != NULL)
+        if (encoding_decode_stored(stored, text) != NULL)
             has_words = hash_text(text_bytes(text), &file.key);
         free(text);
     }

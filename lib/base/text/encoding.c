@@ -1,77 +1,112 @@
+/* utf8proc reads and writes UTF-8, but has no other encoding. iconv() has them in modules that
+ * the static program cannot load. */
 #include "base/text/encoding.h"
 
 #include <string.h>
+#include <utf8proc.h>
 
-size_t encoding_put_utf8(uint32_t code, uint8_t *to)
+#include "base/text/inert.h"
+
+/* The UTF-8 that a decoder has written. */
+struct decoded {
+    char *end;
+    bool has_replacements;
+};
+
+static void put(struct decoded *decoded, uint32_t character)
 {
-    static const uint8_t leads[] = {0x00, 0xc0, 0xe0, 0xf0};
-    uint32_t more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-    size_t size = 0;
+    constexpr int32_t replacement = 0xfffd;
+    const bool is_valid = character != 0 && utf8proc_codepoint_valid((int32_t)character);
 
-    to[size++] = (uint8_t)(leads[more] | code >> 6 * more);
-    while (more-- > 0) to[size++] = (uint8_t)(0x80 | (code >> 6 * more & 0x3f));
-    return size;
+    decoded->end += utf8proc_encode_char(is_valid ? (int32_t)character : replacement,
+                                         (uint8_t *)decoded->end);
+    decoded->has_replacements |= !is_valid;
 }
 
-static uint32_t unit_at(struct bytes text, size_t at, bool big)
+static uint32_t unit_at(struct bytes file, size_t at, bool big)
 {
-    return (uint32_t)text.data[at + (big ? 0 : 1)] << 8 | text.data[at + (big ? 1 : 0)];
+    return (uint32_t)file.data[at + (big ? 0 : 1)] << 8 | file.data[at + (big ? 1 : 0)];
 }
 
-size_t encoding_from_utf16(struct bytes text, bool big, uint8_t *to)
+static void put_utf16(struct decoded *decoded, struct bytes file, const char *encoding)
 {
-    size_t size = 0;
+    const bool big = strcmp(encoding, "UTF-16BE") == 0;
 
-    for (size_t at = 0; at + 1 < text.size; at += 2) {
-        uint32_t code = unit_at(text, at, big);
+    for (size_t at = 0; at + 1 < file.size; at += 2) {
+        uint32_t character = unit_at(file, at, big);
+        const uint32_t next = at + 3 < file.size ? unit_at(file, at + 2, big) : 0;
 
-        if (code >> 10 == 0x36 && at + 3 < text.size &&
-            unit_at(text, at + 2, big) >> 10 == 0x37) {
+        if ((character & 0xfc00) == 0xd800 && (next & 0xfc00) == 0xdc00) {
+            character = 0x10000 + ((character & 0x3ff) << 10) + (next & 0x3ff);
             at += 2;
-            code = 0x10000 + ((code & 0x3ff) << 10) + (unit_at(text, at, big) & 0x3ff);
-        } else if (code >> 11 == 0x1b) {
-            code = 0;
         }
-        size += encoding_put_utf8(code, to + size);
+        put(decoded, character);
     }
-    return size;
+    if (file.size % 2 != 0) put(decoded, INERT_INVALID);
 }
 
-/* Writes a NUL for a byte that has no character. iconv() needs modules that the static program
- * cannot load. */
-static size_t from_windows_1252(struct bytes text, uint8_t *to)
+const char *encoding_of_mark(struct bytes file)
+{
+    if (bytes_begin_with(file, bytes_of("\xff\xfe\0\0", 4))) return nullptr; /* UTF-32LE */
+    if (bytes_begin_with(file, text_bytes("\xff\xfe"))) return "UTF-16LE";
+    return bytes_begin_with(file, text_bytes("\xfe\xff")) ? "UTF-16BE" : nullptr;
+}
+
+bool encoding_is_known(struct bytes file)
+{
+    return encoding_of_mark(file) != nullptr || bytes_utf8(file.data, file.size);
+}
+
+const char *encoding_decode(struct bytes file, char *to)
+{
+    const char *utf16 = encoding_of_mark(file);
+    struct decoded decoded = {.end = to};
+
+    if (utf16 != nullptr)
+        put_utf16(&decoded, file, utf16);
+    else
+        while (file.size > 0) put(&decoded, inert_take(&file));
+    *decoded.end = '\0';
+    if (decoded.has_replacements) return nullptr;
+    return utf16 != nullptr ? utf16 : "UTF-8";
+}
+
+/* ---- stored texts ------------------------------------------------------------------------ */
+
+static void put_windows_1252(struct decoded *decoded, struct bytes file)
 {
     static const uint16_t from_0x80[32] = {
         0x20ac, 0,      0x201a, 0x192,  0x201e, 0x2026, 0x2020, 0x2021, 0x2c6,  0x2030, 0x160,
         0x2039, 0x152,  0,      0x17d,  0,      0,      0x2018, 0x2019, 0x201c, 0x201d, 0x2022,
         0x2013, 0x2014, 0x2dc,  0x2122, 0x161,  0x203a, 0x153,  0,      0x17e,  0x178};
-    size_t size = 0;
 
-    for (const uint8_t *at = text.data; at < text.data + text.size; at++)
-        size += encoding_put_utf8(*at >> 5 == 4 ? from_0x80[*at - 0x80] : *at, to + size);
-    return size;
+    for (const uint8_t *at = file.data; at < file.data + file.size; at++)
+        put(decoded, *at >= 0x80 && *at < 0xa0 ? from_0x80[*at - 0x80] : *at);
 }
 
-const char *encoding_decode(struct bytes file, char *to)
+static bool has_binary_controls(const char *text)
 {
-    const uint32_t first = file.size < 2 ? 0xffff : unit_at(file, 0, true);
-    const bool little = first == 0xfffe || (first & 0xff) == 0;
-    const bool wide = little || first == 0xfeff || first >> 8 == 0;
-    uint8_t *out = (uint8_t *)to;
+    for (struct bytes rest = text_bytes(text); rest.size > 0;) {
+        const uint32_t c = inert_take(&rest);
 
-    if (bytes_utf8(file.data, file.size)) {
-        if (file.size > 0) memcpy(to, file.data, file.size);
-        to[file.size] = '\0';
-        return "UTF-8";
+        if (c <= 0x08 || (c >= 0x0e && c <= 0x1a) || (c >= 0x80 && c <= 0x9f)) return true;
     }
-    if (wide && file.size % 2 != 0) return NULL;
-    const size_t size =
-        wide ? encoding_from_utf16(file, !little, out) : from_windows_1252(file, out);
+    return false;
+}
 
-    to[size] = '\0';
-    for (size_t i = 0; i < size; i++)
-        if (out[i] < '\t' || (out[i] > '\r' && out[i] < 0x1b) ||
-            (out[i] == 0xc2 && out[i + 1] < 0xa0))
-            return NULL;
-    return !wide ? "Windows-1252" : little ? "UTF-16LE" : "UTF-16BE";
+const char *encoding_decode_stored(struct bytes file, char *to)
+{
+    if (bytes_utf8(file.data, file.size)) return encoding_decode(file, to);
+    const char *utf16 = encoding_of_mark(file);
+    struct decoded decoded = {.end = to};
+
+    if (utf16 == nullptr && file.size >= 2 && file.data[1] == 0) utf16 = "UTF-16LE";
+    if (utf16 == nullptr && file.data[0] == 0) utf16 = "UTF-16BE";
+    if (utf16 != nullptr)
+        put_utf16(&decoded, file, utf16);
+    else
+        put_windows_1252(&decoded, file);
+    *decoded.end = '\0';
+    if (decoded.has_replacements || has_binary_controls(to)) return nullptr;
+    return utf16 != nullptr ? utf16 : "Windows-1252";
 }

@@ -1,4 +1,7 @@
-/* encoding - Converts texts in UTF-16 and Windows-1252 to UTF-8. Thread-safe. */
+/* encoding - Converts the bytes of a text file to UTF-8.
+ *
+ * Both decoders write a string to `to`, which has ENCODING_DECODED_SIZE() bytes, and keep a
+ * byte order mark as U+FEFF. They return the static name of the encoding. Thread-safe. */
 #ifndef TEXT_ENCODING_H
 #define TEXT_ENCODING_H
 
@@ -6,14 +9,17 @@
 
 #define ENCODING_DECODED_SIZE(size) (3 * (size_t)(size) + 1)
 
-/* Writes a code point as 1 to 4 bytes, and returns their number. */
-size_t encoding_put_utf8(uint32_t code, uint8_t *to);
-/* Converts UTF-16 to UTF-8 in `to`, which holds 3/2 of its size. Returns the size, and writes
- * a NUL for an unpaired surrogate. */
-size_t encoding_from_utf16(struct bytes text, bool big, uint8_t *to);
-/* Writes a file as UTF-8 with a final NUL to `to`, which has ENCODING_DECODED_SIZE() bytes, and
- * returns the name of its encoding; NULL if it is not text. A byte order mark is kept. The rule
- * is part of a format: see docs/spec/formats.md, "Contents of an artifact". */
+/* Returns "UTF-16LE" or "UTF-16BE" if the file begins with that byte order mark, or NULL. */
+const char *encoding_of_mark(struct bytes file);
+/* Does the file have such a mark, or is it UTF-8? */
+bool encoding_is_known(struct bytes file);
+/* Reads UTF-8, and UTF-16 with a byte order mark. For any other input it returns NULL, and `to`
+ * has U+FFFD for each NUL and for whatever is invalid. */
 const char *encoding_decode(struct bytes file, char *to);
+
+/* Reads a file of a registration's `texts` document, by the fixed rule of docs/spec/formats.md,
+ * "Contents of an artifact". Returns NULL if the file is not text, and `to` is then undefined.
+ * The rule assumes an encoding, so use it for nothing else. */
+const char *encoding_decode_stored(struct bytes file, char *to);
 
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/text/encoding.h"
 
 bool lines_take(struct bytes *rest, struct bytes *ret_line)
 {
@@ -15,17 +16,22 @@ bool lines_take(struct bytes *rest, struct bytes *ret_line)
     return true;
 }
 
+/* The parsers report other invalid bytes, or ignore them in comments. Zeros alone are the trace
+ * of a crash, which saving the file again does not repair. */
+static bool begins_unreadably(struct bytes text)
+{
+    if (text.size < 2 || memcmp(text.data, "\0\0\0\0", text.size < 4 ? text.size : 4) == 0)
+        return false;
+    return text.data[0] == 0xff || memchr(text.data, 0, 2) != nullptr;
+}
+
 enum tally_err lines_utf8(struct bytes *text, struct tally_diag *diag)
 {
-    const uint8_t *data = text->data;
-
-    /* Detect UTF-16 by its byte order mark, or by an ASCII first character. */
-    if (text->size >= 2 &&
-        ((data[0] == 0xff && data[1] == 0xfe) || (data[0] == 0xfe && data[1] == 0xff) ||
-         (data[0] == 0) != (data[1] == 0)))
+    if (encoding_of_mark(*text) != nullptr)
         return fail(diag, TALLY_E_MALFORMED, "the text is encoded as UTF-16; save it as UTF-8");
-    if (text->size >= 3 && memcmp(data, "\xef\xbb\xbf", 3) == 0)
-        *text = bytes_of(data + 3, text->size - 3);
+    if (begins_unreadably(*text))
+        return fail(diag, TALLY_E_MALFORMED, "the text is not UTF-8; save it as UTF-8");
+    (void)bytes_skip(text, text_bytes("\xef\xbb\xbf"));
     return TALLY_OK;
 }
 

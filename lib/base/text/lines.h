@@ -12,8 +12,8 @@
  * changed, when no newline is left. */
 bool lines_take(struct bytes *rest, struct bytes *ret_line);
 
-/* Skip a UTF-8 byte order mark. Errors: TALLY_E_MALFORMED if the text is UTF-16, with the
- * remedy in the diag. */
+/* Skip a UTF-8 byte order mark. Errors: TALLY_E_MALFORMED if the text begins with another
+ * mark or as UTF-16 and UTF-32 do without one. The diag has the remedy. */
 TALLY_NODISCARD enum tally_err lines_utf8(struct bytes *text, struct tally_diag *diag);
 /* As lines_utf8(), and in place also remove CR before LF, trailing spaces and tabs, and empty
  * lines at the end. Use it only for formats without significant trailing spaces. With `close`,

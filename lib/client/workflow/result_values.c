@@ -506,13 +506,6 @@ static enum tally_err add_metric(const struct result_values *values,
     char name[LIMIT_METRIC_NAME_SIZE + 1], group[sizeof name] = "", label[3 * sizeof name];
     const bool overall = metric->group[0] == '\0';
 
-    /* The code page is unknown, and a policy would not match the name under a wrong guess. */
-    if (!bytes_utf8(metric->name, strlen(metric->name)) ||
-        !bytes_utf8(metric->group, strlen(metric->group)))
-        return context_failf(values->context, TALLY_E_INVALID,
-                             "%s has a metric name or a group that is not UTF-8; save the file "
-                             "as UTF-8 (in Excel, as the file type 'CSV UTF-8')",
-                             values->path);
     if (!result_name_encode(metric->name, name) ||
         (!overall && !result_name_encode(metric->group, group)))
         return context_failf(values->context, TALLY_E_INVALID,

@@ -213,7 +213,7 @@ def cells(path):
     return [(row.version, row.name, row.source, row.base) for row in Plan(path).rows]
 
 
-@pytest.mark.parametrize(("encoding", "delimiter"), [("cp1252", ";"), ("utf-16", "\t")])
+@pytest.mark.parametrize(("encoding", "delimiter"), [("utf-8", ";"), ("utf-16", "\t")])
 def test_a_plan_is_read_as_spreadsheets_save_it(site, encoding, delimiter):
     site.add('Größe; "neu"/v1')
     site.run(site.source)
@@ -221,6 +221,14 @@ def test_a_plan_is_read_as_spreadsheets_save_it(site, encoding, delimiter):
     rows = [{key.title(): row[key] for key in reversed(row)} for row in read(site.plan)]
     write(site.plan, [*rows, {}], encoding, delimiter=delimiter)
     assert cells(site.plan) == expected
+
+
+@pytest.mark.parametrize("encoding", ["cp1252", "utf-16-le", "utf-16-be", "utf-32", "utf-32-be"])
+def test_a_plan_in_another_encoding_is_refused(tmp_path, encoding):
+    plan = tmp_path / "plan.csv"
+    plan.write_text("version,name,source\nm/1,Größe,m\n", encoding)
+    with pytest.raises(tally_ledger.InvalidError, match=r"plan\.csv is not UTF-8"):
+        Plan(plan)
 
 
 def test_a_plan_for_excel_keeps_its_form(site):

@@ -148,8 +148,10 @@ def saved_forms():
             separator.join(f'"{cell}"' if separator in cell else cell for cell in row)
             for row in [header, *rows]
         ]
-        text = choice.choice(["", "\ufeff"]) + choice.choice(["\n", "\r\n", "\r"]).join(lines)
-        payload = draft(saved(text, encoding=choice.choice(["utf-8", "utf-16-le", "utf-16-be"])))
+        mark = choice.choice(["", "\ufeff"])
+        text = mark + choice.choice(["\n", "\r\n", "\r"]).join(lines)
+        encoding = choice.choice(["utf-8", "utf-16-le", "utf-16-be"])
+        payload = draft(saved(text, encoding=encoding if mark else "utf-8"))
         check(values(payload) == want, f"{text!r} gave {values(payload)}")
         digests.add(payload["suite_digest"])
     records = [{"metric": n, "group": g, "value": float(v)} for (n, g), v in want.items()]
@@ -197,8 +199,12 @@ def plain_files():
         ("", "no metrics"),
     ]:
         refused(saved(text), message)
-    for text in ("metric;group;value\nauc;Zürich;0,9", "metric;value\nGüte;0,9"):
-        refused(saved(text, encoding="cp1252"), "not UTF-8")
+    for encoding in "cp1252", "utf-16-le", "utf-16-be", "utf-32", "utf-32-le", "utf-32-be":
+        for text in "metric;group;value\nauc;Zürich;0,9", "Güte\n\nmetric;value\nauc;0,9":
+            refused(saved(text, encoding=encoding), "not UTF-8")
+        report = saved('{"Güte": 0.9}', encoding=encoding)
+        refused(report, "not UTF-8")
+        refused(report, "not UTF-8", "--suite=s", "--tests=adapter", "--result=passed")
     unknown = tally(EVALUATE, "--draft", "--report=" + saved("mesure;valeur\nauc;0,9\nf1;0,8"))
     check("the metric 'valeur' for the group 'mesure=auc'" in unknown.text, unknown.text)
     described = [json.dumps({"auc": auc, "tests": tests}) for auc, tests in ("1a", "0a", "1b")]

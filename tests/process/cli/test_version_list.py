@@ -384,7 +384,7 @@ def files():
     for content in (
         plain.encode("utf-8-sig"),
         plain.replace("\n", "\r\n").replace(",", "\t").encode("utf-16"),
-        ("sep=;\n" + plain.replace(",", ";").replace("Doe", "Doë")).encode("cp1252"),
+        ("sep=;\n" + plain.replace(",", ";").replace("Doe", "Doë")).encode(),
         b"version,environment\na/1,staging production\n",
         b'version,environment\na/1,"Production, staging"\n',
         b"version\na/1\n",
@@ -407,6 +407,9 @@ def files():
     ):
         Path("list.csv").write_text(content)
         tally("request --key=alice --list=list.csv", status=status, says=says)
+    for encoding in "cp1252", "utf-16-le", "utf-32":
+        Path("list.csv").write_text(plain.replace("Doe", "Doë"), encoding=encoding)
+        tally("request --key=alice --list=list.csv", status=INVALID, says="list.csv: it is not UTF-8")
     write("a/1")
     tally("approve --key=bob --list=list.csv --include=b/1", status=INVALID, says="no row for b/1")
     tally("approve --key=bob --list=list.csv --version=a/1", status=USAGE, says="--version cannot")

@@ -151,7 +151,8 @@ START_TEST(each_file_has_its_text_or_a_reason)
                  "prompt.txt");
     cli_must_say("withheld, so a review cannot show their text: copy.txt, rules.txt");
     cli_must_say("too large for a review to show their text: long_prompt.txt");
-    cli_must_say("not UTF-8, so a review reads them as Windows-1252: latin.txt");
+    cli_must_say(
+        "not UTF-8, so a review may show wrong characters: latin.txt; save them as UTF-8");
     cli_must_say("covered by every check, but a review does not show their text: files in "
                  "logs/, merges.txt, train.csv");
     open_subject("model/m/version/1");

@@ -104,7 +104,7 @@ static const struct {
     {"no line feed at the end", open_end, NULL},
     {"empty lines at the end", empty_lines, NULL},
     {"UTF-16", utf16, "UTF-16; save it as UTF-8"},
-    {"UTF-16 without a mark", utf16_big_without_mark, "UTF-16; save it as UTF-8"},
+    {"UTF-16 without a mark", utf16_big_without_mark, "not UTF-8; save it as UTF-8"},
 };
 enum { WAYS_COUNT = sizeof ways / sizeof ways[0] };
 

@@ -7,15 +7,11 @@ import { decode } from '../verify/bytes.js';
 
 /** @type {Record<string, string>} */
 const ENDS = { '\n': 'LF', '\r\n': 'CRLF', '\r': 'CR' };
-// The bytes 0x80 to 0x9F of Windows-1252. The TextDecoder of some releases of Node.js reads them as ISO 8859-1.
-const WINDOWS =
-  '\u20ac\x81\u201a\u0192\u201e\u2026\u2020\u2021\u02c6\u2030\u0160\u2039\u0152\x8d\u017d\x8f' +
-  '\x90\u2018\u2019\u201c\u201d\u2022\u2013\u2014\u02dc\u2122\u0161\u203a\u0153\x9d\u017e\u0178';
 // eslint-disable-next-line no-control-regex
 const BINARY = /[\0-\x08\x0e-\x1a\x80-\x9f]/;
 
-/** @param {Uint8Array} bytes */
-function legacyEncoding([first, second]) {
+/** The fixed rule for stored texts, from docs/spec/formats.md, "Contents of an artifact". @param {Uint8Array} bytes */
+function storedEncoding([first, second]) {
   if ((first === 0xff && second === 0xfe) || second === 0) return 'UTF-16LE';
   return (first === 0xfe && second === 0xff) || first === 0 ? 'UTF-16BE' : 'Windows-1252';
 }
@@ -24,11 +20,9 @@ function legacyEncoding([first, second]) {
 export function decodeFile(bytes) {
   const utf8 = decode(bytes);
   if (utf8 !== null && !utf8.includes('\0')) return { text: utf8, encoding: 'UTF-8' };
-  const encoding = legacyEncoding(bytes);
+  const encoding = storedEncoding(bytes);
   try {
-    const text = new TextDecoder(encoding, { fatal: true, ignoreBOM: true })
-      .decode(bytes)
-      .replace(/[\x80-\x9f]/g, (one) => (encoding === 'Windows-1252' ? WINDOWS[one.charCodeAt(0) - 0x80] : one));
+    const text = new TextDecoder(encoding, { fatal: true, ignoreBOM: true }).decode(bytes);
     return BINARY.test(text) ? undefined : { text, encoding };
   } catch {
     return undefined;

@@ -1,6 +1,6 @@
 // Fetches the documents that records name, verifies their hashes in the browser, and shows them as inert text.
 import { askJson, forwards } from '../api.js';
-import { decode, hex, sha256, tagged, unhex } from '../verify/bytes.js';
+import { hex, sha256, tagged, unhex } from '../verify/bytes.js';
 import { later, save } from './dom.js';
 import { inert } from './inert.js';
 import { markdown } from './markdown.js';
@@ -83,6 +83,12 @@ async function refusal(named, response) {
   return { state: 'failed', error: problem.detail ?? `the console answered with status ${response.status}` };
 }
 
+/** Reads UTF-8, and UTF-16 with a byte order mark. Whatever is invalid becomes U+FFFD. @param {Uint8Array} bytes */
+function decodeText(bytes) {
+  const marked = { fffe: 'utf-16le', feff: 'utf-16be' }[hex(bytes.subarray(0, 2))];
+  return new TextDecoder(marked ?? 'utf-8').decode(bytes);
+}
+
 /** @param {Named} named @param {number} sizeMax @returns {Promise<Loaded>} */
 async function fetchVerified(named, sizeMax) {
   if (!(await hasDocuments())) return { state: 'withheld' };
@@ -97,9 +103,8 @@ async function fetchVerified(named, sizeMax) {
   const salt = unhex(response.headers.get('Tally-Salt') ?? '', 32);
   const found = named.salted ? salt && (await tagged('tally/commitment/v1', salt, bytes)) : await sha256(bytes);
   if (!found || hex(found) !== named.hash) return { state: 'altered' };
-  const text = decode(bytes)?.replace(/^\ufeff/, '');
-  if (text === undefined || text.includes('\0') || text.startsWith('%PDF-'))
-    return { state: 'binary', bytes, size: bytes.length };
+  const text = decodeText(bytes);
+  if (text.includes('\0') || text.startsWith('%PDF-')) return { state: 'binary', bytes, size: bytes.length };
   return { state: 'text', bytes, text, size: bytes.length };
 }
 

@@ -518,7 +518,7 @@ struct taking {
     json_t *texts;                          /* path -> its entry */
     uint64_t texts_size;
     const char *last_left_out;
-    struct names stored, kept_out, too_large, absent, not_text, weights, guessed, left_out;
+    struct names stored, kept_out, too_large, absent, not_text, weights, not_utf8, left_out;
 };
 
 static void add_name(struct names *names, const char *path)
@@ -682,9 +682,11 @@ static enum tally_err take_card(struct taking *taking)
     enum tally_err err = taking->load(run, file, &card);
     if (err != TALLY_OK || card.data == NULL) return err;
     if (!has_credential(taking, file, card.data, card.size, &leak)) { /* see take_text() */
-        err = taking->sink(taking->sink_context, MODEL_CARD_KIND,
-                           bytes_of(card.data, (size_t)card.size));
+        const struct bytes text = bytes_of(card.data, (size_t)card.size);
+
+        err = taking->sink(taking->sink_context, MODEL_CARD_KIND, text);
         taking->card = file;
+        if (!encoding_is_known(text)) add_name(&taking->not_utf8, file->path);
         add_name(&taking->stored, file->path);
     }
     document_free(&card);
@@ -744,7 +746,7 @@ static enum tally_err take_text(struct taking *taking, const struct tally_manife
     if (err != TALLY_OK) return err;
     const struct bytes bytes = bytes_of(text.data, (size_t)text.size);
     char *decoded = malloc(ENCODING_DECODED_SIZE(bytes.size));
-    const char *encoding = decoded == NULL ? NULL : encoding_decode(bytes, decoded);
+    const char *encoding = decoded == NULL ? NULL : encoding_decode_stored(bytes, decoded);
 
     if (decoded == NULL) {
         err = context_fail(taking->run->context, TALLY_E_NO_MEMORY, NULL);
@@ -770,7 +772,7 @@ static enum tally_err take_text(struct taking *taking, const struct tally_manife
     } else {
         err = workflow_put(taking->run, taking->texts, file->path,
                            entry_of(bytes, encoding, decoded));
-        if (text_begins(encoding, "Windows")) add_name(&taking->guessed, file->path);
+        if (!encoding_is_known(bytes)) add_name(&taking->not_utf8, file->path);
         taking->texts_size += text.size;
         add_name(&taking->stored, file->path);
     }
@@ -926,12 +928,12 @@ static enum tally_err take_all(struct taking *taking, struct tensors *tensors)
     note_names(taking, &taking->too_large, NOTE_ATTENTION,
                "warning: too large for a review to show their text", "");
     note_names(taking, &taking->not_text, NOTE_ATTENTION,
-               "not text, so a review cannot show them", "");
+               "not text, so a review cannot show them",
+               "; if they are text, save them as UTF-8");
     note_names(taking, &taking->weights, NOTE_ATTENTION, "weights, so their text is not stored",
                "");
-    note_names(taking, &taking->guessed, NOTE_ATTENTION,
-               "not UTF-8, so a review reads them as Windows-1252",
-               "; if that is wrong, save them as UTF-8");
+    note_names(taking, &taking->not_utf8, NOTE_ATTENTION,
+               "not UTF-8, so a review may show wrong characters", "; save them as UTF-8");
     note_names(taking, &taking->left_out, NOTE_ROUTINE,
                "part of the artifact and covered by every check, but a review does not show "
                "their text",

@@ -63,7 +63,7 @@ enum content_state contents_text(struct contents *contents, const char *path,
                                  struct bytes *ret_text);
 
 /* Like contents_text(), but also gets a file that is stored although it is not UTF-8, and no
- * NUL need follow it. encoding_decode() of base/text/encoding.h reads it. */
+ * NUL need follow it. encoding_decode_stored() of base/text/encoding.h reads it. */
 enum content_state contents_bytes(struct contents *contents, const char *path,
                                   struct bytes *ret_file);
 

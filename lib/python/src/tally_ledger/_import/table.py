@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import codecs
+import contextlib
 import csv
 import io
 import re
@@ -73,12 +74,14 @@ class Table:
 def _decode(name: str, data: bytes) -> str:
     if data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0")):
         raise InvalidError(f"{name} is a workbook", "save it in the format CSV")
-    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return data.decode("utf-16", "replace")
-    try:
-        return data.decode("utf-8-sig")
-    except UnicodeDecodeError:
-        return data.decode("cp1252", "replace")
+    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    with contextlib.suppress(UnicodeDecodeError):
+        text = data.decode("utf-16" if is_utf16 else "utf-8-sig")
+        if "\0" not in text:  # UTF-32, and UTF-16 without a mark, can decode to a text with NULs
+            return text
+    raise InvalidError(
+        f"{name} is not UTF-8 text", "save it as UTF-8 (in Excel, as the file type 'CSV UTF-8')"
+    )
 
 
 def _rows(text: str, delimiter: str) -> Iterator[tuple[int, list[str]]]:
