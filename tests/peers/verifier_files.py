@@ -90,14 +90,15 @@ def folders(page: Page) -> None:
     check(skipped(page) == sorted("extracted/" + name for name in added), f"the added files: {shown}")
     check(page.browser.ask(FRAME + ".srcdoc") == pack["pack/evidence.html"].decode(), "another page is shown")
 
-    for name, changed, words in (
-        ("beside", {"read-first.html": b"<p>Approved"}, "read-first.html"),
-        ("converted", {"pack/evidence.html": pack["pack/evidence.html"].replace(b"\n", b"\r\n")}, "line ends"),
-        ("several", {"other/evidence.html": b"<p>Approved"}, "several evidence packs"),
+    converted = pack["pack/evidence.html"].replace(b"\n", b"\r\n")
+    for name, changed, tone, words in (
+        ("beside", {"read-first.html": b"<p>Approved"}, "warn", "read-first.html"),
+        ("converted", {"pack/evidence.html": converted}, "bad", "evidence.html: the file was changed"),
+        ("several", {"other/evidence.html": b"<p>Approved"}, "warn", "several evidence packs"),
     ):
         write(Path(name), pack | changed)
         shown = page.verify(Inputs(PACK / TRUST, Path(name)))
-        check(shown.status and shown.tone == "warn" and not shown.pack and words in shown.text, f"{name}: {shown}")
+        check(shown.status and shown.tone == tone and not shown.pack and words in shown.text, f"{name}: {shown}")
 
 
 def models(page: Page) -> None:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Goal: an intact pack verifies, or the message names what the transport did to it; an altered one never verifies.
+"""Goal: an intact pack verifies, and an altered one never does; the message names each changed file.
 Method: a pack of each edition passes through imitations of archivers, file managers, editors and version control, with
 and without a seeded alteration."""
 
@@ -21,19 +21,22 @@ from support import SOURCE, Result, check, run
 Files = Mapping[str, bytes]
 INVALID, MALFORMED = 1, 2
 PAGE, MARK = "evidence.html", b"\xef\xbb\xbf"
+AGAIN = "; get the pack again"
+CHANGED = "the file was changed" + AGAIN
 
-# The cause that must be named, and the change to one file.
-CONVERSIONS: list[tuple[str, Callable[[bytes], bytes]]] = [
-    ("line_ends", lambda data: re.sub(rb"\r?\n", b"\r\n", data)),
-    ("line_ends", lambda data: data.replace(b"\r\n", b"\n")),
-    ("line_ends", lambda data: re.sub(rb"\r?\n", b"\r", data)),
-    ("encoding", lambda data: MARK + data),
-    ("encoding", lambda data: data.decode().encode("utf-16")),
-    ("encoding", lambda data: data.decode().encode("cp1252", "ignore")),
-    ("white_space", lambda data: data + b"\n"),
-    ("truncated", lambda _: b""),
-    ("placeholder", lambda data: b"version https://git-lfs.github.com/spec/v1\nsize %d\n" % len(data)),
-]
+CONVERSIONS: dict[str, Callable[[bytes], bytes]] = {
+    "CRLF": lambda data: re.sub(rb"\r?\n", b"\r\n", data),
+    "LF": lambda data: data.replace(b"\r\n", b"\n"),
+    "CR": lambda data: re.sub(rb"\r?\n", b"\r", data),
+    "a byte order mark": lambda data: MARK + data,
+    "UTF-16": lambda data: data.decode().encode("utf-16"),
+    "Windows-1252": lambda data: data.decode().encode("cp1252", "ignore"),
+    "a blank line": lambda data: data + b"\n",
+    "a final space": lambda data: data.removesuffix(b"\n") + b" \n",
+    "no final newline": lambda data: data.removesuffix(b"\n"),
+    "no content": lambda _: b"",
+    "a Git LFS pointer": lambda data: b"version https://git-lfs.github.com/spec/v1\nsize %d\n" % len(data),
+}
 
 
 def verify(*words: str, trust: str = TRUST) -> Result:
@@ -87,9 +90,14 @@ def journeys(rng: random.Random, pack: Files, trust: str) -> None:
         check(Path(found["pack"], PAGE).read_bytes() == pack[PAGE], "the result names another folder")
     check("ignored    desktop.ini" in verify("received", trust=trust).out, "the text does not name an ignored file")
 
-    _, to_windows = CONVERSIONS[0]
-    result = deliver({name: to_windows(data) for name, data in pack.items()}, trust=trust)
-    check(result.status == MALFORMED and "line ends" in result.err and result.err.count("\n") == 1, result.text)
+    result = deliver({name: CONVERSIONS["CRLF"](data) for name, data in pack.items()}, trust=trust)
+    check(result.status == MALFORMED and f"{PAGE}: {CHANGED}" in result.err, result.text)
+
+    # The receipts agree with each other, and each would verify alone.
+    for change in "a blank line", "a final space":
+        receipts = {name: CONVERSIONS[change](data) for name, data in pack.items() if name.startswith("receipts/")}
+        result = deliver({**pack, **receipts}, trust=trust)
+        check(result.status > 0 and result.err.count(CHANGED) == len(receipts), f"{change}: {result.text}")
 
     for name in one_of_each_kind(rng, pack):
         files, _ = extracted(rng, altered(rng, pack, name))
@@ -101,20 +109,17 @@ def conversions(rng: random.Random, pack: Files) -> None:
     write(Path("converted"), pack)
     for name in one_of_each_kind(rng, pack):
         path = Path("converted", name)
-        for cause, convert in CONVERSIONS:
+        for change, convert in CONVERSIONS.items():
             if convert(pack[name]) == pack[name]:
                 continue
             path.write_bytes(convert(pack[name]))
             found = verify("converted", "--json").json()
-            faults = [(fault["file"], fault["cause"]) for fault in found["faults"]]
+            faults = [(fault["file"], AGAIN in fault["message"]) for fault in found["faults"]]
             if found["ok"]:
-                check(path.suffix == ".salt", f"{cause} in {name} is accepted")  # only a salt's digits count
+                check(path.suffix == ".salt", f"{change} in {name} is accepted")  # only a salt's digits count
             else:
-                check(faults == [(name, cause)], f"{cause} in {name}: {found['faults']}")
+                check(faults == [(name, True)], f"{change} in {name}: {found['faults']}")
         path.write_bytes(pack[name])
-    for cause, convert in CONVERSIONS:
-        found = deliver({name: convert(data) for name, data in pack.items()}, "--json").json()
-        check({fault["cause"] for fault in found["faults"]} == {cause}, f"{cause} in all files: {found['faults']}")
 
 
 def folders(pack: Files) -> None:
@@ -123,17 +128,17 @@ def folders(pack: Files) -> None:
     for files, words in (
         (nested | {"a.html": forged, "read-first.html": forged}, "read-first.html: anything beside the pack"),
         (nested | {"__MACOSX/read-first.html": forged}, "__MACOSX/: anything beside the pack"),
-        (nested | {PAGE: forged}, "subfolders"),
+        (nested | {PAGE: forged}, "receipts: the folder is missing"),
         (nested | below("copy/", pack), "has 2 evidence packs"),
         ({"pack.zip": zipped(pack)}, "is not an evidence pack"),
         ({**pack, "status/other.tlog-proof": pack[receipt]}, "does not belong"),
         ({**pack, PAGE: forged}, "does not match the records"),
-        ({**pack, PAGE: pack[PAGE][:4096]}, "lacks its end"),
-        ({**pack, "diff.json": pack["diff.json"][:64]}, "lacks its end"),
-        ({**pack, receipt: pack[receipt][:512]}, "lacks its end"),
-        ({**pack, PAGE: pack[PAGE].replace(b"<!doctype", b"<!DOCTYPE")}, "a browser"),
-        ({Path(name).name: data for name, data in pack.items()}, "without its subfolders"),
-        ({name.replace("/", "\\"): data for name, data in pack.items()}, "without its subfolders"),
+        ({**pack, PAGE: pack[PAGE][:4096]}, f"{PAGE}: {CHANGED}"),
+        ({**pack, "diff.json": pack["diff.json"][:64]}, f"diff.json: {CHANGED}"),
+        ({**pack, receipt: pack[receipt][:512]}, f"{receipt}: {CHANGED}"),
+        ({**pack, PAGE: pack[PAGE].replace(b"<!doctype", b"<!DOCTYPE")}, f"{PAGE}: {CHANGED}"),
+        ({Path(name).name: data for name, data in pack.items()}, "receipts: the folder is missing"),
+        ({name.replace("/", "\\"): data for name, data in pack.items()}, "receipts: the folder is missing"),
     ):
         result = deliver(files)
         check(result.status > 0 and words in result.err and result.out == "", f"{words}: {result.text}")
@@ -145,9 +150,9 @@ def archives(pack: Files) -> None:
     for data, words in (
         (Path(shutil.make_archive("mailed", "zip", ".", "pack")).read_bytes(), "another program made it; extract it"),
         (Path(shutil.make_archive("mailed", "gztar", ".", "pack")).read_bytes(), "extract it"),
-        (own[: len(own) // 2], "lacks its end"),
-        (own.replace(b"\n", b"\r\n"), "line ends"),
-        (own.replace(b"\r\n", b"\n"), "line ends"),
+        (own[: len(own) // 2], "changed or damaged"),
+        (own.replace(b"\n", b"\r\n"), "changed or damaged"),
+        (own.replace(b"\r\n", b"\n"), "changed or damaged"),
         (own.replace(b"alice", b"alica"), "changed or damaged"),
         (pack[PAGE], "only the page"),
     ):

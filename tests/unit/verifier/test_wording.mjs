@@ -323,11 +323,11 @@ test('evidence without a past answers only whether the version may run', async (
   }
 });
 
-test('transport is blamed only if it explains every fault, whatever a fault quotes', async () => {
+test('files beside a pack are a mistake only if they are every fault, whatever a fault quotes', async () => {
   for (const [causes, tone, words] of [
-    [['line_ends'], 'warn', /transport/],
+    [[null], 'bad', /was altered/],
     [['beside_pack'], 'warn', /beside/],
-    [['line_ends', null], 'bad', /was altered/],
+    [['beside_pack', null], 'bad', /was altered/],
   ]) {
     const faults = causes.map((cause) => ({ file: 'evidence.html', cause }));
     const verdict = await shown(async () => result({ ok: false, faults }, 15, ['is an archive of another program']));

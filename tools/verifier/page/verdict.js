@@ -145,14 +145,12 @@ const MISTAKES = {
 };
 
 /**
- * Returns a sentence if every fault of a pack has a known cause. Such damage could also conceal an alteration.
+ * Returns a sentence if the only faults are files beside the pack.
  * @type {(faults: {cause: string | null}[]) => string | undefined}
  */
-function damageOf(faults) {
-  if (faults.length === 0 || faults.some(({ cause }) => !cause)) return undefined;
-  if (faults.every(({ cause }) => cause === 'beside_pack'))
-    return 'This folder has other files beside the evidence pack; choose only the pack’s own folder.';
-  return 'This pack has changes of a kind that transport causes. Do not rely on it until an exact copy is verified.';
+function mistakeOf(faults) {
+  if (faults.some(({ cause }) => cause !== 'beside_pack')) return undefined;
+  return 'This folder has other files beside the evidence pack; choose only the pack’s own folder.';
 }
 
 /** @type {(findings: Findings) => Verdict} */
@@ -160,7 +158,7 @@ function ofRejection({ evidence: { status, notes, json, cause } }) {
   if (status === STATUS.INVALID || status === STATUS.USAGE)
     return { tone: 'warn', label: 'Not verified', sentence: 'These files or this question cannot be used.', notes };
   const mistake = json?.faults?.some((/** @type {any} */ { file }) => file !== 'trust file')
-    ? damageOf(json.faults)
+    ? mistakeOf(json.faults)
     : MISTAKES[cause ?? (status === STATUS.TOO_LARGE ? 'file_too_large' : '')];
   if (mistake) return { tone: 'warn', label: 'Not verified', sentence: mistake, notes };
   const altered = json?.faults && status === STATUS.MISMATCH ? 'This evidence pack was altered.' : null;

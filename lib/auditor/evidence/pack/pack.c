@@ -147,17 +147,18 @@ static bool is_part(const struct pack *pack, const char *name)
     return strcmp(name, PACK_PAGE) == 0 || strcmp(name, PACK_RECEIPTS) == 0;
 }
 
-/* Without their folders, the pack's own files lie next to the page, and must not be removed. */
+/* Without their folders, the pack's own files lie next to the page, and must not be removed.
+ * refuse_folder() reports that case once. */
 static enum tally_err refuse_file(const struct pack *pack, const char *path)
 {
     if (disk_exists(PACK_FILE(pack->directory, PACK_RECEIPTS))) return pack_foreign(pack, path);
-    return pack_damaged(pack, path, TALLY_E_MISMATCH, PACK_CAUSE_FOLDERS_LOST);
+    return TALLY_E_MISMATCH;
 }
 
 static enum tally_err refuse_folder(const struct pack *pack, const char *path, int error)
 {
     if (error != ENOENT) return pack_fault(pack, path, TALLY_E_IO, "%s", strerror(error));
-    return pack_damaged(pack, path, TALLY_E_NOT_FOUND, PACK_CAUSE_FOLDERS_LOST);
+    return pack_fault(pack, path, TALLY_E_NOT_FOUND, "the folder is missing" PACK_GET_AGAIN);
 }
 
 /* Lists the receipts or, with `top`, the files next to the page. Reports foreign files, because
@@ -190,6 +191,16 @@ static void list_folder(struct reader *reader, bool top)
         qsort(reader->numbers, reader->count, sizeof *reader->numbers, pack_compare_numbers);
 }
 
+static bool has_changed_white_space(struct bytes checkpoint)
+{
+    const bool ends_line = checkpoint.data[checkpoint.size - 1] == '\n';
+    const bool ends_blank =
+        checkpoint.size >= 2 && checkpoint.data[checkpoint.size - 2] == '\n';
+
+    return !ends_line || ends_blank || bytes_contain(checkpoint, "\r\n") ||
+           bytes_contain(checkpoint, " \n");
+}
+
 /* Identifies the receipt's note. The file must be exactly as tlogproof_put() writes it. */
 static enum tally_err find_note(struct reader *reader, struct bytes file, uint8_t *ret_note,
                                 struct tally_diag *diag)
@@ -198,8 +209,8 @@ static enum tally_err find_note(struct reader *reader, struct bytes file, uint8_
     const enum tally_err err = tlogproof_parse(file.data, file.size, &proof, diag);
 
     /* The judge tolerates white space, but such a note must not be taken for the usual one. */
-    if (err == TALLY_OK && pack_cause_of_proof(file) != PACK_CAUSE_UNKNOWN)
-        return TALLY_E_MISMATCH;
+    if (err == TALLY_OK && has_changed_white_space(proof.checkpoint))
+        return fail(diag, TALLY_E_MISMATCH, "its white space was changed" PACK_GET_AGAIN);
     for (uint8_t i = 0; i < NOTES_MAX && err == TALLY_OK; i++) {
         struct pack_note *known = &reader->known[i];
 
@@ -278,10 +289,10 @@ static void check_notes(struct reader *reader)
     reader->pack->checkpoint = reader->known[usual].note;
     for (uint32_t i = 0; i < reader->count; i++)
         if (reader->notes[i] != NOTES_MAX && reader->notes[i] != usual)
-            note_error(
-                reader,
-                pack_fault(reader->pack, PACK_PATH(reader->numbers[i]), TALLY_E_MISMATCH,
-                           "its checkpoint differs from the checkpoint of the other receipts"));
+            note_error(reader,
+                       pack_fault(reader->pack, PACK_PATH(reader->numbers[i]), TALLY_E_MISMATCH,
+                                  "its checkpoint differs from the checkpoint of the other "
+                                  "receipts" PACK_GET_AGAIN));
 }
 
 /* ---- subjects ---------------------------------------------------------------------------- */

@@ -18,7 +18,6 @@
 #include "base/text/text.h"
 
 enum {
-    END_SIZE = 22, /* of the record that ends a zip file */
     ENTRIES_MAX = ZIP_WRITER_ENTRIES_MAX,
     NAME_SIZE = sizeof PACK_DOCUMENTS + NAME_MAX + 1,
     SIGNATURE_SIZE_MAX = 32,
@@ -225,28 +224,21 @@ static enum tally_err compare(int fd, uint64_t size, const char *directory,
     return same ? TALLY_OK : TALLY_E_MALFORMED;
 }
 
-/* Returns what happened to a refused file, and the remedy. Sets *ret_cause. */
+/* Returns why a file is refused, and the remedy. Sets *ret_cause. */
 static const char *explain(int fd, uint64_t size, const char **ret_cause)
 {
     /* The first header up to its checksum, as zip_writer.c writes it. */
     static const uint8_t own[] = {'P', 'K', 3, 4, 10, 0, 0, 0, 0, 0, 0, 0, 0x21, 0};
-    uint8_t start[sizeof own], end[2 * END_SIZE];
+    uint8_t start[sizeof own];
     struct zip zip = {0};
     struct zip_entry entry;
     const bool has_directory = zip_open(fd, size, &zip) && zip_next(&zip, &entry);
-    const bool has_end = size >= sizeof end &&
-                         file_read_at(fd, end, sizeof end, size - sizeof end) &&
-                         bytes_contain(bytes_of(end, sizeof end), "PK\5\6");
     const bool begins_as_own =
         file_read_at(fd, start, sizeof start, 0) && memcmp(start, own, sizeof own) == 0;
 
     zip_close(&zip);
     *ret_cause = has_directory && !begins_as_own ? "foreign_archive" : "damaged_archive";
-    if (!has_directory && !has_end)
-        return "it lacks its end, as after an interrupted download; get it again";
-    if (!has_directory)
-        return "bytes were added or removed, as when a transfer changes line ends; copy it "
-               "again in binary mode";
+    if (!has_directory) return "it was changed or damaged; get it again";
     if (begins_as_own)
         return "it was changed or damaged; get it again, or extract it and verify the folder";
     return "another program made it; extract it and verify the folder";

@@ -137,30 +137,16 @@ static enum tally_err keep_file(struct reading *reading, const char *name,
     return TALLY_OK;
 }
 
-static enum tally_err refuse_salt(const struct pack *pack, const char *name)
-{
-    enum { EXAMINED_SIZE_MAX = 1024 };
-    struct bytes file;
-    const enum tally_err err = disk_read(PACK_FILE(pack->directory, name), EXAMINED_SIZE_MAX,
-                                         region_arena(pack->region), &file, NULL);
-    const enum pack_cause cause =
-        err == TALLY_OK ? pack_cause_of_text(file) : PACK_CAUSE_UNKNOWN;
-
-    if (cause != PACK_CAUSE_UNKNOWN) return pack_damaged(pack, name, TALLY_E_MISMATCH, cause);
-    return pack_fault(pack, name, TALLY_E_MISMATCH, "the file is not a salt");
-}
-
 static enum tally_err refuse_changed(const struct pack *pack, const struct pack_document *entry,
-                                     const char *name, const struct document *found)
+                                     const char *name)
 {
     const struct document_id *id = &entry->file->id;
-    const enum pack_cause cause = pack_cause_of_document(found, &id->hash);
 
-    if (cause != PACK_CAUSE_UNKNOWN) return pack_damaged(pack, name, TALLY_E_MISMATCH, cause);
-    return pack_fault(pack, name, TALLY_E_MISMATCH,
-                      "the document%s was changed: it is not the one that record %llu names",
-                      id->salted ? " or its salt" : "",
-                      (unsigned long long)pack->records[entry->position].index);
+    return pack_fault(
+        pack, name, TALLY_E_MISMATCH,
+        "the document%s was changed: it is not the one that record %llu names" PACK_GET_AGAIN,
+        id->salted ? " or its salt" : "",
+        (unsigned long long)pack->records[entry->position].index);
 }
 
 static enum tally_err read_file(struct reading *reading, const struct pack_document *entry,
@@ -179,12 +165,12 @@ static enum tally_err read_file(struct reading *reading, const struct pack_docum
     if (err != TALLY_OK || content != TALLY_OK) return err != TALLY_OK ? err : content;
     if (id->salted)
         err = document_salt_read(PACK_FILE(reading->pack->directory, salt_name), salt, NULL);
-    if (err != TALLY_OK) return refuse_salt(pack, salt_name);
+    if (err != TALLY_OK) return pack_changed(pack, salt_name, TALLY_E_MISMATCH);
     err = document_load(PACK_FILE(reading->pack->directory, name), id->salted ? salt : NULL,
                         &document, &diag);
     if (err != TALLY_OK) return pack_fault(pack, name, err, "%s", diag.text);
     if (document.data == NULL || !hash_equal(&document.id.hash, &id->hash))
-        err = refuse_changed(pack, entry, name, &document);
+        err = refuse_changed(pack, entry, name);
     else if (strcmp(strrchr(name, '.'), pack_document_extension(&document)) != 0)
         err = pack_fault(pack, name, TALLY_E_MISMATCH,
                          "the file was renamed; its name must end in %s",

@@ -7,15 +7,19 @@
 
 #include <tally/err.h>
 
-#include "auditor/evidence/pack/pack_transport.h"
+#include "base/bytes.h"
+
+/* Ends the text of a fault that shows a changed pack. Mail, editors and version control change
+ * files too, but a verifier cannot tell their changes from an attacker's. */
+#define PACK_GET_AGAIN "; get the pack again, as a zip file"
 
 struct pack;
 
 struct pack_fault {
-    const char *file;      /* usually a path below the pack; it need not be UTF-8 */
-    const char *text;      /* what is wrong with it */
-    enum tally_err err;    /* never TALLY_OK */
-    enum pack_cause cause; /* what the transport seems to have done */
+    const char *file;   /* usually a path below the pack; it need not be UTF-8 */
+    const char *text;   /* what is wrong with it */
+    enum tally_err err; /* never TALLY_OK */
+    const char *cause;  /* "beside_pack", or NULL for a fault of the pack itself */
 };
 
 struct pack_findings {
@@ -25,12 +29,13 @@ struct pack_findings {
     uint32_t ignored_count;
 };
 
-/* Append a fault without a known cause. */
+/* Append a fault with a text of its own. */
 enum tally_err pack_fault(const struct pack *pack, const char *file, enum tally_err err,
                           const char *format, ...) __attribute__((format(printf, 4, 5)));
-/* Append a fault with a cause, which must not be PACK_CAUSE_UNKNOWN. */
-enum tally_err pack_damaged(const struct pack *pack, const char *file, enum tally_err err,
-                            enum pack_cause cause);
+/* Append the fault that a file is not as Tally writes it. */
+enum tally_err pack_changed(const struct pack *pack, const char *path, enum tally_err err);
+/* Append the fault that a file or folder lies beside the pack: TALLY_E_MISMATCH. */
+enum tally_err pack_beside(const struct pack *pack, const char *path);
 /* Append the fault that a file does not belong to the pack: TALLY_E_MISMATCH. */
 enum tally_err pack_foreign(const struct pack *pack, const char *path);
 /* Append the fault that a file is missing: TALLY_E_NOT_FOUND. */

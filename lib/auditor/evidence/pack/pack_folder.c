@@ -164,8 +164,7 @@ static void descend(struct pack *pack, struct listing names, const char *inner)
 
     for (uint32_t i = 0; i < names.count; i++) {
         if (strcmp(names.items[i], inner) == 0 || pack_ignore(pack, names.items[i])) continue;
-        (void)pack_damaged(pack, shown_path(pack, names.items[i]), TALLY_E_MISMATCH,
-                           PACK_CAUSE_BESIDE_PACK);
+        (void)pack_beside(pack, shown_path(pack, names.items[i]));
     }
     pack->prefix = shown_path(pack, inner);
     pack->directory = region_printf(pack->region, "%s%s%s", pack->directory, separator, inner);

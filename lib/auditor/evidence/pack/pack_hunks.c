@@ -22,12 +22,7 @@ enum tally_err pack_hunks_read(struct pack_hunks *hunks, const struct pack *pack
     hunks->given = json_loadb((const char *)hunks->file.data, hunks->file.size,
                               JSON_REJECT_DUPLICATES, NULL);
     if (json_object_size(hunks->given) > 0) return TALLY_OK;
-    const enum pack_cause cause = pack_cause_of_json(hunks->file);
-
-    if (cause != PACK_CAUSE_UNKNOWN)
-        return pack_damaged(pack, PACK_DIFF, TALLY_E_MALFORMED, cause);
-    return pack_fault(pack, PACK_DIFF, TALLY_E_MALFORMED,
-                      "the file was changed: it is not a JSON object with hunks");
+    return pack_changed(pack, PACK_DIFF, TALLY_E_MALFORMED);
 }
 
 /* Returns a writer's hunks if they fit into the file, or else NULL. */

@@ -19,7 +19,7 @@ struct pack_result {
 struct json_t *pack_result_json(const struct pack_result *result);
 /* Print the verdict, the warnings and the details of a verified pack. */
 void pack_result_print(struct output *output, const struct pack_result *result);
-/* Print a note for each fault. Faults with the same cause share one. */
+/* Print a note for each fault. */
 void pack_result_note_faults(struct output *output, const struct pack_result *result);
 
 /* The parts of these for edition 7 (pack_result_history.c). NULL gives a JSON null. */

@@ -42,7 +42,7 @@ static json_t *faults_json(const struct pack *pack)
 
         out_push_pack(list, "{s:o, s:s, s:o, s:s?}", "file", readable(pack, fault->file),
                       "error", tally_err_name(fault->err), "message", readable(pack, message),
-                      "cause", pack_cause_name(fault->cause));
+                      "cause", fault->cause);
     }
     return list;
 }

@@ -287,22 +287,9 @@ void pack_result_print(struct output *output, const struct pack_result *result)
 void pack_result_note_faults(struct output *output, const struct pack_result *result)
 {
     const struct pack_findings *findings = result->pack->findings;
-    uint32_t counts[PACK_CAUSES_COUNT] = {0};
-    bool noted[PACK_CAUSES_COUNT] = {false};
 
-    for (uint32_t i = 0; i < findings->faults_count; i++) counts[findings->faults[i].cause]++;
-    for (uint32_t i = 0; i < findings->faults_count; i++) {
-        const struct pack_fault *fault = &findings->faults[i];
-        const bool names_each =
-            fault->cause == PACK_CAUSE_UNKNOWN || fault->cause == PACK_CAUSE_BESIDE_PACK;
-
-        if (names_each || counts[fault->cause] == 1)
-            output_note(output, "%s: %s", fault->file, fault->text);
-        else if (!noted[fault->cause])
-            output_note(output, "%s and %u more: %s", fault->file, counts[fault->cause] - 1,
-                        fault->text);
-        noted[fault->cause] = true;
-    }
+    for (uint32_t i = 0; i < findings->faults_count; i++)
+        output_note(output, "%s: %s", findings->faults[i].file, findings->faults[i].text);
     if (findings->faults_count > 0 && result->pack->prefix != NULL)
         output_note(output, "the pack is in '%s', and is not verified",
                     result->pack->directory);

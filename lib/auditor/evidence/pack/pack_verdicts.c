@@ -331,7 +331,7 @@ static enum tally_err read_verdict(const struct pack *pack, struct pack_subject 
     /* A proof under another checkpoint could be a yes from before a revocation. */
     if (err == TALLY_OK && !bytes_equal(proof.checkpoint, pack->checkpoint))
         err = fail(&diag, TALLY_E_MISMATCH,
-                   "its checkpoint differs from the checkpoint of the receipts");
+                   "its checkpoint differs from the checkpoint of the receipts" PACK_GET_AGAIN);
     if (err == TALLY_OK)
         err = tally_status_verify_at(pack->trust.data, pack->trust.size, file.data, file.size,
                                      &question, clock_wall_ms(), &status, &diag);

@@ -14,6 +14,7 @@
 #include "auditor/log/recoveries.h"
 #include "base/assert.h"
 #include "base/os/clock.h"
+#include "base/scoped.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
 #include "base/text/out_values.h"
@@ -72,8 +73,7 @@ static enum tally_err take_question(struct check *check)
     uint64_t edition = 0;
 
     if (!bytes_begin_with(check->page, text_bytes(page_start)))
-        return pack_fault(&check->pack, PACK_PAGE, TALLY_E_MALFORMED,
-                          "the file does not start with the header of an evidence page");
+        return pack_changed(&check->pack, PACK_PAGE, TALLY_E_MALFORMED);
     const struct bytes number = next_word(&at), subject = next_word(&at);
     const bool whole =
         decimal_parse((const char *)number.data, number.size, UINT32_MAX, &edition) &&
@@ -109,16 +109,12 @@ static enum tally_err read_page(struct check *check)
         return pack_fault(pack, PACK_PAGE, err, "the file is larger than the limit of %d MiB",
                           PAGE_SIZE_MAX >> 20);
     if (err != TALLY_OK) return pack_fault(pack, PACK_PAGE, err, "%s", tally_err_text(err));
-    const enum pack_cause cause = pack_cause_of_page(check->page);
-    const bool has_header = bytes_begin_with(check->page, text_bytes(page_start));
-
-    if (cause != PACK_CAUSE_UNKNOWN && !has_header)
-        return pack_damaged(pack, PACK_PAGE, TALLY_E_MALFORMED, cause);
     /* The header comes first, because a newer edition may end differently. */
-    const enum tally_err header = take_question(check);
-
-    if (header != TALLY_OK || cause == PACK_CAUSE_UNKNOWN) return header;
-    return pack_damaged(pack, PACK_PAGE, TALLY_E_MISMATCH, cause);
+    TRY(take_question(check));
+    /* The page lists the receipts, so a part of it would make intact ones look foreign. */
+    if (!bytes_contain(check->page, "</html>"))
+        return pack_changed(pack, PACK_PAGE, TALLY_E_MISMATCH);
+    return TALLY_OK;
 }
 
 /* ---- comparing the page with the records ------------------------------------------------- */
@@ -253,13 +249,7 @@ static enum tally_err compare_guide(struct check *check)
 
     if (err == TALLY_E_NOT_FOUND) return pack_missing(&check->pack, PACK_GUIDE);
     if (err == TALLY_OK && bytes_equal(text, text_bytes(pack_guide))) return TALLY_OK;
-    const enum pack_cause cause = err == TALLY_OK
-                                      ? pack_cause_of_difference(text, text_bytes(pack_guide))
-                                      : PACK_CAUSE_UNKNOWN;
-
-    if (cause != PACK_CAUSE_UNKNOWN)
-        return pack_damaged(&check->pack, PACK_GUIDE, TALLY_E_MISMATCH, cause);
-    return pack_fault(&check->pack, PACK_GUIDE, TALLY_E_MISMATCH, "the file was changed");
+    return pack_changed(&check->pack, PACK_GUIDE, TALLY_E_MISMATCH);
 }
 
 /* Copies the rest of the line from the first byte that differs. A NUL follows each page. */
@@ -274,22 +264,19 @@ static enum tally_err refuse_page(const struct check *check, struct bytes expect
 {
     const struct pack *pack = &check->pack;
     const struct bytes page = check->page;
-    const enum pack_cause cause = pack_cause_of_difference(page, expected);
     char says[EXCERPT_SIZE], should[EXCERPT_SIZE];
     size_t at = 0, line = 1;
 
-    if (cause != PACK_CAUSE_UNKNOWN)
-        return pack_damaged(pack, PACK_PAGE, TALLY_E_MISMATCH, cause);
     /* The page states the hash of the diff file, which is written without a newline. */
     if (check->hunks.given != NULL && bytes_contain(check->hunks.file, "\n"))
-        return pack_damaged(pack, PACK_DIFF, TALLY_E_MISMATCH, PACK_CAUSE_WHITE_SPACE);
+        return pack_changed(pack, PACK_DIFF, TALLY_E_MISMATCH);
     while (at < expected.size && at < page.size && expected.data[at] == page.data[at])
         line += page.data[at++] == '\n';
     excerpt(page, at, says);
     excerpt(expected, at, should);
     return pack_fault(pack, PACK_PAGE, TALLY_E_MISMATCH,
-                      "line %zu does not match the records: '%s' should be '%s'", line, says,
-                      should);
+                      "line %zu does not match the records: '%s' should be '%s'" PACK_GET_AGAIN,
+                      line, says, should);
 }
 
 static enum tally_err compare_page(struct check *check)
