@@ -5,6 +5,7 @@
 #include "base/text/lines.h"
 #include "support/check_main.h"
 #include <check.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* RFC 4648 section 10. */
@@ -52,18 +53,87 @@ START_TEST(refuses)
 }
 END_TEST
 
-START_TEST(every_length_round_trips)
-{
-    unsigned char data[64];
-    unsigned char back[64];
-    char text[BASE64_TEXT_SIZE(sizeof data)];
+static const char alphabet[] =
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-    for (size_t i = 0; i < sizeof data; i++) data[i] = (unsigned char)(i * 37 + 11);
-    for (size_t size = 0; size <= sizeof data; size++) {
+/* Longer than two of the pieces in which base64.c encodes. */
+constexpr size_t DATA_SIZE_MAX = 1600;
+constexpr size_t TEXT_SIZE_MAX = BASE64_TEXT_SIZE(DATA_SIZE_MAX);
+
+/* The grammar of RFC 4648 section 4, with the zero bits of section 3.5. */
+static bool follows_grammar(const char *text, size_t size)
+{
+    size_t digits = 0;
+
+    while (digits < size && memchr(alphabet, text[digits], 64) != nullptr) digits++;
+    const size_t padding = size - digits;
+
+    if (size % 4 != 0 || padding > 2 || memcmp(text + digits, "==", padding) != 0) return false;
+    if (padding == 0) return true;
+    return (strchr(alphabet, text[digits - 1]) - alphabet) % (padding == 1 ? 4 : 16) == 0;
+}
+
+/* Is the text accepted exactly if it follows the grammar, and then as its value's only text? */
+static bool is_judged_correctly(const char *text, size_t size)
+{
+    const bool is_valid = follows_grammar(text, size);
+    uint8_t data[TEXT_SIZE_MAX];
+    char again[TEXT_SIZE_MAX];
+
+    if (base64_decode(text, size, nullptr) != is_valid) return false;
+    if (base64_decode(text, size, data) != is_valid) return false;
+    if (!is_valid) return true;
+    base64_encode(data, base64_decoded_size(text, size), again);
+    return memcmp(again, text, size) == 0;
+}
+
+START_TEST(only_the_canonical_text_survives_a_changed_byte)
+{
+    const size_t size = strlen(known[_i].text);
+    char text[16];
+
+    for (size_t at = 0; at <= size; at++)
+        for (int byte = 0; byte < 256; byte++) {
+            strcpy(text, known[_i].text);
+            text[at] = (char)byte;
+            ck_assert_msg(is_judged_correctly(text, at < size ? size : size + 1),
+                          "byte %d at %zu of '%s'", byte, at, known[_i].text);
+        }
+}
+END_TEST
+
+START_TEST(padding_is_valid_only_at_the_end)
+{
+    char text[TEXT_SIZE_MAX];
+
+    for (size_t at = 0; at < sizeof text; at += 4) {
+        memset(text, 'A', sizeof text);
+        text[at + 3] = '=';
+        ck_assert_msg(is_judged_correctly(text, sizeof text), "padding at %zu", at + 3);
+    }
+}
+END_TEST
+
+START_TEST(random_data_round_trips_and_random_changes_are_judged_correctly)
+{
+    unsigned seed = 1;
+
+    for (size_t size = 1; size <= DATA_SIZE_MAX; size++) {
+        const size_t text_size = BASE64_TEXT_SIZE(size);
+        uint8_t data[DATA_SIZE_MAX], back[DATA_SIZE_MAX];
+        char text[TEXT_SIZE_MAX + 1];
+
+        for (size_t i = 0; i < size; i++) data[i] = (uint8_t)rand_r(&seed);
+        text[text_size] = '!';
         base64_encode(data, size, text);
-        ck_assert_uint_eq(base64_decoded_size(text, BASE64_TEXT_SIZE(size)), size);
-        ck_assert(base64_decode(text, BASE64_TEXT_SIZE(size), back));
+        ck_assert_msg(text[text_size] == '!', "size %zu: a byte too many is written", size);
+        ck_assert_uint_eq(base64_decoded_size(text, text_size), size);
+        ck_assert(base64_decode(text, text_size, back));
         ck_assert_mem_eq(data, back, size);
+        const size_t at = (size_t)rand_r(&seed) % text_size;
+
+        text[at] = (char)rand_r(&seed);
+        ck_assert_msg(is_judged_correctly(text, text_size), "size %zu, at %zu", size, at);
     }
 }
 END_TEST
@@ -131,7 +201,10 @@ static Suite *make_suite(void)
 
     tcase_add_loop_test(tc, known_answers, 0, sizeof known / sizeof known[0]);
     tcase_add_loop_test(tc, refuses, 0, sizeof refused / sizeof refused[0]);
-    tcase_add_test(tc, every_length_round_trips);
+    tcase_add_loop_test(tc, only_the_canonical_text_survives_a_changed_byte, 0,
+                        sizeof known / sizeof known[0]);
+    tcase_add_test(tc, padding_is_valid_only_at_the_end);
+    tcase_add_test(tc, random_data_round_trips_and_random_changes_are_judged_correctly);
     tcase_add_loop_test(tc, decimal_numbers, 0, sizeof numbers / sizeof numbers[0]);
     tcase_add_test(tc, lines_end_with_newlines);
     suite_add_tcase(suite, tc);
