@@ -2,7 +2,8 @@
  * type. Thread-safe.
  *
  * The C library's conversions count leap seconds under a time zone such as right/UTC, even for
- * UTC. These functions ignore the time zone, so all code uses them instead. */
+ * UTC: glibc's gmtime_r and timegm are then 27 seconds off in 2026. Dates enter records and
+ * verified pages, so these functions do their own arithmetic, and all code uses them. */
 #ifndef TEXT_MOMENT_H
 #define TEXT_MOMENT_H
 
