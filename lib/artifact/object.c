@@ -1,5 +1,6 @@
 #include "artifact/object.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -159,8 +160,8 @@ static struct object_number decimal_of(struct bytes text)
         if (text.data[at] == '0') continue;
         if (value == 0) zeros = 0; /* leading zeros */
         for (; zeros > 0; zeros--)
-            if (__builtin_mul_overflow(value, 10, &value)) return decimal;
-        if (__builtin_add_overflow(value, text.data[at] - '0', &value)) return decimal;
+            if (ckd_mul(&value, value, 10)) return decimal;
+        if (ckd_add(&value, value, text.data[at] - '0')) return decimal;
     }
     if (!exponent_of(text, at, &exponent)) return decimal;
     decimal.found = true;
@@ -169,7 +170,7 @@ static struct object_number decimal_of(struct bytes text)
     decimal.value = negative ? -value : value;
     decimal.exponent = (int32_t)exponent;
     for (; exponent > 0; exponent--)
-        if (__builtin_mul_overflow(value, 10, &value)) return decimal;
+        if (ckd_mul(&value, value, 10)) return decimal;
     decimal.value = negative ? -value : value;
     if (decimal.exponent > 0) decimal.exponent = 0;
     return decimal;

@@ -2,6 +2,7 @@
 
 #include <stdalign.h>
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -172,11 +173,12 @@ void *arena_alloc(struct arena *arena, size_t size)
 
 void *arena_zalloc(struct arena *arena, size_t count, size_t size)
 {
-    void *given;
+    size_t total;
 
-    if (size > 0 && count > SIZE_MAX / size) return NULL;
-    given = arena_alloc(arena, count * size);
-    if (given != NULL) memset(given, 0, count * size);
+    if (ckd_mul(&total, count, size)) return nullptr;
+    void *given = arena_alloc(arena, total);
+
+    if (given != nullptr) memset(given, 0, total);
     return given;
 }
 

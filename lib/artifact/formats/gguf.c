@@ -1,5 +1,6 @@
 #include "artifact/formats/gguf.h"
 
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -162,7 +163,7 @@ static bool place_tensor(struct reading *reading, uint64_t type, uint64_t at, ui
 {
     uint64_t end = 0;
 
-    if (__builtin_add_overflow(at, size == 0 ? 1 : size, &end)) return false;
+    if (ckd_add(&end, at, size == 0 ? 1 : size)) return false;
     if (type >= TYPE_Q2_0) end = at + 1;
     if (end > reading->data_end) reading->data_end = end;
     if (at < reading->last.at) return true;
@@ -185,13 +186,12 @@ static bool take_tensor(struct reading *reading)
     entry.rank = (uint32_t)dimensions;
     for (uint32_t i = entry.rank; i-- > 0;) /* GGUF lists the innermost dimension first */
         if (!take_number(reading, reading->width, &entry.shape[i]) ||
-            __builtin_mul_overflow(count, entry.shape[i], &count))
+            ckd_mul(&count, count, entry.shape[i]))
             return false;
     if (!take_number(reading, 4, &type) || !take_number(reading, 8, &at)) return false;
     const bool known = type < COUNT(numbers) && numbers[type].bytes > 0;
 
-    if (known && __builtin_mul_overflow(count / numbers[type].block,
-                                        (uint64_t)numbers[type].bytes, &size))
+    if (known && ckd_mul(&size, count / numbers[type].block, (uint64_t)numbers[type].bytes))
         return false;
     if (count > 0 && !place_tensor(reading, type, at, size)) return false;
     if (!known || !numbers[type].whole) reading->view.quantised = true;

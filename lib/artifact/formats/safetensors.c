@@ -3,6 +3,7 @@
 #include "artifact/formats/safetensors.h"
 
 #include <stdbool.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -98,7 +99,7 @@ static const char *take_shape(struct parse *parse, struct fields *fields)
     while (json_scan_next(&parse->scan, &item) != JSON_KIND_END) {
         if (item.kind == JSON_KIND_BAD) return not_json;
         if (!number_of(&item, &value)) return bad_shape;
-        if (__builtin_mul_overflow(fields->parameters, value, &fields->parameters))
+        if (ckd_mul(&fields->parameters, fields->parameters, value))
             return "shape has too many elements";
         if (fields->entry.rank < TENSOR_RANK_MAX)
             fields->entry.shape[fields->entry.rank] = value;
@@ -158,7 +159,7 @@ static const char *check_fields(const struct parse *parse, const struct fields *
     if (fields->end > parse->view->data_size)
         return "data_offsets points past the end of the file, so the file is truncated";
     if (fields->dtype == DTYPE_UNKNOWN) return NULL;
-    if (__builtin_mul_overflow(fields->parameters, (uint64_t)bits, &size))
+    if (ckd_mul(&size, fields->parameters, (uint64_t)bits))
         return "shape has too many elements";
     if (size % 8 != 0) return "its elements do not fill a whole number of bytes";
     return size / 8 == fields->end - fields->begin
@@ -209,8 +210,7 @@ static enum tally_err add_tensor(struct parse *parse, struct bytes name,
         parse->view->oddities |= SAFETENSORS_UNORDERED;
     if (fields->dtype == DTYPE_UNKNOWN) parse->view->oddities |= SAFETENSORS_DTYPE;
     parse->tensors[parse->count++] = (struct tensor){name, fields->begin, fields->end};
-    if (__builtin_add_overflow(parse->view->parameters, fields->parameters,
-                               &parse->view->parameters))
+    if (ckd_add(&parse->view->parameters, parse->view->parameters, fields->parameters))
         return refuse(parse, name, "shape has too many elements");
     if (fields->parameters == 0 && parse->view->hollow == NULL && is_weight(name)) {
         parse->view->hollow = (const char *)arena_copy(parse->arena, name).data;

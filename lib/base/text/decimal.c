@@ -1,5 +1,7 @@
 #include "base/text/decimal.h"
 
+#include <stdckdint.h>
+
 bool decimal_parse(const char *text, size_t size, uint64_t max, uint64_t *ret_value)
 {
     uint64_t value = 0;
@@ -8,10 +10,9 @@ bool decimal_parse(const char *text, size_t size, uint64_t max, uint64_t *ret_va
     if (text[0] == '0' && size > 1) return false;
     for (size_t i = 0; i < size; i++) {
         if (text[i] < '0' || text[i] > '9') return false;
-        const uint64_t digit = (uint64_t)(text[i] - '0');
-        if (digit > max || value > (max - digit) / 10) return false;
-        value = value * 10 + digit;
+        if (ckd_mul(&value, value, 10) || ckd_add(&value, value, text[i] - '0')) return false;
     }
+    if (value > max) return false;
     *ret_value = value;
     return true;
 }

@@ -1,5 +1,6 @@
 #include "gate/watch/lease.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -11,7 +12,9 @@
 
 static uint64_t sum_u64(uint64_t a, uint64_t b)
 {
-    return a + min_u64(b, UINT64_MAX - a);
+    uint64_t sum;
+
+    return ckd_add(&sum, a, b) ? UINT64_MAX : sum;
 }
 
 /* ---- notes ---- */

@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,9 +38,7 @@ static uint64_t read_digits(const char *from, const char *to)
 
     for (; from < to; from++) {
         if (*from < '0' || *from > '9') continue;
-        if (__builtin_mul_overflow(number, 10, &number) ||
-            __builtin_add_overflow(number, *from - '0', &number))
-            return 0;
+        if (ckd_mul(&number, number, 10) || ckd_add(&number, number, *from - '0')) return 0;
     }
     return number;
 }
