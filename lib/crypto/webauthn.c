@@ -7,11 +7,11 @@
  * allocates or depends on the locale. */
 #include "crypto/webauthn.h"
 
+#include <sodium.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/limits.h"
-#include "base/text/base64.h"
 #include "base/text/decimal.h"
 #include "base/text/json_scan.h"
 #include "crypto/hash.h"
@@ -227,19 +227,16 @@ const char *webauthn_text(const struct webauthn_assertion *assertion)
 static const char *client_data_fault(struct bytes data, struct bytes origin,
                                      const struct tally_hash *challenge)
 {
-    char text[BASE64_TEXT_SIZE(TALLY_HASH_BYTES)], origin_text[LIMIT_PASSKEY_ORIGIN_SIZE + 1];
+    constexpr int variant = sodium_base64_VARIANT_URLSAFE_NO_PADDING;
+    char text[sodium_base64_ENCODED_LEN(TALLY_HASH_BYTES, variant)];
+    char origin_text[LIMIT_PASSKEY_ORIGIN_SIZE + 1];
     struct client_data members;
     const char *fault = client_data_parse_prefix(data, &members)
                             ? NULL
                             : client_data_parse_json(data, &members);
 
     if (fault != NULL) return fault;
-    base64_encode(challenge->bytes, TALLY_HASH_BYTES, text);
-    text[sizeof text - 1] = '\0'; /* replaces the padding */
-    for (size_t i = 0; i < sizeof text; i++) {
-        if (text[i] == '+') text[i] = '-';
-        if (text[i] == '/') text[i] = '_';
-    }
+    (void)sodium_bin2base64(text, sizeof text, challenge->bytes, TALLY_HASH_BYTES, variant);
     if (!json_string_is(members.challenge, text))
         return "the assertion answers a different challenge";
     ASSERT(origin.size < sizeof origin_text);

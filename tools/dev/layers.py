@@ -152,7 +152,7 @@ PURE = {"node/raft": {"stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h
 # Third-party header (its first path component, or the whole name) -> files that may include it.
 THIRD = {
     "openssl": r"lib/crypto/(sha256|digest|md5|p256|rs256|x509/\w+)\.c|node/net/reader\w+\.[ch]|lib/wire/(tls|http)/\w+\.[ch]|lib/http_server/\w+\.c|tools/(tally/static|server/sign_in/jose)\.c",  # also what others hash and sign with
-    "sodium.h": r"lib/crypto/[\w/]+\.c|tools/verifier/platform/crypto\.c|node/fastpath/known_keys\.c",
+    "sodium.h": r"lib/base/text/base64\.c|lib/crypto/[\w/]+\.c|tools/verifier/platform/crypto\.c|node/fastpath/known_keys\.c",
     "nng": r"lib/wire/\w+\.[ch]",
     "event2": r"lib/(wire/http/url|http_server/\w+)\.c|tests/bench/bench_gateway\.c",
     "llhttp.h": r"lib/http_server/reader\.c",

@@ -44,7 +44,7 @@ endmacro()
 take_files(${sodium} crypto_sign/crypto_sign crypto_sign/ed25519/ref10/open crypto_core/ed25519/ref10/ed25519_ref10
   crypto_sign/ed25519/ref10/sign crypto_hash/sha256/cp/hash_sha256_cp crypto_hash/sha512/cp/hash_sha512_cp
   crypto_verify/sodium/verify crypto_shorthash/crypto_shorthash crypto_shorthash/siphash24/ref/shorthash_siphash24_ref
-  sodium/utils)
+  sodium/codecs sodium/utils)
 take_files(${sources}/jansson/src dump error hashtable hashtable_seed load memory pack_unpack strbuffer strconv utf value)
 take_files(${sources}/libyaml/src api loader parser reader scanner)
 take_files(${sources}/zlib adler32 crc32 inffast inflate inftrees zutil)

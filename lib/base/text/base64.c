@@ -1,29 +1,34 @@
 #include "base/text/base64.h"
 
+#include <sodium.h>
 #include <stdint.h>
 
-static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+#include "base/count.h"
+
+/* A piece is a multiple of 3 bytes, so that no piece but the last is padded. */
+constexpr size_t PIECE_SIZE = 768;
+
+/* libsodium appends a NUL, for which the callers have no space. */
+void base64_put(struct bytes_writer *writer, struct bytes data)
+{
+    char text[BASE64_TEXT_SIZE(PIECE_SIZE) + 1];
+
+    for (size_t at = 0; at < data.size; at += PIECE_SIZE) {
+        const size_t size = (size_t)min_u64(data.size - at, PIECE_SIZE);
+        const size_t text_size = BASE64_TEXT_SIZE(size);
+
+        (void)sodium_bin2base64(text, text_size + 1, data.data + at, size,
+                                sodium_base64_VARIANT_ORIGINAL);
+        bytes_put(writer, text, text_size);
+        sodium_memzero(text, text_size); /* the data may be a password */
+    }
+}
 
 void base64_encode(const void *data, size_t size, char *to)
 {
-    const uint8_t *in = data;
-    size_t i = 0;
+    struct bytes_writer writer = bytes_writer(to, BASE64_TEXT_SIZE(size));
 
-    for (; size - i >= 3; i += 3) {
-        const uint32_t group = (uint32_t)in[i] << 16 | (uint32_t)in[i + 1] << 8 | in[i + 2];
-
-        *to++ = digits[group >> 18];
-        *to++ = digits[group >> 12 & 63];
-        *to++ = digits[group >> 6 & 63];
-        *to++ = digits[group & 63];
-    }
-    if (size == i) return;
-    const uint32_t high = in[i];
-    const uint32_t low = size - i == 2 ? in[i + 1] : 0;
-    to[0] = digits[high >> 2];
-    to[1] = digits[(high << 4 & 48) | low >> 4];
-    to[2] = size - i == 2 ? digits[low << 2 & 63] : '=';
-    to[3] = '=';
+    base64_put(&writer, bytes_of(data, size));
 }
 
 size_t base64_decoded_size(const char *text, size_t text_size)
@@ -35,72 +40,36 @@ size_t base64_decoded_size(const char *text, size_t text_size)
     return size;
 }
 
-/* The value of a digit, or at least 64. A table avoids branches that cannot be predicted. */
-static uint32_t digit_value(char c)
+/* The loop has no early exit, so that the compiler vectorises it. */
+static bool are_digits(const char *text, size_t size)
 {
-    /* clang-format off */
-    static const uint8_t values[128] = {
-        64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 64,
-        64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 64,
-        64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 64, 62, 64, 64, 64, 63,
-        52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 64, 64, 64, 64, 64, 64,
-        64,  0,  1,  2,  3,  4,  5,  6,  7,  8,  9, 10, 11, 12, 13, 14,
-        15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 64, 64, 64, 64, 64,
-        64, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40,
-        41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 64, 64, 64, 64, 64,
-    };
-    /* clang-format on */
+    uint8_t all = 1;
 
-    return values[(uint8_t)c & 127] | ((uint8_t)c & 128U);
+    for (size_t i = 0; i < size; i++) {
+        const char c = text[i];
+
+        all &= (c >= 'A' && c <= 'Z') | (c >= 'a' && c <= 'z') | (c >= '0' && c <= '9') |
+               (c == '+') | (c == '/');
+    }
+    return all;
+}
+
+static bool decode(const char *text, size_t text_size, uint8_t *to)
+{
+    return sodium_base642bin(to, base64_decoded_size(text, text_size), text, text_size, nullptr,
+                             nullptr, nullptr, sodium_base64_VARIANT_ORIGINAL) == 0;
 }
 
 bool base64_decode(const char *text, size_t text_size, void *to)
 {
-    uint8_t *out = to;
-    size_t padding = 0;
-
+    if (text_size == 0) return true;
     if (text_size % 4 != 0) return false;
-    while (padding < 2 && padding < text_size && text[text_size - 1 - padding] == '=')
-        padding++;
+    const size_t padding = text_size / 4 * 3 - base64_decoded_size(text, text_size);
+    uint8_t last_group[3];
 
-    size_t i = 0;
-    for (; text_size - padding - i >= 4; i += 4) {
-        const uint32_t a = digit_value(text[i]), b = digit_value(text[i + 1]);
-        const uint32_t c = digit_value(text[i + 2]), d = digit_value(text[i + 3]);
-
-        if ((a | b | c | d) > 63) return false;
-        if (out == NULL) continue;
-        *out++ = (uint8_t)(a << 2 | b >> 4);
-        *out++ = (uint8_t)(b << 4 | c >> 2);
-        *out++ = (uint8_t)(c << 6 | d);
-    }
-
-    uint32_t group = 0; /* bits not yet written; used ones are shifted out */
-    unsigned bits = 0;
-    for (; i < text_size - padding; i++) {
-        const uint32_t value = digit_value(text[i]);
-
-        if (value > 63) return false;
-        group = group << 6 | value;
-        bits += 6;
-        if (bits < 8) continue;
-        bits -= 8;
-        if (out != NULL) *out++ = (uint8_t)(group >> bits);
-    }
-    /* The 2 or 4 spare bits before the padding must be zero, so that the encoding is unique. */
-    return (group & ((UINT32_C(1) << bits) - 1)) == 0;
-}
-
-/* In pieces of a multiple of 3 bytes, so that no piece but the last is padded. */
-void base64_put(struct bytes_writer *writer, struct bytes data)
-{
-    enum { PIECE = 768 };
-    char text[BASE64_TEXT_SIZE(PIECE)];
-
-    for (size_t at = 0; at < data.size; at += PIECE) {
-        const size_t size = data.size - at < PIECE ? data.size - at : PIECE;
-
-        base64_encode(data.data + at, size, text);
-        bytes_put(writer, text, BASE64_TEXT_SIZE(size));
-    }
+    /* Where `char` is signed, libsodium 1.0.18 reads each byte above 127 as the digit '/'. */
+    if (!are_digits(text, text_size - padding)) return false;
+    if (to != nullptr) return decode(text, text_size, to);
+    /* Decoding is slow, and only the last group can still have a fault. */
+    return decode(text + text_size - 4, 4, last_group);
 }

@@ -2,7 +2,7 @@
  *
  * Padding is required, characters outside the alphabet are rejected, and the spare bits of the
  * last digit must be zero. Each byte string therefore has exactly one encoding. Nothing here
- * allocates. Thread-safe. */
+ * allocates. The codec is libsodium's. Thread-safe. */
 #ifndef TEXT_BASE64_H
 #define TEXT_BASE64_H
 

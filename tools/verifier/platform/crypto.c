@@ -13,6 +13,12 @@
 
 _Static_assert(sizeof(crypto_hash_sha256_state) <= sizeof(struct hash_state), "the state fits");
 
+/* libsodium's own needs its locks and its random numbers. */
+void sodium_misuse(void)
+{
+    UNREACHABLE("libsodium got invalid arguments");
+}
+
 void hash_begin(struct hash_state *state)
 {
     (void)crypto_hash_sha256_init((void *)state);
