@@ -27,6 +27,7 @@ COMMENTED = re.compile(r"^\s*(//|/?\*).*\b(ck_assert\w*|ASSERT)\s*\(.*\)\s*;")
 EMPTY_TEST = re.compile(r"START_TEST\((\w+)\)\s*\{\s*\}")
 ERROR = re.compile(r"X\((\w+),\s*(\d+),")
 LOG_EVENT = re.compile(r'(?:\[RAFT_NOTE_\w+\] =|node_log\([^,]+,|hand_over\(node,|\*ret_why =)\s+"(\w+)"')
+SCOPED = re.compile(r"\bSCOPED\(|\bjson_auto_t\b|\bgnu::cleanup\b|__attribute__\(\(cleanup\b")
 PAGE = re.compile(r"\bdocs/[\w/-]+\.md\b")
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 EDITION = r"(?:[\w.]|->)*(?:\bedition|\bPACK_EDITION)\b(?!->|\.)"
@@ -109,6 +110,17 @@ def check_editions(path, text):
     for found in EDITION_TEST.finditer(code):
         fault(path, code.count("\n", 0, found.start()) + 1,
               "a comparison of editions: name the difference in edition_table.h, and ask edition_has()")
+
+
+def check_scoped(path: pathlib.PurePosixPath, text: str) -> None:
+    """Code that a trap can leave has no scoped variable but an arena, because longjmp() runs no clean-up.
+
+    That code is the rules, the ledger, and each file that passes a function to a trap."""
+    is_trapped = path.is_relative_to("lib/governance") or path.is_relative_to("lib/ledger") or "trap_run(" in text
+    if path.parts[0] == "tests" or not is_trapped:
+        return
+    for found in SCOPED.finditer(text):
+        fault(path, text.count("\n", 0, found.start()) + 1, "a trap would skip this clean-up: use SCOPED_ARENA")
 
 
 def check_errors():
@@ -227,6 +239,7 @@ def main():
         check_lines(path, text)
         if path.suffix in {".c", ".h"}:
             check_shape(path, text)
+            check_scoped(path, text)
         if path.suffix in {".c", ".h", ".js"}:
             check_editions(path, text)
         if path.suffix == ".md":

@@ -14,6 +14,7 @@
 
 #include "artifact/manifest.h"
 #include "base/count.h"
+#include "base/scoped.h"
 #include "base/text/json_tree.h"
 #include "crypto/digest.h"
 #include "crypto/hash.h"
@@ -460,6 +461,29 @@ START_TEST(a_region_stops_at_every_failure)
 }
 END_TEST
 
+static enum tally_err open_two_arenas(struct tally_diag *diag)
+{
+    SCOPED_ARENA(first, diag);
+    SCOPED_ARENA(second, diag);
+    return TALLY_OK;
+}
+
+START_TEST(a_scoped_arena_that_cannot_be_opened_ends_its_function)
+{
+    struct tally_diag diag = {""};
+    struct arena_scope scope;
+
+    arena_scope_begin(&scope);
+    countdown = (unsigned)_i;
+    const enum tally_err err = open_two_arenas(&diag);
+
+    ck_assert_int_eq(err, TALLY_E_NO_MEMORY);
+    ck_assert_str_eq(diag.text, "out of memory");
+    ck_assert_ptr_null(scope.first); /* no arena is still open */
+    arena_scope_end(&scope, true);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("no memory");
@@ -476,6 +500,7 @@ int main(void)
     tcase_add_test(tcase, a_true_claim_about_a_file_holds_or_fails);
     tcase_add_test(tcase, the_keys_of_the_state_are_complete_or_exceed_the_limit);
     tcase_add_test(tcase, an_arena_with_a_limit_does_not_stop_even_a_node);
+    tcase_add_loop_test(tcase, a_scoped_arena_that_cannot_be_opened_ends_its_function, 1, 3);
     tcase_add_test(tcase, a_region_stops_at_every_failure);
     tcase_add_test(tcase, a_node_stops_or_derives_the_same_records);
     suite_add_tcase(suite, tcase);
