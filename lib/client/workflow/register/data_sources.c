@@ -17,13 +17,13 @@
 #include <string.h>
 
 #include "base/map.h"
+#include "base/scoped.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/workflow/defaults/defaults.h"
 #include "crypto/hash.h"
 
 static const char sources_field[] = "derived_from";
-static const char shares_field[] = "shares_files_with";
 
 enum { NAMES_DECLARED_MAX = 8, LIKELY_SHOWN = 3 };
 
@@ -43,6 +43,8 @@ struct relative {
 struct linking {
     struct workflow_run *run;
     const struct data_overlaps *overlaps;
+    struct data_links *links;
+    bool may_copy_licence;
     struct arena *arena;
     MAP_OF(struct relative) relatives; /* by subject */
     bool *declared; /* for each data file: a source that the user named has it */
@@ -98,12 +100,12 @@ static enum tally_err mark_files(const struct data_files *files, const struct da
 static enum tally_err count_undeclared(const struct linking *linking, const struct event *event,
                                        size_t *ret_count)
 {
-    const struct data_files *files = linking->overlaps->files;
+    const struct data_files *files = &linking->overlaps->own.files;
     bool is_complete = false;
 
     memset(linking->held, 0, files->count * sizeof *linking->held);
     const enum tally_err err =
-        mark_files(files, linking->overlaps->lists, event, linking->held, &is_complete);
+        mark_files(files, &linking->overlaps->lists, event, linking->held, &is_complete);
 
     *ret_count = 0;
     for (size_t i = 0; i < files->count; i++)
@@ -119,23 +121,29 @@ static struct relative *relative_of(const struct linking *linking, const char *s
     return MAP_GET(&linking->relatives, subject);
 }
 
+/* Return the registration of a source, or null if it has no common file. */
+static const struct event *source_at(const struct linking *linking, uint32_t position)
+{
+    return relative_of(linking, linking->links->sources.items[position])->event;
+}
+
 static enum tally_err list_relatives(struct linking *linking)
 {
-    const json_t *payload = linking->run->payload;
+    const struct data_links *links = linking->links;
     struct relative *relative;
 
-    JSON_EACH (json_object_get(payload, sources_field), name) {
-        relative = MAP_PUT(linking->arena, &linking->relatives, json_string_value(name));
+    for (uint32_t i = 0; i < links->sources.count; i++) {
+        relative = MAP_PUT(linking->arena, &linking->relatives, links->sources.items[i]);
         if (relative == NULL) return TALLY_E_NO_MEMORY;
         relative->is_input = true;
     }
-    JSON_EACH (json_object_get(payload, "shares_files_with"), name) {
-        relative = MAP_PUT(linking->arena, &linking->relatives, json_string_value(name));
+    for (uint32_t i = 0; i < links->shares.count; i++) {
+        relative = MAP_PUT(linking->arena, &linking->relatives, links->shares.items[i]);
         if (relative == NULL) return TALLY_E_NO_MEMORY;
         relative->is_overlap = true;
     }
-    for (uint32_t i = 0; i < linking->overlaps->count; i++) {
-        const struct event *event = &linking->overlaps->items[i].event;
+    for (uint32_t i = 0; i < linking->overlaps->registrations.count; i++) {
+        const struct event *event = &linking->overlaps->registrations.events[i].event;
 
         for (uint32_t k = 0; k < event->derived_from.count; k++)
             if (MAP_PUT(linking->arena, &linking->relatives, event->derived_from.items[k]) ==
@@ -166,17 +174,17 @@ static enum tally_err note_correction(void *context, const struct history_event 
 /* Fill in linking->declared. A source whose files are unknown may have them all. */
 static enum tally_err mark_declared(struct linking *linking, bool *ret_any)
 {
-    const struct data_files *files = linking->overlaps->files;
+    const struct data_files *files = &linking->overlaps->own.files;
     enum tally_err err = TALLY_OK;
 
     *ret_any = false;
-    JSON_EACH (json_object_get(linking->run->payload, sources_field), name) {
-        const struct event *source = relative_of(linking, json_string_value(name))->event;
+    for (uint32_t k = 0; k < linking->links->sources.count; k++) {
+        const struct event *source = source_at(linking, k);
         bool is_complete = true;
 
         if (err != TALLY_OK || source == NULL) continue;
         *ret_any = true;
-        err = mark_files(files, linking->overlaps->lists, source, linking->declared,
+        err = mark_files(files, &linking->overlaps->lists, source, linking->declared,
                          &is_complete);
         for (size_t i = 0; i < files->count && !is_complete; i++) linking->declared[i] = true;
     }
@@ -190,17 +198,17 @@ static enum tally_err find_holder(struct linking *linking)
     const struct data_overlaps *overlaps = linking->overlaps;
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < overlaps->count && err == TALLY_OK; i++) {
-        const struct event *event = &overlaps->items[i].event;
+    for (uint32_t i = 0; i < overlaps->registrations.count && err == TALLY_OK; i++) {
+        const struct event *event = &overlaps->registrations.events[i].event;
         size_t count = 0;
 
         if (relative_of(linking, event->subject)->is_retracted) continue;
-        const bool is_copy = has_content(event, overlaps->primary);
+        const bool is_copy = has_content(event, &overlaps->own.primary);
 
-        if (!is_copy && data_of(event)->file_count >= overlaps->files->count)
+        if (!is_copy && data_of(event)->file_count >= overlaps->own.files.count)
             err = count_undeclared(linking, event, &count);
-        if (!is_copy && count < overlaps->files->count) continue;
-        linking->holder = &overlaps->items[i];
+        if (!is_copy && count < overlaps->own.files.count) continue;
+        linking->holder = &overlaps->registrations.events[i];
         break;
     }
     return err;
@@ -256,9 +264,8 @@ static enum tally_err copy_licence(const struct linking *linking, const char *li
                  "%s holds every data file of %s, so its licence is copied, as with "
                  "--licence=%s",
                  holder, run->subject, licence);
-    return json_object_set_new(run->payload, "licence", json_string(licence)) == 0
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
+    linking->links->licence = arena_strdup(run->arena, licence);
+    return linking->links->licence != NULL ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
 /* Does the ledger know that a generation overlaps its source? */
@@ -325,9 +332,7 @@ static enum tally_err find_obstacle(struct linking *linking)
 static enum tally_err add_source(const struct linking *linking, const char *subject)
 {
     relative_of(linking, subject)->is_input = true;
-    return out_insert_sorted(workflow_list(linking->run->payload, sources_field), subject)
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
+    return data_links_add(linking->run->arena, &linking->links->sources, subject);
 }
 
 static enum tally_err name_holder(const struct linking *linking, const char *holder)
@@ -358,8 +363,8 @@ static enum tally_err take_holder(const struct linking *linking, bool declares)
     enum tally_err err = TALLY_OK;
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < overlaps->count && err == TALLY_OK; i++) {
-        const struct event *event = &overlaps->items[i].event;
+    for (uint32_t i = 0; i < overlaps->registrations.count && err == TALLY_OK; i++) {
+        const struct event *event = &overlaps->registrations.events[i].event;
         struct relative *relative = relative_of(linking, event->subject);
 
         if (relative->is_retracted || !are_same_data(event, &linking->holder->event)) continue;
@@ -378,11 +383,11 @@ static enum tally_err take_holder(const struct linking *linking, bool declares)
 /* A copy inherits the sources of the same data, and a source is older than its generations. */
 static void mark_inputs(const struct linking *linking)
 {
-    for (uint32_t i = linking->overlaps->count; i > 0; i--) {
-        const struct event *event = &linking->overlaps->items[i - 1].event;
+    for (uint32_t i = linking->overlaps->registrations.count; i > 0; i--) {
+        const struct event *event = &linking->overlaps->registrations.events[i - 1].event;
 
         if (!relative_of(linking, event->subject)->is_input &&
-            !has_content(event, linking->overlaps->primary))
+            !has_content(event, &linking->overlaps->own.primary))
             continue;
         for (uint32_t k = 0; k < event->derived_from.count; k++)
             relative_of(linking, event->derived_from.items[k])->is_input = true;
@@ -439,8 +444,8 @@ static enum tally_err offer_likely(const struct linking *linking, bool may_ask)
     uint32_t shown = 0;
 
     mark_inputs(linking);
-    for (uint32_t i = 0; i < linking->overlaps->count && err == TALLY_OK; i++) {
-        const struct event *event = &linking->overlaps->items[i].event;
+    for (uint32_t i = 0; i < linking->overlaps->registrations.count && err == TALLY_OK; i++) {
+        const struct event *event = &linking->overlaps->registrations.events[i].event;
         const char *missed = missed_source(linking, event);
         size_t count = 0;
 
@@ -460,9 +465,9 @@ static enum tally_err offer_likely(const struct linking *linking, bool may_ask)
 
 static enum tally_err follow_holder(struct linking *linking)
 {
-    const char *stated = text_or_null(out_text_in(linking->run->payload, "licence"));
+    const char *stated = linking->links->licence;
     const char *copied =
-        stated == NULL && linking->overlaps->may_copy_licence ? only_licence(linking) : NULL;
+        stated == NULL && linking->may_copy_licence ? only_licence(linking) : NULL;
     const bool is_needed = copied == NULL && holder_adds_something(linking, stated);
     enum tally_err err = copied == NULL ? TALLY_OK : copy_licence(linking, copied);
 
@@ -474,17 +479,17 @@ static enum tally_err follow_holder(struct linking *linking)
 static enum tally_err tell_other_files(const struct linking *linking)
 {
     const struct workflow_run *run = linking->run;
-    const struct data_files *files = linking->overlaps->files;
+    const struct data_files *files = &linking->overlaps->own.files;
 
-    JSON_EACH (json_object_get(run->payload, sources_field), name) {
-        const struct event *source = relative_of(linking, json_string_value(name))->event;
+    for (uint32_t i = 0; i < linking->links->sources.count; i++) {
+        const struct event *source = source_at(linking, i);
         bool is_complete = false;
         size_t held = 0;
 
-        if (source == NULL || has_content(source, linking->overlaps->primary)) continue;
+        if (source == NULL || has_content(source, &linking->overlaps->own.primary)) continue;
         memset(linking->held, 0, files->count * sizeof *linking->held);
         const enum tally_err err =
-            mark_files(files, linking->overlaps->lists, source, linking->held, &is_complete);
+            mark_files(files, &linking->overlaps->lists, source, linking->held, &is_complete);
 
         if (err != TALLY_OK) return err;
         while (held < files->count && linking->held[held]) held++;
@@ -501,7 +506,7 @@ static enum tally_err tell_other_files(const struct linking *linking)
 static enum tally_err declare(struct linking *linking, bool may_ask)
 {
     struct workflow_run *run = linking->run;
-    const size_t files_count = linking->overlaps->files->count;
+    const size_t files_count = linking->overlaps->own.files.count;
     bool has_declared = false;
 
     linking->declared = arena_zalloc(linking->arena, files_count, sizeof(bool));
@@ -516,28 +521,48 @@ static enum tally_err declare(struct linking *linking, bool may_ask)
     if (err == TALLY_OK && !has_declared) err = find_holder(linking);
     if (err == TALLY_OK && linking->holder != NULL) {
         /* Another name for the first data with these files inherits their sources. */
-        if (has_content(&linking->holder->event, linking->overlaps->primary)) return TALLY_OK;
+        if (has_content(&linking->holder->event, &linking->overlaps->own.primary))
+            return TALLY_OK;
         err = follow_holder(linking);
     }
     if (err == TALLY_OK) err = offer_likely(linking, may_ask);
     return err == TALLY_OK ? tell_other_files(linking) : err;
 }
 
+static enum tally_err link_sources(struct linking linking, bool may_ask)
+{
+    if (linking.overlaps->registrations.count == 0) return TALLY_OK;
+    if (linking.overlaps->own.files.count == 0) return TALLY_OK;
+    SCOPED_ARENA(arena, nullptr);
+
+    linking.arena = arena;
+    return declare(&linking, may_ask);
+}
+
 enum tally_err data_sources_declare(struct workflow_run *run,
                                     const struct data_overlaps *overlaps, bool may_ask,
-                                    bool *ret_added)
+                                    struct data_links *links)
 {
-    const size_t given = json_array_size(json_object_get(run->payload, sources_field));
-    struct linking linking = {.run = run, .overlaps = overlaps};
+    const struct linking linking = {run, overlaps, links, .may_copy_licence = true};
 
-    *ret_added = false;
-    if (overlaps->count == 0 || overlaps->files->count == 0) return TALLY_OK;
-    enum tally_err err = arena_open(0, &linking.arena);
+    return find_checked(run, link_sources(linking, may_ask));
+}
 
-    if (err == TALLY_OK) err = declare(&linking, may_ask);
-    arena_close(linking.arena);
-    *ret_added = json_array_size(json_object_get(run->payload, sources_field)) > given;
-    return find_checked(run, err);
+enum tally_err data_sources_suggest(struct workflow_run *run,
+                                    const struct data_overlaps *overlaps,
+                                    struct data_links *links)
+{
+    const struct command_context silent = {};
+    struct workflow_run local = {
+        .context = &silent, .cluster = run->cluster, .arena = run->arena};
+    /* The caller can take over only sources, so a source must also bring the licence. */
+    const struct linking linking = {&local, overlaps, links, .may_copy_licence = false};
+
+    memcpy(local.subject, run->subject, sizeof local.subject);
+    const enum tally_err err = link_sources(linking, false);
+
+    if (err != TALLY_OK) return context_fail(run->context, err, nullptr);
+    return TALLY_OK;
 }
 
 /* ---- a conversion of a source with splits ---- */
@@ -545,16 +570,18 @@ enum tally_err data_sources_declare(struct workflow_run *run,
 struct conversion {
     struct workflow_run *run;
     const struct data_overlaps *overlaps;
+    struct data_links *links;
     const struct event *source;
     bool is_corrected; /* the source has a correction */
 };
 
 static bool is_overlap(const struct conversion *conversion, const char *subject)
 {
-    JSON_EACH (json_object_get(conversion->run->payload, shares_field), name)
-        if (text_same(json_string_value(name), subject)) return true;
-    for (uint32_t i = 0; i < conversion->overlaps->count; i++)
-        if (text_same(conversion->overlaps->items[i].event.subject, subject)) return true;
+    for (uint32_t i = 0; i < conversion->links->shares.count; i++)
+        if (text_same(conversion->links->shares.items[i], subject)) return true;
+    for (uint32_t i = 0; i < conversion->overlaps->registrations.count; i++)
+        if (text_same(conversion->overlaps->registrations.events[i].event.subject, subject))
+            return true;
     return false;
 }
 
@@ -590,9 +617,7 @@ static enum tally_err offer_split(const struct conversion *conversion, const cha
     (void)snprintf(question, sizeof question, "Does %s include the data of %s?", run->subject,
                    split);
     if (!workflow_ask(run, question)) return TALLY_OK;
-    return out_insert_sorted(workflow_list(run->payload, shares_field), split)
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
+    return data_links_add(run->arena, &conversion->links->shares, split);
 }
 
 static enum tally_err offer_splits_of(struct conversion *conversion, const char *subject)
@@ -629,14 +654,15 @@ static enum tally_err offer_splits_of(struct conversion *conversion, const char 
 }
 
 enum tally_err data_sources_offer_splits(struct workflow_run *run,
-                                         const struct data_overlaps *overlaps)
+                                         const struct data_overlaps *overlaps,
+                                         struct data_links *links)
 {
-    struct conversion conversion = {.run = run, .overlaps = overlaps};
+    struct conversion conversion = {.run = run, .overlaps = overlaps, .links = links};
     enum tally_err err = TALLY_OK;
 
-    if (overlaps->files->count == 0) return TALLY_OK;
-    JSON_EACH (json_object_get(run->payload, sources_field), name) {
-        const char *source = json_string_value(name);
+    if (overlaps->own.files.count == 0) return TALLY_OK;
+    for (uint32_t i = 0; i < links->sources.count; i++) {
+        const char *source = links->sources.items[i];
 
         if (err == TALLY_OK && event_subject_kind(source, NULL) == SUBJECT_DATASET &&
             !is_overlap(&conversion, source))

@@ -8,27 +8,21 @@
 #ifndef REGISTER_DATA_SOURCES_H
 #define REGISTER_DATA_SOURCES_H
 
-#include "client/workflow/register/data_files.h"
+#include "client/workflow/register/data_overlaps.h"
 
-/* What the comparison of a new data set has found. */
-struct data_overlaps {
-    const struct data_files *files;   /* of the new data set */
-    const struct tally_hash *primary; /* its primary digest */
-    const struct data_lists *lists;
-    uint32_t count;
-    struct history_event *items; /* the registrations with one of its files, the oldest first */
-    bool may_copy_licence;       /* false: the caller can take over only sources */
-};
-
-/* Add to the payload's `derived_from`, or set its `licence` if a source would bring nothing
- * else. *ret_added tells whether a source was added. */
+/* Add to the sources in `links`, or set its licence if a source would bring nothing else. */
 TALLY_NODISCARD enum tally_err data_sources_declare(struct workflow_run *run,
                                                     const struct data_overlaps *overlaps,
-                                                    bool may_ask, bool *ret_added);
+                                                    bool may_ask, struct data_links *links);
+/* Add the sources that a local command would declare, without a note or a question. */
+TALLY_NODISCARD enum tally_err data_sources_suggest(struct workflow_run *run,
+                                                    const struct data_overlaps *overlaps,
+                                                    struct data_links *links);
 /* If the new data set has no file of a source, warn of that source's splits. Those that a
- * person says it includes are added to the payload's `shares_files_with`. */
+ * person says it includes are added to the `shares` of `links`. */
 TALLY_NODISCARD enum tally_err data_sources_offer_splits(struct workflow_run *run,
-                                                         const struct data_overlaps *overlaps);
+                                                         const struct data_overlaps *overlaps,
+                                                         struct data_links *links);
 /* For a retry or with --once, take over the sources or the licence that the same command has
  * added before, so that the events are equal. Call it before once_find(). */
 TALLY_NODISCARD enum tally_err data_sources_recall(struct workflow_run *run);
