@@ -1,27 +1,28 @@
 /* Adds the results of a version to its dossier.
  *
  * Which results count or block is decided by the node (ledger/views/judged_results.h), and is
- * only copied here. */
+ * only copied here. If the node has judged none, the version's own records are listed instead.
+ *
+ * Invariant: the dossier calls a failure ended only if its lists have every open failure up to
+ * that record. `judged_size` is 0 unless that is certain. */
 #include <stdio.h>
 
 #include "auditor/review/dossier_work.h"
 #include "auditor/review/unjudged_results.h"
 #include "base/fail.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/signed_phrases.h"
-
-enum {
-    RESULTS_MAX = 64, /* that represent a suite, or block an approval */
-    OTHERS_MAX = 16,
-};
 
 /* ---- one result -------------------------------------------------------------------------- */
 
 const char *dossier_decimal(struct decimal number, char to[DOSSIER_DECIMAL_SIZE])
 {
-    enum { DECIMALS_MAX = 18, LEADING_ZEROS_MAX = 3 };
+    constexpr int DECIMALS_MAX = 18;
+    constexpr int LEADING_ZEROS_MAX = 3;
     const unsigned long long bits = (unsigned long long)number.value;
+    /* The negation is unsigned, because that of the lowest value would overflow. */
     const unsigned long long magnitude = number.value < 0 ? 0 - bits : bits;
     const long long decimals = -(long long)number.exponent;
     char digits[DOSSIER_DECIMAL_SIZE];
@@ -49,23 +50,51 @@ struct dossier_metric *dossier_metric_find(const struct dossier_result *result,
 {
     for (size_t i = 0; i < result->metrics_count; i++)
         if (text_same(result->metrics[i].name, name)) return &result->metrics[i];
-    return NULL;
+    return nullptr;
 }
 
-/* Copies the overall values. If an event repeats a name, the last value is kept. */
-static void add_metrics(struct dossier_result *result, const struct metrics *metrics,
-                        struct region *region)
+static void add_overall_metrics(struct dossier_result *result, const struct metrics *metrics,
+                                struct region *region)
 {
     for (uint32_t i = 0; i < metrics->count; i++) {
         const struct metric *metric = &metrics->items[i];
 
         if (metric->group[0] != '\0') continue;
+        /* If an event repeats a name, the last value is kept. */
         struct dossier_metric *copy = dossier_metric_find(result, metric->name);
 
-        if (copy == NULL) copy = REGION_PUSH(region, result->metrics, result->metrics_count);
+        if (copy == nullptr) copy = REGION_PUSH(region, result->metrics, result->metrics_count);
         copy->name = region_strdup(region, metric->name);
         copy->value = metric->value;
     }
+}
+
+static void describe_risk(const struct dossier_work *work, const struct event *event,
+                          struct dossier_result *result)
+{
+    result->kind = "risk";
+    result->recorded = dossier_word(work, event, "tier");
+}
+
+static void describe_attestation(const struct dossier_work *work, const struct event *event,
+                                 struct dossier_result *result)
+{
+    result->kind = dossier_word(work, event, "kind");
+    result->recorded =
+        event_is_compared(event) ? dossier_word(work, event, "verdict") : "not-compared";
+}
+
+static void describe_evaluation(const struct dossier_work *work, const struct event *event,
+                                struct dossier_result *result)
+{
+    result->kind = dossier_word(work, event, "category");
+    result->recorded = dossier_word(work, event, "result");
+    result->suite = dossier_text(work, event->judged.suite);
+    result->suite_digest = event->judged.suite_digest;
+    result->samples = event->metrics.samples;
+    result->measured_model = dossier_text(work, event->measured_model);
+    result->may_be_other_model = signed_phrase_doubts_model(event->measured_model);
+    add_overall_metrics(result, &event->metrics, work->region);
 }
 
 struct dossier_result dossier_result_of(const struct dossier_work *work,
@@ -79,33 +108,22 @@ struct dossier_result dossier_result_of(const struct dossier_work *work,
     };
 
     if (event->type == EVENT_RISK_ASSESSED) {
-        result.kind = "risk";
-        result.recorded = dossier_word(work, event, "tier");
+        describe_risk(work, event, &result);
     } else if (event->type == EVENT_ATTESTATION_ATTACHED) {
-        result.kind = dossier_word(work, event, "kind");
-        result.recorded =
-            event_is_compared(event) ? dossier_word(work, event, "verdict") : "not-compared";
+        describe_attestation(work, event, &result);
     } else {
-        result.kind = dossier_word(work, event, "category");
-        result.recorded = dossier_word(work, event, "result");
-        result.suite = dossier_text(work, event->judged.suite);
-        result.suite_digest = event->judged.suite_digest;
-        result.samples = event->metrics.samples;
-        result.measured_model = dossier_text(work, event->measured_model);
-        result.may_be_other_model = signed_phrase_doubts_model(event->measured_model);
-        add_metrics(&result, &event->metrics, work->region);
-        if (judged != NULL) result.outcome = dossier_text(work, judged->outcome);
+        describe_evaluation(work, event, &result);
+        if (judged != nullptr) result.outcome = dossier_text(work, judged->outcome);
     }
-    if (judged != NULL) {
-        result.artifact = dossier_text(work, judged->artifact);
-        result.note = dossier_text(work, judged->note);
-        result.counts = judged->counts;
-        result.blocks = judged->blocks;
-    }
+    if (judged == nullptr) return result;
+    result.artifact = dossier_text(work, judged->artifact);
+    result.note = dossier_text(work, judged->note);
+    result.counts = judged->counts;
+    result.blocks = judged->blocks;
     return result;
 }
 
-/* ---- the lists --------------------------------------------------------------------------- */
+/* ---- questions to the finished lists ----------------------------------------------------- */
 
 const struct dossier_result *dossier_result_find(const struct dossier *dossier,
                                                  const char *kind, const char *suite)
@@ -115,7 +133,7 @@ const struct dossier_result *dossier_result_find(const struct dossier *dossier,
 
         if (text_same(result->kind, kind) && text_same(result->suite, suite)) return result;
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool has_result(const struct event *event)
@@ -129,7 +147,18 @@ static const struct dossier_result *result_in(const struct dossier_results *list
 {
     for (size_t i = 0; i < list->count; i++)
         if (hash_equal(&list->items[i].act.event, &event->hash)) return &list->items[i];
-    return NULL;
+    return nullptr;
+}
+
+/* `listed` is the event's result in the dossier, or null. */
+static bool is_failure(const struct event *event, const struct dossier_result *listed)
+{
+    struct event without_metrics = *event;
+
+    if (listed != nullptr && text_same(listed->outcome, "failed")) return true;
+    /* Only the node knows whether metrics miss a limit, so only a stated failure remains. */
+    without_metrics.metrics.count = 0;
+    return event_is_stop(&without_metrics);
 }
 
 const char *dossier_ended_failure_note(const struct dossier *dossier,
@@ -137,72 +166,88 @@ const char *dossier_ended_failure_note(const struct dossier *dossier,
 {
     const struct event *event = &item->event;
 
-    if (item->index >= dossier->judged_size || !has_result(event)) return NULL;
+    if (!has_result(event)) return nullptr;
+    /* From this record on, a failure may be open although the lists lack it. */
+    if (item->index >= dossier->judged_size) return nullptr;
     const struct dossier_result *listed = result_in(&dossier->results, event);
-    struct event stated = *event;
 
-    if (listed == NULL) listed = result_in(&dossier->other_results, event);
-    if (listed != NULL && listed->blocks) return NULL;
-    stated.metrics.count = 0; /* only the node knows whether they miss a limit */
-    if (!event_is_stop(&stated) && (listed == NULL || !text_same(listed->outcome, "failed")))
-        return NULL;
+    if (listed == nullptr) listed = result_in(&dossier->other_results, event);
+    if (listed != nullptr && listed->blocks) return nullptr;
+    if (!is_failure(event, listed)) return nullptr;
     return text_same(event->subject, dossier->version)
                ? "this failure is no longer open"
                : "this failure does not block the reviewed version";
 }
 
-/* Appends a result to the list. Its record is read from the node unless `history` has it. */
-static enum tally_err add_result(struct dossier_work *work, const struct history *history,
-                                 const struct tally_version_result *judged,
-                                 struct dossier_results *list)
-{
-    const struct tally_log_query query = {.from = judged->index, .to = judged->index + 1};
-    const struct history_event *item = NULL;
-    struct history found = {.count = 0};
-    enum tally_err err = TALLY_OK;
+/* ---- filling the lists ------------------------------------------------------------------- */
 
-    for (uint32_t i = 0; i < history->count && item == NULL; i++)
-        if (history->events[i].index == judged->index) item = &history->events[i];
-    if (item == NULL)
-        err = history_query(work->records.cluster, &query, work->records.arena, &found,
-                            work->records.diag);
-    if (err != TALLY_OK) return err;
-    if (found.count == 1) item = found.events; /* the node may not have the record yet */
-    if (item == NULL || !has_result(&item->event))
-        return fail(work->records.diag, TALLY_E_BUSY,
+/* The results from which a dossier lists some. */
+struct candidates {
+    const struct tally_version_result *items; /* the newest first */
+    size_t count;
+    struct history records; /* those of their records that were already read */
+};
+
+/* How many more results the dossier takes. Superseded results have a quota of their own, so
+ * that they cannot displace one that matters. */
+struct quota {
+    size_t important; /* those that represent a suite, count, or block an approval */
+    size_t others;
+};
+
+static constexpr struct quota FULL_QUOTA = {.important = 64, .others = 16};
+
+/* Returns whether the quota had space for the result. */
+static bool quota_take(struct quota *quota, const struct tally_version_result *result)
+{
+    const bool is_important = result->deciding || result->counts || result->blocks;
+    size_t *left = is_important ? &quota->important : &quota->others;
+
+    if (*left == 0) return false;
+    *left -= 1;
+    return true;
+}
+
+static const struct history_event *record_at(const struct history *history, uint64_t index)
+{
+    for (uint32_t i = 0; i < history->count; i++)
+        if (history->events[i].index == index) return &history->events[i];
+    return nullptr;
+}
+
+/* Finds the record of a result, and asks the node only if `known` lacks it. */
+static enum tally_err find_record(struct records records, const struct history *known,
+                                  uint64_t index, const struct history_event **ret_item)
+{
+    const struct history_event *item = record_at(known, index);
+
+    if (item == nullptr) {
+        const struct tally_log_query query = {.from = index, .to = index + 1};
+        struct history found = {};
+
+        TRY(history_query(records.cluster, &query, records.arena, &found, records.diag));
+        if (found.count == 1) item = &found.events[0];
+    }
+    /* The node that answers now may be behind the one that judged the result. */
+    if (item == nullptr || !has_result(&item->event))
+        return fail(records.diag, TALLY_E_BUSY,
                     "the node has no result in record %llu; try again",
-                    (unsigned long long)judged->index);
-    REGION_APPEND(work->region, list->items, list->count,
-                  dossier_result_of(work, item, judged));
+                    (unsigned long long)index);
+    *ret_item = item;
     return TALLY_OK;
 }
 
-/* Reads the version's newest results and those that a request would name, for a node that has
- * judged none. The history also gets the version's other events. */
-static enum tally_err read_unjudged(struct dossier_work *work,
-                                    const struct tally_approvals_result *known,
-                                    struct history *ret_history)
+static enum tally_err add_result(struct dossier_work *work, const struct history *known,
+                                 const struct tally_version_result *judged)
 {
-    enum { SEARCHED_MAX = 256 };
-    const struct records records = work->records;
-    const struct history_search results = {work->dossier->version, .types = SEARCH_RESULTS};
-    bool cut = false;
-    enum tally_err err = search_without_results(records.cluster, results.subject, records.arena,
-                                                ret_history, records.diag);
+    struct dossier_results *list =
+        judged->deciding ? &work->dossier->results : &work->dossier->other_results;
+    const struct history_event *item = nullptr;
 
-    if (err == TALLY_OK) err = records_add(records, &results, SEARCHED_MAX, ret_history, &cut);
-    if (err == TALLY_OK && history_newest(ret_history, EVENT_VERSION_REGISTERED) == NULL)
-        return fail(records.diag, TALLY_E_BUSY, "the node has no registration of %s; try again",
-                    results.subject);
-    if (!cut) return err;
-    for (size_t i = 0; i < known->results_count && err == TALLY_OK; i++)
-        err =
-            search_add_event(records.cluster, (const struct tally_hash *)known->results[i].data,
-                             records.arena, ret_history, records.diag);
-    dossier_limit(work,
-                  "superseded results before the newest %d were not counted; see 'tally log'",
-                  SEARCHED_MAX);
-    return err;
+    TRY(find_record(work->records, known, judged->index, &item));
+    REGION_APPEND(work->region, list->items, list->count,
+                  dossier_result_of(work, item, judged));
+    return TALLY_OK;
 }
 
 static void reverse(struct dossier_results *results)
@@ -216,37 +261,87 @@ static void reverse(struct dossier_results *results)
     }
 }
 
-enum tally_err dossier_results_add(struct dossier_work *work)
+static enum tally_err fill_lists(struct dossier_work *work, const struct candidates *candidates,
+                                 struct quota *quota)
 {
     struct dossier *dossier = work->dossier;
-    const struct tally_approvals_result *known = work->known;
-    struct tally_approvals_result own = {.judged_count = 0};
-    struct history history = {0};
-    size_t important_left = RESULTS_MAX, others_left = OTHERS_MAX;
-    enum tally_err err = TALLY_OK;
 
-    if (known->judged_count == 0) {
-        err = read_unjudged(work, known, &history);
-        if (err == TALLY_OK) err = unjudged_results_list(&history, work->records.arena, &own);
-        known = &own;
-    }
-    /* The node lists the newest first, so the limits leave out the oldest. */
-    for (size_t i = 0; i < known->judged_count && err == TALLY_OK; i++) {
-        const struct tally_version_result *judged = &known->judged[i];
-        const bool is_important = judged->deciding || judged->blocks || judged->counts;
-        size_t *left = is_important ? &important_left : &others_left;
+    /* The newest come first, so the quota leaves out the oldest. */
+    for (size_t i = 0; i < candidates->count; i++) {
+        const struct tally_version_result *result = &candidates->items[i];
 
-        if (*left == 0) {
+        if (!quota_take(quota, result)) {
             dossier->results_omitted++;
             continue;
         }
-        --*left;
-        err = add_result(work, &history, judged,
-                         judged->deciding ? &dossier->results : &dossier->other_results);
-        err = cluster_tolerate(work->records.cluster, err);
+        /* A rehearsal goes on after an error, so that it finds the reads of all results. */
+        TRY(cluster_tolerate(work->records.cluster,
+                             add_result(work, &candidates->records, result)));
     }
-    if (known != &own && important_left > 0) dossier->judged_size = known->size;
     reverse(&dossier->results);
     reverse(&dossier->other_results);
-    return err;
+    return TALLY_OK;
+}
+
+/* ---- the two sources of results ---------------------------------------------------------- */
+
+static enum tally_err add_judged_results(struct dossier_work *work)
+{
+    const struct tally_approvals_result *known = work->known;
+    const struct candidates judged = {.items = known->judged, .count = known->judged_count};
+    struct quota quota = FULL_QUOTA;
+
+    TRY(fill_lists(work, &judged, &quota));
+    /* If the quota is used up, an open failure may be among the omitted results. */
+    if (quota.important > 0) work->dossier->judged_size = known->size;
+    return TALLY_OK;
+}
+
+/* Reads the version's newest results, and all its other events. */
+static enum tally_err read_own_records(struct dossier_work *work, struct history *history)
+{
+    constexpr int SEARCHED_MAX = 256;
+    const struct records records = work->records;
+    const char *version = work->dossier->version;
+    const struct history_search results = {version, .types = SEARCH_RESULTS};
+    bool has_older = false;
+
+    TRY(search_without_results(records.cluster, version, records.arena, history, records.diag));
+    TRY(records_add(records, &results, SEARCHED_MAX, history, &has_older));
+    if (history_newest(history, EVENT_VERSION_REGISTERED) == nullptr)
+        return fail(records.diag, TALLY_E_BUSY, "the node has no registration of %s; try again",
+                    version);
+    if (!has_older) return TALLY_OK;
+
+    /* The results that a request would name must be listed, however old they are. */
+    for (size_t i = 0; i < work->known->results_count; i++) {
+        const struct tally_hash *hash = (const struct tally_hash *)work->known->results[i].data;
+
+        TRY(search_add_event(records.cluster, hash, records.arena, history, records.diag));
+    }
+    dossier_limit(work,
+                  "superseded results before the newest %d were not counted; see 'tally log'",
+                  SEARCHED_MAX);
+    return TALLY_OK;
+}
+
+/* Nobody has said which of these failures are open, so `judged_size` stays 0. */
+static enum tally_err add_unjudged_results(struct dossier_work *work)
+{
+    struct history history = {};
+    struct tally_approvals_result own = {};
+    struct quota quota = FULL_QUOTA;
+
+    TRY(read_own_records(work, &history));
+    TRY(unjudged_results_list(&history, work->records.arena, &own));
+    const struct candidates unjudged = {own.judged, own.judged_count, history};
+
+    return fill_lists(work, &unjudged, &quota);
+}
+
+enum tally_err dossier_results_add(struct dossier_work *work)
+{
+    /* Below feature level 5, a node judges no result. */
+    if (work->known->judged_count == 0) return add_unjudged_results(work);
+    return add_judged_results(work);
 }
