@@ -25,6 +25,7 @@
 #include "artifact/manifest.h"
 #include "base/count.h"
 #include "base/os/file.h"
+#include "base/scoped.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -341,25 +342,58 @@ void kept_forget(const char *directory, const struct tally_manifest *manifest)
     close_folder(folder);
 }
 
-struct reading {
-    DIR *folder;
+/* One pass over the files of a folder. */
+struct pass {
+    enum origin origin; /* of the digests; FROM_PASS becomes FROM_ENTRY if one is predicted */
+    DIR *folder;        /* of the entries, or null */
     struct tensors *tensors;
     struct survey before;
-    bool expects_entry;
+    struct tally_manifest manifest;
 };
+
+static void pass_close(struct pass *pass)
+{
+    close_folder(pass->folder);
+    tensors_close(pass->tensors);
+    tally_manifest_free(&pass->manifest);
+}
 
 static const struct manifest_reader *predict(void *context, const struct manifest_hash *how,
                                              const struct tally_manifest_file *files,
                                              size_t count)
 {
-    struct reading *reading = context;
+    struct pass *pass = context;
     struct weight_digests unused;
 
-    reading->folder = open_folder(how->directory, how->size);
-    reading->before = survey_files(how->directory, files, count);
-    reading->expects_entry =
-        any_entry(reading->folder, NULL, &reading->before.sample, read_entry, &unused);
-    return reading->expects_entry ? NULL : tensors_reader(reading->tensors);
+    /* Without the folder, a strict pass neither finds an entry nor writes one. */
+    if (pass->origin != FROM_STRICT_PASS) pass->folder = open_folder(how->directory, how->size);
+    pass->before = survey_files(how->directory, files, count);
+    if (!any_entry(pass->folder, nullptr, &pass->before.sample, read_entry, &unused))
+        return tensors_reader(pass->tensors);
+    pass->origin = FROM_ENTRY;
+    return nullptr;
+}
+
+static enum tally_err read_folder(const char *directory, enum origin origin,
+                                  struct tally_stage *stage, tally_manifest_progress *progress,
+                                  void *context, struct tally_manifest *ret_manifest,
+                                  struct weight_digests *ret_weights, struct tally_diag *diag)
+{
+    SCOPED(pass_close) struct pass pass = {.origin = origin};
+    const struct manifest_reader reader = {.context = &pass, .begin = predict, .stage = stage};
+
+    TRY(tensors_open(false, &pass.tensors));
+    TRY(manifest_read_with(directory, &reader, progress, context, &pass.manifest, diag));
+    if (pass.origin == FROM_ENTRY) {
+        TRY(kept_read(directory, &pass.manifest, false, ret_weights, diag));
+    } else {
+        TRY(weights_of_model(directory, &pass.manifest, pass.tensors, ret_weights, diag));
+        keep(pass.folder, directory, &pass.manifest, &pass.before, ret_weights);
+    }
+    TRY(attach(&pass.manifest, &pass.before, ret_weights, pass.origin));
+    *ret_manifest = pass.manifest;
+    pass.manifest = (struct tally_manifest){}; /* the caller owns it now */
+    return TALLY_OK;
 }
 
 enum tally_err kept_read_folder(const char *directory, struct tally_stage *stage,
@@ -367,42 +401,8 @@ enum tally_err kept_read_folder(const char *directory, struct tally_stage *stage
                                 struct tally_manifest *ret_manifest,
                                 struct weight_digests *ret_weights, struct tally_diag *diag)
 {
-    struct reading reading = {0};
-    const struct manifest_reader reader = {
-        .context = &reading, .begin = predict, .stage = stage};
-    struct tally_manifest manifest = {0};
-    enum tally_err err = tensors_open(false, &reading.tensors);
-
-    if (err == TALLY_OK)
-        err = manifest_read_with(directory, &reader, progress, context, &manifest, diag);
-    if (err == TALLY_OK && reading.expects_entry) {
-        err = kept_read(directory, &manifest, false, ret_weights, diag);
-    } else if (err == TALLY_OK) {
-        err = weights_of_model(directory, &manifest, reading.tensors, ret_weights, diag);
-        if (err == TALLY_OK)
-            keep(reading.folder, directory, &manifest, &reading.before, ret_weights);
-    }
-    if (err == TALLY_OK)
-        err = attach(&manifest, &reading.before, ret_weights,
-                     reading.expects_entry ? FROM_ENTRY : FROM_PASS);
-    close_folder(reading.folder);
-    tensors_close(reading.tensors);
-    if (err == TALLY_OK)
-        *ret_manifest = manifest;
-    else
-        tally_manifest_free(&manifest);
-    return err;
-}
-
-static const struct manifest_reader *begin_afresh(void *context,
-                                                  const struct manifest_hash *how,
-                                                  const struct tally_manifest_file *files,
-                                                  size_t count)
-{
-    struct reading *reading = context;
-
-    reading->before = survey_files(how->directory, files, count);
-    return tensors_reader(reading->tensors);
+    return read_folder(directory, FROM_PASS, stage, progress, context, ret_manifest,
+                       ret_weights, diag);
 }
 
 enum tally_err kept_read_folder_afresh(const char *directory, struct tally_stage *stage,
@@ -410,22 +410,8 @@ enum tally_err kept_read_folder_afresh(const char *directory, struct tally_stage
                                        struct tally_manifest *ret_manifest,
                                        struct tally_diag *diag)
 {
-    struct reading reading = {0};
-    const struct manifest_reader reader = {
-        .context = &reading, .begin = begin_afresh, .stage = stage};
     struct weight_digests weights;
-    struct tally_manifest manifest = {0};
-    enum tally_err err = tensors_open(false, &reading.tensors);
 
-    if (err == TALLY_OK)
-        err = manifest_read_with(directory, &reader, progress, context, &manifest, diag);
-    if (err == TALLY_OK)
-        err = weights_of_model(directory, &manifest, reading.tensors, &weights, diag);
-    if (err == TALLY_OK) err = attach(&manifest, &reading.before, &weights, FROM_STRICT_PASS);
-    tensors_close(reading.tensors);
-    if (err == TALLY_OK)
-        *ret_manifest = manifest;
-    else
-        tally_manifest_free(&manifest);
-    return err;
+    return read_folder(directory, FROM_STRICT_PASS, stage, progress, context, ret_manifest,
+                       &weights, diag);
 }
