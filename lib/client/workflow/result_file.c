@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "artifact/results/results.h"
+#include "base/scoped.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/command_context.h"
@@ -395,57 +396,61 @@ static enum tally_err list_metrics(const struct workflow_run *run, struct group_
     return err;
 }
 
-/* Gives the metrics the policy's spelling. A stop does not wait for the policy. */
-static enum tally_err respell(const struct report *report, const char *source)
+/* Returns the first metric whose name in the payload is not the one in `list`, or zeros. */
+static struct near_name first_respelled(const struct workflow_run *run,
+                                        const struct group_values *list)
 {
-    struct workflow_run *run = report->run;
-    const json_t *typed = json_object_get(run->payload, "metrics");
-    struct group_values list = {.context = run->context, .path = source, .arena = run->arena};
-    const struct result_values file = {.suite = out_text_in(run->payload, "suite")};
-    const uint64_t samples = (uint64_t)out_number_in(run->payload, "samples");
+    const json_t *given = json_object_get(run->payload, "metrics");
 
-    if (report->file.is_failure || json_array_size(typed) == 0) return TALLY_OK;
-    const enum tally_err err = list_metrics(run, &list);
+    for (uint32_t i = 0; i < list->count; i++) {
+        const char *name = out_text_in(json_array_get(given, i), "name");
+        const char *wanted = list->items[i].metric.name;
 
-    if (err != TALLY_OK) return err;
-    const struct group_limits limits = result_limits_find(run, &file);
-    const struct near_name near = group_limits_respell(&limits, &list);
+        if (!text_same(name, wanted)) return (struct near_name){wanted, name};
+    }
+    return (struct near_name){};
+}
 
-    if (near.found != NULL && !group_limits_missed(&limits, &list, samples))
-        return metric_names_refuse(&list, near);
-    for (uint32_t i = 0; i < list.count; i++)
-        if (json_object_set_new(json_array_get(typed, i), "name",
-                                json_string(list.items[i].metric.name)) != 0)
-            return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+static enum tally_err rename_metrics(struct workflow_run *run, const struct group_values *list)
+{
+    const json_t *given = json_object_get(run->payload, "metrics");
+
+    for (uint32_t i = 0; i < list->count; i++)
+        TRY(workflow_put(run, json_array_get(given, i), "name",
+                         json_string(list->items[i].metric.name)));
     return TALLY_OK;
 }
 
-/* A remote caller compares the event with its request, so names stay as they are if that loses
- * no stop. A report with a misspelled name is a breach, so a healthy one is refused. */
-static enum tally_err check_remote_names(const struct report *report)
+/* Gives the metrics the policy's spelling, and refuses a name that is only near to it. */
+static enum tally_err respell(const struct report *report, const char *source)
 {
     struct workflow_run *run = report->run;
-    const struct command_context quiet = {.say = NULL};
-    struct group_values list = {.context = &quiet, .path = "the report", .arena = run->arena};
+    /* A remote caller compares the event of a report with its request, so no name may change,
+     * and none is said to. */
+    const bool keeps_names =
+        report->file.is_for_remote && run->row->type == EVENT_MONITORING_REPORTED;
+    const struct command_context quiet = {};
+    struct group_values list = {.context = run->context, .path = source, .arena = run->arena};
+    const struct result_values file = {.suite = out_text_in(run->payload, "suite")};
+    const uint64_t samples = keeps_names ? context_number(run->context, "samples", 0)
+                                         : (uint64_t)out_number_in(run->payload, "samples");
 
-    if (list_metrics(run, &list) != TALLY_OK)
-        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    if (report->file.is_failure || list.count == 0) return TALLY_OK;
-    const struct group_limits limits = result_limits_find(run, &report->file);
-    const json_t *given = json_object_get(run->payload, "metrics");
+    if (report->file.is_failure) return TALLY_OK; /* a stop does not wait for the policy */
+    TRY(list_metrics(run, &list));
+    if (list.count == 0) return TALLY_OK;
+    const struct group_limits limits = result_limits_find(run, &file);
+
+    if (keeps_names) list.context = &quiet;
     struct near_name near = group_limits_respell(&limits, &list);
 
-    for (uint32_t i = 0; limits.policy != NULL && near.found == NULL && i < list.count; i++) {
-        const char *name = out_text_in(json_array_get(given, i), "name");
-
-        if (strcmp(name, list.items[i].metric.name) != 0)
-            near = (struct near_name){.wanted = list.items[i].metric.name, .found = name};
-    }
-    if (near.found == NULL ||
-        group_limits_missed(&limits, &list, context_number(run->context, "samples", 0)))
-        return TALLY_OK;
     list.context = run->context;
-    return metric_names_refuse(&list, near);
+    /* The ledger would count a healthy report with a misspelled name as a breach. */
+    if (keeps_names && near.found == nullptr && limits.policy != nullptr)
+        near = first_respelled(run, &list);
+    /* A result that misses a limit is a stop, which a name must not prevent. */
+    if (near.found != nullptr && !group_limits_missed(&limits, &list, samples))
+        return metric_names_refuse(&list, near);
+    return keeps_names ? TALLY_OK : rename_metrics(run, &list);
 }
 
 /* ---- reading the file of a command ------------------------------------------------------- */
@@ -665,7 +670,7 @@ enum tally_err take_monitoring(struct workflow_run *run)
         attach(&report);
     else if (err == TALLY_OK)
         err = take_screened(&report, take_monitoring_file);
-    if (err == TALLY_OK && report.file.is_for_remote) err = check_remote_names(&report);
+    if (err == TALLY_OK && report.file.is_for_remote) err = respell(&report, "the report");
     if (err == TALLY_OK)
         err = default_verdict(&report, "outcome", "MONITORING_OUTCOME_MEASURED");
     arena_close(report.file.arena);
