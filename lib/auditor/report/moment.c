@@ -2,8 +2,10 @@
 
 #include <string.h>
 
+#include "auditor/report/report.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/scoped.h"
 #include "base/text/duration.h"
 #include "base/text/moment.h"
 
@@ -44,4 +46,16 @@ enum tally_err report_moment_read(const char *prefix, const char *at, const char
     *ret_has = true;
     *ret_time_ms += DAY_MS;
     return TALLY_OK;
+}
+
+enum tally_err report_period_read(struct report *report, const char *from, const char *to,
+                                  struct tally_diag *diag)
+{
+    TRY(report_time_read("--", "from", from, &report->has_from, &report->from_ms, diag));
+    return report_time_read("--", "to", to, &report->has_to, &report->to_ms, diag);
+}
+
+bool report_period_is_empty(const struct report *report)
+{
+    return report->has_from && report->has_to && report->from_ms >= report->to_ms;
 }

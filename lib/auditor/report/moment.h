@@ -17,4 +17,13 @@ TALLY_NODISCARD enum tally_err report_moment_read(const char *prefix, const char
                                                   uint64_t *ret_time_ms,
                                                   struct tally_diag *diag);
 
+struct report;
+
+/* Sets the period of a report from two such times, of which each may be null. */
+TALLY_NODISCARD enum tally_err report_period_read(struct report *report, const char *from,
+                                                  const char *to, struct tally_diag *diag);
+/* Returns whether the period contains no time. The caller words the error, because a command
+ * names its options and a page has none. */
+bool report_period_is_empty(const struct report *report);
+
 #endif

@@ -43,13 +43,10 @@ static void tell_progress(void *context, uint64_t done, uint64_t total)
 static enum tally_err set_options(const struct request *request, struct report *report)
 {
     struct tally_diag diag = {""};
-    enum tally_err err = report_time_read("--", "from", request->from, &report->has_from,
-                                          &report->from_ms, &diag);
+    const enum tally_err err = report_period_read(report, request->from, request->to, &diag);
 
-    if (err == TALLY_OK)
-        err = report_time_read("--", "to", request->to, &report->has_to, &report->to_ms, &diag);
     if (err != TALLY_OK) return output_fail(report->output, err, &diag);
-    if (report->has_from && report->has_to && report->from_ms >= report->to_ms)
+    if (report_period_is_empty(report))
         return output_failf(report->output, TALLY_E_INVALID,
                             "the period ends before it begins");
     report->trust_file = request->log.trust_file;

@@ -53,11 +53,7 @@ static enum tally_err read_interval(struct cli *cli, struct report *report)
     const bool takes_interval = cli_has(cli, "from") && report->kind != &report_live;
 
     if (takes_interval && !cli_any(cli, "at", "on")) {
-        err = report_time_read("--", "from", cli_text(cli, "from"), &report->has_from,
-                               &report->from_ms, &diag);
-        if (err == TALLY_OK)
-            err = report_time_read("--", "to", cli_text(cli, "to"), &report->has_to,
-                                   &report->to_ms, &diag);
+        err = report_period_read(report, cli_text(cli, "from"), cli_text(cli, "to"), &diag);
     } else if (cli_has(cli, "at")) {
         report->of_moment = true;
         err = report_moment_read("--", cli_text(cli, "at"), cli_text(cli, "on"),
@@ -65,7 +61,7 @@ static enum tally_err read_interval(struct cli *cli, struct report *report)
         if (report->kind == &report_periods) widen_moment(cli, report);
     }
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    if (report->has_from && report->has_to && report->from_ms >= report->to_ms)
+    if (report_period_is_empty(report))
         return cli_invalid(
             cli,
             "--to must be later than --from; the interval includes --from and excludes --to");
