@@ -11,6 +11,7 @@
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
 #include "governance/state/governance.h"
+#include "ledger/views/observed_periods.h"
 #include "program/allocated.h"
 
 /* ---- renewals ---- */
@@ -52,23 +53,19 @@ enum tally_err monitoring_starts_add(struct monitoring_starts *starts,
 
     if (item->event.type != EVENT_DEPLOYMENT_OBSERVED || seen->replica[0] == '\0')
         return TALLY_OK;
+    const struct monitoring *renewed =
+        observed_is_renewal(seen) ? find_start(starts, endpoint, seen->replica, root) : NULL;
+
     if (seen->stopped ? hash_is_zero(root) : seen->mode == 0) {
         uint64_t *cleared =
             MAP_PUT(arena, &starts->cleared, key_of(endpoint, seen->replica, NULL, key));
 
         if (cleared == NULL) return TALLY_E_NO_MEMORY;
         /* A renewal that replaces the replica's other artifacts keeps its own start. */
-        const struct monitoring *renewed =
-            seen->stopped || seen->gate_mode == 0
-                ? NULL
-                : find_start(starts, endpoint, seen->replica, root);
-
         *cleared = renewed != NULL ? renewed->index : start.index;
     }
-    if (seen->stopped)
-        start.index = 0;
-    else if (seen->gate_mode != 0 && find_start(starts, endpoint, seen->replica, root) != NULL)
-        return TALLY_OK;
+    if (renewed != NULL) return TALLY_OK;
+    if (seen->stopped) start.index = 0;
     struct monitoring *stored =
         MAP_PUT(arena, &starts->records, key_of(endpoint, seen->replica, root, key));
 

@@ -205,7 +205,7 @@ static void add_claim(struct gate_coverage *coverage, uint64_t record_ms,
             min_u64(previous->until_ms, max_u64(from_ms, previous->from_ms + 1));
     add_span(coverage, track, *previous);
     *previous = (struct span){.until_ms = 0};
-    if (!event->deployment.stopped && record_ms < coverage->until_ms)
+    if (observed_is_renewal(&event->deployment) && record_ms < coverage->until_ms)
         track->renewed_ms = record_ms;
     if (state == GATE_STATE_ENFORCING) return;
     const uint64_t until_ms = claim_end_ms(coverage, track, event, from_ms, record_ms);

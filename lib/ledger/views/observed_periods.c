@@ -94,6 +94,11 @@ struct observed_claim observed_claim_of(const struct event *event, uint64_t time
                                    event->deployment.renew_within_ms, time_ms};
 }
 
+bool observed_is_renewal(const struct event_deployment *observation)
+{
+    return observation->gate_mode != 0 && !observation->stopped;
+}
+
 static void announce_end(const struct step *step, const struct observation *ended)
 {
     const struct observed_periods *periods = step->periods;

@@ -57,6 +57,9 @@ struct observed_claim {
     uint64_t time_ms; /* of its record */
 };
 struct observed_claim observed_claim_of(const struct event *event, uint64_t time_ms);
+/* Returns whether an observation renews its replica's open observation of the artifact, if
+ * there is one. One that states no gate's mode begins again instead. */
+bool observed_is_renewal(const struct event_deployment *observation);
 
 /* Receives an observation that was in effect until a time. */
 typedef void observed_visit(void *context, const char *replica,

@@ -14,6 +14,7 @@
 #include "base/fail.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "ledger/views/observed_periods.h"
 #include "program/region.h"
 
 /* The bits of work->marks. Those from CITED to LINK are classes of optional records. */
@@ -310,7 +311,7 @@ static bool repeats_mode(struct region *region, struct gate_modes *modes,
     uint32_t *mode = REGION_MAP_PUT(region, &modes->by_name, name);
     const uint32_t previous = *mode;
 
-    *mode = observed->stopped ? 0 : observed->gate_mode;
+    *mode = observed_is_renewal(observed) ? observed->gate_mode : 0;
     return *mode != 0 && *mode == previous;
 }
 
