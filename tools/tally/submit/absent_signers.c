@@ -4,11 +4,10 @@
 #include <stdlib.h>
 
 #include "auditor/status/identity.h"
-#include "auditor/status/next_steps.h"
 #include "base/text/text.h"
+#include "command/shell_word.h"
 #include "output/out.h"
 #include "pending/waiting.h"
-#include "program/allocated.h"
 #include "wire/http/server_address.h"
 
 /* ---- the server ---- */
@@ -66,15 +65,6 @@ void absent_signers_offer(struct submit *submit, struct batch_file *file)
 
 /* ---- the next step ---- */
 
-static const char *quoted(struct region *region, const char *text)
-{
-    json_t *values = allocated(json_pack("{s:s?}", "text", text));
-    const char *word = next_steps_fill("{text}", values, region);
-
-    json_decref(values);
-    return word;
-}
-
 /* Returns " from carol, dan", or "" unless a node knows every missing signer. */
 static const char *missing_people(const struct submit *submit, const struct batch_file *file)
 {
@@ -106,10 +96,12 @@ static const char *command_for_hash(const struct submit *submit, const struct ba
 
     if (cluster != NULL && !text_same(cluster, getenv("TALLY_CLUSTER")) &&
         !text_begins(cluster, SERVER_FROM_TRUST))
-        command = region_printf(region, "%s --cluster=%s", command, quoted(region, cluster));
+        command =
+            region_printf(region, "%s --cluster=%s", command, shell_word(region, cluster));
     if (store != NULL && documents_is_url(store) &&
         !text_same(store, getenv("TALLY_DOCUMENTS")))
-        command = region_printf(region, "%s --documents=%s", command, quoted(region, store));
+        command =
+            region_printf(region, "%s --documents=%s", command, shell_word(region, store));
     return command;
 }
 
@@ -128,7 +120,7 @@ static void tell_place(struct submit *submit, const struct batch_file *file, con
             "this command leaves only a file, which 'tally pending' does not list; give "
             "it to each missing signer, put the signed file back at %s, and then run "
             "this command again",
-            quoted(file->region, path));
+            shell_word(file->region, path));
     else
         output_note(output, "this command leaves only a file, which 'tally pending' does not "
                             "list; give that file to each missing signer");
@@ -146,7 +138,7 @@ void absent_signers_tell(struct submit *submit, const struct batch_file *file, c
     if (path == NULL && !submit->on_server) return;
     const char *command =
         by_hash ? command_for_hash(submit, file)
-                : region_printf(file->region, "tally sign %s", quoted(file->region, path));
+                : region_printf(file->region, "tally sign %s", shell_word(file->region, path));
 
     tell_place(submit, file, path);
     output_note(output,

@@ -2,9 +2,9 @@
 
 #include <jansson.h>
 
-#include "auditor/status/next_steps.h"
 #include "base/text/text.h"
 #include "client/workflow/defaults/defaults.h"
+#include "command/shell_word.h"
 #include "formats/event/event_values.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/outcome.h"
@@ -57,13 +57,15 @@ static enum prospect prospect_of(struct submit *submit, enum event_type type, js
 
 static void suggest_own(const struct submit *submit, const char *action, const char *command)
 {
-    json_t *values = json_pack("{s:s}", "key", submit->options.key_file);
+    const char *key_file = submit->options.key_file;
     struct region *region = region_open();
+    const char *key_option =
+        key_file == nullptr ? ""
+                            : region_printf(region, " --key=%s", shell_word(region, key_file));
 
     output_note(submit->output, STOPS_NOTHING "you can %s alone: %s%s", action, command,
-                values == NULL ? "" : next_steps_fill(" --key={key}", values, region));
+                key_option);
     region_close(region);
-    json_decref(values);
 }
 
 /* A quarantine has every cause of a revocation, except for age and replacement. */
