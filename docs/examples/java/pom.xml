@@ -41,10 +41,25 @@
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.16.0</version>
-        <configuration>
-          <!-- The code that protoc generates causes the two excluded warnings. -->
-          <compilerArgs><arg>-Xlint:all,-serial,-fallthrough</arg><arg>-Werror</arg></compilerArgs>
-        </configuration>
+        <executions>
+          <!-- The code that protoc generates causes two warnings, so it is compiled first, without them. -->
+          <execution>
+            <id>compile-generated</id>
+            <phase>process-sources</phase>
+            <goals><goal>compile</goal></goals>
+            <configuration>
+              <compileSourceRoots><root>${project.build.directory}/generated-sources/protobuf</root></compileSourceRoots>
+              <compilerArgs><arg>-Xlint:all,-serial,-fallthrough</arg><arg>-Werror</arg></compilerArgs>
+            </configuration>
+          </execution>
+          <execution>
+            <id>default-compile</id>
+            <configuration>
+              <compileSourceRoots><root>${project.build.sourceDirectory}</root></compileSourceRoots>
+              <compilerArgs><arg>-Xlint:all</arg><arg>-Werror</arg></compilerArgs>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <artifactId>maven-shade-plugin</artifactId>
