@@ -102,7 +102,7 @@ list(FILTER console_files EXCLUDE REGEX "^packaged/")
 foreach(module ${console_files})
   configure_file(${console_source}/${module} ${console_build}/${module} COPYONLY)
 endforeach()
-list(REMOVE_ITEM console_files console.js verifier.js)
+list(REMOVE_ITEM console_files console.js verifier.js early-drop.js)
 console_script(console_code console.js "${console_files}")
 console_script(verifier_code verifier.js verify/filehash.js)
 
@@ -147,7 +147,7 @@ console_page(index.html "${index}")
 
 # The verifier for receipts, and the notices that the server writes itself, use fixed names.
 console_page(verifier.js "${verifier_code}")
-foreach(name verify.html style/style.css icon.svg)
+foreach(name verify.html early-drop.js style/style.css icon.svg)
   file(READ ${console_source}/${name} text)
   console_page(${name} "${text}")
 endforeach()

@@ -18,7 +18,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "process"))
 from runner import webkit
 from runner.browser import Browser
 from runner.evidence import read_folder, write
-from runner.verifier_page import Inputs, Page, built, check_inputs_wait, isolate, opened
+from runner.verifier_page import Inputs, Page, built, check_drops_wait, check_inputs_wait, isolate, opened
 from support import SOURCE, check, run
 
 CASES = Path(SOURCE, "tests/conformance/verifiers/cases")
@@ -131,6 +131,7 @@ def main() -> None:
     else:
         with Browser() as browser:
             check_inputs_wait(browser, url)
+            check_drops_wait(browser, url)
     with (
         tempfile.TemporaryDirectory(prefix="tally-verifier-") as home,
         contextlib.chdir(home),

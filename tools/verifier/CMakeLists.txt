@@ -140,7 +140,7 @@ tally_module(tally-audit
   tools/verifier/audit/{.,platform}/*.c)
 
 # ---- the page ----
-file(GLOB page CONFIGURE_DEPENDS page/*)
+file(GLOB page CONFIGURE_DEPENDS page/* ../console/early-drop.js)
 add_custom_command(OUTPUT tally-verify.html DEPENDS assemble.py tally-verify.wasm tally-audit.wasm ${page} ${top}/CMakeLists.txt VERBATIM
   COMMAND python3 ${PROJECT_SOURCE_DIR}/assemble.py ${CMAKE_BINARY_DIR})
 add_custom_target(page ALL DEPENDS tally-verify.html)

@@ -64,10 +64,11 @@ def notices(build: Path) -> str:
 
 def main(build: Path) -> None:
     page, relay = script("page.js"), script("relay.js")
+    early_drop = script("../../console/early-drop.js")
     all_notices = notices(build)
     (build / "NOTICES").write_bytes(all_notices.encode())
     text = Template((PAGE / "index.html").read_text(encoding="utf-8")).substitute(
-        hashes=f"{permission(page)} {permission(relay)}",
+        hashes=f"{permission(early_drop)} {permission(page)} {permission(relay)}",
         style=(PAGE / "style.css").read_text(encoding="utf-8"),
         version=version(),
         licences=html.escape(all_notices),
@@ -75,6 +76,7 @@ def main(build: Path) -> None:
         worker=script("worker.js"),
         audit_module=base64.b64encode((build / "tally-audit.wasm").read_bytes()).decode(),
         audit_worker=script("audit_worker.js"),
+        early_drop=early_drop,
         relay=relay,
         script=page,
     )

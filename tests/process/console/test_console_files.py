@@ -57,7 +57,7 @@ def get(url, etag='"other"'):
 
 def caching(url):
     """A name with a hash has only one content. No shared cache may store a file, and no cache the ledger's data."""
-    for name in "", "verify.html", "verifier.js", "style/style.css", "icon.svg":
+    for name in "", "verify.html", "early-drop.js", "verifier.js", "style/style.css", "icon.svg":
         status, headers, _ = get(url + name)
         check(status == 200 and headers.get_all("Cache-Control") == ["private, no-cache"], f"/{name}: {headers}")
         check(get(url + name, headers["ETag"])[::2] == (304, b""), f"/{name} is sent again")

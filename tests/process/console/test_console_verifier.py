@@ -13,7 +13,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.browser import CHROMIUM, Browser
 from runner.console import console
-from runner.verifier_page import check_inputs_wait
+from runner.verifier_page import check_drops_wait, check_inputs_wait
 from support import BIN, Cluster, check
 
 ADVICE = "convenience", "your own build or from a signed release", "Never take it from the audited server"
@@ -34,6 +34,7 @@ def without_copy(browser: Browser, url: str) -> None:
     check(fetch(browser, "api/verifier/file")[0] == 404, "a missing file is served")
     check(fetch(browser, "verify.html")[0] == 200, "the verifier for receipts has lost its route")
     check_inputs_wait(browser, url + "verify.html")
+    check_drops_wait(browser, url + "verify.html")
 
 
 def with_copy(browser: Browser, url: str) -> None:

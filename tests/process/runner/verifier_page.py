@@ -158,6 +158,28 @@ def check_inputs_wait(browser: Browser, url: str) -> None:
         check(set(disabled) == {is_early}, f"{url}, {'before' if is_early else 'after'} its script: {disabled}")
 
 
+def check_drops_wait(browser: Browser, url: str) -> None:
+    """Chromium does not open a file that is dropped before the page's script runs, and accepts drops afterwards."""
+    source = """{
+      globalThis.drag = (type) => {
+        const event = new DragEvent(type, { bubbles: true, cancelable: true });
+        const dataTransfer = { dropEffect: 'copy' }; // a real one ignores changes outside a real drag
+        Object.defineProperty(event, 'dataTransfer', { value: dataTransfer });
+        document.body.dispatchEvent(event);
+        return event.defaultPrevented ? dataTransfer.dropEffect : 'opened';
+      };
+      new MutationObserver(() => {
+        if (document.querySelector('input[type=file]:disabled')) globalThis.early ??= [drag('dragover'), drag('drop')];
+      }).observe(document, { childList: true, subtree: true });
+    }"""
+    added = browser.call("Page.addScriptToEvaluateOnNewDocument", source=source)
+    browser.load(url)
+    browser.wait("document.readyState === 'complete'")
+    effects = browser.ask("[globalThis.early, drag('dragover')]")
+    browser.call("Page.removeScriptToEvaluateOnNewDocument", identifier=added["identifier"])
+    check(effects == [["none", "none"], "copy"], f"{url}, before and after its script: {effects}")
+
+
 @contextlib.contextmanager
 def opened(name: str, downloads: Path, *chromium_options: str) -> Iterator[Page]:
     """Open the page in one of BROWSERS. At the end, it must have made no request and reported no error."""

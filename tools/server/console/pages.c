@@ -44,7 +44,7 @@ static void put_page(FILE *file, const char *name)
     (void)fwrite(page->text.data, 1, page->text.size, file);
 }
 
-/* Writes verify.html, replacing the two lines that refer to other files with their contents. */
+/* Writes verify.html, replacing the lines that refer to other files with their contents. */
 static void put_verifier(FILE *file)
 {
     const struct page *page = page_named("verify.html");
@@ -61,6 +61,10 @@ static void put_verifier(FILE *file)
                         file);
             put_page(file, "style/style.css");
             (void)fputs("</style>\n", file);
+        } else if (strncmp(at, "<script src=", 12) == 0) {
+            (void)fputs("<script>\n", file);
+            put_page(file, "early-drop.js");
+            (void)fputs("</script>\n", file);
         } else if (strncmp(at, "<script ", 8) == 0) {
             (void)fputs("<script type=\"module\">\n", file);
             put_page(file, "verifier.js");
