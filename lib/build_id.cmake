@@ -2,7 +2,7 @@
 #
 # Writes FILE, the C source that defines build_id() (base/build_id.h) for this source tree. Every build runs the script. FILE is
 # left untouched while the identifier stays the same, so that nothing is compiled or linked again.
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 
 # A test that rebuilds programs which other tests are running sets this variable.
 if(DEFINED ENV{TALLY_KEEP_BUILD_ID} AND EXISTS "${OUT}")

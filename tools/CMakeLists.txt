@@ -3,31 +3,8 @@
 tally_sources(sources tally/command tally/submit server ../lib/auditor ../lib/bucket ../lib/cli ../lib/gate/models
   ../lib/gate/supervisor ../lib/output ../lib/pending)
 if(sources)
-  # The built-in policies are also embedded, as a table for auditor/explain/builtin_policies.c. policies/levelN holds the
-  # variants for feature levels up to N.
-  set(table)
-  set(rows)
-  file(GLOB variants CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/policies policies/level*/*.yaml)
-  foreach(variant default.yaml small.yaml pipeline.yaml ${variants})
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/policies/${variant})
-    get_filename_component(name ${variant} NAME_WE)
-    string(MAKE_C_IDENTIFIER policy_${variant} id)
-    set(level_max UINT32_MAX)
-    if(variant MATCHES "^level([0-9]+)/")
-      set(level_max ${CMAKE_MATCH_1})
-    endif()
-    file(READ policies/${variant} text HEX)
-    string(REGEX REPLACE "(..)" "0x\\1," text ${text})
-    string(APPEND table "static const uint8_t ${id}[] = {${text}};\n")
-    string(APPEND rows "{\"${name}\", ${level_max}, ${id}, sizeof ${id}},")
-  endforeach()
   set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
-  file(CONFIGURE OUTPUT ${generated}/auditor/explain/builtin_policies_table.h
-    CONTENT "${table}static const struct builtin_policy builtin_policies[] = {${rows}};\n"
-    @ONLY)
   include(console.cmake)
-  include(embed.cmake)
-  embed_texts(auditor/evidence/page styles.h edition1.css edition2.css edition3.css edition5.css edition6.css edition7.css)
   add_library(tally_cli STATIC ${sources})
   target_include_directories(tally_cli SYSTEM PRIVATE ${generated})
   target_include_directories(tally_cli PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/tally)

@@ -1,19 +1,16 @@
 # The module tally_ledger._tally: libtally and its libraries in one file. pip runs this. The module needs the system's libc
 # and libcurl, or only libc with TALLY_CURL_ARCHIVE, which cluster/wheel sets.
-cmake_minimum_required(VERSION 3.25...4.4)
-project(tally_ledger NONE)
+cmake_minimum_required(VERSION 4.4)
+include(../compiler.cmake)
+project(tally_ledger C)
 
 # pip cannot fetch these.
-set(packages gcc libc6-dev pkg-config protobuf-c-compiler libprotobuf-c-dev libnng-dev libmbedtls-dev libsodium-dev libjansson-dev
+set(packages libc6-dev pkg-config protobuf-c-compiler libprotobuf-c-dev libnng-dev libmbedtls-dev libsodium-dev libjansson-dev
   libcurl4-openssl-dev libevent-dev libssl-dev libutf8proc-dev zlib1g-dev libzstd-dev python3-dev)
-find_program(COMPILER NAMES cc gcc clang)
 find_program(PROTOC_C protoc-c)
 find_program(PKG_CONFIG_EXECUTABLE pkg-config)
-set(needs COMPILER PROTOC_C PKG_CONFIG_EXECUTABLE CURL_FOUND Python_Development.Module_FOUND)
-if(COMPILER)
-  enable_language(C)
-  find_package(Python COMPONENTS Interpreter Development.Module)
-endif()
+set(needs PROTOC_C PKG_CONFIG_EXECUTABLE CURL_FOUND Python_Development.Module_FOUND)
+find_package(Python COMPONENTS Interpreter Development.Module)
 include(../archives.cmake)
 set(archives ${TALLY_CURL})
 foreach(name ${TALLY_ARCHIVES})

@@ -59,7 +59,7 @@ INDIRECT = [
 
 
 def compiler_errors(body: str, *flags: str) -> str:
-    command = ["cc", "-fsyntax-only", "-Werror", "-D_GNU_SOURCE", "-Ilib", "-Ilib/include", *flags, "-xc", "-"]
+    command = ["clang-22", "-std=gnu23", "-fsyntax-only", "-Werror", "-D_GNU_SOURCE", "-Ilib", "-Ilib/include", *flags, "-xc", "-"]
     source = SOURCE.replace("BODY", body)
     return subprocess.run(command, cwd=ROOT, input=source, capture_output=True, text=True, check=False).stderr
 

@@ -25,8 +25,8 @@ EXPECTED = {
     "*-static-*/tally.o": TALLY,
     "*.whl/*.so": CLIENT,
     "tally_ledger-*.whl": "cffi",
-    "libtally0_*.deb": "libnng.so.1 libssl.so.3 libcurl.so.4",
-    "*/tally-signer-pkcs11": "libp11-kit.so.0",
+    "libtally0_*.deb": "libnng.so.1 libssl.so.3 libcurl.so.4 libutf8proc-dev",
+    "*/tally-signer-pkcs11": "libp11-kit.so.0 libutf8proc-dev",
     "tally-verify.html */tally-verify.html": "jansson libsodium libyaml protobuf-c utf8proc zlib wasi-libc libclang-rt-*",
     "*-manual.tar.gz tally_*.deb": "minisearch",
 }

@@ -46,18 +46,19 @@ CPPCHECK_LEAVES = [
 CPPCHECK = ["cppcheck", "--quiet", "--std=c11", "--language=c", "--library=posix",
             "--enable=warning,performance,portability", "--inline-suppr", "--error-exitcode=1",
             "--template={file}:{line}: {severity}: {message} [{id}]",
+            "-Dconstexpr=const", "-Dnullptr=NULL",  # cppcheck does not know C23
             "-D_GNU_SOURCE", "-D__x86_64__", '-DTALLY_VERSION=""']
 CPPCHECK += [f"--suppress={name}" for name in CPPCHECK_LEAVES] + [f"-I{folder}" for folder in FOLDERS]
 
 # The analyzer's budget per function. Of missing free()s and NULL checks at random places it finds 4 with it where ten times as
 # much finds 5: ANALYZER_NODES=28000 looks deeper, by hand and without COMMIT.
-TIDY = ["clang-tidy", "--quiet"] + [f"--extra-arg={word}" for word in (
+TIDY = ["clang-tidy-22", "--quiet"] + [f"--extra-arg={word}" for word in (
     "-Xclang", "-analyzer-config", "-Xclang", "max-nodes=" + os.environ.get("ANALYZER_NODES", "3000"))]
 
 # A header alone must be enough; a public one for C11 and C++11 as well.
 ALONE = [word for folder in FOLDERS for word in ("-I", str(folder))]
 ALONE += ["-fsyntax-only", "-Wall", "-Wextra", "-Werror", "-D_GNU_SOURCE", '-DTALLY_VERSION=""']
-GNU, STRICT = ["gcc", "-std=gnu2x", "-xc"], [["gcc", "-std=c11", "-pedantic", "-xc"], ["g++", "-std=c++11", "-xc++"]]
+GNU, STRICT = ["clang-22", "-std=gnu23", "-xc"], [["gcc", "-std=c11", "-pedantic", "-xc"], ["g++", "-std=c++11", "-xc++"]]
 
 
 @functools.cache
@@ -147,7 +148,7 @@ def main():
     paths = sorted({ROOT / name for name in listed if (ROOT / name).is_file()})
     settings = "\0".join(TIDY + CPPCHECK + ALONE).replace(str(ROOT), "").encode()
     settings += b"".join(subprocess.run([tool, "--version"], capture_output=True, check=True).stdout
-                         for tool in (FORMAT, "clang-tidy", "cppcheck", "gcc"))
+                         for tool in (FORMAT, TIDY[0], "cppcheck", GNU[0], "gcc"))
     settings += b"".join((ROOT / path).read_bytes() for path in SETTINGS)
     PASSED.mkdir(parents=True, exist_ok=True)
     for old in PASSED.iterdir():

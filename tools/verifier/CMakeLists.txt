@@ -1,9 +1,9 @@
 # `tally verify` and `tally report statement` as two WebAssembly modules, and the page that contains both.
 # cluster/verifier builds this project.
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 set(CMAKE_SYSTEM_NAME Generic)
-set(CMAKE_C_COMPILER clang)
-set(CMAKE_C_COMPILER_TARGET wasm32-wasi)
+set(CMAKE_C_COMPILER clang-22)
+set(CMAKE_C_COMPILER_TARGET wasm32-wasip1)
 set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
 set(CMAKE_C_FLAGS "" CACHE STRING "the environment must not change the module")
 set(CMAKE_EXE_LINKER_FLAGS "" CACHE STRING "the environment must not change the module")
@@ -16,12 +16,15 @@ set(CMAKE_C_STANDARD 23)
 find_program(PROTOC_C protoc-c REQUIRED)
 find_program(CCACHE ccache)
 if(CCACHE)
-  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${top} ${CCACHE})
+  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_DEPEND=1 CCACHE_BASEDIR=${top} ${CCACHE}) # as in the main project
 endif()
 
 # No header comes from the host's libraries, and __FILE__ has no folder, so the module does not depend on where it is built.
 add_compile_options(-O2 -nostdlibinc "SHELL:-isystem /usr/include/wasm32-wasi" -Wno-builtin-macro-redefined
   -D__FILE__=__FILE_NAME__ -D_GNU_SOURCE -D_WASI_EMULATED_GETPID)
+# Every runtime has the instructions of WebAssembly 1.0. Debian's wasi-libc is in the folder of the target's former name.
+add_compile_options(-mcpu=mvp)
+add_link_options(-mcpu=mvp -B/usr/lib/wasm32-wasi -L/usr/lib/wasm32-wasi)
 
 # ---- the libraries: only the files that verification calls ----
 set(sodium ${sources}/libsodium/src/libsodium)
@@ -54,6 +57,7 @@ include(${top}/lib/schemas.cmake)
 add_library(libraries OBJECT ${library_files} ${generated_c})
 # Calls and memory accesses are expensive in WebAssembly. Inlining keeps the state of SHA-256 in local variables.
 target_compile_options(libraries PRIVATE -w -flto)
+set_target_properties(libraries PROPERTIES C_STANDARD 17) # zlib defines functions without prototypes
 set_source_files_properties(${sodium}/crypto_hash/sha256/cp/hash_sha256_cp.c PROPERTIES
   COMPILE_OPTIONS "-O3;-mllvm;-inline-threshold=10000")
 target_compile_definitions(libraries PRIVATE CONFIGURED NATIVE_LITTLE_ENDIAN HAVE_EXPLICIT_BZERO HAVE_STDINT_H
@@ -121,8 +125,6 @@ tally_objects(shared
   lib/auditor/status/{answer,remedies}.c
   lib/auditor/{compare,evidence/pack,evidence/page,evidence/page/legacy,verify}/*.c
   tools/verifier/{platform}/*.c)
-include(${top}/tools/embed.cmake)
-embed_texts(auditor/evidence/page styles.h edition1.css edition2.css edition3.css edition5.css edition6.css edition7.css)
 tally_module(tally-verify tools/verifier/{.}/*.c)
 
 # What `tally report statement` needs besides. Only the page has this module.

@@ -7,16 +7,48 @@
 #include "crypto/hash.h"
 #include "governance/policy/policy_text.h"
 #include "output/out.h"
+#include "program/region.h"
 
-/* The built-in policies. tools/CMakeLists.txt generates their table from the YAML files. */
-struct builtin_policy {
+static const uint8_t default_newest[] = {
+#embed "../../../tools/policies/default.yaml"
+};
+static const uint8_t small_newest[] = {
+#embed "../../../tools/policies/small.yaml"
+};
+static const uint8_t pipeline_newest[] = {
+#embed "../../../tools/policies/pipeline.yaml"
+};
+static const uint8_t default_level3[] = {
+#embed "../../../tools/policies/level3/default.yaml"
+};
+static const uint8_t small_level3[] = {
+#embed "../../../tools/policies/level3/small.yaml"
+};
+static const uint8_t default_level4[] = {
+#embed "../../../tools/policies/level4/default.yaml"
+};
+static const uint8_t small_level4[] = {
+#embed "../../../tools/policies/level4/small.yaml"
+};
+static const uint8_t pipeline_level4[] = {
+#embed "../../../tools/policies/level4/pipeline.yaml"
+};
+
+static const struct builtin_policy {
     const char *name;
     uint32_t level_max; /* the highest feature level that gets this variant */
     const uint8_t *text;
     size_t size;
+} builtin_policies[] = {
+    {"default", UINT32_MAX, default_newest, sizeof default_newest},
+    {"small", UINT32_MAX, small_newest, sizeof small_newest},
+    {"pipeline", UINT32_MAX, pipeline_newest, sizeof pipeline_newest},
+    {"default", 3, default_level3, sizeof default_level3},
+    {"small", 3, small_level3, sizeof small_level3},
+    {"default", 4, default_level4, sizeof default_level4},
+    {"small", 4, small_level4, sizeof small_level4},
+    {"pipeline", 4, pipeline_level4, sizeof pipeline_level4},
 };
-#include "auditor/explain/builtin_policies_table.h"
-#include "program/region.h"
 
 /* The digests of earlier released variants, as 'tally policy compile' prints them. */
 static const struct {

@@ -76,6 +76,7 @@ def check_verdicts():
 def check_release():
     """cluster/release refuses before it builds. Its clone has only the files that it needs until then."""
     names = ["CMakeLists.txt", "tools/packaging/release", "tools/packaging/debian/control", "tools/dev/pending-updates"]
+    names.append("tools/dev/toolchain.sh")
     for name in names:
         Path("clone", name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(Path(SOURCE, name), Path("clone", name))

@@ -11,7 +11,7 @@
 #define PTHREAD_COND_INITIALIZER  {0}
 #define PTHREAD_ONCE_INIT         0
 
-static inline int pthread_nothing(const void *object, ...)
+static inline int pthread_nothing(void *object, ...)
 {
     (void)object;
     return 0;

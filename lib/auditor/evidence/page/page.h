@@ -382,6 +382,7 @@ char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE]);
 /* ---- the parts of the page ---- */
 
 void page_opening(struct page *page);        /* page_opening.c */
+void page_styles(struct page *page);         /* page_styles.c */
 void page_recoveries(struct page *page);     /* page_opening.c */
 void page_history(struct page *page);        /* page_history.c */
 void page_account(struct page *page);        /* page_account.c */

@@ -11,11 +11,6 @@
 #include "auditor/evidence/page/page.h"
 #include "base/count.h"
 #include "crypto/hash.h"
-
-/* Made by tools/embed.cmake from the .css files of this folder, which are released and must not
- * change. They are for light and dark screens and for print. The sign of a changed line is
- * text, so that it does not depend on colour. */
-#include "auditor/evidence/page/styles.h"
 #include "governance/state/subject.h"
 
 /* ---- the verdict ------------------------------------------------------------------------- */
@@ -689,11 +684,6 @@ static void put_limit(FILE *to, bool has, uint64_t time_ms)
         (void)fputs(" -", to);
 }
 
-static void put_style(struct page *page, const char *css)
-{
-    page_put(page, "<style>\n%s</style>\n", css);
-}
-
 /* pack_verify() parses the second line. */
 static void put_head(struct page *page)
 {
@@ -710,13 +700,7 @@ static void put_head(struct page *page)
                    "<meta name=color-scheme content=\"light dark\">\n<title>Evidence: ");
     html_text(page->to, question->subject);
     page_put(page, "</title>\n");
-    /* An edition adds its rules to those of the earlier ones. */
-    put_style(page, edition1_css);
-    if (page_has(page, EDITION_VERDICT)) put_style(page, edition2_css);
-    if (page_has(page, EDITION_CHANGES)) put_style(page, edition3_css);
-    if (page_has(page, EDITION_SERVICE_PERIODS)) put_style(page, edition5_css);
-    if (page_has(page, EDITION_ACCOUNT)) put_style(page, edition6_css);
-    if (page_has(page, EDITION_PAST_APPROVAL)) put_style(page, edition7_css);
+    page_styles(page);
     page_put(page, "</head>\n<body>\n");
 }
 
