@@ -119,5 +119,5 @@ if __name__ == "__main__":
     step = {"test": test, "examples": examples, "lint": lint, "get": get}.get(" ".join(sys.argv[1:]))
     if step is None:
         sys.exit(__doc__)
-    peer_cache.use_go()
+    peer_cache.use_go_module(MODULE)
     step()

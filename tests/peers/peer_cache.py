@@ -24,7 +24,6 @@ CACHE = Path(
     or Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "tally-peers"
 )
 GO = (1, 27, 5)
-PYTHON = (Path(__file__).resolve().parents[2] / ".python-version").read_text().strip()
 HTTPX = "httpx2==2.18.5"  # 2.19.0 fails with the long HF_HUB_ETAG_TIMEOUT that some proxies of the Hub need
 MINIO = "minio-server=2025.01.20.14.49.07"
 
@@ -75,7 +74,7 @@ def _unpack(folder: Path) -> None:
 
 
 def use_go() -> None:
-    """Put a recent Go without cgo on PATH, and download what lib/go needs.
+    """Put a recent Go without cgo on PATH.
 
     Debian 12 has Go 1.19, which cannot switch toolchains, but can download one as a module.
     """
@@ -95,7 +94,12 @@ def use_go() -> None:
     # The first use compiles the standard library, which is faster without debugging data and with rarer collections.
     flags = "-trimpath -buildvcs=false -gcflags=all=-dwarf=false"
     os.environ.update(CGO_ENABLED="0", GOFLAGS=flags, GOGC="400", GOTOOLCHAIN="local")
-    _install("go", "mod", "download", cwd=Path(__file__).resolve().parents[2] / "lib" / "go")
+
+
+def use_go_module(source: Path) -> None:
+    """Put a recent Go on PATH, and download what a module of this repository needs."""
+    use_go()
+    _install("go", "mod", "download", cwd=source)
 
 
 def go_program(package: str) -> Path:
@@ -109,32 +113,20 @@ def go_program(package: str) -> Path:
 
 def go_module(source: Path) -> Path:
     """Return the program of a Go module in this repository. A compile error is a failure."""
-    use_go()
+    use_go_module(source)
     with _entry(*(path.read_text() for path in sorted(source.iterdir()))) as folder:
         program = folder / source.name
         if not program.exists():
-            _install("go", "mod", "download", cwd=source)
             subprocess.run(["go", "build", "-o", program, "."], cwd=source, check=True)
         return program
 
 
-def _python() -> str:
-    """Find the Python of .python-version, or else 3.12 or newer, on the PATH or in pyenv."""
-    pyenv = Path(os.environ.get("PYENV_ROOT") or Path.home() / ".pyenv")
-    names = [shutil.which(f"python{version}") for version in (PYTHON, "3.13", "3.12", "3")]
-    test = "import sys; sys.exit(sys.version_info < (3, 12))"
-    for name in filter(None, [*names, *sorted(pyenv.glob("versions/3.*/bin/python3"))]):
-        if subprocess.run([name, "-c", test], capture_output=True, check=False).returncode == 0:
-            return str(name)
-    skip("Python 3.12 or newer is not installed")
-
-
 def python_packages(*requirements: str) -> Path:
-    """Return the bin folder of a Python 3.12+ environment with these `NAME==VERSION` packages."""
+    """Return the bin folder of an environment of the running Python with these `NAME==VERSION` packages."""
     with _entry(*requirements) as folder:
         programs = folder / "venv" / "bin"
         if not (folder / "complete").exists():
-            _install(_python(), "-m", "venv", "--clear", programs.parent)
+            _install(sys.executable, "-m", "venv", "--clear", programs.parent)
             _download(programs / "pip", "install", *requirements)
             (folder / "complete").touch()
         return programs
@@ -142,7 +134,7 @@ def python_packages(*requirements: str) -> Path:
 
 def python_source(name: str, version: str) -> Path:
     """Return the unpacked source package of a project on PyPI. pip prepares its metadata, but compiles nothing."""
-    pip = python_packages("pip==26.2.1") / "pip"
+    pip = python_packages("pip==26.3.1") / "pip"
     with _entry("source", name, version) as folder:
         if not (folder / "complete").exists():
             _download(pip, "download", "--no-deps", f"--no-binary={name}", f"--dest={folder}", f"{name}=={version}")

@@ -22,24 +22,12 @@ CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "tally"
 PIP = ["-m", "pip", "--disable-pip-version-check", "install", "--quiet", "--no-compile"]
 ISOLATED = ["unshare", "--net", "--map-root-user", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
 PIN = re.compile(r"^(litellm\[proxy\]|mlflow-skinny)==.*", re.MULTILINE)
-NEWEST_PYTHON = "3.15"
-PEERS_PYTHON = Path(SOURCE, ".python-version").read_text().strip()  # LiteLLM has no build for the newest
-WITHOUT_PEERS = (TESTS / "requirements.txt", TESTS / "requirements-sdist.txt")
-
-
-def interpreter(requirements: Path) -> str:
-    """Return the newest installed Python that these packages support. A bare Debian has only the running one."""
-    versions = (NEWEST_PYTHON, PEERS_PYTHON) if requirements in WITHOUT_PEERS else (PEERS_PYTHON,)
-    for program in filter(None, (shutil.which(f"python{version}") for version in versions)):
-        found = run(program, "-c", "import sys; print(sys.executable)")  # a version manager's program can fail
-        if found.status == 0:
-            return found.out.strip()
-    return sys.executable
+LITELLM_PYTHON = "python" + Path(SOURCE, ".python-version").read_text().strip()  # LiteLLM has no build for 3.15
 
 
 def tools(requirements: Path, release: str = "") -> Path:
     """Return the bin folder of an environment. `release` replaces the pinned one of LiteLLM or MLflow."""
-    python = interpreter(requirements)
+    python = LITELLM_PYTHON if requirements.name == "requirements-litellm.txt" else sys.executable
     version = good(python, "-VV").out
     texts = [path.read_bytes() for path in sorted(requirements.parent.glob("requirements*.txt"))]
     key = hashlib.sha256(b"".join([requirements.name.encode(), version.encode(), *texts, release.encode()]))

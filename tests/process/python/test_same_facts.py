@@ -22,7 +22,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 sys.path.append(str(Path(__file__).resolve().parents[2] / "peers"))
 from gateway_examples import facts, gateway, prepare
 from model_folders import FOLDERS, LORA, TOKEN, WHOLE, Folder, tensors, text
-from peer_cache import use_go
+from peer_cache import use_go_module
 from python_environments import BUILD, PACKAGE, TESTS, install, tools
 from support import SOURCE, Cluster, Result, check, good, run
 
@@ -134,7 +134,7 @@ def by_python(requests: Requests) -> Outcomes:
 
 
 def by_go(requests: Requests) -> Outcomes:
-    use_go()
+    use_go_module(Path(SOURCE, "lib/go"))
     program, source = Path("register_folders").resolve(), Path(SOURCE, "tests/support/program/register_folders.go")
     good("go", "build", "-o", program, source, cwd=Path(SOURCE, "lib/go"), timeout=900)
     kinds = ["", "adapter", "full", "merge", "quantised", "distilled"]
