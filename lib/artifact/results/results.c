@@ -54,11 +54,13 @@ static struct decoded decode_text(struct reader *reader, struct bytes file)
 }
 
 /* The encoding is the cause of whatever a parser has found invalid, so this replaces that. */
-static void refuse_encoding(struct reader *reader, bool is_json)
+static void refuse_encoding(struct reader *reader)
 {
+    const bool is_table = reader->results->format == RESULTS_TABLE;
+
     if (reader->err == TALLY_E_INVALID) reader->err = TALLY_OK;
     reader_fail(reader, TALLY_E_INVALID, "it is not UTF-8 text; save it as %s",
-                is_json ? "UTF-8" : "CSV in UTF-8 (in Excel, as the file type 'CSV UTF-8')");
+                is_table ? "CSV in UTF-8 (in Excel, as the file type 'CSV UTF-8')" : "UTF-8");
 }
 
 enum tally_err csv_parse(struct bytes file, struct arena *arena, struct table *ret_table,
@@ -140,10 +142,7 @@ static void read_text(struct reader *reader, int fd, size_t size)
         read_json(reader, decoded.text);
     else if (!sklearn_read_text(reader, decoded.text))
         csv_read(reader, decoded.text);
-    if (!decoded.has_replacements) return;
-    refuse_encoding(reader, is_json);
-    /* A tool may have written this JSON, so typed values must not stand in for it. */
-    if (is_json) reader->results->format = RESULTS_TOOL;
+    reader->has_other_encoding = decoded.has_replacements;
 }
 
 /* Selects the format from the first bytes. Returns whether they show that the file is meant as
@@ -202,6 +201,12 @@ static enum tally_err read_path(struct reader reader, const char *select_name)
         meant |= read_file(&reader, fd, (uint64_t)info.st_size);
     if (fd >= 0) (void)close(fd);
     reader_finish(&reader);
+    if (reader.has_other_encoding) {
+        meant |= reader.err == TALLY_OK;
+        refuse_encoding(&reader);
+        /* The file may show a failure, so typed values must not stand in for it. */
+        if (meant) ret_results->format = RESULTS_TOOL;
+    }
     if (reader.err == TALLY_E_INVALID && ret_results->format == RESULTS_TABLE && dot != NULL &&
         reader_word_in(".json", dot))
         (void)snprintf(

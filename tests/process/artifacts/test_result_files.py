@@ -201,7 +201,10 @@ def plain_files():
         refused(saved(text), message)
     for encoding in "cp1252", "utf-16-le", "utf-16-be", "utf-32", "utf-32-le", "utf-32-be":
         for text in "metric;group;value\nauc;Zürich;0,9", "Güte\n\nmetric;value\nauc;0,9":
-            refused(saved(text, encoding=encoding), "not UTF-8")
+            table = saved(text, encoding=encoding)
+            refused(table, "not UTF-8")
+            for typed in "--result=passed", "--metrics=auc=0.99":  # the table may show a failure
+                refused(table, "not UTF-8", "--suite=s", "--tests=adapter", typed)
         report = saved('{"Güte": 0.9}', encoding=encoding)
         refused(report, "not UTF-8")
         refused(report, "not UTF-8", "--suite=s", "--tests=adapter", "--result=passed")
