@@ -181,6 +181,10 @@ def credentials_are_not_encoded() -> None:
     register("k1", WEIGHTS | texts)
     text = tally("diff assistant/k1")
     check(token not in text and text.count("credential") == len(texts), text)
+    for name in "utf-16le1", "utf-16be1":
+        register(f"k-{name}", WEIGHTS | {"README.md": texts[f"{name}.txt"]})
+        text = tally(f"diff assistant/k-{name}")
+        check(token not in text and "credential" in text, text)
 
 
 def cards_in_other_encodings() -> None:

@@ -21,6 +21,7 @@
 #include "artifact/weights/classify.h"
 #include "artifact/weights/digests.h"
 #include "base/os/disk.h"
+#include "base/scoped.h"
 #include "base/text/base64.h"
 #include "base/text/encoding.h"
 #include "base/text/inert.h"
@@ -615,6 +616,16 @@ static bool has_credential(const struct taking *taking, const struct tally_manif
     return !is_exempt(taking, file) && leak_find(bytes_of(text, (size_t)size), ret_leak);
 }
 
+/* Also searches the `decoded` text of a file in UTF-16, which is what a review shows. */
+static bool shows_credential(const struct taking *taking,
+                             const struct tally_manifest_file *file, struct bytes bytes,
+                             const char *encoding, const char *decoded, struct leak *ret_leak)
+{
+    if (has_credential(taking, file, bytes.data, bytes.size, ret_leak)) return true;
+    return encoding != nullptr && text_begins(encoding, "UTF-16") &&
+           has_credential(taking, file, decoded, strlen(decoded), ret_leak);
+}
+
 /* Tells the author, and returns the entry. Earlier releases read it as any withheld file. */
 static json_t *withhold_credential(const struct taking *taking, const char *path,
                                    const char *place, const char *kind)
@@ -665,7 +676,7 @@ static enum tally_err take_card(struct taking *taking)
 {
     struct workflow_run *run = taking->run;
     const struct tally_manifest_file *file = model_card_find(taking->manifest);
-    struct document card;
+    SCOPED(document_free) struct document card = {};
     struct leak leak;
 
     if (file == NULL || file->size == 0 || run->row->type != EVENT_VERSION_REGISTERED ||
@@ -679,18 +690,20 @@ static enum tally_err take_card(struct taking *taking)
                      file->path, MODEL_CARD_SIZE_MAX);
         return TALLY_OK;
     }
-    enum tally_err err = taking->load(run, file, &card);
-    if (err != TALLY_OK || card.data == NULL) return err;
-    if (!has_credential(taking, file, card.data, card.size, &leak)) { /* see take_text() */
-        const struct bytes text = bytes_of(card.data, (size_t)card.size);
+    TRY(taking->load(run, file, &card));
+    if (card.data == nullptr) return TALLY_OK;
+    const struct bytes text = bytes_of(card.data, (size_t)card.size);
+    SCOPED(scoped_free) char *decoded = malloc(ENCODING_DECODED_SIZE(text.size));
 
-        err = taking->sink(taking->sink_context, MODEL_CARD_KIND, text);
-        taking->card = file;
-        if (!encoding_is_known(text)) add_name(&taking->not_utf8, file->path);
-        add_name(&taking->stored, file->path);
-    }
-    document_free(&card);
-    return err;
+    if (decoded == nullptr) return context_fail(run->context, TALLY_E_NO_MEMORY, nullptr);
+    (void)encoding_decode(text, decoded);
+    /* take_text() then reports the credential. */
+    if (shows_credential(taking, file, text, encoding_of_mark(text), decoded, &leak))
+        return TALLY_OK;
+    taking->card = file;
+    if (!encoding_is_known(text)) add_name(&taking->not_utf8, file->path);
+    add_name(&taking->stored, file->path);
+    return taking->sink(taking->sink_context, MODEL_CARD_KIND, text);
 }
 
 static enum tally_err set_state(struct taking *taking, const char *path,
@@ -756,9 +769,7 @@ static enum tally_err take_text(struct taking *taking, const struct tally_manife
                classify_is_model_text(file->path, bytes)) {
         add_name(&taking->weights, file->path);
         err = set_state(taking, file->path, CONTENT_BINARY);
-    } else if (has_credential(taking, file, text.data, text.size, &leak) ||
-               (encoding != NULL && text_begins(encoding, "UTF-16") &&
-                has_credential(taking, file, decoded, strlen(decoded), &leak))) {
+    } else if (shows_credential(taking, file, bytes, encoding, decoded, &leak)) {
         (void)snprintf(line, sizeof line, "line %zu appears to contain", leak.line);
         err = workflow_put(taking->run, taking->texts, file->path,
                            withhold_credential(taking, file->path, line, leak.kind));
