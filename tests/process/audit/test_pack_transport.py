@@ -97,7 +97,8 @@ def journeys(rng: random.Random, pack: Files, trust: str) -> None:
     for change in "a blank line", "a final space":
         receipts = {name: CONVERSIONS[change](data) for name, data in pack.items() if name.startswith("receipts/")}
         result = deliver({**pack, **receipts}, trust=trust)
-        check(result.status > 0 and result.err.count(CHANGED) == len(receipts), f"{change}: {result.text}")
+        check(result.status > 0 and result.err.count(CHANGED) == 1, f"{change}: {result.text}")
+        check(f" and {len(receipts) - 1} more: {CHANGED}" in result.err, f"{change}: {result.text}")
 
     for name in one_of_each_kind(rng, pack):
         files, _ = extracted(rng, altered(rng, pack, name))

@@ -288,8 +288,19 @@ void pack_result_note_faults(struct output *output, const struct pack_result *re
 {
     const struct pack_findings *findings = result->pack->findings;
 
-    for (uint32_t i = 0; i < findings->faults_count; i++)
-        output_note(output, "%s: %s", findings->faults[i].file, findings->faults[i].text);
+    /* A conversion changes every file alike, and one line says that. */
+    for (uint32_t first = 0, end = 0; first < findings->faults_count; first = end) {
+        const struct pack_fault *fault = &findings->faults[first];
+
+        while (end < findings->faults_count &&
+               strcmp(findings->faults[end].text, fault->text) == 0)
+            end++;
+        if (end - first == 1)
+            output_note(output, "%s: %s", fault->file, fault->text);
+        else
+            output_note(output, "%s and %u more: %s", fault->file, end - first - 1,
+                        fault->text);
+    }
     if (findings->faults_count > 0 && result->pack->prefix != NULL)
         output_note(output, "the pack is in '%s', and is not verified",
                     result->pack->directory);
