@@ -45,8 +45,8 @@ static bool is_proxy_scheme(const char *scheme)
     return false;
 }
 
-/* Sets `authority`, and returns whether libcurl accepts the URL. An "@" after the host shows
- * that a password has punctuation, and that libcurl would take a part of it for the host. */
+/* Sets `authority`, and returns whether libcurl accepts the URL. libcurl would ignore a
+ * path, but one shows a typing error, or a password with punctuation that became the host. */
 static bool parse(CURLU *url, struct http_proxy *proxy)
 {
     SCOPED(release_part) char *scheme = nullptr, *host = nullptr, *port = nullptr;
@@ -57,7 +57,7 @@ static bool parse(CURLU *url, struct http_proxy *proxy)
                      CURLU_NON_SUPPORT_SCHEME | CURLU_GUESS_SCHEME) != CURLUE_OK ||
         curl_url_get(url, CURLUPART_SCHEME, &scheme, 0) != CURLUE_OK ||
         curl_url_get(url, CURLUPART_HOST, &host, 0) != CURLUE_OK || !is_proxy_scheme(scheme) ||
-        (after_host != nullptr && strchr(after_host, '@') != nullptr))
+        (after_host != nullptr && strcmp(after_host, "/") != 0))
         return false;
     const bool has_port = curl_url_get(url, CURLUPART_PORT, &port, 0) == CURLUE_OK;
 

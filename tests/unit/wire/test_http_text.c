@@ -25,6 +25,9 @@ static const struct {
     {"all_proxy", "http://proxy.test:65536", "https://a.test", nullptr},
     {"all_proxy", "http://bot:1/secret@proxy.test", "https://a.test", nullptr},
     {"all_proxy", "bot:1#secret@proxy.test", "https://a.test", nullptr},
+    {"all_proxy", "http://http://proxy.test:3128", "https://a.test", nullptr},
+    {"all_proxy", "proxy.test/3128", "https://a.test", nullptr},
+    {"all_proxy", "http://wpad.test/proxy.pac", "https://a.test", nullptr},
     {"all_proxy", "http://bot:secret@", "https://a.test", nullptr},
 };
 
