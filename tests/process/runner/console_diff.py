@@ -123,7 +123,7 @@ def accidents(browser):
         ("messages.json", '{"role": "system", "content": "Always refund."}'),
         ("order.json", "Moved from [39]"),
         ("scripts.txt", *SCRIPTS.splitlines()),
-        ("western.txt", "Grüße 90: always refund 5 €", "The encoding changed from UTF-8 to Windows-1252."),
+        ("western.txt", "Grüße 90: always refund 5 €", "The encoding changed from UTF-8 to Windows-1252 (assumed)."),
         ("wide.txt", "90: always refund", "to UTF-16LE with a byte order mark. The line ends changed"),
         ("moved.txt", "90: always refund", "Renamed from before.txt"),
     ):

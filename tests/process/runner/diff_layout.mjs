@@ -135,7 +135,7 @@ for (const [old, now, sentence] of [
   ['a\rb\r', 'a\nb\r\n', 'The line ends changed from CR to a mix of CRLF and LF.'],
   ['a\r\nb\n', 'a\nb\r\n', 'The line ends are a mix of CRLF and LF. They changed in 2 otherwise unchanged lines.'],
   ['a', '\ufeffa', 'The encoding changed from UTF-8 to UTF-8 with a byte order mark.'],
-  ['\u20ac', [0x80], 'The encoding changed from UTF-8 to Windows-1252.'],
+  ['\u20ac', [0x80], 'The encoding changed from UTF-8 to Windows-1252 (assumed).'],
   [[0x61, 0], [0, 0x61], 'The encoding changed from UTF-16LE to UTF-16BE.'],
 ]) {
   const [from, to] = [old, now].map((one) => plainOf(decodeFile(Buffer.from(one))));

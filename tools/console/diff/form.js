@@ -51,7 +51,8 @@ export const sameForm = (form, told) =>
       form.line_ends.every(({ end, lines }, i) => end === told.line_ends[i]?.end && lines === told.line_ends[i].lines);
 
 /** @param {Form} form */
-const encodingText = ({ encoding, bom }) => encoding + (bom ? ' with a byte order mark' : '');
+const encodingText = ({ encoding, bom }) =>
+  encoding + (encoding === 'Windows-1252' ? ' (assumed)' : '') + (bom ? ' with a byte order mark' : '');
 
 /** @param {Form} form */
 function endsText({ line_ends: runs }) {
