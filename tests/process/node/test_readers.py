@@ -79,9 +79,9 @@ class Connection:
         response = self.response()
         if not response.startswith(field(1, ACCESS)):
             return None
-        ordinary_cause = b"\x90\x02\x01"  # the field error_cause
-        message = response[response.index(b"access refused") :].removesuffix(ordinary_cause)
-        check(response == field(1, ACCESS) + field(2, message) + ordinary_cause, f"it says more: {response}")
+        refusal = re.search(rb"(access refused.*)(\x90\x02\x01\x98\x02..)", response)
+        message, ending = refusal.groups()  # the ending has the fields error_cause and release
+        check(response == field(1, ACCESS) + field(2, message) + ending, f"it says more: {response}")
         check(b"TALLY_CERT" in message, f"no remedy: {message}")
         return message.decode()
 

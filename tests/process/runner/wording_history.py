@@ -344,13 +344,13 @@ class Sandbox(contextlib.ExitStack):
         if first in {"GET", "POST"}:
             return self.request(first, *rest.split(" ", 1))
         if first == "unverified":
-            return self.play(Step("", step.status, rest), TALLY_TRUST=None, **variables)
+            return self.play(Step(step.status, rest), TALLY_TRUST=None, **variables)
         if first == "eventually":
             until(lambda: self.tally(rest).status == step.status, step.line)
-            return self.play(Step("", step.status, rest))
+            return self.play(Step(step.status, rest))
         if first == "offline":
             with socket.socket() as closed:
                 closed.bind(("127.0.0.1", 0))
                 url = f"tls+tcp://127.0.0.1:{closed.getsockname()[1]}"
-                return self.play(Step("", step.status, f"{rest} --timeout=1s"), TALLY_CLUSTER=url)
+                return self.play(Step(step.status, f"{rest} --timeout=1s"), TALLY_CLUSTER=url)
         return self.tally(f"{first} {rest}" if first == "exec" else f"{first} {rest} --json", **variables)
