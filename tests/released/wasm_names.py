@@ -122,7 +122,8 @@ def checks(verified: dict[str, dict]) -> Iterator[tuple[str, dict]]:
     for name in STATUSES:
         result = verified[f"{name}: verify"]
         found = json.loads(result["out"] or "{}")
-        answer = {key: found.get(key) for key in ("manifest_root", "reason", "why", "environment", "model", "version")}
+        members = "manifest_root", "reason", "why", "cause", "environment", "model", "version"
+        answer = {key: found.get(key) for key in members}
         unproven = {"answer": answer | {"status": result["status"]}}
         response = unproven | {"proof": (CASES / name / "proof.status").read_text(encoding="utf-8")}
         words = ["check", *(word for word in question(name) if not word.startswith("--max-age"))]
