@@ -115,7 +115,7 @@ tally_objects(shared
   lib/artifact/formats/{gguf,inflate,onnx,pickle,safetensors,zip}.c
   lib/governance/{authority,eligibility,eligibility/legacy,policy,proof,rule_table,state,state/legacy}/*.c
   lib/client/{command_context,read/cause_json,workflow/workflow,workflow/workflow_documents,workflow/workflow_subject,read/names}.c
-  lib/client/workflow/register/{adapter_text,contents,data_files,description,differences,folder,prompts,register}.c
+  lib/client/workflow/register/{adapter_text,contents,contents_take,data_files,description,differences,folder,prompts,register}.c
   lib/client/documents/{document,documents}.c
   lib/gate/check/{cache,gate,gate_files,identities,kept,known_stops,layers,result}.c
   lib/{config/config,ledger/replay/replay}.c

@@ -66,11 +66,11 @@ static void refuse_encoding(struct reader *reader)
 enum tally_err csv_parse(struct bytes file, struct arena *arena, struct table *ret_table,
                          struct tally_diag *diag)
 {
-    struct results results = {0};
+    struct results results = {.format = RESULTS_TABLE};
     struct reader reader = {.arena = arena, .results = &results};
     SCOPED(decoded_release) struct decoded decoded = decode_text(&reader, file);
 
-    if (decoded.has_replacements) refuse_encoding(&reader, false);
+    if (decoded.has_replacements) refuse_encoding(&reader);
     *ret_table = csv_split(&reader, decoded.text, false);
     return reader.err == TALLY_OK ? TALLY_OK : fail(diag, reader.err, "%s", results.why);
 }
