@@ -607,7 +607,7 @@ static void print_files(struct printer *printer, const struct diff_files *files)
     const size_t most = too_many ? FILES_MAX : count;
     size_t done = 0;
 
-    for (int pass = 0; pass < PRIORITIES * TURNS; pass++) {
+    for (int pass = 0; pass < (int)PRIORITIES * TURNS; pass++) {
         for (size_t i = 0; i < files->count && done < most; i++) {
             const struct diff_file *file = &files->items[i];
 

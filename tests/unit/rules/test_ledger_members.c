@@ -386,7 +386,8 @@ START_TEST(a_leader_names_the_log_key)
     member_run_expect_void(named); /* there is one */
 
     member_run_expect_in_force(member_run_authorise(&change));
-    ck_assert_mem_eq(member_run_decoded(member_run_config_in_force()).log_key, key, 32);
+    const auto in_force = member_run_decoded(member_run_config_in_force());
+    ck_assert_mem_eq(in_force.log_key, key, 32);
     change = member_run_change_of(MEMBER_REMOVE, &member, one_policy, 4);
     change.new_log_key = true;
     member_run_expect_in_force(member_run_authorise(&change));

@@ -415,7 +415,8 @@ START_TEST(default_policy)
     expect(about(EVENT_MODEL_CREATED, NULL), FIXTURE_EVALUATOR, 1300);
     policy_digest(policy, &digest);
     ck_assert_uint_eq(newest_decision().policy_version, 1);
-    ck_assert_mem_eq(newest_decision().policy_digest.bytes, digest.bytes, sizeof digest.bytes);
+    const auto newest = newest_decision();
+    ck_assert_mem_eq(newest.policy_digest.bytes, digest.bytes, sizeof digest.bytes);
     expect(about(EVENT_MODEL_CREATED, NULL), FIXTURE_AUTHOR, 0);
     expect(about(EVENT_ORGANISATION_REGISTERED, "organisation/acme"), FIXTURE_ADMIN, 1111);
     expect_both(about(EVENT_ORGANISATION_REGISTERED, "organisation/acme"), 0);

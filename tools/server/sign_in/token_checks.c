@@ -8,7 +8,8 @@
 #include "base/os/clock.h"
 #include "base/text/text.h"
 
-enum { SKEW_S = 60, SUBJECT_MAX = 255 };
+constexpr int SKEW_S = 60;
+constexpr int SUBJECT_MAX = 255;
 
 static bool has(const json_t *object, const char *name)
 {

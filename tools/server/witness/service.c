@@ -217,7 +217,7 @@ static struct http_response handle_submission(struct witness *witness,
 
 /* ---- requests ---- */
 
-enum { SECOND_MS = 1000 };
+constexpr int SECOND_MS = 1000;
 
 /* The HTTP server lives until the process exits, and so does what it reads. */
 static struct service {
