@@ -7,9 +7,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
-from typing import TypeVar
-
-Script = TypeVar("Script", bound=Callable[..., None])
 
 _values: dict[str, int] = {}
 _coverage: Counter[str] = Counter()
@@ -39,7 +36,7 @@ def is_reached(name: str, count: int) -> bool:
     return is_full
 
 
-def small(script: Script) -> Script:
+def small[Script: Callable[..., None]](script: Script) -> Script:
     """Mark a pinned history that needs the small caps."""
     _small_scripts.add(script)
     return script

@@ -9,13 +9,10 @@ from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from history import Artifact, model_of
 from identities import IDENTIFIERS, as_file, carrier_of, contents_of, is_movable, is_older_form, is_tuned, tuned_from
-
-Key = TypeVar("Key")
-Value = TypeVar("Value")
 
 
 @dataclass(eq=False)
@@ -106,7 +103,7 @@ class Input(NamedTuple):
     by_maker: bool  # an attributed input that a maker named before the version was registered
 
 
-def remembered(method: Callable[[Lineage, Key], Value]) -> Callable[[Lineage, Key], Value]:
+def remembered[Key, Value](method: Callable[[Lineage, Key], Value]) -> Callable[[Lineage, Key], Value]:
     """Keep the results of a method until the lineage changes. Callers must not modify them."""
 
     def look_up(lineage: Lineage, key: Key) -> Value:

@@ -59,7 +59,8 @@ INDIRECT = [
 
 
 def compiler_errors(body: str, *flags: str) -> str:
-    command = ["clang-22", "-std=gnu23", "-fsyntax-only", "-Werror", "-D_GNU_SOURCE", "-Ilib", "-Ilib/include", *flags, "-xc", "-"]
+    compiler = ["clang-22", "-std=gnu23", "-fsyntax-only", "-Werror", "-D_GNU_SOURCE"]
+    command = [*compiler, "-Ilib", "-Ilib/include", *flags, "-xc", "-"]
     source = SOURCE.replace("BODY", body)
     return subprocess.run(command, cwd=ROOT, input=source, capture_output=True, text=True, check=False).stderr
 

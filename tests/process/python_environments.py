@@ -13,7 +13,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from support import BIN, SOURCE, good, run
+from support import BIN, SOURCE, good
 
 PACKAGE = Path(SOURCE, "lib/python")
 TESTS = PACKAGE / "tests"

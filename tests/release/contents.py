@@ -18,6 +18,7 @@ from cyclonedx.validation.json import JsonStrictValidator
 CLIENT = "curl libevent* libjansson-dev nng libprotobuf-c-dev libsodium-dev libssl-dev libutf8proc-dev"
 PROGRAM = f"{CLIENT} libpopt-dev libsqlite3-dev libyaml-dev libzstd-dev zlib1g-dev *llhttp*"
 TALLY = f"{PROGRAM} libcjose-dev *expat* markdown-it linkify-it tweetnacl libjs-cryptojs"
+MODULE = "jansson libsodium libyaml protobuf-c utf8proc zlib wasi-libc libclang-rt-*"
 EXPECTED = {
     "tally_*.deb/usr/bin/tally *.whl/*/tally": f"{TALLY} libc.so.6 libgit2.so.1.5 libgit2.so.1.9",
     "tallyd_*.deb *.whl/*/tallyd": f"{PROGRAM} librocksdb-dev libsnappy-dev libstdc++-*-dev libgcc-*-dev",
@@ -27,7 +28,7 @@ EXPECTED = {
     "tally_ledger-*.whl": "cffi",
     "libtally0_*.deb": "libnng.so.1 libssl.so.3 libcurl.so.4 libutf8proc-dev",
     "*/tally-signer-pkcs11": "libp11-kit.so.0 libutf8proc-dev",
-    "tally-verify.html */tally-verify.html": "jansson libsodium libyaml protobuf-c utf8proc zlib wasi-libc libclang-rt-*",
+    "tally-verify.html */tally-verify.html": MODULE,
     "*-manual.tar.gz tally_*.deb": "minisearch",
 }
 

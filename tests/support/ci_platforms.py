@@ -172,7 +172,7 @@ class GitHubTokens:
         self.environment = {"ACTIONS_ID_TOKEN_REQUEST_URL": self.url, "ACTIONS_ID_TOKEN_REQUEST_TOKEN": self._secret}
         threading.Thread(target=self._server.serve_forever, args=(0.05,), daemon=True).start()
 
-    def __enter__(self) -> "GitHubTokens":
+    def __enter__(self) -> GitHubTokens:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -136,7 +136,7 @@ class Issuer:
         self._start()
         self.url = f"{'https' if tls else 'http'}://{self.host}:{self._address[1]}{path}"
 
-    def __enter__(self) -> "Issuer":
+    def __enter__(self) -> Issuer:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -53,6 +53,7 @@ CPPCHECK += [f"--suppress={name}" for name in CPPCHECK_LEAVES] + [f"-I{folder}" 
 # The analyzer's budget per function. Of missing free()s and NULL checks at random places it finds 4 with it where ten times as
 # much finds 5: ANALYZER_NODES=28000 looks deeper, by hand and without COMMIT.
 TIDY = ["clang-tidy-22", "--quiet"] + [f"--extra-arg={word}" for word in (
+    "-std=gnu23",  # CMake omits it for GCC, whose default it is
     "-Xclang", "-analyzer-config", "-Xclang", "max-nodes=" + os.environ.get("ANALYZER_NODES", "3000"))]
 
 # A header alone must be enough; a public one for C11 and C++11 as well.

@@ -310,12 +310,12 @@ def py_signature(name: str, function: Function, *, is_method: bool) -> str:
     given = function.args
     positional = given.posonlyargs + given.args
     defaults = [None] * (len(positional) - len(given.defaults)) + given.defaults
-    parameters = list(map(parameter, positional, defaults))
+    parameters = list(map(parameter, positional, defaults, strict=True))
     if given.posonlyargs:
         parameters.insert(len(given.posonlyargs), "/")
     if given.vararg or given.kwonlyargs:
         parameters.append("*" + (parameter(given.vararg) if given.vararg else ""))
-    parameters += map(parameter, given.kwonlyargs, given.kw_defaults)
+    parameters += map(parameter, given.kwonlyargs, given.kw_defaults, strict=True)
     if given.kwarg:
         parameters.append("**" + parameter(given.kwarg))
     returns = function.returns if function.name != "__init__" else None

@@ -27,7 +27,7 @@ IDLE = ("sh", "-c", "echo; exec sleep 600")
 
 
 @contextlib.contextmanager
-def running(name: str, *words: str) -> Iterator["subprocess.Popen[bytes]"]:
+def running(name: str, *words: str) -> Iterator[subprocess.Popen[bytes]]:
     """Run a program whose output goes to the files NAME.out and NAME.err."""
     with (
         Path(f"{name}.out").open("wb") as out,

@@ -86,7 +86,7 @@ def selection(machines: Machines) -> None:
 
 
 @contextlib.contextmanager
-def running(machines: Machines, command: str) -> Iterator["subprocess.Popen[bytes]"]:
+def running(machines: Machines, command: str) -> Iterator[subprocess.Popen[bytes]]:
     words, folder = machines.here(command).split(), machines.path("n1")
     with subprocess.Popen(words, cwd=folder, env=machines.environment, stdout=subprocess.PIPE) as process:
         try:

@@ -18,7 +18,8 @@ from support import SOURCE, check, good, run
 
 SKIPPED = 77
 GLIBC = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"}
-LIBRARIES = "curl cjose event expat jansson llhttp markdown-it nng popt protobuf-c sodium sqlite3 ssl utf8proc yaml zlib zstd"
+LIBRARIES = "curl cjose event expat jansson llhttp markdown-it nng popt protobuf-c sodium sqlite3 ssl utf8proc yaml"
+LIBRARIES += " zlib zstd"
 NODE_LIBRARIES = "bz2 lz4 rocksdb snappy stdc++"
 ASK = "import tally_ledger; print(tally_ledger.connect().check('kept', environment='live').approved)"
 

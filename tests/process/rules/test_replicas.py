@@ -210,7 +210,7 @@ def default_names() -> None:
     """Replicas on one host get different names, and the successor of a crashed one gets its name."""
     words = ["replica", "e-" + secrets.token_hex(8)]
 
-    def start() -> tuple["subprocess.Popen[bytes]", bytes]:
+    def start() -> tuple[subprocess.Popen[bytes], bytes]:
         process = subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         return process, process.stdout.readline().strip() if process.stdout else b""
 

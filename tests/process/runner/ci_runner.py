@@ -31,7 +31,7 @@ os.execvp(sys.argv[2], sys.argv[2:])
 class Tunnel(BaseHTTPRequestHandler):
     """Handles one connection to the proxy."""
 
-    server: "Job"
+    server: Job
 
     def do_CONNECT(self) -> None:
         self.close_connection = True

@@ -47,7 +47,7 @@ class Firefox(Browser):
         self.program, self.number, self.version = program, 0, ""
         self.preferences = PREFERENCES | {"browser.download.folderList": 2, "browser.download.dir": downloads}
 
-    def __enter__(self) -> "Firefox":
+    def __enter__(self) -> Firefox:
         """Start the browser with a new profile."""
         with contextlib.ExitStack() as stack:
             self.home = tempfile.mkdtemp(prefix="tally-firefox-")

@@ -111,7 +111,7 @@ class Installation:
 
     # ---- processes
 
-    def start(self, name: str, *words: str) -> "subprocess.Popen[bytes]":
+    def start(self, name: str, *words: str) -> subprocess.Popen[bytes]:
         """Start a process, whose output goes to logs/NAME."""
         with Path("logs", name).open("ab") as log:
             self.processes[name] = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log, stderr=log)

@@ -54,13 +54,13 @@ class Fault(enum.Enum):
     KILLED_AFTER = "it is killed after the decisive request was served"
 
 
-def start(urls: list[str], line: str) -> "subprocess.Popen[str]":
+def start(urls: list[str], line: str) -> subprocess.Popen[str]:
     """Start `tally` with relays as its nodes."""
     words, variables = ["tally", *line.split()], os.environ | {"TALLY_CLUSTER": ",".join(urls), "TALLY_CA": ""}
     return subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=variables)
 
 
-def finish(process: "subprocess.Popen[str]") -> Result:
+def finish(process: subprocess.Popen[str]) -> Result:
     """Wait for the end of a command."""
     out, err = process.communicate()
     return Result(process.returncode, out, err)

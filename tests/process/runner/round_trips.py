@@ -35,7 +35,7 @@ def start(function: Callable[..., None], *arguments: object) -> None:
 class Connection:
     """One relayed connection. Each direction has a thread that reads, and one that writes after the delay."""
 
-    def __init__(self, relay: "Relay", client: socket.socket, server: socket.socket) -> None:
+    def __init__(self, relay: Relay, client: socket.socket, server: socket.socket) -> None:
         self.relay, self.client, self.server = relay, client, server
         self.counts = relay.counts
         self.counts.connections += 1

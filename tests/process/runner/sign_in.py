@@ -64,7 +64,7 @@ class Table:
         if found != expected:
             self.failures.append(f"{name}: {found!r} instead of {expected!r}")
 
-    def __enter__(self) -> "Table":
+    def __enter__(self) -> Table:
         return self
 
     def __exit__(self, error: object, *_: object) -> None:
@@ -100,7 +100,7 @@ class Server:
         return ["tally", "serve", "--config=" + replace(self.host + ".yaml", text + self.yaml)]
 
     @contextlib.contextmanager
-    def running(self) -> Iterator["Server"]:
+    def running(self) -> Iterator[Server]:
         with self.log.open("a") as log, subprocess.Popen(self.command(), stdout=subprocess.PIPE, stderr=log) as process:
             try:
                 check(process.stdout and process.stdout.readline(), "the server did not start")

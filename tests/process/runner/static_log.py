@@ -32,7 +32,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
-    server: "StaticLog"
+    server: StaticLog
 
     def log_message(self, *_: Any) -> None:
         """Print nothing."""

@@ -60,7 +60,7 @@ class Log:
 class TileServer(Log):
     """A running `tally tiles`."""
 
-    def __init__(self, url: str, process: "subprocess.Popen[bytes]", errors: Path) -> None:
+    def __init__(self, url: str, process: subprocess.Popen[bytes], errors: Path) -> None:
         """Describe a process whose standard error goes to the file `errors`."""
         super().__init__(url)
         self.process, self.errors = process, errors

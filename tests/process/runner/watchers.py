@@ -38,7 +38,7 @@ class Event:
 class Watchers:
     """A running program."""
 
-    def __init__(self, process: "subprocess.Popen[bytes]", output: Path) -> None:
+    def __init__(self, process: subprocess.Popen[bytes], output: Path) -> None:
         """Describe a process whose standard output goes to the file `output`."""
         self.process, self.output = process, output
 

@@ -45,7 +45,7 @@ class WebKit(Browser):
     def __init__(self) -> None:
         self.session = ""
 
-    def __enter__(self) -> "WebKit":
+    def __enter__(self) -> WebKit:
         """Start a display, the driver and the browser, with a new home folder."""
         with contextlib.ExitStack() as stack:
             self.home = tempfile.mkdtemp(prefix="tally-webkit-")
@@ -64,7 +64,7 @@ class WebKit(Browser):
         """End the programs, and remove their files."""
         self.cleanup.close()
 
-    def start(self, stack: contextlib.ExitStack, *words: str) -> "subprocess.Popen[str]":
+    def start(self, stack: contextlib.ExitStack, *words: str) -> subprocess.Popen[str]:
         """Start a program. The stack ends it and its children."""
         process = subprocess.Popen(
             words,

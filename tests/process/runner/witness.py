@@ -24,7 +24,7 @@ def witness_init(folder: str | Path, trust: str | Path, name: str = "audit.test/
 class Witness(Log):
     """A running `tally witness run`. `url` takes submissions, and `copy` reads its copy."""
 
-    def __init__(self, folder: Path, process: "subprocess.Popen[bytes]", output: Path) -> None:
+    def __init__(self, folder: Path, process: subprocess.Popen[bytes], output: Path) -> None:
         """Describe a process that writes to the files `out` and `err` in the folder `output`."""
         super().__init__("")
         self.folder, self.process, self.output = folder, process, output

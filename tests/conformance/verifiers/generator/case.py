@@ -62,7 +62,7 @@ class Case:
     answer: Mapping[str, str | list[str]] | None = None
     control: str | None = None
 
-    def but(self, name: str, reason: str, description: str, **changes: Any) -> "Case":
+    def but(self, name: str, reason: str, description: str, **changes: Any) -> Case:
         """Return a case that differs from this one in `changes`. If it is rejected, this one is its control."""
         if reasons()[reason]["verdict"] == "rejected":
             changes |= {"control": self.name, "verdicts": None, "answer": None}

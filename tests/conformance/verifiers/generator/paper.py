@@ -245,7 +245,7 @@ class Proof:
         return f"c2sp.org/tlog-proof@v1\nextra {b64(message(*self.extra))}\nindex {self.index}\n{path}\n{self.note}"
 
     @classmethod
-    def read(cls, file: Path) -> "Proof":
+    def read(cls, file: Path) -> Proof:
         head, note = file.read_text(encoding="utf-8").split("\n\n", 1)
         _, extra, index, *path = (line.split()[-1] for line in head.splitlines())
         data, fields = base64.b64decode(extra), []
@@ -256,7 +256,7 @@ class Proof:
             data = data[end + size :]
         return cls(fields, int(index), [base64.b64decode(sibling) for sibling in path], note)
 
-    def changed(self, number: int, change: Callable[[bytes], bytes | None], at: int = 0) -> "Proof":
+    def changed(self, number: int, change: Callable[[bytes], bytes | None], at: int = 0) -> Proof:
         """Return a copy in which one element of a field of the extra data is changed, or removed for None."""
         place, value = [(i, value) for i, (found, value) in enumerate(self.extra) if found == number][at]
         new = change(value)
