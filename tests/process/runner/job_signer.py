@@ -77,7 +77,7 @@ class Signer:
         return ["tally", "signer", f"--config={path}"]
 
     @contextlib.contextmanager
-    def running(self) -> Iterator["Signer"]:
+    def running(self) -> Iterator[Signer]:
         with self.log.open("a") as log, subprocess.Popen(self.command(), stdout=subprocess.PIPE, stderr=log) as process:
             try:
                 check(process.stdout and process.stdout.readline(), "the signer did not start")

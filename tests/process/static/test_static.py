@@ -50,7 +50,7 @@ def put(path: str, text: str) -> None:
 
 
 @contextlib.contextmanager
-def started(command: list[str], answers: int) -> Iterator["subprocess.Popen[bytes]"]:
+def started(command: list[str], answers: int) -> Iterator[subprocess.Popen[bytes]]:
     """Run a command until the block ends. Yield once it has printed this many answers."""
     log = Path(f"{answers}.log")
     with log.open("w") as out, subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=out) as process:
