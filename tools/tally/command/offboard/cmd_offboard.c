@@ -5,7 +5,6 @@
 
 #include "base/os/clock.h"
 #include "base/text/text.h"
-#include "client/read/validity.h"
 #include "command/offboard/offboard.h"
 #include "command/readers/bindings.h"
 #include "command/readers/reader_folder.h"
@@ -107,14 +106,27 @@ static void revoke_role(struct offboard *offboard, const struct identity_role *r
                                json_pack("{s:s, s:s*}", "role", role->name, "scope", scope))});
 }
 
+enum tally_err offboard_read_delegations(const struct offboard *offboard, const char *subject,
+                                         struct validity_list *ret_list,
+                                         struct tally_diag *diag)
+{
+    const struct cli *cli = offboard->cli;
+
+    cluster_draft_stop(cli->cluster, true);
+    const enum tally_err err = validity_read(cli->cluster, EVENT_DELEGATION_GRANTED, subject,
+                                             cli->arena, ret_list, diag);
+
+    cluster_draft_stop(cli->cluster, false);
+    return err;
+}
+
 /* Those that a service has received. Those that a person gave lapse with the suspension. */
 static void revoke_delegations(struct offboard *offboard)
 {
     struct tally_diag diag = {""};
     struct validity_list list = {.count = 0};
     const enum tally_err err =
-        validity_read(offboard->cli->cluster, EVENT_DELEGATION_GRANTED, offboard->subject,
-                      offboard->cli->arena, &list, &diag);
+        offboard_read_delegations(offboard, offboard->subject, &list, &diag);
 
     if (!offboard_has_read(offboard, "delegations", err, &diag)) return;
     for (uint32_t i = 0; i < list.count; i++) {

@@ -43,8 +43,7 @@ static enum tally_err list_service(struct offboard *offboard, const char *name,
 {
     const char *subject = OFFBOARD_TEXT(offboard, "principal/%s", name);
     struct validity_list list = {.count = 0};
-    const enum tally_err err = validity_read(offboard->cli->cluster, EVENT_DELEGATION_GRANTED,
-                                             subject, offboard->cli->arena, &list, diag);
+    const enum tally_err err = offboard_read_delegations(offboard, subject, &list, diag);
 
     DEPENDS(offboard, "service", name,
             OFFBOARD_TEXT(offboard, "%s needs another responsible person", subject),

@@ -7,6 +7,7 @@
 #define OFFBOARD_OFFBOARD_H
 
 #include "auditor/status/staff.h"
+#include "client/read/validity.h"
 #include "command/options.h"
 
 /* In the order of the output. */
@@ -58,6 +59,12 @@ void offboard_add(struct offboard *offboard, struct finding finding);
  * Returns whether they were read. */
 bool offboard_has_read(struct offboard *offboard, const char *what, enum tally_err err,
                        const struct tally_diag *diag);
+/* Reads the delegations that `subject` has received, at a node of any release, because their
+ * revocation is a stop. Errors: those of validity_read(). */
+TALLY_NODISCARD enum tally_err offboard_read_delegations(const struct offboard *offboard,
+                                                         const char *subject,
+                                                         struct validity_list *ret_list,
+                                                         struct tally_diag *diag);
 /* Prints the remaining findings, and returns the command's exit status. */
 TALLY_NODISCARD enum tally_err offboard_finish(struct offboard *offboard);
 
