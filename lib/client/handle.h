@@ -28,6 +28,7 @@ struct tally_client {
     uint64_t served_connection; /* the last one on which a request succeeded, or 0 */
     bool has_approached;        /* it has moved to a nearer node, and sent nothing since */
     bool fresh, drafts_stop, demands_newest;
+    bool met_too_old;                 /* see client_met_too_old() */
     enum rpc_error_cause error_cause; /* see client_error_cause() */
     uint32_t refused_event;           /* of the response that set `error_cause` */
     bool outcome_unknown;             /* an attempt of the latest call may have taken effect */

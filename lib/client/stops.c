@@ -15,6 +15,11 @@ bool stop_is_stated(const struct event *event)
     return event_is_stop(&stated);
 }
 
+bool stop_waits_untried(const struct event *event, enum tally_err err)
+{
+    return err == TALLY_E_LEVEL && stop_is_stated(event) && event->actor[0] != '\0';
+}
+
 bool stop_is_rebuilt(const struct event *event)
 {
     return stop_is_stated(event) && event->type != EVENT_DEPLOYMENT_ROLLED_BACK;

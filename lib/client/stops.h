@@ -4,6 +4,7 @@
 #define CLIENT_STOPS_H
 
 #include <stdbool.h>
+#include <tally/err.h>
 
 #include "formats/event/event.h"
 
@@ -11,6 +12,9 @@
 bool stop_is_possible(enum event_type type);
 /* Is it a stop whatever the ledger makes of its metrics? */
 bool stop_is_stated(const struct event *event);
+/* May this event wait for its signatures although its dry run has failed with `err`? A stop may
+ * if the nodes are too old. It needs an actor, because only a dry run recognises a root key. */
+bool stop_waits_untried(const struct event *event, enum tally_err err);
 /* Is it a stop that a retry builds from the ledger again? The other stops must not be recorded
  * twice: a second rollback replaces what the first one restored, and metrics may be a pass,
  * whose second record would clear a later failure. */

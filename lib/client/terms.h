@@ -28,6 +28,9 @@ void client_scope_renew(struct tally_client *client);
 /* States whether the following reads only look up what a stop names. They then take the
  * response of any release (rpc/release.h), so that a stop works before the upgrade. */
 void client_draft_stop(struct tally_client *client, bool drafts_stop);
+/* Returns true if a call of the present scope has failed because the nodes are too old. A
+ * feature level that is too low also gives TALLY_E_LEVEL, but does not count. */
+bool client_met_too_old(const struct tally_client *client);
 /* Makes the next call begin at another node. */
 void client_next_node(struct tally_client *client);
 /* Returns the cause of the node's error that ended the latest single request, such as an

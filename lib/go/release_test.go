@@ -2,6 +2,7 @@ package tally
 
 import (
 	"errors"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -16,6 +17,13 @@ func (f *fixture) beTooOld(t *testing.T) {
 		response.Body.Reset()
 		response.Body.WriteString(body)
 	})
+}
+
+func TestNodesThatAreTooOldAreNoOutage(t *testing.T) {
+	err := responseError("/v1/check", http.StatusServiceUnavailable, []byte(`{"code": 26}`))
+	if wantError(t, err, ErrLevel); isTemporary(err) {
+		t.Errorf("the error is temporary: %v", err)
+	}
 }
 
 func TestServerThatIsTooOld(t *testing.T) {

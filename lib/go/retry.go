@@ -33,6 +33,9 @@ func retry(ctx context.Context, request func() error) error {
 }
 
 func isTemporary(err error) bool {
+	if errors.Is(err, ErrLevel) { // nodes that are too old cause status 503
+		return false
+	}
 	switch httpStatus(err) {
 	case 0:
 		return errors.Is(err, ErrIO) || errors.Is(err, ErrTimeout)

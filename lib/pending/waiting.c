@@ -7,6 +7,7 @@
 #include "base/os/clock.h"
 #include "base/text/base64.h"
 #include "client/read/cluster.h"
+#include "client/stops.h"
 #include "crypto/hash.h"
 #include "formats/event/event_inputs.h"
 #include "output/out.h"
@@ -132,6 +133,7 @@ static enum tally_err check_prospect(struct tally_client *client, const struct b
     enum tally_err err = cluster_foresee((struct cluster){&cluster_client_calls, client},
                                          file->encoded[at], false, &result, diag);
 
+    if (stop_waits_untried(&file->events[at], err)) return TALLY_OK;
     if (err != TALLY_OK) return err;
     if (result->outcome.repeated)
         err = fail(diag, TALLY_E_CONFLICT, "the event is already recorded");

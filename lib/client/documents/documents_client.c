@@ -417,12 +417,21 @@ static bool confirms(const struct documents_server *server, const char *state)
     return server->reply.status == 200 && states(server, state);
 }
 
+/* Does the reply say that the server's nodes are too old? */
+static bool states_too_old(const struct documents_server *server)
+{
+    json_auto_t *problem = json_tree_of(bytes_of(server->reply.body, server->reply.size));
+
+    return json_integer_value(json_object_get(problem, "code")) == TALLY_E_LEVEL;
+}
+
 /* The quota's 429 has no Retry-After, because it lasts for hours. */
 static bool is_transient(const struct documents_server *server)
 {
     const unsigned status = server->reply.status;
 
     if (status == 429) return server->reply.retry_after_s > 0;
+    if (status == 503) return !states_too_old(server);
     return status == 408 ||
            (status >= 500 && status <= 504 && status != 501 && !states(server, "damaged"));
 }

@@ -9,8 +9,8 @@ bool rpc_is_open_to_gates(enum rpc_kind kind)
     return kind == RPC_CHECK || kind == RPC_STATUS || kind == RPC_CONFIGS;
 }
 
-enum tally_err rpc_response_relayed(struct bytes response, struct buffer **ret_bytes,
-                                    struct tally_diag *diag)
+enum tally_err rpc_response_relayed(struct bytes response, const char *too_old,
+                                    struct buffer **ret_bytes, struct tally_diag *diag)
 {
     static const Tally__Response empty = TALLY__RESPONSE__INIT;
     struct arena *arena = NULL;
@@ -25,7 +25,10 @@ enum tally_err rpc_response_relayed(struct bytes response, struct buffer **ret_b
 
         message->leader_url = empty.leader_url;
         message->member_urls = empty.member_urls;
-        message->pipeline_max = RPC_PIPELINE_MAX;
+        if (too_old != nullptr) {
+            message->code = TALLY_E_LEVEL;
+            message->message = (char *)(uintptr_t)too_old;
+        }
         err = proto_encode(message, LIMIT_RESPONSE_SIZE, ret_bytes, diag);
     }
     arena_close(arena);

@@ -3,7 +3,7 @@
 
 Method: every stop runs with each optional part broken: the dry run, the document store, the private store and the
 receipt. Faults that last until a time-out get one stop of each subject. A sidecar then gets the same faults.
-Every stop also runs at a node that is too old for the command.
+Every stop also runs at a node that is too old for the command, directly and through a server.
 """
 
 import base64
@@ -30,7 +30,7 @@ from runner.mock_node import CODE, EFFECTS, Silence, as_too_old, forward, mock_n
 from runner.serving_story import record, serve_version
 from support import check, good, run
 
-IO, DENIED, REVOKED, SIGNERS, ACCESS, USAGE = 11, 16, 21, 25, 32, 64
+IO, DENIED, REVOKED, SIGNERS, LEVEL, ACCESS, USAGE = 11, 16, 21, 25, 26, 32, 64
 ADMINS, APPROVERS = "--key=alice --with=bob", "--key=bob --with=carol"
 RECIPE = """{models: [scorer], environment: production, service: robot#, expires: 9d,
   bases: [tiny-llama], code: [c#], data: [d#],
@@ -364,6 +364,64 @@ def sidecars():
         over_http(client, "full-disk", public, "allow")
 
 
+@contextlib.contextmanager
+def server_of(url):
+    address = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3)) + ":7800"
+    config = {"cluster": [url], "trust": os.environ["TALLY_TRUST"], "state": "server-state", "listen": address}
+    Path("server.yaml").write_text(json.dumps(config | {"access": {"anonymous": "full", "tokens": "tokens"}}))
+    words = ["env", "TALLY_CA=", "tally", "serve", "--config=server.yaml"]
+    with subprocess.Popen(words, stdout=subprocess.PIPE) as process:
+        try:
+            check(process.stdout.readline(), "the server did not start")
+            yield address
+        finally:
+            process.terminate()
+
+
+def a_stop_is_drafted(address):
+    public = base64.b64decode(good("openssl", "pkey", "-in", "own.pem", "-pubout").out.split("\n")[1])[-32:].hex()
+    body = {"actor": "own", "signers": [{"public_key": public}]}
+    draft = Client(address).ask("/v1/drafts/incident-open", body | {"options": incident("old")}).json()
+    check(draft["expected"]["verdict"] == "unknown", draft)
+
+
+def a_stop_waits_for_its_second_signer(address, bearer):
+    """Any other event is refused, because only a dry run shows that it could be recorded."""
+    serve_version(16)
+    old = {"TALLY_CA": "", "TALLY_CLUSTER": f"http://{address}", "TALLY_DOCUMENTS": f"http://{address}/"}
+    old["TALLY_TOKEN"] = bearer  # a key is admitted only after a dry run
+    other = tally("environment register --key=alice --with=bob.pub --environment=y --kind=staging --json", SIGNERS)
+    body = {"pending": base64.b64encode(Path(other.json()["pending"]).read_bytes()).decode()}
+    check(Client(address).ask("/v1/signature-requests", body, 503).json()["code"] == LEVEL, "the other event")
+    first = tally("revoke --key=bob --with=carol.pub --version=scorer/16 --cause=safety --json", SIGNERS, **old)
+    check(first.json()["on_server"], first.text)
+    [entry] = Client(address).ask("/v1/signature-requests").json()["items"]
+    tally(f"sign --key=carol {entry['event_hash']}", **old)
+    check(answer(16) == REVOKED, "the version is not revoked")
+
+
+def a_service_is_offboarded(url):
+    good("tally", "keygen", "--name=robot17", "--out=robot17")
+    for line in SET_UP.replace("#", "17").splitlines()[:5]:
+        record(line)
+    result = run("env", "TALLY_CA=", "tally", "principal", "offboard", "robot17", f"--cluster={url}", *ADMINS.split())
+    found = good("tally", "log", "--fresh", "--subject=principal/robot17", "--type=delegation.revoked", "--json")
+    check(found.out, f"the delegation remains: {result.text}")
+
+
+def nodes_that_are_too_old():
+    real, bearer = os.environ["TALLY_CLUSTER"], token("signers", "full")
+    with responder(lambda request: as_too_old(forward(real, request))) as url, server_of(url) as address:
+        together(
+            [
+                lambda: a_stop_is_drafted(address),
+                lambda: situation(15, "", [], every=True, TALLY_CLUSTER=f"http://{address}"),
+                lambda: a_stop_waits_for_its_second_signer(address, bearer),
+                lambda: a_service_is_offboarded(url),
+            ]
+        )
+
+
 def main():
     with sandbox(), refusing_store() as refusing:
         os.environ["XDG_DATA_HOME"] = str(Path("private").resolve())
@@ -376,6 +434,7 @@ def main():
         a_rejection_does_not_wait_for_its_warnings()
         a_pending_vote_outlives_its_request()
         sidecars()
+        nodes_that_are_too_old()
 
 
 main()

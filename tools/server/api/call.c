@@ -106,6 +106,14 @@ unsigned problem_status(enum tally_err err)
     }
 }
 
+unsigned call_status(const struct call *call, enum tally_err err)
+{
+    const bool is_too_old =
+        err == TALLY_E_LEVEL && call->client != nullptr && client_met_too_old(call->client);
+
+    return is_too_old ? 503 : problem_status(err);
+}
+
 /* Returns a response with `object` as its body, and releases the object. */
 static struct http_response json_response(unsigned status, json_t *object)
 {
@@ -136,7 +144,8 @@ struct http_response problem_response(unsigned status, enum tally_err err, const
     struct http_response response = json_response(status, problem);
     if (status == 401)
         http_response_header(&response, "WWW-Authenticate", "Bearer realm=\"tally\"");
-    if (status == 503) http_response_header(&response, "Retry-After", "1");
+    if (status == 503 && err != TALLY_E_LEVEL)
+        http_response_header(&response, "Retry-After", "1");
     return response;
 }
 
@@ -386,7 +395,7 @@ enum tally_err call_problem(struct call *call, unsigned status, enum tally_err e
                             json_t *members)
 {
     if (status == 0)
-        status = call->error_status != 0 ? call->error_status : problem_status(err);
+        status = call->error_status != 0 ? call->error_status : call_status(call, err);
     if (status == 500 || status == 502)
         output_note(call->api->output, "a request of %s failed with %s: %s", call->caller.name,
                     tally_err_name(err), call->diag.text);

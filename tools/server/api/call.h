@@ -126,6 +126,9 @@ extern const struct api_schema problem_schema;
 
 /* Returns the usual HTTP status of an error. It is never below 400, even for TALLY_OK. */
 unsigned problem_status(enum tally_err err);
+/* The same for an error of this call. Nodes that are too old are no fault of the request, so
+ * their TALLY_E_LEVEL has status 503. */
+unsigned call_status(const struct call *call, enum tally_err err);
 /* Returns a problem. `detail` may contain any bytes; "" selects the text of `err`. `members`
  * (NULL: none) is an object with further members, and is released. */
 struct http_response problem_response(unsigned status, enum tally_err err, const char *detail,

@@ -11,6 +11,7 @@
 #include "base/os/clock.h"
 #include "client/handle.h"
 #include "client/rpc/relayed.h"
+#include "client/rpc/release.h"
 #include "program/allocated.h"
 
 enum {
@@ -52,15 +53,18 @@ static void pass_result(const struct forwarding *forwarding, struct forwarded *i
                         const struct result *result)
 {
     const struct rpc_response *response = &result->response;
-    struct tally_diag diag = {""};
+    const bool is_too_old = release_is_too_old(response->release, TALLY_OK,
+                                               (struct release_need){.asked = response->kind});
+    struct tally_diag diag = {""}, why = {""};
 
     if (response->kind == RPC_STATUS && forwarding->for_gate) {
         set_response(item, (struct rpc_response){.kind = RPC_STATUS,
                                                  .status = status_for_gate(&response->status)});
         return;
     }
-    const enum tally_err err =
-        rpc_response_relayed(buffer_bytes(result->encoded), &item->response, &diag);
+    if (is_too_old) release_describe(response->release, "the node", &why);
+    const enum tally_err err = rpc_response_relayed(
+        buffer_bytes(result->encoded), is_too_old ? why.text : nullptr, &item->response, &diag);
 
     if (err != TALLY_OK) forward_refuse(item, err, diag.text);
     item->at_end = response->kind == RPC_LOG && response->log.records_count == 0 &&
@@ -179,6 +183,22 @@ static void perform_alone(struct tally_client *client, struct rpc_request *reque
         client_perform(client, request, wait_ms, &ret_read->result, &ret_read->diag);
 }
 
+/* A request does not say whether it only looks up what a stop names. If no node is new enough,
+ * the server therefore fetches the response of an old one, and the caller judges it. Any
+ * failure leaves the first error, which is not an outage. */
+static void repeat_for_stop(struct tally_client *client, struct client_read *read)
+{
+    const struct release_need need = {read->request->kind, .drafts_stop = true};
+
+    if (read->err != TALLY_E_LEVEL || !client_met_too_old(client) ||
+        release_is_too_old(0, TALLY_OK, need) || need.asked == RPC_APPEND)
+        return;
+    client_draft_stop(client, true);
+    if (client_perform(client, read->request, 0, &read->result, nullptr) == TALLY_OK)
+        read->err = TALLY_OK;
+    client_draft_stop(client, false);
+}
+
 /* A lookup loses its own `fresh`, so that the barrier of the POST can cover it. */
 static void perform_round(struct forwarding *forwarding, struct forwarded *items, size_t count)
 {
@@ -198,6 +218,7 @@ static void perform_round(struct forwarding *forwarding, struct forwarded *items
         client_perform_all(client, reads, count);
     (void)client_take_objection(client, &objection);
     for (size_t i = 0; i < count; i++) {
+        if (!forwarding->for_gate) repeat_for_stop(client, &reads[i]);
         if (reads[i].err == TALLY_OK)
             pass_result(forwarding, &items[i], reads[i].result);
         else

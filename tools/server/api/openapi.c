@@ -188,7 +188,8 @@ static const struct route_error common_errors[] = {
     {500, .text = "The server failed, for example because a file cannot be read."},
     {502, .text = "The nodes refused the server, or their response does not verify. "
                   "A submitted event may have been recorded."},
-    {503, .text = "The server or the ledger is busy. Send the request again."},
+    {503, .text = "The server or the ledger is busy. Send the request again. With `code` 26, "
+                  "the nodes are too old for the server, and must be upgraded first."},
     {504, .text = "No node answered in time. Send the same request again."},
 };
 

@@ -8,6 +8,7 @@
 #include "base/os/clock.h"
 #include "base/text/base64.h"
 #include "base/text/text.h"
+#include "client/stops.h"
 #include "crypto/hash.h"
 #include "formats/event/event_inputs.h"
 #include "formats/event/event_leaks.h"
@@ -41,6 +42,7 @@ static enum tally_err try_event(struct call *call, const struct batch_file *file
     enum tally_err err = tally_client_ask(call->client, event->bytes.data, event->bytes.size,
                                           &result, &call->diag);
 
+    if (stop_waits_untried(event, err)) return TALLY_OK;
     if (err != TALLY_OK) return err;
     const struct tally_outcome outcome =
         batch_file_outcome(file->events, at, &result->outcome, file->region);
@@ -100,6 +102,7 @@ static enum tally_err sweep(struct call *call, json_t **ret_entries)
         err = signature_entry_parse(entry, scratch, &file, &call->diag);
         if (err == TALLY_OK) err = check_prospect(call, &file, NULL);
         region_close(scratch);
+        if (err == TALLY_E_LEVEL) err = TALLY_OK; /* the entry stays, and blocks no stop */
         if (!is_final(err)) continue;
         signature_requests_remove(store, entry);
         (void)json_array_remove(entries, i);

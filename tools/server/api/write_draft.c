@@ -166,13 +166,13 @@ enum tally_err write_draft_consult(struct write_draft *draft)
 {
     enum tally_err err = write_draft_ask(draft);
 
-    if (err == TALLY_OK || problem_status(err) < 500 || !event_is_stop(&draft->event))
+    if (err == TALLY_OK || call_status(draft->call, err) < 500 || !event_is_stop(&draft->event))
         return err;
     if (!draft->skip_effects) {
         draft->skip_effects = true;
         err = write_draft_ask(draft);
     }
-    if (err == TALLY_OK || problem_status(err) < 500) return err;
+    if (err == TALLY_OK || call_status(draft->call, err) < 500) return err;
     writer_excuse(draft->call, draft->notes,
                   "the dry run failed, so the decision and the effects could not be predicted");
     return TALLY_OK;

@@ -118,8 +118,7 @@ SCHEMA(artifact_schema, "Artifact",
 static const char *const addition_words[] = {"uninspected", "links", "expected_head", NULL};
 
 #define ACCEPT                                                                                 \
-    TEXT("accept",                                                                             \
-         "What the server may add to the event, beyond what earlier releases added.", MAYBE,   \
+    TEXT("accept", "The optional fields that the server may add to the event.", MAYBE,         \
          .list = true, .words = addition_words)
 #define SKIP_EFFECTS FLAG("skip_effects", "Leave the effects unknown, which is faster.", MAYBE)
 
@@ -479,8 +478,9 @@ static enum tally_err take_signers(struct call *call, struct write_request *requ
 
 /* ---- requests -------------------------------------------------------------------------- */
 
-/* Released clients compare a draft byte by byte. A sidecar signs its own event, but can build
- * it again after a race only if the caller has not chosen its id. */
+/* A caller that signs compares the draft byte by byte, so it must accept each addition. A
+ * sidecar signs its own event, but can build it again after a race only if the caller has not
+ * chosen its id. */
 static unsigned refused_additions(const json_t *body, bool once)
 {
     unsigned refused = once ? 0 : REMOTE_ADDS_HEAD;
