@@ -245,7 +245,7 @@ static void end_lease(struct answer_state *state, struct pace pace, enum tally_e
 {
     struct tally_assessment end = state->latest;
 
-    if (err == TALLY_E_ACCESS)
+    if (lease_is_refusal(err))
         end = assessment_of_error(err, why);
     else if (end.outcome == TALLY_OUTCOME_YES)
         end = assessment_of_lapse(why, pace.may_fail_open);

@@ -127,7 +127,7 @@ enum lease_news lease_confirm(struct lease *lease, const struct lease_yes *yes,
  * so a timeout must hide no other failure. */
 static int rank(enum tally_err err)
 {
-    return err == TALLY_OK || err == TALLY_E_TIMEOUT ? 0 : err == TALLY_E_ACCESS ? 2 : 1;
+    return err == TALLY_OK || err == TALLY_E_TIMEOUT ? 0 : lease_is_refusal(err) ? 2 : 1;
 }
 
 /* Every outage gives one note. One faulty node fails once in each round, so its notes are
@@ -139,7 +139,7 @@ void lease_fail(struct lease *lease, enum tally_err err, const char *why, uint64
 
     ASSERT(err != TALLY_OK); /* a lapse without a failure counts as an outage */
     if (why[0] == '\0') why = tally_err_text(err);
-    if (err == TALLY_E_ACCESS)
+    if (lease_is_refusal(err))
         lease->until_ms = min_u64(lease->until_ms, sent_ms + LEASE_REFUSED_MS);
     const enum tally_err failure = outage ? TALLY_E_TIMEOUT : err;
 
@@ -189,7 +189,7 @@ enum tally_err lease_check(const struct lease *lease, uint64_t now_ms, uint64_t 
     if (now_ms >= lease->until_ms) {
         const bool failed = lease->failure != TALLY_OK;
 
-        if (lease->failure == TALLY_E_ACCESS)
+        if (lease_is_refusal(lease->failure))
             tally_diag_set(diag, "the yes cannot be confirmed: %s", lease->why.text);
         else
             tally_diag_set(diag, "the yes was not confirmed within the maximum age of %g s: %s",

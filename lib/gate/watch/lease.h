@@ -19,7 +19,7 @@ enum {
     LEASE_TURN_MS_MIN = 100,
     LEASE_RETRY_TURNS = 5,            /* a turn is this much shorter after a failure */
     LEASE_GRACE_MS = 2000,            /* after `valid_until_ms`, for a node's no or renewal */
-    LEASE_REFUSED_MS = 5000,          /* after a refusal of access, for another node's yes */
+    LEASE_REFUSED_MS = 5000,          /* after lease_is_refusal(), for another node's yes */
     LEASE_REPEAT_MS = 10 * 60 * 1000, /* between notes about one kind of misbehaviour */
     LEASE_NOTES_MAX = 4,              /* unread notes; the oldest makes way */
     LEASE_FAILURE_KINDS = 64,
@@ -69,8 +69,13 @@ enum lease_news {
 /* Takes a yes for a request that was sent at `sent_ms`. */
 enum lease_news lease_confirm(struct lease *lease, const struct lease_yes *yes,
                               uint64_t sent_ms);
-/* Takes the failure of a request that was sent at `sent_ms`. TALLY_E_ACCESS is not an outage,
- * so it shortens the lease. */
+/* Returns true if the nodes refuse access, or are too old for the question. The maximum age
+ * does not cover such a failure, because waiting does not end it. */
+static inline bool lease_is_refusal(enum tally_err err)
+{
+    return err == TALLY_E_ACCESS || err == TALLY_E_LEVEL;
+}
+/* Takes the failure of a request that was sent at `sent_ms`. A refusal shortens the lease. */
 void lease_fail(struct lease *lease, enum tally_err err, const char *why, uint64_t sent_ms);
 
 /* Takes a node's unproven answer, or NULL if none came. It never renews the lease. */

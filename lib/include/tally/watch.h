@@ -62,6 +62,7 @@ tally_watch_open(const struct tally_watch_options *options, const struct tally_g
  *                    gave no acceptable yes, the error is that of tally_gate_check() instead.
  *   TALLY_E_ACCESS   A node or the tile server refused access, and no node confirmed the yes
  *                    within five seconds of that request. `max_age_ms` covers only outages.
+ *   TALLY_E_LEVEL    The same for a node or a feature level that is too old for the question.
  *   TALLY_E_IO       The answer is a no, and a cached yes could not be removed.
  *   TALLY_E_INVALID  The watch has already returned a no. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_watch_next(struct tally_watch *watch,

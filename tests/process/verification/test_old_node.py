@@ -6,15 +6,31 @@ of stop through such a node.
 """
 
 import os
+import subprocess
 import sys
+import threading
 from contextlib import AbstractContextManager
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner import gate_world as world
-from runner.gate_world import LEVEL, PRODUCTION, VERIFIED, expect, gateway_check
-from runner.http_api import serve
-from runner.mock_node import CHECK, FRESH, RELEASE, Message, Silence, as_too_old, forward, responder
+from runner.gate_world import LEVEL, PRODUCTION, VERIFIED, expect
+from runner.http_api import Client, serve
+from runner.mock_node import (
+    CHECK,
+    CODE,
+    FRESH,
+    RELEASE,
+    TEXT,
+    Message,
+    Question,
+    Silence,
+    as_too_old,
+    decode,
+    encode,
+    forward,
+    responder,
+)
 from support import check, good, run
 
 NO_TLS = "env", "-u", "TALLY_CA"  # for a mock node
@@ -37,6 +53,35 @@ def no_gate_runs_the_model(url: str, *gate: str) -> None:
     refused(url, "check", "--gate", "--watch", *gate, PRODUCTION, "good")
     refused(url, "exec", *gate, PRODUCTION, "--copy=copy", "good", "--", "touch", "started")
     check(not Path("started").exists(), "the model server was started")
+
+
+def a_client_that_cannot_judge_gets_an_error(address: str) -> None:
+    """Release 0.8.0 reads only the code, and takes the body of any success."""
+    question = encode({Question.ROOT: bytes.fromhex(world.root("good")), Question.ENVIRONMENT: b"production"})
+    for fresh in {}, {FRESH: 1}:
+        request = encode({CHECK: question} | fresh)
+        body = len(request).to_bytes(4) + request
+        reply = Client(address).ask("/v1/rpc", body, Content_Type="application/octet-stream")
+        response = decode(reply.body[4:])
+        check(response.get(CODE) == LEVEL and REMEDY.encode() in response[TEXT], response)
+
+
+def a_watch_ends_before_its_maximum_age(real: str) -> None:
+    is_old = threading.Event()
+
+    def respond(request: Message) -> Message:
+        response = forward(real, request)
+        return as_too_old(response) if is_old.is_set() else response
+
+    with responder(respond) as url:
+        words = *NO_TLS, "tally", "check", "--watch", f"--cluster={url}", "--max-age=1h", PRODUCTION, "good"
+        with subprocess.Popen(words, stdout=subprocess.PIPE) as watch:
+            try:
+                check(watch.stdout and watch.stdout.readline(), "the watch has no yes")
+                is_old.set()
+                check(watch.wait(30) == LEVEL, f"the watch ended with {watch.returncode}")
+            finally:
+                watch.kill()
 
 
 def main(real: str) -> None:
@@ -64,10 +109,13 @@ def main(real: str) -> None:
         good(*NO_TLS, "tally", "snapshot", "save", "snapshot", f"--cluster={url}")
 
         del os.environ["TALLY_CA"]
-        reply = gateway_check({"root": world.root("good"), "environment": "production"}, f"--cluster={url}")
-        check(reply.outcome == LEVEL and REMEDY in reply.text, reply.text)
-        with serve("--anonymous=gate", f"--cluster={url}") as address:
-            no_gate_runs_the_model(f"http://{address}", *CACHE)  # fail-open refuses any server
+        for access in "gate", "full":
+            with serve(f"--anonymous={access}", f"--cluster={url}") as address:
+                question = {"root": world.root("good"), "environment": "production"}
+                problem = Client(address).ask("/v1/check", question, 503).json()
+                check(problem["code"] == LEVEL and REMEDY in problem["detail"], problem)
+                no_gate_runs_the_model(f"http://{address}", *CACHE)  # fail-open refuses any server
+                a_client_that_cannot_judge_gets_an_error(address)
 
     with responder(old_without_quorum) as url:  # only the poll of its own state shows its release
         refused(url, "check", "--gate", *FAIL_OPEN, "--timeout=2", PRODUCTION, "good")
@@ -78,4 +126,5 @@ def main(real: str) -> None:
 
 
 with world.ledger() as cluster:
+    a_watch_ends_before_its_maximum_age(cluster.urls[0])
     main(cluster.urls[0])
