@@ -319,6 +319,17 @@ def test_no(name: str, mode: Mode, trust: str, way: str) -> None:
             expect(TIMEOUT, *options, *words)
 
 
+def test_malformed() -> None:
+    """A node that calls the request for a proof malformed gets no further request, and is not an outage."""
+    for trust in FILES:
+        words = CHAT, f"--trust={trust}", f"--cache=kept-{next(NUMBERS)}", "--max-age=1h", "revoked"
+        with mock_node(NODE, replay("recent")) as url:
+            expect(VERIFIED, f"--cluster={url}", *words)
+        with mock_node(NODE, refuse_proofs(Refusal(MALFORMED), replay("no"))) as url:
+            reply = expect(MALFORMED, f"--cluster={url}", *words)
+        check(not reply.answer, reply.text)
+
+
 def test_no_without_trust() -> None:
     """Without a trust file, --out writes the node's proof, and a no empties the file too."""
     command = "env", "-u", "TALLY_TRUST"
@@ -477,7 +488,7 @@ def cases() -> Iterator[Callable[[], None]]:
     yield from (functools.partial(test_cache, *gate) for gate in (("lenient", PRODUCTION), ("requiring", CHAT)))
     yield from (functools.partial(test_false_details, way) for way in WAYS)
     yield from (test_no_without_trust, test_foreign_no, test_quiet, test_revoked_while_reading)
-    yield test_no_for_another_root
+    yield from (test_no_for_another_root, test_malformed)
 
 
 with history() as running:
