@@ -11,7 +11,7 @@
  *   principals:
  *     - {id: author, kind: human, keys: [author.pub], roles: [author]}
  *   policy: default                         a built-in policy or a file; defines the roles
- *   feature_level: 1                        only while some node runs an older tallyd
+ *   feature_level: 1                        by default, the newest level
  *
  * Key files are the .pub files from `tallyd keygen` (for members) and `tally keygen` (for the
  * others). Relative paths start at the file's folder. The code that builds the genesis checks

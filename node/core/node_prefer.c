@@ -7,8 +7,8 @@
  * - That time doubles with each attempt of the voter to lead, until one has lasted. Every
  *   member counts the attempts, so the count outlasts a change of leader.
  * - A leader that an operator chose against the priorities stays for the rest of its term.
- * - The fields are sent only from feature level 6 on, because older programs drop a message
- *   with an unknown field. */
+ * - The fields are sent only from feature level 6 on, so a ledger of a lower level has no
+ *   preferred leader, whichever release its nodes run. */
 #include <string.h>
 
 #include "core/node_internal.h"

@@ -190,7 +190,7 @@ static void fill(const struct peer_message *from, struct wire *wire)
         wire->introduction.incarnation = from->introduction.incarnation;
         wire->introduction.peer_key =
             canon_data(from->introduction.public_key, sizeof from->introduction.public_key);
-        if (sign_key_given(from->introduction.tls_key)) /* older tallyd versions reject it */
+        if (sign_key_given(from->introduction.tls_key)) /* a member may have none */
             wire->introduction.tls_key =
                 canon_data(from->introduction.tls_key, sizeof from->introduction.tls_key);
         wire->introduction.url = (char *)(uintptr_t)from->introduction.url;

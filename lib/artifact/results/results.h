@@ -108,8 +108,8 @@ TALLY_NODISCARD enum tally_err results_read_selected(const char *path, const cha
                                                      const char *select_name,
                                                      struct arena *arena,
                                                      struct results *ret_results);
-/* The same, but a column of attributes does not become a part of the groups' names. The drafts
- * for released clients need that. */
+/* The same, but a column of attributes does not become a part of the groups' names. The
+ * server's drafts need that, because a retry with --once must equal the recorded event. */
 TALLY_NODISCARD enum tally_err results_read_without_attributes(const char *path,
                                                                const char *select,
                                                                const char *select_name,

@@ -566,7 +566,7 @@ static enum tally_err take_evaluation_file(struct report *report)
     return err;
 }
 
-/* A released node would only report that such an event is malformed. */
+/* The ledger would refuse such an event too, but would not name the option. */
 static enum tally_err check_typed_level(struct workflow_run *run, const char *field)
 {
     if (workflow_has(run, "samples"))

@@ -21,9 +21,10 @@ struct result_values {
     const char *suite;  /* of --suite, or NULL */
     const char *select; /* of --select, or NULL */
     const char *derive; /* of --derive, or NULL */
-    bool is_for_remote; /* the values must be those that release 0.6.0 gave a remote caller */
-    bool is_failure;    /* the user typed a verdict that can never count as a pass */
-    bool may_attach;    /* the user typed values, so a file that cannot be read is no error */
+    bool
+        is_for_remote; /* the values must not change between releases, for the sake of --once */
+    bool is_failure;   /* the user typed a verdict that can never count as a pass */
+    bool may_attach;   /* the user typed values, so a file that cannot be read is no error */
     bool screens_names; /* names that may be free text are refused, or left out of a failure */
     const char *remedy; /* the option for a verdict that never passes */
     uint32_t level;     /* the feature level that the metrics must fit */

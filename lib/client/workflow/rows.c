@@ -74,7 +74,6 @@ static const struct workflow_option effort[] = {
     {.name = ""},
 };
 
-/* The members that `override` and its alias share. */
 static const struct workflow rows[] = {
     /* ---- Manage people, keys and roles ---- */
     {.name = "organisation register",

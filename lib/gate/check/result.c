@@ -235,7 +235,6 @@ static bool has_warning(const struct tally_answer *answer, const struct tally_wa
 
         if (strcmp(known->type, warning->type) == 0 && known->index == warning->index)
             return true;
-        if (strcmp(known->text, warning->text) == 0) return true;
     }
     return false;
 }

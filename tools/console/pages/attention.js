@@ -54,10 +54,6 @@ const DEADLINES = new Map([
     ['Grace period for withdrawn data ends', 'It must then stop running. Deploy a version without those data.'],
   ],
   [
-    'approval_or_grace_period',
-    ['Approval or grace period ends', 'It must then stop running. Its page says what ends, and can start a renewal.'],
-  ],
-  [
     'evidence',
     [
       'Evidence becomes too old',

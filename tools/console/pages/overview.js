@@ -84,7 +84,6 @@ function deadlineButton({ kind, subject, environment = '', address }, requests) 
   const renewal = requests.find((one) => one.version === subject && one.environment === environment);
   if (kind === 'approval')
     return renewal ? linkButton(reviewAddress(renewal), 'Review the renewal') : requestButton(subject, environment, true);
-  if (kind === 'approval_or_grace_period') return linkButton(subjectAddress(subject), 'Open the version');
   if (kind === 'proposal') return linkButton(subjectAddress(subject), 'Review the recipe');
   return address && linkButton(address, 'Review the request');
 }

@@ -1,9 +1,8 @@
 /* tokens - The file of bearer tokens, which stores only their SHA-256 hashes.
  *
- * * Each line is "NAME ACCESS HASH [EXPIRY] [for=PERSON] [scope=SCOPE]". Older releases take a
- * line with a person or a scope for invalid. Empty lines and lines that begin with '#' are
- * ignored. A token has 256 random bits, so a fast hash without a salt is enough. The file is
- * changed in place, which keeps its owner and mode. Thread-safe. */
+ * Each line is "NAME ACCESS HASH [EXPIRY] [for=PERSON] [scope=SCOPE]". Empty lines and lines
+ * that begin with '#' are ignored. A token has 256 random bits, so a fast hash without a salt
+ * is enough. The file is changed in place, which keeps its owner and mode. Thread-safe. */
 #ifndef API_TOKENS_H
 #define API_TOKENS_H
 

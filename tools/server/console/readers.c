@@ -28,7 +28,7 @@
 enum { MESSAGE_SIZE = 16 + HTTP_HOST_SIZE + LINK_TEXT_SIZE };
 
 /* A cookie cannot contain commas, so a link has colons in their place. No name contains a
- * colon, so an older release refuses a link with a scope. */
+ * colon, so the exchange can be reversed. */
 static void swap_separators(char *text)
 {
     for (; *text != '\0'; text++)

@@ -118,7 +118,7 @@ static enum tally_err take_cache_variables(struct cli *cli, struct cache_variabl
         cli_default(cli, "max-age", duration_format(ms, to->max_age));
     }
     if (cache == NULL || cli_flag(cli, "cache")) return TALLY_OK;
-    /* Release 0.7.0 starts with such settings, so they are not an error. */
+    /* A gate of 0.8.0 starts with such settings, and must still start after its upgrade. */
     if (cli_flag(cli, "max-age") && cli_flag(cli, "trust"))
         cli_default(cli, "cache", cache);
     else

@@ -243,8 +243,8 @@ static enum tally_err replace_file(const char *path, const struct key_spec *spec
     return err;
 }
 
-/* Also converts `log.key` in the data directory. The order never leaves a sealed one beside a
- * plain node key, which an older release would misread. */
+/* Also converts `log.key` in the data directory. In this order, an interruption leaves it
+ * plain, which log_key_file_protect() repairs if the node key is encrypted. */
 static enum tally_err replace_in_data(const char *data, const char *path,
                                       const struct key_spec *spec, const struct sign_key *own,
                                       struct tally_diag *diag)

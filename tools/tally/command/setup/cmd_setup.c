@@ -688,7 +688,7 @@ static const struct cli_option options[] = {
                   "number of compromised node keys that verification tolerates (default 0)"),
     OPTION_NUMBER(
         "feature-level", "N", 1, LEVEL_NEWEST,
-        "start at an older feature level, for compatibility with older programs (default: "
+        "start at an older feature level, for example to rehearse an upgrade (default: "
         "the newest level)"),
     OPTION_FLAG("restrict-reading",
                 "admit only clients that have a reader certificate; creates their authority in "
