@@ -33,9 +33,11 @@
 #define SCOPED(release) [[gnu::cleanup(release)]]
 
 /* Declare and open an arena without a limit, or return TALLY_E_NO_MEMORY from the function. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `name` is declared here */
 #define SCOPED_ARENA(name, diag)                                                               \
     SCOPED(scoped_arena_close) struct arena *name = nullptr;                                   \
     TRY(scoped_arena_open(&name, diag))
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 static inline void scoped_free(void *pointer_address)
 {

@@ -54,11 +54,12 @@ CPPCHECK += [f"--suppress={name}" for name in CPPCHECK_LEAVES] + [f"-I{folder}" 
 # much finds 5: ANALYZER_NODES=28000 looks deeper, by hand and without COMMIT.
 TIDY = ["clang-tidy-22", "--quiet"] + [f"--extra-arg={word}" for word in (
     "-std=gnu23",  # CMake omits it for GCC, whose default it is
+    "-D__builtin_c23_va_start(list,...)=__builtin_va_start(list,0)",  # the analyzer knows only the latter
     "-Xclang", "-analyzer-config", "-Xclang", "max-nodes=" + os.environ.get("ANALYZER_NODES", "3000"))]
 
 # A header alone must be enough; a public one for C11 and C++11 as well.
 ALONE = [word for folder in FOLDERS for word in ("-I", str(folder))]
-ALONE += ["-fsyntax-only", "-Wall", "-Wextra", "-Werror", "-D_GNU_SOURCE", '-DTALLY_VERSION=""']
+ALONE += ["-fsyntax-only", "-Wall", "-Wextra", "-Werror", "-Wno-unused-function", "-D_GNU_SOURCE", '-DTALLY_VERSION=""']
 GNU, STRICT = ["clang-22", "-std=gnu23", "-xc"], [["gcc", "-std=c11", "-pedantic", "-xc"], ["g++", "-std=c++11", "-xc++"]]
 
 

@@ -229,6 +229,7 @@ static enum tally_err find_record(struct records records, const struct history *
         if (found.count == 1) item = &found.events[0];
     }
     /* The node that answers now may be behind the one that judged the result. */
+    /* cppcheck-suppress invalidLifetime ; the events are in the arena */
     if (item == nullptr || !has_result(&item->event))
         return fail(records.diag, TALLY_E_BUSY,
                     "the node has no result in record %llu; try again",

@@ -21,7 +21,7 @@ TALLY_NODISCARD enum tally_err policy_admins_count_admin_role(
     const struct entries *entries, const struct compromises *compromises, uint64_t time_ms,
     uint32_t *ret_count);
 /* Does the principal hold a role that takes part in publishing a policy? */
-bool policy_admins_has(const struct in_force *in_force, const struct principal *principal);
+bool policy_admins_has(const struct in_force *policy, const struct principal *principal);
 /* The same under the policy with the version `newest`; false if that policy is in force. */
 TALLY_NODISCARD enum tally_err policy_admins_has_pending(const struct entries *entries,
                                                          const struct in_force *in_force,

@@ -158,6 +158,7 @@ static enum tally_err add_input(struct walk *walk, const char *subject)
 
     if (known != NULL) {
         if (!is_from_data(walk) && walk->link != LINK_BY_OTHERS)
+            /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a position has its item */
             provenance->items[*known].is_source_only = false;
         return TALLY_OK;
     }

@@ -208,7 +208,7 @@ TALLY_NODISCARD enum tally_err job_restore(struct store *store,
  * if no member has it. */
 typedef struct buffer *job_ask(void *context, uint64_t index, const struct tally_hash *hash);
 /* Return true if the block has this hash and its body matches its header. */
-bool job_block_is(struct bytes block, const struct tally_hash *hash);
+bool job_block_is(struct bytes block, const struct tally_hash *want);
 /* Repair a block that store_read() reports as damaged, and any consecutive damaged blocks after
  * it, up to *ret_last. Copies are verified against the hash chain from the next intact block.
  * Errors: TALLY_E_NOT_FOUND (no member has the block, or no intact block follows yet), and

@@ -519,6 +519,7 @@ static enum tally_err resume(struct follow *follow)
     enum tally_err err = mirror_record(follow->reader, size - 1, follow->log.report.arena,
                                        &last, diag_of(follow));
 
+    /* NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): on_record() empties the batch */
     if (err != TALLY_OK || size == 1) return err == TALLY_OK ? on_record(follow, &last) : err;
     follow->log.report.last_ms = last.record.time_ms;
     for (struct feed *feed = follow->feeds; feed < follow->end; feed++)
