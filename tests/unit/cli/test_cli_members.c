@@ -183,7 +183,7 @@ START_TEST(a_custom_policy_is_not_dropped)
     change("remove new-2 --policy=custom");
     add(4);
     change("remove new-3");
-    const auto in_force = member_run_decoded(member_run_config_in_force());
+    auto const in_force = member_run_decoded(member_run_config_in_force());
     ck_assert_str_eq(in_force.publication, "quorum node-1\n");
     cli_as("admin", TALLY_E_INVALID, "cluster remove node-1 --ack=committed");
     cli_must_say("the custom publication policy names node-1; pass --policy=FILE");
@@ -267,7 +267,7 @@ START_TEST(a_member_moves)
     ck_assert_str_eq(config.members[1].peer_url, "tcp://oslo.example:1");
     ck_assert_str_eq(config.members[1].client_url, "tcp://[::1]:9");
     ck_assert_mem_eq(config.members[1].peer_key, before.peer_key, SIGN_PUBLIC_BYTES);
-    const auto tls_key = fixture_hash(802);
+    auto const tls_key = fixture_hash(802);
     ck_assert_mem_eq(config.members[1].tls_key, tls_key.bytes, SIGN_PUBLIC_BYTES);
     cli_as("admin", 0, "cluster move new-2 --peer-url=tcp://oslo.example:1 --json");
     cli_must_print("\"already\":");

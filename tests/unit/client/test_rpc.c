@@ -94,7 +94,7 @@ START_TEST(other_requests)
     (void)request_again(&status);
     ck_assert_str_eq(request_again(&subject).subject, subject.subject);
     memset(key.key_id, 9, 32);
-    const auto decoded_key = request_again(&key);
+    auto const decoded_key = request_again(&key);
     ck_assert_mem_eq(decoded_key.key_id, key.key_id, 32);
 }
 END_TEST

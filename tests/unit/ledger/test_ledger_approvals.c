@@ -79,7 +79,7 @@ START_TEST(until_it_is_approved)
     ck_assert_str_eq(row->environment, "production");
     ck_assert_str_eq(row->by, "principal/author");
     ck_assert_mem_eq(row->request, asked.bytes, 32);
-    const auto manifest_root = fixture_hash(1);
+    auto const manifest_root = fixture_hash(1);
     ck_assert_mem_eq(row->manifest_root, manifest_root.bytes, 32);
     ck_assert(row->waits);
     ck_assert_uint_eq(

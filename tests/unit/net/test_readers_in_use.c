@@ -72,7 +72,7 @@ START_TEST(a_full_table_keeps_the_most_urgent)
         (void)readers_in_use_note(&table, name,
                                   ending_in(i == 2 * READERS_IN_USE_MAX ? 9 : 100), now_s);
     }
-    const auto first_reader = readers_in_use_first(&table, now_s);
+    auto const first_reader = readers_in_use_first(&table, now_s);
     ck_assert_str_eq(first_reader.name, "r512");
 }
 END_TEST

@@ -95,7 +95,7 @@ START_TEST(allowed)
     ck_assert_mem_eq(receipt->signers[0].public_key,
                      paper.fixture.people[FIXTURE_AUTHOR].public_key, 32);
     ck_assert(receipt->has_manifest_root);
-    const auto manifest_root = fixture_hash(1);
+    auto const manifest_root = fixture_hash(1);
     ck_assert_mem_eq(receipt->manifest_root, manifest_root.bytes, 32);
     ck_assert_mem_eq(receipt->ledger_id, paper.fixture.ledger_id.bytes, 32);
     tally_receipt_free(receipt);

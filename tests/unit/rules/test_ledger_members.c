@@ -386,7 +386,7 @@ START_TEST(a_leader_names_the_log_key)
     member_run_expect_void(named); /* there is one */
 
     member_run_expect_in_force(member_run_authorise(&change));
-    const auto in_force = member_run_decoded(member_run_config_in_force());
+    auto const in_force = member_run_decoded(member_run_config_in_force());
     ck_assert_mem_eq(in_force.log_key, key, 32);
     change = member_run_change_of(MEMBER_REMOVE, &member, one_policy, 4);
     change.new_log_key = true;

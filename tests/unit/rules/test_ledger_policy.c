@@ -415,7 +415,7 @@ START_TEST(default_policy)
     expect(about(EVENT_MODEL_CREATED, NULL), FIXTURE_EVALUATOR, 1300);
     policy_digest(policy, &digest);
     ck_assert_uint_eq(newest_decision().policy_version, 1);
-    const auto newest = newest_decision();
+    auto const newest = newest_decision();
     ck_assert_mem_eq(newest.policy_digest.bytes, digest.bytes, sizeof digest.bytes);
     expect(about(EVENT_MODEL_CREATED, NULL), FIXTURE_AUTHOR, 0);
     expect(about(EVENT_ORGANISATION_REGISTERED, "organisation/acme"), FIXTURE_ADMIN, 1111);

@@ -178,7 +178,7 @@ START_TEST(an_incident)
     append(about(EVENT_INCIDENT_UPDATED, incident), RULE_SUBJECT_ENDED);
     append(about(EVENT_INCIDENT_OPENED, incident), RULE_SUBJECT_EXISTS);
     ck_assert_mem_ne(&opened, &closed, sizeof opened);
-    const auto closed_incident = subject_of(incident);
+    auto const closed_incident = subject_of(incident);
     ck_assert_mem_eq(closed_incident.head.bytes, closed.bytes, sizeof closed.bytes);
 }
 END_TEST

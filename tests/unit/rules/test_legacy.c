@@ -71,7 +71,7 @@ START_TEST(a_stranger_revokes_a_base)
     legacy_run_revoke_base(&run, "base/other", STAGE_BASE_BYTES);
     ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), 0);
     ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_NONE);
-    const auto warned = legacy_run_look(&run, &root);
+    auto const warned = legacy_run_look(&run, &root);
     ck_assert_str_ne(warned.warning, "");
     ck_assert_uint_eq(legacy_run_version(&run, "model/m/version/2", 32, NULL), 0);
     ck_assert_uint_eq(
@@ -242,7 +242,7 @@ START_TEST(withdrawn_data)
                       0);
     root = learned;
     ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_NONE);
-    const auto warned = legacy_run_look(&run, &root);
+    auto const warned = legacy_run_look(&run, &root);
     ck_assert_str_ne(warned.warning, "");
     version.subject = "model/m/version/3";
     ck_assert_uint_eq(legacy_run_append(&run, version, NULL), 0);

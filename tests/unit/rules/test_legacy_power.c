@@ -297,7 +297,7 @@ START_TEST(policy_keeps_withdrawn)
     run.run.chain.time_ms += day_ms;
     ck_assert_uint_eq(legacy_run_model(&run, "model/later", 1), 0);
     ck_assert_int_eq(legacy_run_look(&run, &learned).answer, REASON_NONE);
-    const auto warned = legacy_run_look(&run, &learned);
+    auto const warned = legacy_run_look(&run, &learned);
     ck_assert_str_eq(warned.warning,
                      "the artifact may run only until 2023-11-16: its training data are "
                      "withdrawn or in quarantine");
