@@ -22,9 +22,8 @@ struct reader {
     bool allows_gaps;      /* see results_read_with_gaps() */
     bool lists_features;   /* each row is a feature, which can have a name such as loan_total */
     enum tally_err err;
-    uint32_t values;         /* added so far, to all tasks */
-    uint64_t scanned;        /* bytes of JSON, counting every pass */
-    bool has_other_encoding; /* the text was parsed with replacement characters */
+    uint32_t values;  /* added so far, to all tasks */
+    uint64_t scanned; /* bytes of JSON, counting every pass */
 };
 
 /* ---- errors, remarks and metrics ------------------------------------------------------- */

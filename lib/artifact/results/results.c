@@ -142,7 +142,7 @@ static void read_text(struct reader *reader, int fd, size_t size)
         read_json(reader, decoded.text);
     else if (!sklearn_read_text(reader, decoded.text))
         csv_read(reader, decoded.text);
-    reader->has_other_encoding = decoded.has_replacements;
+    reader->results->has_other_encoding = decoded.has_replacements;
 }
 
 /* Selects the format from the first bytes. Returns whether they show that the file is meant as
@@ -201,14 +201,12 @@ static enum tally_err read_path(struct reader reader, const char *select_name)
         meant |= read_file(&reader, fd, (uint64_t)info.st_size);
     if (fd >= 0) (void)close(fd);
     reader_finish(&reader);
-    if (reader.has_other_encoding) {
+    if (ret_results->has_other_encoding && !reader.allows_gaps) {
         meant |= reader.err == TALLY_OK;
         refuse_encoding(&reader);
-        /* The file may show a failure, so typed values must not stand in for it. */
-        if (meant) ret_results->format = RESULTS_TOOL;
     }
-    if (reader.err == TALLY_E_INVALID && ret_results->format == RESULTS_TABLE && dot != NULL &&
-        reader_word_in(".json", dot))
+    if (reader.err == TALLY_E_INVALID && ret_results->format == RESULTS_TABLE &&
+        !ret_results->has_other_encoding && dot != NULL && reader_word_in(".json", dot))
         (void)snprintf(
             ret_results->why, sizeof ret_results->why,
             "it is not valid JSON, which begins with '{' or '['; remove any text before that");

@@ -82,6 +82,7 @@ struct results {
     bool certain;          /* it is a tool's file, or has "metrics", or "metric" and "value" */
     bool needs_attributes; /* results_read_without_attributes() cannot read the file */
     bool was_unreadable;   /* release 0.7.0 refused its total or its thousands separators */
+    bool has_other_encoding; /* it is not UTF-8 text; also set after an error */
     struct results_task *tasks;
     uint32_t tasks_count;          /* at least 1, unless the format is RESULTS_OTHER */
     struct tally_hash file_digest; /* of the bytes that were parsed; zero for an archive */
@@ -116,7 +117,8 @@ TALLY_NODISCARD enum tally_err results_read_without_attributes(const char *path,
                                                                struct arena *arena,
                                                                struct results *ret_results);
 /* The same for a failure: a cell such as "*" or "<10", or a total that may be a sum, is a
- * missing value and no error. The results must never be recorded as a pass. */
+ * missing value and no error. Bytes that are not UTF-8 are replaced. The results must never be
+ * recorded as a pass. */
 TALLY_NODISCARD enum tally_err results_read_with_gaps(const char *path, const char *select,
                                                       const char *select_name,
                                                       bool omits_attributes,

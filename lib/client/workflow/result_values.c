@@ -285,14 +285,17 @@ static enum tally_err refuse_incomplete(const struct result_values *values, cons
                   ". If the run is complete, type its values with --metrics and --attach"));
 }
 
-/* A cell that is no number refuses the file only if the other values prove no failure. */
+/* A cell that is no number, or another encoding, refuses the file only if the values that can
+ * be read prove no failure. */
 static bool reads_with_gaps(struct result_values *values, const char *select_name)
 {
     struct results rest = {0};
+    const bool is_attached = values->is_failure && values->may_attach && values->select == NULL;
 
-    if (values->results.format == RESULTS_TOOL ||
-        (values->is_failure && values->may_attach && values->select == NULL) ||
-        results_read_with_gaps(values->path, values->select, select_name, values->is_for_remote,
+    if (!values->results.has_other_encoding &&
+        (values->results.format == RESULTS_TOOL || is_attached))
+        return false;
+    if (results_read_with_gaps(values->path, values->select, select_name, values->is_for_remote,
                                values->arena, &rest) != TALLY_OK ||
         rest.format == RESULTS_OTHER || !fails(values))
         return false;
@@ -318,10 +321,11 @@ enum tally_err result_values_read(struct result_values *values)
     if (err == TALLY_OK) return err;
     const bool unreadable = values->may_attach && values->select == NULL &&
                             (err == TALLY_E_INVALID || err == TALLY_E_TOO_LARGE);
+    /* Typed values must not pass off such a file as a success. */
+    const bool may_hide_failure = results->format == RESULTS_TOOL ||
+                                  results->has_other_encoding || results->incomplete != NULL;
 
-    /* Typed values must not pass off a tool's damaged file, or a limited run, as a success. */
-    if (unreadable && (values->is_failure ||
-                       (results->format != RESULTS_TOOL && results->incomplete == NULL))) {
+    if (unreadable && (values->is_failure || !may_hide_failure)) {
         results->format = RESULTS_OTHER;
         return TALLY_OK;
     }

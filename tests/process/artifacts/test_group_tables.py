@@ -46,7 +46,7 @@ ROWS = (("sex", "F", "0.73"), ("sex", "M", "0.74"), ("disabled", "Yes", "0.5"), 
 def tally(line, table=None):
     if table is None:
         return run(TALLY, *shlex.split(line))
-    Path("report").write_text(table, encoding="utf-8")
+    Path("report").write_text(table, encoding="utf-8", errors="surrogateescape")
     return run(TALLY, *shlex.split(line), "--report=report")
 
 
@@ -221,6 +221,8 @@ def faults_beside_a_bad_value():
             ("--derive=acc", "acc\n{}"),
             ("", "acc,auc\n{},nan"),
             ("", "sex,acc\noverall,{}\nf,0.9\nm,"),
+            ("", "metric,value,note\nacc,{},gepr\udcfcft"),  # Windows-1252
+            ("", '{{"acc": {}, "note": "gepr\udcfcft"}}'),
             ("--derive=acc/min", "x,acc\noverall,{}\nIda Flint,0.9\nb,nan"),
             ("", "x,acc\noverall,{}" + people),  # no dry run is possible with so many values
         )
@@ -231,6 +233,7 @@ def faults_beside_a_bad_value():
         for line, table in (
             (DRIFT, '{{"psi": {}, "partial": true}}'),
             (DRIFT, "psi,ks\n{},nan"),
+            (DRIFT, "metric,value,note\npsi,{},gepr\udcfcft"),
             (f"{DRIFT} --derive=psi/gap", "feature,psi\nincome,{}"),
             (f"{DRIFT} --outcome=within --select=psi", "feature,psi\nincome,{}\ntenure,nan"),
             (signed, "x,psi\nIda Flint,{}\nb,0.1"),
@@ -241,6 +244,7 @@ def faults_beside_a_bad_value():
         check(tally(f"{line} --draft", table.format(healthy)).status == 1, f"{line}: not refused: {table[:80]}")
         event = done(f"{line} --draft", table.format(bad)).out
         check(("_FAILED" in event or "_BREACH" in event) and "Flint" not in event, f"{line}: {event}")
+    done(f"{quality} --draft --result=failed", "metric,value,note\nacc,0.9,gepr\udcfcft")
     refused(quality.replace("=100", "=99"), "x,acc\noverall,0.1" + people, "free text")
     refused(quality, '{"acc": 0.1, "partial": true}', "not a complete result")
     done(signed, "x,psi\nIda Flint,0.5\nb,0.1")
