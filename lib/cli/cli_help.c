@@ -260,6 +260,7 @@ static const struct {
     {"retract", "rm delete undo"},
     {"approve", "vote"},
     {"evaluate", "eval"},
+    {"override", "set"},
     {"key show", "who me id login"},
     {"environment register", "env"},
 };
