@@ -227,7 +227,7 @@ def test_a_plan_is_read_as_spreadsheets_save_it(site, encoding, delimiter):
 def test_a_plan_in_another_encoding_is_refused(tmp_path, encoding):
     plan = tmp_path / "plan.csv"
     plan.write_text("version,name,source\nm/1,Größe,m\n", encoding)
-    with pytest.raises(tally_ledger.InvalidError, match=r"plan\.csv is not UTF-8"):
+    with pytest.raises(tally_ledger.errors.InvalidError, match=r"plan\.csv is not UTF-8"):
         Plan(plan)
 
 

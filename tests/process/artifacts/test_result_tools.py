@@ -418,7 +418,6 @@ def malformed_status():
         "metric,value\nauc,0,5\nstatus,{}\n",
         "metric,value\nstatus,{},see the log\n",
         'metric;value\nnote;"cut\nstatus;{}\n',
-        "metric,value\nstatus,{}\n\0\0",
         "metric,group,value\nauc\nstatus,overall,{}\n",
         "metric,value,wert\nstatus,{},\n",
         "auc,status\n0.5,{0}\n0.25,{0}\n",
@@ -430,6 +429,8 @@ def malformed_status():
             Draft(name, *typed, "--result=failed")
             Draft(name, *typed, "--result=passed", "--attach")
             Draft(saved(table.format("ok"), name), *typed, "--result=passed")
+    for status, cause in ("error", "not a complete result"), ("ok", "not UTF-8 text"):
+        refused(saved(f"metric,value\nstatus,{status}\n\0\0", "report.csv"), cause, *typed, "--result=passed")
     same(Draft(saved("status,error\nok,0.25\n", "report.csv"), "--tool=t").values, {("error", ""): 0.25})
     limited = [f"{title},value\nauc,0,5\nlimit,10\n" for title in ("metric", "metric_name", "Metrik")]
     limited.append(",metric,value\n0,auc,0,5\n1,max_samples,10\n")

@@ -20,6 +20,7 @@ from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from key_backends import PIN, backends, missing, private
+from runner.process_tree import has_ended
 from support import Cluster, check, good, model, run, until
 
 INVALID, IO, MALFORMED, SIGNATURE = 1, 11, 2, 4  # include/tally/err.h
@@ -53,13 +54,6 @@ def script(held, body):
     path.write_text("#!/bin/sh\n" + body + "\n")
     path.chmod(0o700)
     return path
-
-
-def has_ended(pid):
-    try:
-        return pathlib.Path(f"/proc/{pid}/stat").read_text().split()[2] == "Z"
-    except (FileNotFoundError, ProcessLookupError):
-        return True
 
 
 def faulty(cluster, held):

@@ -10,7 +10,6 @@ import ctypes
 import errno
 import os
 import platform
-import select
 import shutil
 import signal
 import struct
@@ -22,8 +21,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from runner.process_tree import children
-from support import check
+from runner.process_tree import children, has_ended
+from support import check, until
 
 LIBC = ctypes.CDLL(None)
 MOUNT, UNSHARE = (165, 272) if platform.machine() == "x86_64" else (40, 97)
@@ -148,13 +147,12 @@ def confines(system: System) -> None:
         check(succeeds(process, "test ! -e model && cat later && ! rm later"), "a later change")
 
         keeper = children(process.pid)[0]
-        command = os.pidfd_open(children(keeper)[0])
+        command = children(keeper)[0]
         process.send_signal(signal.SIGSTOP)
         os.waitpid(process.pid, os.WUNTRACED)
         os.kill(keeper, signal.SIGKILL)
         process.kill()
-        check(select.select([command], [], [], 60)[0], "the command outlives its keeper")
-        os.close(command)
+        until(lambda: has_ended(command), "the command ends with its keeper", 60)
 
 
 def refuses(system: System) -> None:

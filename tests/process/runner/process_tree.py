@@ -54,6 +54,14 @@ def children(pid: int) -> list[int]:
     return [int(word) for word in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
 
 
+def has_ended(pid: int | str) -> bool:
+    """Return whether a process has exited, even if its parent has not yet waited for it."""
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().split()[2] == "Z"
+    except (FileNotFoundError, ProcessLookupError):
+        return True
+
+
 def unshare(*options: str) -> list[str] | None:
     """Return the words that run a command in new namespaces, or None if that is not permitted."""
     words = ["unshare", "--map-root-user", *options]
