@@ -127,7 +127,7 @@ def folders(pack: Files) -> None:
     forged = pack[PAGE].replace(b"alice", b"alica")
     nested, receipt = below("pack/", pack), "receipts/0.tlog-proof"
     for files, words in (
-        (nested | {"a.html": forged, "read-first.html": forged}, "a.html and 1 more: anything beside the pack"),
+        (nested | {"a.html": forged, "read-first.html": forged}, "read-first.html: anything beside the pack"),
         (nested | {"__MACOSX/read-first.html": forged}, "__MACOSX/: anything beside the pack"),
         (nested | {PAGE: forged}, "receipts: the folder is missing"),
         (nested | below("copy/", pack), "has 2 evidence packs"),

@@ -284,22 +284,34 @@ void pack_result_print(struct output *output, const struct pack_result *result)
 
 /* ---- faults ------------------------------------------------------------------------------ */
 
+constexpr uint32_t ALIKE_NAMED_MAX = 5;
+
+/* Counts the faults with the same text that directly follow this one. */
+static uint32_t count_alike_after(const struct pack_findings *findings, uint32_t index)
+{
+    uint32_t next = index + 1;
+
+    while (next < findings->faults_count &&
+           strcmp(findings->faults[next].text, findings->faults[index].text) == 0)
+        next++;
+    return next - index - 1;
+}
+
 void pack_result_note_faults(struct output *output, const struct pack_result *result)
 {
     const struct pack_findings *findings = result->pack->findings;
 
-    /* A conversion changes every file alike, and one line says that. */
-    for (uint32_t first = 0, end = 0; first < findings->faults_count; first = end) {
-        const struct pack_fault *fault = &findings->faults[first];
+    for (uint32_t i = 0; i < findings->faults_count; i++) {
+        const struct pack_fault *fault = &findings->faults[i];
+        const uint32_t more = count_alike_after(findings, i);
 
-        while (end < findings->faults_count &&
-               strcmp(findings->faults[end].text, fault->text) == 0)
-            end++;
-        if (end - first == 1)
+        if (more < ALIKE_NAMED_MAX) {
             output_note(output, "%s: %s", fault->file, fault->text);
-        else
-            output_note(output, "%s and %u more: %s", fault->file, end - first - 1,
-                        fault->text);
+            continue;
+        }
+        /* A conversion changes every file alike, and a pack can have thousands. */
+        output_note(output, "%s and %u more: %s", fault->file, more, fault->text);
+        i += more;
     }
     if (findings->faults_count > 0 && result->pack->prefix != NULL)
         output_note(output, "the pack is in '%s', and is not verified",
