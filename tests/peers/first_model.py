@@ -33,7 +33,7 @@ REAL = {
     "live-adapter": "adapter",
     "results.json": "results",
 }
-PACKAGES = ("accelerate==1.16.0", HTTPX, "lm-eval==0.4.13", "peft==0.22.0", "torch==2.13.0", "transformers==5.27.1")
+PACKAGES = ("accelerate==1.16.0", HTTPX, "lm-eval==0.4.13", "peft==0.22.0", "torch==2.16.0", "transformers==5.27.1")
 
 
 def real(text: str) -> str:
