@@ -91,7 +91,7 @@ def journeys(rng: random.Random, pack: Files, trust: str) -> None:
     check("ignored    desktop.ini" in verify("received", trust=trust).out, "the text does not name an ignored file")
 
     result = deliver({name: CONVERSIONS["CRLF"](data) for name, data in pack.items()}, trust=trust)
-    check(result.status == MALFORMED and f"{PAGE}: {CHANGED}" in result.err, result.text)
+    check(result.status == MALFORMED and re.search(rf"{PAGE} and \d+ more: {CHANGED}", result.err), result.text)
 
     # The receipts agree with each other, and each would verify alone.
     for change in "a blank line", "a final space":
