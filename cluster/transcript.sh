@@ -52,6 +52,7 @@ await() {
 
 # End what 'start' has started.
 stop_jobs() {
-    jobs -p | xargs -r kill 2>/dev/null || true
+    local job
+    for job in $(jobs -p); do kill "$job" 2>/dev/null || true; done # a bare Debian has only the shell's kill
     wait
 }
