@@ -11,7 +11,8 @@
 
 /* Ends the text of a fault that shows a changed pack. Mail, editors and version control change
  * files too, but a verifier cannot tell their changes from an attacker's. */
-#define PACK_GET_AGAIN "; get the pack again, as a zip file"
+#define PACK_GET_AGAIN                                                                         \
+    "; get the pack again as a zip file, in which line ends are not converted"
 
 struct pack;
 
