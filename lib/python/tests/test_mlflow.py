@@ -152,6 +152,49 @@ def test_versions_aliases_and_their_end_are_on_record(server, source):
     assert len(recorded(f"{subject}-2")) == 2
 
 
+def test_a_registry_is_imported_by_its_client_and_then_gated(
+    server, source, logged, cluster, capsys, monkeypatch, tmp_path
+):
+    """It runs early, because the import downloads every version that other tests have left."""
+    name, plan = "Größe #1 (EU)", tmp_path / "plan.csv"
+    plain = SqlAlchemyStore(server.uri.removeprefix("tally+"))
+    monkeypatch.setenv("_MLFLOW_SERVER_FILE_STORE", plain.db_uri)
+    plain.create_registered_model(name)
+    plain.create_model_version(name, f"runs:/{source.run}/adapter", source.run)
+    sklearn = logged()
+    plain.create_model_version(name, sklearn.uri, sklearn.run)
+    plain.set_registered_model_alias(name, "good", 1)
+    link = [f"--registry-store-uri={server.uri}", f"--model={name}", "--user=author"]
+    for more, warns in (([], True), (["--risk-tier=high"], False)):
+        main([*link, "--dry-run", *more])
+        assert ("nobody has stated the risk tier" in capsys.readouterr().err) == warns
+
+    origin = f"--from=mlflow:{server.client.tracking_uri}"
+    planned = run("tally", "import", origin, "--live=good=staging", plan)
+    # Other tests leave versions in this registry that cannot be imported.
+    failed = [row for row in read(plan) if row["status"] in ("failed", "changed")]
+    assert planned.status == (1 if failed else 0), planned.text
+    assert name not in [row["name"] for row in failed]
+    rows = [row for row in read(plan) if row["name"] in (name, "TinyLlama-1.1B")]
+    assert [(row["base"], row["risk_tier"], row["environment"]) for row in rows] == [
+        ("", "", ""),
+        ("TinyLlama-1.1B", "", "staging"),
+        ("none", "", ""),
+    ]
+    rows[0]["version"] = "base/tiny-llama"
+    write(plan, rows)
+    key = f"--key={cluster.key('author')}"
+    good("tally", "import", "--apply", key, "--owner=author", "--risk-tier=high", plan)
+    assert read(plan)[1]["manifest_root"] == source.root
+
+    assert main(link) == 0
+    assert "nobody has stated" not in capsys.readouterr().err
+    assert "tally.record" in server.client.get_model_version(name, "1").tags
+    events = recorded(f"model/{segment(name)}")
+    assert events[0]["model_created"]["risk_tier"] == "RISK_TIER_HIGH"
+    assert sum("version_registered" in event for event in events) == 2
+
+
 def test_a_rejected_pin_is_tried_once(server, source, tmp_path, monkeypatch):
     signer, key, plain = tmp_path / "tally-signer-pin", tmp_path / "key", os.environ["TALLY_KEY"]
     signer.write_text('#!/bin/sh\necho >>"$0.runs"; echo do-not-retry; echo bad PIN >&2; exit 1\n')
@@ -795,48 +838,6 @@ def test_an_existing_registry_is_imported_without_damage(
     assert "tally.error" not in client.get_model_version(name, "2").tags
     assert client.get_model_version_by_alias(name, "champion").version == "1"
     assert sum("version_registered" in event for event in recorded(f"model/{name}")) == 3
-
-
-def test_a_registry_is_imported_by_its_client_and_then_gated(
-    server, source, logged, cluster, capsys, monkeypatch, tmp_path
-):
-    name, plan = "Größe #1 (EU)", tmp_path / "plan.csv"
-    plain = SqlAlchemyStore(server.uri.removeprefix("tally+"))
-    monkeypatch.setenv("_MLFLOW_SERVER_FILE_STORE", plain.db_uri)
-    plain.create_registered_model(name)
-    plain.create_model_version(name, f"runs:/{source.run}/adapter", source.run)
-    sklearn = logged()
-    plain.create_model_version(name, sklearn.uri, sklearn.run)
-    plain.set_registered_model_alias(name, "good", 1)
-    link = [f"--registry-store-uri={server.uri}", f"--model={name}", "--user=author"]
-    for more, warns in (([], True), (["--risk-tier=high"], False)):
-        main([*link, "--dry-run", *more])
-        assert ("nobody has stated the risk tier" in capsys.readouterr().err) == warns
-
-    origin = f"--from=mlflow:{server.client.tracking_uri}"
-    planned = run("tally", "import", origin, "--live=good=staging", plan)
-    # Other tests leave versions in this registry that cannot be imported.
-    failed = [row for row in read(plan) if row["status"] in ("failed", "changed")]
-    assert planned.status == (1 if failed else 0), planned.text
-    assert name not in [row["name"] for row in failed]
-    rows = [row for row in read(plan) if row["name"] in (name, "TinyLlama-1.1B")]
-    assert [(row["base"], row["risk_tier"], row["environment"]) for row in rows] == [
-        ("", "", ""),
-        ("TinyLlama-1.1B", "", "staging"),
-        ("none", "", ""),
-    ]
-    rows[0]["version"] = "base/tiny-llama"
-    write(plan, rows)
-    key = f"--key={cluster.key('author')}"
-    good("tally", "import", "--apply", key, "--owner=author", "--risk-tier=high", plan)
-    assert read(plan)[1]["manifest_root"] == source.root
-
-    assert main(link) == 0
-    assert "nobody has stated" not in capsys.readouterr().err
-    assert "tally.record" in server.client.get_model_version(name, "1").tags
-    events = recorded(f"model/{segment(name)}")
-    assert events[0]["model_created"]["risk_tier"] == "RISK_TIER_HIGH"
-    assert sum("version_registered" in event for event in events) == 2
 
 
 @pytest.mark.parametrize(("name", "imported"), [("模型", False), ("评分", True)])
