@@ -16,8 +16,8 @@
 #include "crypto/hash.h"
 #include "formats/event/event_values.h"
 #include "formats/event/job_document.h"
-#include "formats/event/json/event_inspection.h"
 #include "formats/event/json/event_json.h"
+#include "formats/event/outcome.h"
 #include "governance/eligibility/input_classes.h"
 #include "governance/rules/subjects.h"
 
@@ -108,7 +108,7 @@ static enum tally_err add_registration(struct dossier_work *work)
     dossier->location = text_or_null(details.location);
     dossier->has_pickle = event->version_registered.pickle;
     dossier->config = details.config;
-    if (event_is_uninspected(event, region_arena(work->region)))
+    if (event_is_uninspected(event))
         dossier_limit(work,
                       "the registration does not show that the files were inspected, so "
                       "the kind may be wrong%s",

@@ -310,6 +310,7 @@ static bool view_lists(const Tally__Event *from, struct arena *arena, struct eve
         view_alias(from->artifacts[i], "weights", &artifacts[i].weights);
         view_alias(from->artifacts[i], EVENT_ALIAS_BEHAVIOUR, &artifacts[i].behaviour);
         view_alias(from->artifacts[i], EVENT_ALIAS_CONTENTS, &artifacts[i].contents);
+        view_alias(from->artifacts[i], EVENT_ALIAS_UNINSPECTED, &artifacts[i].uninspected);
         if (!view_digests(from->artifacts[i], arena, &artifacts[i])) return false;
     }
     for (size_t i = 0; i < from->n_refs; i++) {
@@ -520,7 +521,6 @@ bool event_is_stop(const struct event *event)
     case EVENT_APPROVAL_REJECTED:
     case EVENT_APPROVAL_WITHDRAWN:
     case EVENT_ATTESTATION_RETRACTED:
-    case EVENT_BASE_MODEL_STATUS:
     case EVENT_BREAKGLASS_CLOSED:
     case EVENT_DATASET_CONSENT_WITHDRAWN:
     case EVENT_DATASET_QUARANTINED:
@@ -542,6 +542,8 @@ bool event_is_stop(const struct event *event)
     case EVENT_VERSION_RETIRED:
     case EVENT_VERSION_REVOKED:
         return true;
+    case EVENT_BASE_MODEL_STATUS:
+        return !event_releases(event);
     case EVENT_ATTESTATION_ATTACHED:
         return event_attestation_failed(event);
     case EVENT_EVALUATION_RECORDED: /* only the ledger knows whether a metric misses a limit */

@@ -57,9 +57,10 @@ struct event_artifact {
     /* The root of its file list. It differs from `manifest_root` only for a hosted model, where
      * zeros mean that there are no files. */
     struct tally_hash files_root;
-    struct tally_hash weights;   /* its alias "weights"; zeros: it has none */
-    struct tally_hash behaviour; /* its alias "behaviour"; zeros: it has none */
-    struct tally_hash contents;  /* its alias "contents"; zeros: it has none */
+    struct tally_hash weights;     /* its alias "weights"; zeros: it has none */
+    struct tally_hash behaviour;   /* its alias "behaviour"; zeros: it has none */
+    struct tally_hash contents;    /* its alias "contents"; zeros: it has none */
+    struct tally_hash uninspected; /* its alias "uninspected"; zeros: it has none */
     /* Its "weights-primary" aliases, followed by its "weights-secondary" aliases. */
     const struct tally_hash *digests;
     uint32_t primary_count, digests_count;
@@ -371,6 +372,8 @@ struct event {
 #define EVENT_ALIAS_BEHAVIOUR "behaviour"
 /* The digest that prompts, or the files of a hosted model, would have as a data set. */
 #define EVENT_ALIAS_CONTENTS "contents"
+/* The alias that repeats the root of a version's files if nobody has inspected them. */
+#define EVENT_ALIAS_UNINSPECTED "uninspected"
 
 /* Values of correction_recorded.field that make the event an override. The last two begin with
  * feature level 4. An override for one version names the registration of that version in its

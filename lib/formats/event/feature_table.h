@@ -436,5 +436,20 @@ FEATURE(ENDINGS_DEPEND_ON_RESULTS, 8,
         "A release or an override survived the compromise of a result that the policy "
         "required for it.")
 
+/* Level 9. */
+FEATURE(FURTHER_STOPS, 9,
+        "A further suspension was denied, and so was a further quarantine or revocation that "
+        "stopped no more than an earlier one.")
+FEATURE(OVERTAKEN_REMOVALS, 9,
+        "The end, failure or rollback of a deployment, and the removal of an alias, were "
+        "denied if another change of their endpoint or model was recorded first.")
+FEATURE(STOPPING_ROLLBACKS, 9, "A rollback for safety or fairness gave only a warning.")
+FEATURE(BASE_QUARANTINES, 9, "A base could not be put in quarantine.")
+FEATURE(RECIPES_NEED_INSPECTION, 9,
+        "A recipe promoted a version that was registered without an inspection.")
+FEATURE(WORST_MISSES_KEPT, 9,
+        "A miss that was no failure could be dropped after an approval for production, or "
+        "from a full archive.")
+
 /* clang-format on */
 #endif

@@ -19,7 +19,7 @@
 
 enum {
     LEVEL_OF_FIRST_RELEASE = 2, /* the highest level that every release supports */
-    LEVEL_NEWEST = 8,           /* new ledgers begin with it */
+    LEVEL_NEWEST = 9,           /* new ledgers begin with it */
 };
 
 /* Does this program support the level? */

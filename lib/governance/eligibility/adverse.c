@@ -1,5 +1,7 @@
 #include "governance/eligibility/adverse.h"
 
+#include "base/scoped.h"
+#include "crypto/hash.h"
 #include "formats/event/event.h"
 #include "formats/event/feature.h"
 #include "governance/eligibility/legacy/reach.h"
@@ -27,7 +29,7 @@ const struct adverse_row adverse_table[ADVERSE_ROWS] = {
     [FINDING_ASSESSMENT] = {NULL, ADVERSE_WARNS, REACH_ANCESTORS, .ends = ENDS_BY_OVERRIDE},
     [FINDING_REJECTION] = {"Rejection", ADVERSE_WARNS, REACH_ANCESTORS,
         ENDS_BY_VOTE | ENDS_BY_OVERRIDE, .warning = "rejected", .about_behaviour = true},
-    [FINDING_ROLLBACK] = {"Rollback for a cause", ADVERSE_WARNS, REACH_NONE, ENDS_BY_APPROVAL,
+    [FINDING_ROLLBACK] = {"Rollback for another cause", ADVERSE_WARNS, REACH_NONE, ENDS_BY_APPROVAL,
         .warning = "rolled_back"},
     [FINDING_BREACH] = {"Monitoring breach", ADVERSE_WARNS, REACH_NONE, ENDS_BY_REPORT,
         .warning = "monitoring_breach"},
@@ -40,6 +42,8 @@ const struct adverse_row adverse_table[ADVERSE_ROWS] = {
      * version itself stays retired. */
     [FINDING_RETIREMENT] = {"Retirement for a cause", ADVERSE_WARNS_OTHERS, REACH_NONE,
         ENDS_BY_OVERRIDE, .warning = "weights_retired"},
+    [FINDING_STOPPING_ROLLBACK] = {"Rollback for safety or fairness", ADVERSE_STOPS_THERE,
+        REACH_NONE, ENDS_BY_APPROVAL | ENDS_BY_OVERRIDE, .warning = "rolled_back"},
     [ADVERSE_ARCHIVING] = {"Archiving", ADVERSE_WARNS_APPLICATIONS, REACH_NONE, 0,
         .warning = "model_archived"},
 };
@@ -98,6 +102,21 @@ enum reason adverse_reason(const struct provenance *provenance,
     if (row->effect > ADVERSE_STOPS_LATER) return REASON_NONE;
     if (item == provenance->items) return row->own;
     return item->what == ITEM_DATA ? row->of_data : row->of_input;
+}
+
+enum tally_err adverse_rolls_back(const struct entries *entries, const struct finding *finding,
+                                  const struct registration *version, struct bytes environment,
+                                  bool *ret_stops)
+{
+    struct registration rolled_back;
+
+    *ret_stops = finding->kind == FINDING_STOPPING_ROLLBACK &&
+                 bytes_equal(text_bytes(finding->label), environment) &&
+                 !hash_equal(&finding->restored, &version->root);
+    if (!*ret_stops || hash_equal(&finding->root, &version->root)) return TALLY_OK;
+    TRY(content_registration(entries, finding->subject, &finding->root, &rolled_back));
+    *ret_stops = !registration_behaves_differently(&rolled_back, version);
+    return TALLY_OK;
 }
 
 /* Read the stage of a subject. A retired version does not count as approved. */

@@ -8,6 +8,8 @@
 enum adverse_effect {
     ADVERSE_STOPS,
     ADVERSE_STOPS_LATER,
+    /* It stops only an earlier approval in one place, so a verdict decides. Otherwise it warns. */
+    ADVERSE_STOPS_THERE,
     ADVERSE_WARNS,
     /* The verdict of the record's own subject reads these two from the subject's state. */
     ADVERSE_WARNS_OTHERS,
@@ -69,6 +71,13 @@ static inline bool adverse_of_base(const struct provenance_item *item,
     return item->what == ITEM_BASE &&
            bytes_begin_with(text_bytes(finding->subject), text_bytes("base/"));
 }
+
+/* Is it a rollback that stops this version wherever it is binding? It stops the copies of its
+ * artifact too, but never the artifact that it restored. */
+TALLY_NODISCARD enum tally_err adverse_rolls_back(const struct entries *entries,
+                                                  const struct finding *finding,
+                                                  const struct registration *version,
+                                                  struct bytes environment, bool *ret_stops);
 
 /* Is a concern that approvals end over in this environment? `approved_index` is the record of
  * the last approval there of the version that has the concerns, or 0. */

@@ -8,6 +8,7 @@
 
 #include <inttypes.h>
 
+#include "base/count.h"
 #include "base/work.h"
 #include "formats/event/feature.h"
 #include "formats/event/outcome.h"
@@ -312,7 +313,7 @@ uint32_t concern_effect(const struct inquiry *inquiry, const struct terms *terms
         return (uint32_t)EFFECT_OF_TIER << finding->detail;
     if (concern->reason == REASON_NONE || concern->binding) return 0;
     /* A check of unlisted digests must know each finding that precedes the approval. */
-    if (finding->index < terms->changed_index) return 0;
+    if (finding_since(finding) < terms->changed_index) return 0;
     if (!concern_in_effect(concern, inquiry->time_ms)) return 0;
     /* Only a verdict knows whether a quarantine under an emergency is binding. */
     if (finding->kind == FINDING_QUARANTINE && finding->label[0] != '\0') return 0;
@@ -393,6 +394,15 @@ struct tally_cause concern_cause(const struct concern *concern, const char *kind
 
 /* ---- texts ----------------------------------------------------------------------------- */
 
+const char *finding_fault_word(const struct finding *rollback)
+{
+    /* DeploymentFault of event.proto. */
+    static const char *const faults[] = {"",          "mismatch", "health", "capacity",
+                                         "cancelled", "quality",  "safety", "fairness"};
+
+    return rollback->detail < COUNT(faults) ? faults[rollback->detail] : "other";
+}
+
 /* What happened to the item, as the predicate of a sentence. */
 static const char *predicate_of(struct inquiry *inquiry, const struct finding *finding)
 {
@@ -411,6 +421,8 @@ static const char *predicate_of(struct inquiry *inquiry, const struct finding *f
                             policy_word_text(POLICY_WORD_EVIDENCE, finding->detail),
                             finding->label[0] == '\0' ? "" : " ", finding->label,
                             finding->miss[0] == '\0' ? "" : ": ", finding->miss);
+    case FINDING_STOPPING_ROLLBACK:
+        return inquiry_text(inquiry, "was rolled back for %s", finding_fault_word(finding));
     case FINDING_ADVISORY:
         return "has an advisory";
     default:

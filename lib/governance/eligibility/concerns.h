@@ -124,6 +124,7 @@ enum reason {
     REASON_DATA_WITHDRAWN,
     REASON_EVALUATION_FAILED,
     REASON_RETIRED,
+    REASON_ROLLED_BACK,
     REASON_NOT_APPROVED,
     REASON_APPROVAL_EXPIRED,
     REASON_KEY_COMPROMISED,
@@ -147,7 +148,9 @@ static inline enum reason reason_first(uint32_t reasons)
 struct concern {
     const struct finding *finding;
     const struct provenance_item *item;
-    enum reason reason; /* if the finding counts; REASON_NONE: it is only a warning */
+    /* If the finding counts. REASON_NONE: it is only a warning, as a rollback is until a
+     * verdict finds that it stops the approval. */
+    enum reason reason;
     bool binding;
     bool spares_served; /* a withdrawal that was overridden for artifacts that had served */
     /* A failure or a rejection of another artifact that is not known to behave the same. Such
@@ -211,6 +214,8 @@ uint32_t concern_effect(const struct inquiry *inquiry, const struct terms *terms
 bool concerns_bind(const struct concerns *concerns, const struct finding *finding);
 /* The reasons of all concerns that are in effect, or only of the binding ones. */
 uint32_t concerns_reasons(const struct concerns *concerns, uint64_t time_ms, bool binding_only);
+/* The cause of a rollback, such as "safety". */
+const char *finding_fault_word(const struct finding *rollback);
 /* The record of the concern, as a cause of this kind. It borrows from the finding. */
 struct tally_cause concern_cause(const struct concern *concern, const char *kind);
 /* Describe the concern, as in "base/llama, which it is built from, is revoked (record 12)". */

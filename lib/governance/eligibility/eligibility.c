@@ -81,7 +81,7 @@ static bool was_escaped(const struct verdict *listed, const struct concern *conc
     const struct finding *finding = concern->finding;
 
     if (concern->reason == REASON_NONE) return false;
-    if (finding->index >= listed->stage.index) return false;
+    if (finding_since(finding) >= listed->stage.index) return false;
     if (!concern_in_effect(concern, listed->stage.time_ms)) return false;
     if (!provenance_by_makers(concern->item)) return false;
     return !has_finding(&listed->concerns, finding->index);
@@ -230,6 +230,7 @@ static const struct {
     [REASON_DATA_WITHDRAWN] = {"data_withdrawn", TALLY_E_WITHDRAWN},
     [REASON_EVALUATION_FAILED] = {"evaluation_failed", TALLY_E_FAILED},
     [REASON_RETIRED] = {"retired", TALLY_E_NOT_APPROVED},
+    [REASON_ROLLED_BACK] = {"rolled_back", TALLY_E_BLOCKED},
     [REASON_NOT_APPROVED] = {"not_approved", TALLY_E_NOT_APPROVED},
     [REASON_APPROVAL_EXPIRED] = {"approval_expired", TALLY_E_NOT_APPROVED},
     [REASON_KEY_COMPROMISED] = {"key_compromised", TALLY_E_IN_DOUBT},
@@ -745,6 +746,7 @@ enum tally_err eligibility_answer(const struct entries *entries,
     enum tally_err err = inquiry_open(entries, question->time_ms, &inquiry);
 
     if (err != TALLY_OK) return err;
+    inquiry.endpoint = question->endpoint;
     inquiry.with_history = question->with_history && !question->provable;
     if (question->next_level) inquiry.governance.level = LEVEL_NEWEST;
     err = !level_has(inquiry.governance.level, FEATURE_FINDING_AUTHORITY)

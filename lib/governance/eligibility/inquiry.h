@@ -14,6 +14,7 @@ struct inquiry {
     struct governance governance;
     struct compromises compromises;
     uint64_t time_ms;
+    const char *endpoint;           /* at which the artifact is to run; NULL: at any */
     const struct found_keys *found; /* NULL except within unlisted_judge() */
     uint64_t changes_ms;            /* as in struct eligibility */
     bool with_history;              /* as in struct eligibility_question */

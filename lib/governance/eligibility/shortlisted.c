@@ -36,7 +36,7 @@ static bool is_overridden_in_model(const struct finding *finding, const char *ve
 static bool is_refused_alone(const struct verdict *verdict)
 {
     uint32_t own = REASON(RETIRED) | REASON(APPROVAL_EXPIRED) | REASON(KEY_COMPROMISED) |
-                   REASON(EVIDENCE_RETRACTED);
+                   REASON(EVIDENCE_RETRACTED) | REASON(ROLLED_BACK);
 
     for (uint32_t reason = 0; reason < REASON_NONE; reason++)
         if (verdict->causes[reason] != NULL &&

@@ -48,7 +48,7 @@ static enum tally_err select_stoppable(struct inquiry *inquiry, const struct nam
 
 static bool took_effect_after(const struct concern *concern, const struct result *result)
 {
-    return concern->finding->index > result->index ||
+    return finding_since(concern->finding) > result->index ||
            !concern_in_effect(concern, result->time_ms);
 }
 

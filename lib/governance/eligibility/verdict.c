@@ -12,8 +12,10 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/scoped.h"
 #include "formats/event/feature.h"
 #include "governance/authority/in_force.h"
+#include "governance/eligibility/adverse.h"
 #include "governance/eligibility/legacy/hosted.h"
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/eligibility/legacy/terms.h"
@@ -74,6 +76,27 @@ static bool is_for_elsewhere(const struct finding *finding, struct bytes environ
            !bytes_equal(text_bytes(finding->label), environment);
 }
 
+/* A rollback never blocks a new approval, because that is how it ends. The entries that are read
+ * do not depend on the endpoint. */
+static enum tally_err judge_rollback(struct inquiry *inquiry, struct verdict *verdict,
+                                     struct concern *concern)
+{
+    const struct finding *rollback = concern->finding;
+    const char *place = inquiry->endpoint != NULL ? inquiry->endpoint : "endpoint";
+    bool stops = false;
+
+    if (!verdict->stage.approved || verdict->stage.index > rollback->index ||
+        concern->item != verdict->concerns.provenance.items)
+        return TALLY_OK;
+    TRY(adverse_rolls_back(inquiry->entries, rollback, &verdict->registration,
+                           verdict->environment, &stops));
+    concern->binding = stops && authority_covers(&rollback->authority, place);
+    if (!concern->binding) return TALLY_OK;
+    concern->reason = REASON_ROLLED_BACK;
+    add_cause(verdict, concern);
+    return TALLY_OK;
+}
+
 static enum tally_err judge_concern(struct inquiry *inquiry, struct verdict *verdict,
                                     uint32_t position)
 {
@@ -81,6 +104,8 @@ static enum tally_err judge_concern(struct inquiry *inquiry, struct verdict *ver
     uint64_t *deadline_ms = &verdict->deadlines_ms[position];
     enum tally_err err;
 
+    if (concern->finding->kind == FINDING_STOPPING_ROLLBACK)
+        return judge_rollback(inquiry, verdict, concern);
     if (concern->reason == REASON_NONE) return TALLY_OK;
     if (is_for_elsewhere(concern->finding, verdict->environment)) concern->binding = false;
     inquiry_expect(inquiry, concern->finding->effective_ms);

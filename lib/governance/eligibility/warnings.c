@@ -470,11 +470,9 @@ void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict
 
 static const char *report_text(struct inquiry *inquiry, const struct finding *finding)
 {
-    /* RejectionCause, DeploymentFault and EndCause of event.proto. */
+    /* RejectionCause and EndCause of event.proto. */
     static const char *const rejections[] = {"",         "quality", "fairness", "safety",
                                              "security", "privacy", "evidence", "authority"};
-    static const char *const faults[] = {"",          "mismatch", "health", "capacity",
-                                         "cancelled", "quality",  "safety", "fairness"};
     static const char *const ends[] = {"",          "replaced", "age",     "safety",
                                        "security",  "privacy",  "licence", "quality",
                                        "integrity", "fairness"};
@@ -485,8 +483,9 @@ static const char *report_text(struct inquiry *inquiry, const struct finding *fi
                             finding->subject, finding->label,
                             WORD_OF(rejections, finding->detail));
     case FINDING_ROLLBACK:
+    case FINDING_STOPPING_ROLLBACK:
         return inquiry_text(inquiry, "%s was rolled back from these weights, with the cause %s",
-                            finding->subject, WORD_OF(faults, finding->detail));
+                            finding->subject, finding_fault_word(finding));
     case FINDING_BREACH:
         return inquiry_text(inquiry, "monitoring of %s reported %s %s breach%s%s",
                             finding->subject,

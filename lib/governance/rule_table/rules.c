@@ -167,10 +167,10 @@ static const struct rule_info rules[] = {
      .text = "the actor, or the principal on whose behalf it acts, is suspended",
      .remedy = "ask an admin to end the suspension with 'tally principal reinstate'"},
     {RULE_SUSPENDED_ALREADY, "suspended_already", PRECONDITION,
-     .text = "the principal is already suspended"},
+     .text = "below feature level 9, the principal is already suspended"},
     {RULE_SUSPENSION_ABSENT, "suspension_absent", PRECONDITION,
-     .text = "the event does not name the principal's current suspension",
-     .remedy = "run 'tally log --subject=SUBJECT' to find the current suspension"},
+     .text = "the event does not name the principal's current suspension, which is the newest",
+     .remedy = "run 'tally principal reinstate' again, which shows the suspensions"},
     {RULE_ROTATED_BY, "rotated_by", AUTHORITY,
      .text = "the old key did not sign the rotation, or the actor is not the subject",
      .remedy = "sign with the old key by passing --key=OLD"},
@@ -247,12 +247,12 @@ static const struct rule_info rules[] = {
      .text = "the weights or prompts are revoked, under this or another name",
      .remedy = "replace the weights or, if an application is revoked, its prompts; two people "
                "can override a mistaken revocation with 'tally override'; a further revocation "
-               "is allowed only if it stops more, and only from feature level 6 on"},
+               "needs feature level 9, or level 6 if it stops more"},
     {RULE_BYTES_QUARANTINED, "bytes_quarantined", AUTHORITY,
      .text = "the weights or data are in quarantine, under this or another name",
      .remedy = "if the cause is resolved, end each quarantine with 'tally release' or 'tally "
-               "dataset release'; a further quarantine is allowed only if it stops more, and "
-               "only from feature level 6 on"},
+               "dataset release'; a further quarantine needs feature level 9, or level 6 if "
+               "it stops more"},
     {RULE_BYTES_TAINTED, "bytes_tainted", AUTHORITY,
      .text = "an input, such as the base or a source version, is revoked",
      .remedy = "train or merge again without the revoked input"},
@@ -267,11 +267,14 @@ static const struct rule_info rules[] = {
      .remedy = "below feature level 7, run 'tally cluster upgrade'; otherwise train from a "
                "base instead of the last version, or export the data again"},
     {RULE_QUARANTINE_OTHER, "quarantine_other", PRECONDITION,
-     .text = "the release from quarantine does not name the subject's current quarantine",
-     .remedy = "run 'tally log --subject=SUBJECT' to find the current quarantine"},
+     .text = "the release names no open quarantine of the subject, or one that its actor has "
+             "recorded again",
+     .remedy = "run 'tally release' or 'tally dataset release' again, which shows the open "
+               "quarantines"},
     {RULE_TWO_PERSONS, "two_persons", PRECONDITION,
-     .text = "the revocation is signed by fewer than two people, or, without a policy, by "
-             "fewer than two who may revoke the subject",
+     .text = "the revocation, or the release of a base, is signed by fewer than two people; "
+             "without a policy both need a role that permits the event, and for a release both "
+             "always need some role that covers the base",
      .remedy = "add the signature of a second person with --with=FILE.pub"},
     {RULE_NAMED_ABSENT, "named_absent", PRECONDITION,
      .text = "the named incident or successor version is not registered",
@@ -301,7 +304,8 @@ static const struct rule_info rules[] = {
      .text = "the event does not name an approval request for this version"},
     {RULE_REQUEST_OVER, "request_over", PRECONDITION,
      .text = "the request is rejected, withdrawn, expired or already used, or is older than "
-             "the last approval or withdrawal in the environment; or the vote or approval to "
+             "the last approval, withdrawal or stopping rollback in the environment; or the "
+             "vote or approval to "
              "be withdrawn is no longer current",
      .remedy = "make a new request with 'tally request'"},
     {RULE_REQUEST_OTHER, "request_other", PRECONDITION,
@@ -550,6 +554,11 @@ static const struct rule_info rules[] = {
      .text = "the event names an author who is not a registered principal",
      .remedy = "name each author by its principal id, or first run 'tally principal register'",
      .since = FEATURE_LEVEL(FEATURE_NAMED_AUTHORS)},
+    {RULE_ROLLED_BACK, "rolled_back", AUTHORITY,
+     .text = "the version was rolled back there for safety or fairness after its approval",
+     .remedy = "approve it again with 'tally request', 'tally approve' and 'tally promote', "
+               "or have two people end a mistaken rollback with 'tally override'",
+     .since = FEATURE_LEVEL(FEATURE_STOPPING_ROLLBACKS)},
     {RULES_OF_POLICY, "policy_permits_not", AUTHORITY,
      .text = "no rule of the policy in force permits the event", .unless = {RULE_FACTS_LIMIT},
      .remedy = "ask the policy administrators to publish a policy that permits the event"},

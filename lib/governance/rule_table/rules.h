@@ -155,6 +155,7 @@ enum rule {
     RULE_POLICY_FORGED = 165,
     RULE_LATE_EVENT = 166,
     RULE_AUTHOR_UNKNOWN = 167,
+    RULE_ROLLED_BACK = 168,
 };
 enum {
     RULES_MAX = 176, /* an upper bound on the count and on the numbers of built-in rules */

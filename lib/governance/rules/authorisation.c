@@ -2,6 +2,7 @@
 
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
+#include "formats/event/outcome.h"
 #include "governance/authority/person.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_gate.h"
@@ -145,11 +146,10 @@ static bool is_looked_at(const struct event *event)
     case EVENT_RECIPE_APPROVED:
     case EVENT_STAGE_TRANSITIONED:
     case EVENT_CORRECTION_RECORDED:
-    case EVENT_VERSION_RELEASED:
-    case EVENT_DATASET_RELEASED:
         return true;
     default:
-        return evidence_adds(event) || event_type_info(event->type)->effect == EFFECT_RETRACTS;
+        return event_releases(event) || evidence_adds(event) ||
+               event_type_info(event->type)->effect == EFFECT_RETRACTS;
     }
 }
 
@@ -166,7 +166,7 @@ static bool was_looked_at(const struct event *event)
 static bool is_early_release(const struct event *event, const struct facts *facts)
 {
     return !level_has(facts->governance.level, FEATURE_COMPROMISE_UNDOES_RELEASES) &&
-           (event->type == EVENT_VERSION_RELEASED || event->type == EVENT_DATASET_RELEASED);
+           event_releases(event);
 }
 
 /* Older feature levels allow some events whatever their chains contain. */
@@ -259,7 +259,7 @@ enum tally_err authorisation_uses_authority(const struct event *event,
 {
     struct provenance provenance;
 
-    *ret_uses = event->type == EVENT_VERSION_RELEASED || event->type == EVENT_DATASET_RELEASED;
+    *ret_uses = event_releases(event);
     if (!evidence_adds(event) || !evidence_clears(event, facts)) return TALLY_OK;
     const enum tally_err err = provenance_read_current(facts->entries, facts->governance.level,
                                                        event->subject, NULL, NULL, &provenance);

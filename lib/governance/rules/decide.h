@@ -47,7 +47,7 @@ struct decide_facts {
     uint32_t actor_roles_count;
     const struct decide_ref *refs; /* event->refs_count of them */
     struct subject_state subject;  /* of the event's subject */
-    bool names_earlier_head;       /* expected_head is a former head of that version */
+    bool names_earlier_head;       /* expected_head is a former head of that subject */
     struct subject_state parent;   /* the subject that subject_parent() names */
     struct subject_state base;     /* version.registered: the base model */
     struct subject_state run; /* version.registered: the run that made it, if it names one */

@@ -150,10 +150,17 @@ static bool names_generator(const struct event *event)
     return false;
 }
 
+static bool is_about_base_quarantine(const struct event *event)
+{
+    return event_sets_base_status(event, STATUS_QUARANTINED) ||
+           event_sets_base_status(event, STATUS_RELEASED);
+}
+
 uint32_t ingress_event_level(const struct event *event)
 {
     const struct event_type_info *info = event_type_info(event->type);
 
+    if (is_about_base_quarantine(event)) return FEATURE_LEVEL(FEATURE_BASE_QUARANTINES);
     if (event_checks_data(event)) return FEATURE_LEVEL(FEATURE_INPUT_EVIDENCE);
     if (event->authors.count > 0) return FEATURE_LEVEL(FEATURE_NAMED_AUTHORS);
     if (event->type == EVENT_DEPLOYMENT_OBSERVED &&
@@ -211,6 +218,7 @@ static enum tally_err types_known(const struct entries *entries, const struct ba
         if (states_fairness(&batch->events[i])) what = "the cause 'fairness'";
         if (event_checks_data(&batch->events[i])) what = "a check of a data set";
         if (batch->events[i].authors.count > 0) what = "the field 'authors'";
+        if (is_about_base_quarantine(&batch->events[i])) what = "the quarantine of a base";
         if (ingress_enrols_typed_key(&batch->events[i]) && level > keys_begin)
             keys_begin = level;
     }

@@ -12,14 +12,17 @@
  *   the test is later than the event. */
 #include "governance/rules/late.h"
 
+#include "base/scoped.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
+#include "formats/event/outcome.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/corrected.h"
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/artifacts/registrations.h"
+#include "governance/rules/artifacts/rollbacks.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/late_work.h"
 #include "governance/rules/release/requests.h"
@@ -272,10 +275,15 @@ static enum tally_err store_rise_in_severity(const struct late_work *work)
 /* An advisory replaces the earlier advisory or deprecation of its base. */
 static enum tally_err is_advisory(const struct late_work *work, bool *ret_holds)
 {
-    enum { BASE_STATUS_ADVISORY = 1 }; /* of event.proto */
-
-    *ret_holds = work->event->bytes_changed.status == BASE_STATUS_ADVISORY;
+    *ret_holds = event_sets_base_status(work->event, STATUS_ADVISORY);
     return TALLY_OK;
+}
+
+/* No advisory ends a quarantine. */
+static enum tally_err store_base_status(const struct late_work *work)
+{
+    if (event_quarantines(work->event) || event_releases(work->event)) return TALLY_OK;
+    return late_store_on_subject(work);
 }
 
 static enum tally_err store_correction(const struct late_work *work)
@@ -401,6 +409,28 @@ static enum tally_err search_refusals(const struct late_work *work)
     return err;
 }
 
+static enum tally_err store_rollback(const struct late_work *work)
+{
+    const struct tally_hash topic = plain_topic(work->restriction->tag, work->own.index);
+
+    if (!rollbacks_stops(work->event, work->facts)) return TALLY_OK;
+    return late_store_mark(work, &topic, NULL);
+}
+
+static enum tally_err search_rollbacks(const struct late_work *work)
+{
+    struct indexes rollbacks;
+
+    TRY(rollbacks_against(work->entries, work->event->subject,
+                          text_bytes(work->event->environment), &rollbacks));
+    for (uint32_t i = 0; i < rollbacks.count; i++) {
+        const struct tally_hash topic = plain_topic(work->restriction->tag, rollbacks.items[i]);
+
+        TRY(late_search_mark(work, &topic, NULL));
+    }
+    return TALLY_OK;
+}
+
 /* ---- policies ---- */
 
 static enum tally_err store_policy_mark(const struct entries *entries, uint64_t version,
@@ -440,6 +470,9 @@ static const struct late_restriction restrictions[] = {
     {'w', "the withdrawal or rejection",
         {EVENT_APPROVAL_WITHDRAWN, EVENT_APPROVAL_REJECTED}, {EVENT_STAGE_TRANSITIONED},
         store_refusal, search_refusals, names_no_request},
+    {'B', "the rollback",
+        {EVENT_DEPLOYMENT_ROLLED_BACK}, {EVENT_STAGE_TRANSITIONED},
+        store_rollback, search_rollbacks, .lifts = NULL},
     {TAG_POLICY, "the start of the delayed policy",
         {EVENT_POLICY_PUBLISHED}, {EVENT_POLICY_PUBLISHED},
         store_delayed_policy, search_delayed_policy, .lifts = NULL},
@@ -461,7 +494,8 @@ static const struct late_restriction restrictions[] = {
     {'e', "the change of the readers",
         {EVENT_READING_CHANGED}, {EVENT_READING_CHANGED}, .lifts = admits_readers},
     {'b', "the status of the base model",
-        {EVENT_BASE_MODEL_STATUS}, {EVENT_BASE_MODEL_STATUS}, .lifts = is_advisory},
+        {EVENT_BASE_MODEL_STATUS}, {EVENT_BASE_MODEL_STATUS},
+        .store = store_base_status, .lifts = is_advisory},
     {'c', "the correction",
         {EVENT_CORRECTION_RECORDED}, {EVENT_CORRECTION_RECORDED},
         .store = store_correction, .lifts = relaxes_registration},

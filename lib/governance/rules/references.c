@@ -9,6 +9,16 @@ static bool names_head(const struct event *event, const struct subject_state *su
     return subject->has_head && hash_equal(&subject->head, &event->expected_head);
 }
 
+/* Can some event about this subject name an earlier head? */
+static bool has_overtaken_events(const char *subject, uint32_t level)
+{
+    const enum event_subject_kind kind = event_subject_kind(subject, NULL);
+
+    if (kind == SUBJECT_VERSION) return level_has(level, FEATURE_OVERTAKEN_ENDINGS);
+    return (kind == SUBJECT_MODEL || kind == SUBJECT_ENDPOINT) &&
+           level_has(level, FEATURE_OVERTAKEN_REMOVALS);
+}
+
 enum tally_err references_gather_head(const struct event *event, struct facts *facts)
 {
     struct event_position position = {0};
@@ -16,8 +26,7 @@ enum tally_err references_gather_head(const struct event *event, struct facts *f
 
     if (!event->has_expected_head || !facts->subject_found ||
         names_head(event, &facts->facts.subject) ||
-        event_subject_kind(event->subject, NULL) != SUBJECT_VERSION ||
-        !level_has(facts->governance.level, FEATURE_OVERTAKEN_ENDINGS))
+        !has_overtaken_events(event->subject, facts->governance.level))
         return TALLY_OK;
     const enum tally_err err =
         event_position_get(facts->entries, &event->expected_head, &found, &position);
@@ -118,11 +127,21 @@ static void check_bytes(const struct decide_facts *facts, const struct event *ev
     }
 }
 
-/* These events only restrict, and state the manifest root of the files that they concern, so no
- * change since their drafting can alter their meaning. */
+/* These events take files out of use, and state their manifest root, so no change since their
+ * drafting can alter their meaning. Other rules compare the deployment or the alias. */
 static bool may_be_overtaken(const struct event *event)
 {
-    return event->type == EVENT_VERSION_REVOKED || event->type == EVENT_VERSION_RETIRED;
+    switch (event->type) {
+    case EVENT_ALIAS_REMOVED:
+    case EVENT_DEPLOYMENT_FAILED:
+    case EVENT_DEPLOYMENT_RETIRED:
+    case EVENT_DEPLOYMENT_ROLLED_BACK:
+    case EVENT_VERSION_RETIRED:
+    case EVENT_VERSION_REVOKED:
+        return true;
+    default:
+        return false;
+    }
 }
 
 void references_decide(const struct decide_facts *facts, const struct event *event,

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "base/work.h"
 
@@ -103,6 +104,27 @@ bool authority_includes(const struct authority *wider, const struct authority *n
     return true;
 }
 
+enum tally_err authority_widen(struct arena *arena, struct authority *to,
+                               const struct authority *other)
+{
+    struct authority both = {.count = 0};
+
+    if (authority_includes(to, other)) return TALLY_OK;
+    for (uint32_t i = 0; i < to->count + other->count; i++) {
+        const char *prefix =
+            (i < to->count ? to->scopes[i] : other->scopes[i - to->count]).prefix;
+        const struct authority_scope scope = {prefix, authority_covers(to, prefix) ||
+                                                          authority_covers(other, prefix)};
+        bool is_listed = false;
+
+        for (uint32_t k = 0; k < both.count; k++)
+            is_listed |= strcmp(both.scopes[k].prefix, prefix) == 0;
+        if (!is_listed) TRY(ARENA_APPEND(arena, both.scopes, both.count, scope));
+    }
+    *to = both;
+    return TALLY_OK;
+}
+
 void value_authority(struct codec *codec, struct authority *authority)
 {
     VALUE_LIST(codec, authority->scopes, authority->count);
@@ -124,7 +146,7 @@ bool finding_is_summarised(const struct finding *finding)
 {
     if (text_begins(finding->subject, "dataset/")) return finding_stops_data_set(finding);
     return finding->kind <= FINDING_FAILURE || finding->kind == FINDING_ASSESSMENT ||
-           finding->kind == FINDING_ROLLBACK;
+           finding_is_rollback(finding);
 }
 
 /* ---- lists ---- */
@@ -176,34 +198,41 @@ void findings_remove(struct findings *findings, uint32_t position)
 
 /* ---- encoding ---- */
 
-enum { DETAIL_YIELDS = 0x80 };
+/* In the detail of a failure it means `yields`, and in that of a quarantine `first_index`. */
+enum { DETAIL_FLAG = 0x80 };
 
-static bool has_root(enum finding_kind kind)
+static bool has_root(const struct finding *finding)
 {
-    return kind == FINDING_FAILURE || kind == FINDING_ROLLBACK || kind == FINDING_BREACH;
+    return finding->kind == FINDING_FAILURE || finding->kind == FINDING_BREACH ||
+           finding_is_rollback(finding);
 }
 
 static void code_finding(struct codec *codec, struct finding *finding)
 {
     const uint64_t kind = value_number(codec, finding->kind, 1);
+    const bool has_flag = finding->yields || finding->first_index != 0;
     const uint64_t detail =
-        value_number(codec, finding->detail | (finding->yields ? DETAIL_YIELDS : 0), 1);
+        value_number(codec, finding->detail | (has_flag ? DETAIL_FLAG : 0), 1);
+    const bool replaces = kind == FINDING_QUARANTINE && (detail & DETAIL_FLAG) != 0;
 
     value_check(codec, kind != 0 && kind <= FINDING_KIND_LAST);
     if (codec->reads) {
         finding->kind = (enum finding_kind)kind;
-        finding->yields = kind == FINDING_FAILURE && (detail & DETAIL_YIELDS) != 0;
-        finding->detail = (uint8_t)(finding->yields ? detail - DETAIL_YIELDS : detail);
+        finding->yields = kind == FINDING_FAILURE && (detail & DETAIL_FLAG) != 0;
+        finding->detail =
+            (uint8_t)(finding->yields || replaces ? detail - DETAIL_FLAG : detail);
         finding->miss = "";
     }
     VALUE_NUMBER(codec, finding->index, 8);
+    if (replaces) VALUE_NUMBER(codec, finding->first_index, 8);
     value_string(codec, &finding->subject);
     value_string(codec, &finding->actor);
     if (kind == FINDING_BREACH)
         value_long_string(codec, &finding->label); /* the missed threshold */
     else
         value_string(codec, &finding->label);
-    if (has_root(finding->kind)) value_hash(codec, &finding->root);
+    if (has_root(finding)) value_hash(codec, &finding->root);
+    if (kind == FINDING_STOPPING_ROLLBACK) value_hash(codec, &finding->restored);
     if (kind == FINDING_FAILURE) value_hash(codec, &finding->test_digest);
     if (kind == FINDING_FAILURE) value_long_string(codec, &finding->miss);
     if (kind == FINDING_WITHDRAWAL) {
@@ -227,6 +256,27 @@ void value_findings(struct codec *codec, struct findings *findings)
 {
     VALUE_LIST(codec, findings->items, findings->count);
     for (uint32_t i = 0; i < findings->count; i++) code_finding(codec, &findings->items[i]);
+}
+
+/* ---- the artifacts of rollbacks --------------------------------------------------------- */
+
+static void code_root(struct codec *codec, void *value)
+{
+    value_hash(codec, value);
+}
+
+enum tally_err rolled_back_get(const struct entries *entries, uint64_t index,
+                               struct tally_hash *ret_root)
+{
+    *ret_root = (struct tally_hash){};
+    return value_get(entries, KEY_OF_NUMBER('H', "r", index, 8), "artifact of a rollback",
+                     code_root, ret_root);
+}
+
+enum tally_err rolled_back_put(const struct entries *entries, uint64_t index,
+                               const struct tally_hash *root)
+{
+    return value_put(entries, KEY_OF_NUMBER('H', "r", index, 8), code_root, root);
 }
 
 /* ---- the periods of breaches ------------------------------------------------------------ */

@@ -38,12 +38,17 @@ struct authority {
 bool authority_covers(const struct authority *authority, const char *subject);
 /* Does `wider` cover every subject that `narrower` covers? */
 bool authority_includes(const struct authority *wider, const struct authority *narrower);
+/* Make `to` cover the subjects of `other` too. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err authority_widen(struct arena *arena, struct authority *to,
+                                               const struct authority *other);
 void value_authority(struct codec *codec, struct authority *authority);
 
 /* The values are stored. eligibility/adverse.h has the effect and the reach of each kind. */
 enum finding_kind {
     FINDING_REVOCATION = 1,
-    FINDING_QUARANTINE, /* label: the environment to which an emergency limits it, or "" */
+    /* label: the environment to which an emergency limits it, or "". From feature level 9 on,
+     * detail: QuarantineCause. */
+    FINDING_QUARANTINE,
     FINDING_WITHDRAWAL,
     FINDING_FAILURE,     /* detail: enum policy_evidence_kind; label: the suite */
     FINDING_ADVISORY,    /* about a base */
@@ -57,7 +62,10 @@ enum finding_kind {
      * with the same behaviour and stops their recipes. */
     FINDING_APPROVAL_WITHDRAWN,
     FINDING_RETIREMENT, /* from feature level 6 on; detail: EndCause */
-    FINDING_KIND_LAST = FINDING_RETIREMENT,
+    /* From feature level 9 on; detail: DeploymentFault; label: the environment. Its authority
+     * covers either all subjects or only its own endpoint. */
+    FINDING_STOPPING_ROLLBACK,
+    FINDING_KIND_LAST = FINDING_STOPPING_ROLLBACK,
 };
 
 /* A release, retraction, override or vote. It stays stored beside its finding, because it stops
@@ -78,10 +86,12 @@ struct ending {
 struct finding {
     enum finding_kind kind;
     uint8_t detail;
-    bool personal;  /* never stored: it replaces only findings of the same actor */
-    uint64_t index; /* of its record */
+    bool personal;        /* never stored: it replaces only findings of the same actor */
+    uint64_t index;       /* of its record */
+    uint64_t first_index; /* QUARANTINE: the first record that it has replaced; or 0 */
     const char *subject, *actor, *label;
-    struct tally_hash root;        /* FAILURE, ROLLBACK, BREACH: the artifact */
+    struct tally_hash root;        /* FAILURE, BREACH and a rollback: the artifact */
+    struct tally_hash restored;    /* STOPPING_ROLLBACK: the artifact that is live again */
     struct tally_hash test_digest; /* FAILURE; zeros for an attestation */
     const char *miss; /* FAILURE: the threshold that it missed, as text; "": it was typed */
     bool yields;      /* FAILURE, from level 6 on: to an older pass of another behaviour */
@@ -91,6 +101,15 @@ struct finding {
     struct ending *endings;
 };
 
+/* The record since which it has stood without interruption. */
+static inline uint64_t finding_since(const struct finding *finding)
+{
+    return finding->first_index != 0 ? finding->first_index : finding->index;
+}
+static inline bool finding_is_rollback(const struct finding *finding)
+{
+    return finding->kind == FINDING_ROLLBACK || finding->kind == FINDING_STOPPING_ROLLBACK;
+}
 /* Is it the quarantine or the withdrawal of a data set? */
 bool finding_stops_data_set(const struct finding *finding);
 /* Is it of a kind that summaries cover (finding_summary.h)? */
@@ -111,6 +130,17 @@ TALLY_NODISCARD enum tally_err findings_merge(struct arena *arena, struct findin
                                               struct findings others);
 void findings_remove(struct findings *findings, uint32_t position);
 void value_findings(struct codec *codec, struct findings *findings);
+
+/* Stores the artifact of each stopping rollback, through which an override finds its finding.
+ *
+ *   key                 value
+ *   'H' 'r' record u64  the manifest root
+ *
+ * No answer reads the entries. The root is zeros for any other record. */
+TALLY_NODISCARD enum tally_err rolled_back_get(const struct entries *entries, uint64_t index,
+                                               struct tally_hash *ret_root);
+TALLY_NODISCARD enum tally_err rolled_back_put(const struct entries *entries, uint64_t index,
+                                               const struct tally_hash *root);
 
 /* Stores the period that each monitoring breach is about.
  *

@@ -55,6 +55,7 @@ static void code_origin(struct codec *codec, void *value)
     value_string(codec, &origin->run);
     value_flag(codec, &origin->pickle);
     value_hashes(codec, &origin->code);
+    if (value_continues(codec, origin->uninspected)) value_flag(codec, &origin->uninspected);
 }
 
 enum tally_err origin_get(const struct entries *entries, const char *path,

@@ -35,7 +35,8 @@ struct origin {
     } registered, completed;              /* only a run is completed */
     const char *run;                      /* of a version: its path */
     bool pickle;                          /* of a version */
-    struct hashes code;                   /* of a run: the manifest roots of its code */
+    bool uninspected;   /* of a version; false if it was registered below feature level 9 */
+    struct hashes code; /* of a run: the manifest roots of its code */
 };
 TALLY_NODISCARD enum tally_err origin_get(const struct entries *entries, const char *path,
                                           struct origin *ret_origin);

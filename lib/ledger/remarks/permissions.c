@@ -2,7 +2,7 @@
  * feature levels never change, so these cases can only be pointed out. */
 #include "base/count.h"
 #include "formats/event/feature.h"
-#include "formats/event/json/event_inspection.h"
+#include "formats/event/outcome.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/policy/policy_gate.h"
 #include "governance/state/data_files.h"
@@ -43,7 +43,7 @@ static enum tally_err tell_each(struct remarks *remarks, enum event_type type, u
 
 static void tell_uninspected(struct remarks *remarks, const struct records *record)
 {
-    if (event_is_uninspected(&record->event, record->scratch))
+    if (event_is_uninspected(&record->event))
         remarks_add(remarks,
                     "the recipe approves %s although its files were not inspected (record "
                     "%llu), so a file may run code when it is loaded; register the folder "

@@ -22,7 +22,7 @@ enum {
     MONITOR_BEHIND_MS = 5000,  /* how long a ready node may lag behind the leader */
     MONITOR_SETTLE_MS = 2500,  /* time for a starting node to learn the leader's size */
     MONITOR_SYNC_BOUNDS = 14,  /* histogram buckets, doubling from 1 ms */
-    MONITOR_CHECK_SERIES = 17, /* each reason of a no, and then the yes */
+    MONITOR_CHECK_SERIES = 18, /* each reason of a no, and then the yes */
 };
 
 /* The event loop's latest status snapshot. */

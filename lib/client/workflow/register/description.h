@@ -13,9 +13,6 @@
 
 struct json_t;
 
-/* The kind of the alias with which a sidecar records that it had no inspection of the files. */
-#define DESCRIPTION_UNINSPECTED "uninspected"
-
 /* Describe context->directory. The option "describe" is version, base or prompts. "level" is
  * the ledger's feature level, by default the newest. "kind", "merges", "quantises",
  * "any-files", "withhold" and "store-anyway" are those of `tally register`. The caller releases

@@ -189,7 +189,7 @@ static enum tally_err mark_uninspected(struct workflow_run *run)
             "adapter root --describe' prints");
     if (!remote_may_add(run->context, REMOTE_ADDS_UNINSPECTED)) return TALLY_OK;
     return workflow_append(run->context, json_object_get(artifact, "aliases"),
-                           workflow_alias(DESCRIPTION_UNINSPECTED, &run->manifest.root));
+                           workflow_alias(EVENT_ALIAS_UNINSPECTED, &run->manifest.root));
 }
 
 /* Add the artifact to the event, and fill the zeroed `adapter` and `view` from its inspection,

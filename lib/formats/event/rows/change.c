@@ -117,11 +117,28 @@ static const struct event_field base_model_status[] = {
     FIELD_ENUM("status", "the new status of the base model", INTO(bytes_changed.status)),
     FIELD_HASH("manifest_root", "the affected artifact, identified by its manifest root",
                INTO(bytes_changed.manifest_root)),
-    FIELD_HASH("advisory_digest", "the advisory, identified by its digest", DOCUMENT, MAYBE),
+    FIELD_HASH("advisory_digest", "the advisory or the report, identified by its digest",
+               DOCUMENT, MAYBE),
+    FIELD_ENUM("cause", "the cause of a quarantine", MAYBE, INTO(bytes_changed.cause)),
+    FIELD_HASH("quarantine", "the hash of the quarantine event that a release ends", MAYBE,
+               INTO(bytes_changed.quarantine)),
 };
+static const char *check_status(const Tally__Event *event)
+{
+    const Tally__BaseModelStatus *base = event->base_model_status;
+
+    if (base->cause != 0 && base->status != TALLY__BASE_STATUS__BASE_STATUS_QUARANTINED)
+        return "base_model_status.cause needs the status quarantined";
+    if ((base->quarantine.len > 0) !=
+        (base->status == TALLY__BASE_STATUS__BASE_STATUS_RELEASED))
+        return "base_model_status.quarantine must be present exactly for the status released";
+    return NULL;
+}
 EVENT_TYPE(base_model_status, "base_model.status",
-           "a base model received an advisory, or was deprecated or revoked",
-           .subject = SUBJECT_BASE, .roles = AUTHOR, .head = HEAD_MOVES, .policy = 20);
+           "a base model received an advisory, or was deprecated, quarantined, released or "
+           "revoked",
+           .subject = SUBJECT_BASE, .roles = AUTHOR, .head = HEAD_MOVES, .policy = 20,
+           .check = check_status);
 
 static const struct event_field dataset_registered[] = {
     NAMED("acme/loans-2025"),

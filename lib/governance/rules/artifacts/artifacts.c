@@ -141,6 +141,15 @@ static bool may_revoke_all(const struct govern *govern, const struct principal *
     return false;
 }
 
+static bool has_role_over(const struct principal *person, const char *subject, uint64_t time_ms)
+{
+    for (uint32_t i = 0; i < person->roles_count; i++)
+        if (role_is_live(&person->roles[i], time_ms) &&
+            role_covers(person->roles[i].scope, subject))
+            return true;
+    return false;
+}
+
 /* Does the signature express the person's own intent, and may that person act? */
 static bool signature_counts(const struct event *event, const struct facts *facts,
                              const struct principal *person, uint8_t meaning)
@@ -148,8 +157,11 @@ static bool signature_counts(const struct event *event, const struct facts *fact
     if (person->suspended || person->kind != POLICY_ACTOR_HUMAN) return false;
     if (meaning != MEANING_AUTHOR && meaning != MEANING_APPROVE) return false;
     if (event->type == EVENT_CORRECTION_RECORDED) return may_revoke_all(facts->govern, person);
-    if (facts->in_force->version != 0) return true; /* the policy decides on the roles */
-    return person_may(person, event->type, event->subject, facts->govern->time_ms);
+    if (facts->in_force->version == 0)
+        return person_may(person, event->type, event->subject, facts->govern->time_ms);
+    /* The policy decides on the roles, but may ask nothing of the second signer of a release. */
+    return !event_releases(event) ||
+           has_role_over(person, event->subject, facts->govern->time_ms);
 }
 
 /* Only the last segments are compared, because a party can be giver/<id>. */
@@ -219,7 +231,7 @@ enum tally_err artifacts_gather(const struct event *event, struct facts *facts)
     }
     if (err != TALLY_OK || artifacts_asserted(event) == NULL) return err;
     err = gather_named(event, facts);
-    if (err != TALLY_OK || !artifacts_revokes(event)) return err;
+    if (err != TALLY_OK || !artifacts_need_two(event)) return err;
     return artifacts_count_signers(event, facts, &facts->facts.assertion.persons);
 }
 
@@ -266,31 +278,26 @@ const struct tally_hash *artifacts_asserted(const struct event *event)
 
 bool artifacts_revokes(const struct event *event)
 {
-    if (event->type == EVENT_VERSION_REVOKED) return true;
-    return event->type == EVENT_BASE_MODEL_STATUS &&
-           event->bytes_changed.status == STATUS_REVOKED;
+    return event->type == EVENT_VERSION_REVOKED ||
+           event_sets_base_status(event, STATUS_REVOKED);
+}
+
+/* Policies have no rule for the release of a base, whose event type one person may record. */
+bool artifacts_need_two(const struct event *event)
+{
+    return artifacts_revokes(event) || event_sets_base_status(event, STATUS_RELEASED);
 }
 
 /* A status assertion must be consistent with the artifact's current status. */
 static void check_assertion(const struct decide_assertion *assertion, const struct event *event,
                             struct failures *failures)
 {
-    switch (event->type) {
-    case EVENT_DATASET_QUARANTINED:
-    case EVENT_VERSION_QUARANTINED:
+    if (event_quarantines(event))
         deny_if(failures, assertion->again, RULE_BYTES_QUARANTINED);
-        return;
-    case EVENT_DATASET_RELEASED:
-    case EVENT_VERSION_RELEASED:
+    else if (event_releases(event))
         deny_if(failures, !assertion->ends_it, RULE_QUARANTINE_OTHER);
-        return;
-    case EVENT_BASE_MODEL_STATUS:
-    case EVENT_VERSION_REVOKED:
+    else if (event->type == EVENT_BASE_MODEL_STATUS || event->type == EVENT_VERSION_REVOKED)
         deny_if(failures, assertion->revoked, RULE_BYTES_REVOKED);
-        return;
-    default:
-        return;
-    }
 }
 
 void artifacts_decide(const struct decide_assertion *assertion, const struct event *event,
@@ -312,7 +319,7 @@ void artifacts_decide(const struct decide_assertion *assertion, const struct eve
     deny_if(failures, assertion->author_unknown, RULE_AUTHOR_UNKNOWN);
     deny_if(failures, assertion->merged_other, RULE_MERGED_OTHER);
     deny_if(failures, assertion->named_absent, RULE_NAMED_ABSENT);
-    deny_if(failures, artifacts_revokes(event) && assertion->persons < PERSONS_TO_REVOKE,
+    deny_if(failures, artifacts_need_two(event) && assertion->persons < PERSONS_TO_REVOKE,
             RULE_TWO_PERSONS);
     check_assertion(assertion, event, failures);
 }

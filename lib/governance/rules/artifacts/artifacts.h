@@ -22,7 +22,7 @@ struct decide_assertion {
     bool merged_other; /* a merge source is not a registered version with the stated root */
     bool data_unknown; /* a new data set names another one that is not registered */
     bool named_absent; /* the incident or successor that it names is not registered */
-    uint32_t persons;  /* revocations: the number of distinct people who signed */
+    uint32_t persons;  /* artifacts_need_two(): the number of distinct people who signed */
     /* From feature level 8 on, it names an author who is not a registered principal. */
     bool author_unknown;
     /* From feature level 3 on, for events that begin a new use: */
@@ -36,6 +36,8 @@ const struct tally_hash *artifacts_used(const struct event *event);
 const struct tally_hash *artifacts_asserted(const struct event *event);
 /* Does the event revoke a version or a base? */
 bool artifacts_revokes(const struct event *event);
+/* Does it need PERSONS_TO_REVOKE people under any policy? */
+bool artifacts_need_two(const struct event *event);
 
 /* Count the distinct people who sign a revocation or an override and may do so. An override
  * needs a role over everything that may revoke versions. */

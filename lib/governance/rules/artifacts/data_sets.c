@@ -3,6 +3,7 @@
 #include "crypto/hash.h"
 #include "formats/event/event_terms.h"
 #include "formats/event/feature.h"
+#include "formats/event/outcome.h"
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/artifacts/test_links.h"
 #include "governance/rules/artifacts/test_set_stops.h"
@@ -363,9 +364,8 @@ static enum tally_err tell_test_sets(const struct facts *facts,
 
 enum tally_err data_sets_follow_findings(const struct event *event, const struct facts *facts)
 {
-    const bool stops = event->type == EVENT_DATASET_QUARANTINED ||
-                       event->type == EVENT_DATASET_CONSENT_WITHDRAWN ||
-                       event->type == EVENT_VERSION_QUARANTINED;
+    const bool stops =
+        event_quarantines(event) || event->type == EVENT_DATASET_CONSENT_WITHDRAWN;
     const bool may_change_findings = stops || event->type == EVENT_DATASET_REGISTERED ||
                                      event->type == EVENT_DATASET_RELEASED ||
                                      event->type == EVENT_CORRECTION_RECORDED;

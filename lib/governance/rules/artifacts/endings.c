@@ -95,6 +95,8 @@ struct search {
 /* Could the event stop a version that an earlier finding of the same kind does not stop? */
 static bool stops_more(const struct facts *facts, const struct finding *earlier)
 {
+    /* The earlier one can be ended by people who never learn of this one. */
+    if (level_has(facts->governance.level, FEATURE_FURTHER_STOPS)) return true;
     if (!level_has(facts->governance.level, FEATURE_STRONGER_FINDINGS_ALLOWED)) return false;
     for (uint32_t i = 0; i < earlier->endings_count; i++)
         if (earlier->endings[i].extent == ENDING_FOR_VERSION) return true;

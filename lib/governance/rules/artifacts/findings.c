@@ -9,6 +9,7 @@
 #include "governance/rules/artifacts/findings.h"
 
 #include "base/assert.h"
+#include "base/scoped.h"
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
 #include "formats/event/outcome.h"
@@ -17,6 +18,7 @@
 #include "governance/rules/artifacts/breaches.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/registrations.h"
+#include "governance/rules/artifacts/rollbacks.h"
 #include "governance/rules/artifacts/signers_authority.h"
 #include "governance/rules/artifacts/summaries.h"
 #include "governance/rules/artifacts/tested_data.h"
@@ -33,16 +35,18 @@
 
 /* The actor's passes of a test that are kept in addition to PASSES_OF_ACTOR_MAX. */
 enum { CLEARING_PASSES_MAX = 4 };
-/* Values of BaseStatus in event.proto. */
-enum { STATUS_ADVISORY = 1, STATUS_DEPRECATED = 2 };
 
 /* ---- where findings are stored --------------------------------------------------------- */
 
-/* A run or some code has no content keys of its own, but can have an artifact. */
+/* A run or some code has no content keys of its own, but can have an artifact. An endpoint has
+ * none either, and its findings are stored with the artifacts that they name. */
 static enum tally_err keys_of_subject(const struct entries *entries, const struct event *event,
                                       const struct facts *facts, struct hashes *ret_keys)
 {
     struct registration registration;
+
+    if (event_subject_kind(event->subject, NULL) == SUBJECT_ENDPOINT)
+        return rollbacks_overridden_keys(event, facts, ret_keys);
     enum tally_err err = registration_get(entries, event->subject, &registration);
 
     *ret_keys = (struct hashes){.count = 0};
@@ -96,6 +100,8 @@ static void describe_result(const struct event *event, const struct facts *facts
 
 static enum finding_kind kind_of(const struct event *event)
 {
+    if (event_quarantines(event)) return FINDING_QUARANTINE;
+    if (event_releases(event)) return (enum finding_kind)0;
     switch (event->type) {
     case EVENT_BASE_MODEL_STATUS:
         if (event->bytes_changed.status == STATUS_ADVISORY) return FINDING_ADVISORY;
@@ -103,9 +109,6 @@ static enum finding_kind kind_of(const struct event *event)
                                                                 : FINDING_REVOCATION;
     case EVENT_VERSION_REVOKED:
         return FINDING_REVOCATION;
-    case EVENT_VERSION_QUARANTINED:
-    case EVENT_DATASET_QUARANTINED:
-        return FINDING_QUARANTINE;
     case EVENT_DATASET_CONSENT_WITHDRAWN:
         return FINDING_WITHDRAWAL;
     case EVENT_VERSION_DEPRECATED:
@@ -123,6 +126,7 @@ static bool is_personal(const struct finding *finding, uint32_t level)
     /* Only the rejecter's vote ends a rejection, so another person's must not replace it. */
     if (finding->kind == FINDING_REJECTION)
         return level_has(level, FEATURE_REJECTIONS_END_BY_VOTE);
+    if (finding->kind == FINDING_QUARANTINE) return level_has(level, FEATURE_FURTHER_STOPS);
     return finding->kind == FINDING_FAILURE || finding->kind == FINDING_ASSESSMENT;
 }
 
@@ -147,6 +151,9 @@ static struct finding finding_of(const struct event *event, const struct facts *
         finding.kind = FINDING_RETIREMENT;
         finding.detail = (uint8_t)event->bytes_changed.cause;
     }
+    if (finding.kind == FINDING_QUARANTINE &&
+        level_has(facts->governance.level, FEATURE_FURTHER_STOPS))
+        finding.detail = (uint8_t)event->bytes_changed.cause;
     finding.personal = is_personal(&finding, facts->governance.level);
     return finding;
 }
@@ -154,13 +161,17 @@ static struct finding finding_of(const struct event *event, const struct facts *
 bool findings_same_series(const struct finding *older, const struct finding *newer)
 {
     const bool status = older->kind == FINDING_ADVISORY || older->kind == FINDING_DEPRECATION;
-    const bool typed = newer->kind == FINDING_FAILURE || newer->kind == FINDING_BREACH;
+    const bool typed = newer->kind <= FINDING_FAILURE || newer->kind == FINDING_BREACH;
 
     if (strcmp(older->subject, newer->subject) != 0) return false;
     if (newer->kind == FINDING_ADVISORY || newer->kind == FINDING_DEPRECATION) return status;
     if (older->kind != newer->kind) return false;
-    /* Each revocation, quarantine and withdrawal is kept. */
-    if (newer->kind < FINDING_FAILURE) return false;
+    /* Each revocation and withdrawal is kept, and so is each quarantine below feature level 9. */
+    if (newer->kind < FINDING_FAILURE && !newer->personal) return false;
+    /* An ending can turn out not to count, or can leave the finding in force for others. */
+    if (newer->kind == FINDING_QUARANTINE && older->endings_count > 0) return false;
+    if (newer->kind == FINDING_STOPPING_ROLLBACK && !rollbacks_replaces(older, newer))
+        return false;
     /* The label of a breach only describes the missed threshold. */
     if (newer->kind != FINDING_BREACH && strcmp(older->label, newer->label) != 0) return false;
     if (!hash_equal(&older->root, &newer->root)) return false;
@@ -183,9 +194,7 @@ enum tally_err findings_gather(const struct event *event, struct facts *facts)
 {
     const struct finding finding = finding_of(event, facts);
     const bool keeps_authority = finding.kind != 0 && finding.kind <= FINDING_DEPRECATION;
-    const bool releases =
-        event->type == EVENT_VERSION_RELEASED || event->type == EVENT_DATASET_RELEASED;
-    bool needed = keeps_authority || releases;
+    bool needed = keeps_authority || event_releases(event) || rollbacks_stops(event, facts);
     enum tally_err err = TALLY_OK;
 
     if (finding.kind == FINDING_FAILURE) err = admit_failure(event, &finding, facts);
@@ -202,14 +211,16 @@ enum tally_err findings_gather(const struct event *event, struct facts *facts)
 /* ---- adding ---------------------------------------------------------------------------- */
 
 /* Remove the oldest findings of a series until `keep` are left. Did it remove one? */
-static bool shorten_series(struct findings *findings, const struct finding *newer,
-                           uint32_t keep)
+static bool shorten_series(struct content *content, const struct finding *newer, uint32_t keep)
 {
+    struct findings *findings = &content->findings;
     const uint32_t count = findings->count;
 
-    for (uint32_t i = count, seen = 0; i > 0; i--)
-        if (findings_same_series(&findings->items[i - 1], newer) && ++seen > keep)
-            findings_remove(findings, i - 1);
+    for (uint32_t i = count, seen = 0; i > 0; i--) {
+        if (!findings_same_series(&findings->items[i - 1], newer) || ++seen <= keep) continue;
+        indexes_remove(&content->references, findings->items[i - 1].index);
+        findings_remove(findings, i - 1);
+    }
     return findings->count < count;
 }
 
@@ -248,7 +259,7 @@ static enum tally_err attach_finding(struct facts *facts, const struct hashes *k
 
         err = content_get(entries, &keys->items[i], &content);
         if (err != TALLY_OK) return err;
-        const bool removes = shorten_series(&content.findings, finding, keep);
+        const bool removes = shorten_series(&content, finding, keep);
 
         if (!removes && !adds) continue;
         if (adds) err = findings_add(entries->arena, &content.findings, finding);
@@ -266,6 +277,25 @@ static enum tally_err attach_to_root(struct facts *facts, const struct finding *
     const enum tally_err err = registrations_keys_of(facts->entries, &finding->root, &keys);
 
     return err == TALLY_OK ? attach_finding(facts, &keys, finding, adds) : err;
+}
+
+/* A quarantine takes over the beginning and the authority of the one that it replaces, so it
+ * stops everything that the other did. */
+static enum tally_err continue_quarantine(const struct event *event, const struct facts *facts,
+                                          struct finding *quarantine)
+{
+    struct findings findings;
+
+    TRY(findings_of_subject(facts->entries, event, facts, &findings));
+    for (uint32_t i = 0; i < findings.count; i++) {
+        const struct finding *older = &findings.items[i];
+
+        if (!findings_same_series(older, quarantine)) continue;
+        quarantine->first_index = finding_since(older);
+        return authority_widen(facts->entries->arena, &quarantine->authority,
+                               &older->authority);
+    }
+    return TALLY_OK;
 }
 
 static enum tally_err add_finding(const struct event *event, struct facts *facts,
@@ -291,6 +321,8 @@ static enum tally_err add_finding(const struct event *event, struct facts *facts
     if (environment.size > 0)
         finding->label = (const char *)arena_copy(facts->entries->arena, environment).data;
     if (finding->label == NULL) return TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK && finding->kind == FINDING_QUARANTINE)
+        err = continue_quarantine(event, facts, finding);
     return err == TALLY_OK ? attach_finding(facts, &keys, finding, true) : err;
 }
 
@@ -502,6 +534,7 @@ static enum tally_err add_rollback(struct facts *facts, const struct event *even
     report->detail = (uint8_t)event->deployment.cause;
     report->root = event->deployment.manifest_root;
     if (report->detail == FAULT_CAPACITY || report->detail == FAULT_CANCELLED) return TALLY_OK;
+    if (rollbacks_stops(event, facts)) TRY(rollbacks_make_stop(event, facts, report));
     return attach_to_root(facts, report, true);
 }
 
@@ -659,10 +692,9 @@ enum tally_err findings_change(const struct event *event, struct facts *facts)
         .extent = ENDING_IN_SCOPE, .version = "", .authority = facts->authority};
     struct finding finding = finding_of(event, facts);
 
-    switch (event->type) {
-    case EVENT_VERSION_RELEASED:
-    case EVENT_DATASET_RELEASED:
+    if (event_releases(event))
         return end_finding(event, facts, &event->bytes_changed.quarantine, release);
+    switch (event->type) {
     case EVENT_EVALUATION_RETRACTED:
     case EVENT_ATTESTATION_RETRACTED:
         return end_finding(event, facts, &event_ref(event, REL_CORRECTS)->event_hash, entirely);

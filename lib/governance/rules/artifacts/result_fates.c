@@ -200,27 +200,72 @@ static uint64_t reviewed_before(const struct suite_results *suite, uint32_t at)
     return newest;
 }
 
-/* Does no repetition after record `since` miss the limit whenever this result does? */
+/* Does `other` miss the limit whenever `one` does? From feature level 9 on, it must also miss an
+ * absolute limit on a value by at least as much. */
+static bool misses_too(const struct result_uses *uses, const struct threshold *limit,
+                       const struct full_result *other, const struct full_result *one)
+{
+    struct threshold no_worse = {limit->name, limit->group, limit->kind, {0, 0}};
+
+    if (uses->keeps_worst && limit->kind == THRESHOLD_AT_LEAST)
+        no_worse.kind = THRESHOLD_MAX_DROP;
+    if (uses->keeps_worst && limit->kind == THRESHOLD_AT_MOST)
+        no_worse.kind = THRESHOLD_MAX_RISE;
+    if (!threshold_is_relative(no_worse.kind)) return may_miss(limit, other);
+    return judge(&no_worse, one, &other->measurement.metrics) == THRESHOLD_MET;
+}
+
+/* Does no repetition after record `since` miss the limit too? */
 static bool is_worst(const struct suite_results *suite, const struct full_result *one,
                      const struct threshold *limit, uint64_t since)
 {
-    const struct threshold no_worse = {limit->name, limit->group, limit->kind, {0, 0}};
-
     for (uint32_t i = 0; i < suite->count && suite->items[i].result.index > since; i++) {
         const struct full_result *other = &suite->items[i];
 
         if (other == one || other->fate != FATE_STAYS || !repeats(&suite->uses, other, one))
             continue;
-        if (threshold_is_relative(limit->kind)
-                ? judge(&no_worse, one, &other->measurement.metrics) == THRESHOLD_MET
-                : may_miss(limit, other))
+        if (misses_too(&suite->uses, limit, other, one)) return false;
+    }
+    return true;
+}
+
+/* Of equal misses, the newest counts as the worst. */
+static bool is_worst_archived(const struct suite_results *archive,
+                              const struct full_result *one, const struct threshold *limit)
+{
+    const struct result_uses *uses = &archive->uses;
+
+    for (uint32_t i = 0; i < archive->count; i++) {
+        const struct full_result *other = &archive->items[i];
+
+        if (other == one || !other->is_valid || !may_miss(limit, other) ||
+            !result_same_series(&other->result, &one->result) ||
+            !misses_too(uses, limit, other, one))
+            continue;
+        if (other->result.index > one->result.index || !misses_too(uses, limit, one, other))
             return false;
     }
     return true;
 }
 
-/* Set may_miss, and return whether the result is the worst for a limit that is still to be
- * judged: before an approval for production, or for an open request. */
+bool result_is_worst_miss(const struct suite_results *archive, const struct full_result *one)
+{
+    const struct result_uses *uses = &archive->uses;
+
+    /* A miss still counts if a principal other than its recorder retracted it. */
+    if (!one->is_valid && !one->measurement.contested) return false;
+    for (uint32_t i = 0; i < uses->limits_count; i++) {
+        for (uint32_t k = 0; k < uses->limits[i].count; k++) {
+            const struct threshold *limit = &uses->limits[i].items[k];
+
+            if (may_miss(limit, one) && is_worst_archived(archive, one, limit)) return true;
+        }
+    }
+    return false;
+}
+
+/* Set may_miss, and return whether the result is the worst for a limit. Below feature level 9,
+ * that matters only before an approval for production, or for an open request. */
 static bool find_misses(const struct suite_results *suite, uint32_t at)
 {
     const struct result_uses *uses = &suite->uses;
@@ -228,7 +273,7 @@ static bool find_misses(const struct suite_results *suite, uint32_t at)
     const uint64_t since = reviewed_before(suite, at);
 
     one->may_miss = misses_absolute(uses, one);
-    if (since == 0 && uses->in_production) return false;
+    if (since == 0 && uses->in_production && !uses->keeps_worst) return false;
     for (uint32_t i = 0; i < uses->limits_count; i++) {
         for (uint32_t k = 0; k < uses->limits[i].count; k++) {
             const struct threshold *limit = &uses->limits[i].items[k];

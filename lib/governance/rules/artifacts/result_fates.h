@@ -39,5 +39,8 @@ bool result_same_series(const struct result *a, const struct result *b);
 /* Must the slot stay in use, because approvals from below feature level 6 may need it? */
 bool result_is_early(const struct result *result);
 void result_fates_decide(struct suite_results *suite);
+/* Is this result of an archive the worst of its series for some limit? The results need only
+ * their measurements and `is_valid`, and may be in any order. */
+bool result_is_worst_miss(const struct suite_results *archive, const struct full_result *one);
 
 #endif

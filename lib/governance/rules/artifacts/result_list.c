@@ -2,7 +2,10 @@
 
 #include <stdlib.h>
 
+#include "base/assert.h"
+#include "base/scoped.h"
 #include "crypto/hash.h"
+#include "formats/event/feature.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/concerns.h"
 #include "governance/rules/artifacts/summaries.h"
@@ -79,25 +82,30 @@ static enum tally_err read_data(const struct list *list, const struct suite_resu
                               &one->data.sets);
 }
 
+static enum tally_err read_validity(const struct list *list, struct full_result *one)
+{
+    bool retracted = false, compromised = false;
+
+    TRY(retracted_get(list->entries, &one->result.event, &retracted, &one->retracted_index));
+    TRY(compromise_check_signers(list->entries, &list->facts->compromises, &one->result,
+                                 &compromised));
+    one->is_valid = !retracted && !compromised;
+    return TALLY_OK;
+}
+
 static enum tally_err add_stored(const struct list *list, uint32_t number,
                                  struct suite_results *suite)
 {
     const struct entries *entries = list->entries;
     const struct result *result = &list->results[number];
     struct full_result one = {.result = *result, .number = number};
-    bool retracted = false, compromised = false;
     enum tally_err err = measurement_get(entries, result, number, &one.measurement);
 
     if (err == TALLY_OK && one.measurement.index == 0)
         err = test_digest_get(entries, &result->event, &one.measurement.test_digest);
     if (err == TALLY_OK) err = read_data(list, suite, &one);
-    if (err == TALLY_OK)
-        err = retracted_get(entries, &result->event, &retracted, &one.retracted_index);
-    if (err == TALLY_OK)
-        err =
-            compromise_check_signers(entries, &list->facts->compromises, result, &compromised);
+    if (err == TALLY_OK) err = read_validity(list, &one);
     if (err == TALLY_OK) err = has_left(list->facts, result->by.items[0], &one.has_left);
-    one.is_valid = !retracted && !compromised;
     suite->items[suite->count++] = one;
     return err;
 }
@@ -237,51 +245,90 @@ static enum tally_err put_full(const struct entries *entries, const struct full_
     return err == TALLY_OK ? test_data_put(entries, result, one->number, &one->data) : err;
 }
 
-/* The archived result that gives up its slot. */
-struct oldest {
-    bool may_pass;
-    uint64_t index;
-    uint32_t number;
-};
+/* The order in which results leave a full archive. One that may pass can be a miss that no
+ * finding records. */
+enum worth { WORTH_NO_PASS, WORTH_MAY_PASS, WORTH_WORST_MISS };
 
-/* A result that may pass leaves last, because it can be a miss that no finding records. */
-static void keep_oldest(struct oldest *oldest, const struct result *result, uint32_t number)
+static enum worth worth_of(const struct suite_results *archive, const struct full_result *one)
 {
-    const bool may_pass = result_may_pass(result);
+    if (!result_may_pass(&one->result)) return WORTH_NO_PASS;
+    return result_is_worst_miss(archive, one) ? WORTH_WORST_MISS : WORTH_MAY_PASS;
+}
 
-    if (may_pass == oldest->may_pass ? result->index < oldest->index : !may_pass)
-        *oldest = (struct oldest){may_pass, result->index, number};
+/* Read what worth_of() needs. Without limits, no result is a miss. */
+static enum tally_err read_misses(struct list *list, const struct result *added,
+                                  struct suite_results *archive)
+{
+    const uint32_t users = list->marks.users_count;
+
+    if (!level_has(list->facts->governance.level, FEATURE_WORST_MISSES_KEPT)) return TALLY_OK;
+    TRY(result_uses_find(list->facts, added, &list->marks, &archive->uses));
+    list->marks_changed |= list->marks.users_count != users;
+    for (uint32_t i = 0; i < archive->count; i++) {
+        struct full_result *one = &archive->items[i];
+
+        TRY(measurement_get(list->entries, &one->result, i, &one->measurement));
+        TRY(read_validity(list, one));
+    }
+    return TALLY_OK;
+}
+
+/* Find the oldest of the results with the least worth, in the series of `own` unless that is
+ * NULL. */
+static const struct full_result *find_least(const struct suite_results *archive,
+                                            const struct result *own)
+{
+    const struct full_result *least = NULL;
+    enum worth least_worth = WORTH_WORST_MISS;
+
+    for (uint32_t i = 0; i < archive->count; i++) {
+        const struct full_result *one = &archive->items[i];
+
+        if (own != NULL && !result_same_series(&one->result, own)) continue;
+        const enum worth worth = worth_of(archive, one);
+
+        if (worth > least_worth) continue;
+        if (least != NULL && worth == least_worth && one->result.index > least->result.index)
+            continue;
+        least = one;
+        least_worth = worth;
+    }
+    ASSERT(least != NULL);
+    return least;
 }
 
 /* Append the result, or replace one of its series or of a full archive. */
-static enum tally_err put_in_archive(struct facts *facts, const struct tally_hash *archive,
+static enum tally_err put_in_archive(struct list *list, const struct tally_hash *name,
                                      const struct full_result *one)
 {
-    const struct entries *entries = facts->entries;
+    const struct entries *entries = list->entries;
+    struct suite_results archive = {.count = 0};
     struct full_result copy = *one;
-    struct oldest own = {.may_pass = true, .index = UINT64_MAX}, any = own;
-    uint32_t count = 0, own_count = 0;
-    enum tally_err err = results_count(entries, archive, &count);
+    uint32_t own_count = 0;
 
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        struct result other;
-
-        err = result_get(entries, archive, i, &other);
-        if (err != TALLY_OK) return err;
-        keep_oldest(&any, &other, i);
-        if (!result_same_series(&other, &one->result)) continue;
-        keep_oldest(&own, &other, i);
-        own_count++;
+    TRY(results_count(entries, name, &archive.count));
+    archive.items = arena_zalloc(entries->arena, archive.count, sizeof *archive.items);
+    if (archive.items == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < archive.count; i++) {
+        archive.items[i].number = i;
+        TRY(result_get(entries, name, i, &archive.items[i].result));
+        own_count += result_same_series(&archive.items[i].result, &one->result);
     }
-    copy.result.list = *archive;
+    const bool series_is_full = own_count >= RESULTS_ARCHIVED_MAX;
+
+    copy.result.list = *name;
     copy.result.has_former = false;
-    copy.number = count < RESULTS_MAX ? count : any.number;
-    if (own_count >= RESULTS_ARCHIVED_MAX) copy.number = own.number;
-    if (err == TALLY_OK && copy.number < count)
-        err = summaries_lose_pass(facts, AMONG_RESULTS,
-                                  copy.number == any.number ? any.index : own.index);
-    if (err == TALLY_OK) err = put_full(entries, &copy);
-    return err == TALLY_OK ? result_put_archived(entries, &copy.result) : err;
+    copy.number = archive.count;
+    if (series_is_full || archive.count >= RESULTS_MAX) {
+        TRY(read_misses(list, &one->result, &archive));
+        const struct full_result *least =
+            find_least(&archive, series_is_full ? &one->result : NULL);
+
+        copy.number = least->number;
+        TRY(summaries_lose_pass(list->facts, AMONG_RESULTS, least->result.index));
+    }
+    TRY(put_full(entries, &copy));
+    return result_put_archived(entries, &copy.result);
 }
 
 static enum tally_err mark_list(struct list *list, const struct full_result *one)
@@ -314,7 +361,7 @@ static enum tally_err remove_result(struct list *list, const struct full_result 
 
     list->is_free[one->number] = true;
     if (err == TALLY_OK && one->fate == FATE_ARCHIVED)
-        err = put_in_archive(list->facts, &archive, one);
+        err = put_in_archive(list, &archive, one);
     else if (err == TALLY_OK)
         err = summaries_lose_pass(list->facts, AMONG_RESULTS, one->result.index);
     if (err != TALLY_OK || !result_may_pass(&one->result) ||

@@ -303,7 +303,8 @@ enum tally_err result_uses_find(const struct facts *facts, const struct result *
     uint32_t kept = 0;
     enum tally_err err = TALLY_OK;
 
-    *ret_uses = (struct result_uses){.in_production = false};
+    *ret_uses = (struct result_uses){
+        .keeps_worst = level_has(facts->governance.level, FEATURE_WORST_MISSES_KEPT)};
     if (facts->in_force->version != 0) err = add_policy(&search, &facts->in_force->policy);
     for (uint32_t i = 0; i < marks->users_count && err == TALLY_OK; i++) {
         bool is_user = false;

@@ -25,6 +25,7 @@ struct result_uses {
     struct indexes votes;     /* on open requests */
     uint64_t requested_index; /* the oldest open request; 0: there is none */
     bool in_production;       /* an approval is for an environment of that kind */
+    bool keeps_worst;         /* FEATURE_WORST_MISSES_KEPT */
     uint32_t limits_count;
     struct thresholds *limits; /* of the clauses of the policy and of the approvals */
 };

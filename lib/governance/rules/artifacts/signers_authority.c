@@ -70,7 +70,7 @@ static bool roles_allow(const struct trial *trial, const char *subject)
         count += trial->signers[i].acts &&
                  person_may(&trial->signers[i].principal, trial->event->type, subject,
                             trial->facts->govern->time_ms);
-    return count >= (artifacts_revokes(trial->event) ? PERSONS_TO_REVOKE : 1);
+    return count >= (artifacts_need_two(trial->event) ? PERSONS_TO_REVOKE : 1);
 }
 
 static bool policy_allows(const struct trial *trial, const char *subject)

@@ -15,10 +15,10 @@ enum {
 
 /* ---- one summary ----------------------------------------------------------------------- */
 
-/* A newer approval ends the warning about a rollback from the version itself. */
+/* A newer approval ends a rollback from the version itself. */
 static bool is_answered(const struct verdict *verdict, const struct concern *concern)
 {
-    return concern->finding->kind == FINDING_ROLLBACK &&
+    return finding_is_rollback(concern->finding) &&
            concern->item == verdict->concerns.provenance.items &&
            concern->finding->index < verdict->stage.index;
 }

@@ -352,7 +352,10 @@ void people_decide(const struct decide_facts *facts, const struct event *event,
     deny_if(failures, trust->new_key_invalid, RULE_KEY_INVALID);
     switch (event->type) {
     case EVENT_PRINCIPAL_SUSPENDED:
-        deny_if(failures, trust->subject_is, RULE_SUSPENDED_ALREADY);
+        /* A further one becomes the current suspension, which a reinstatement must name. */
+        deny_if(failures,
+                trust->subject_is && !level_has(facts->root.level, FEATURE_FURTHER_STOPS),
+                RULE_SUSPENDED_ALREADY);
         return;
     case EVENT_PRINCIPAL_REINSTATED:
         deny_if(failures, !trust->subject_is || !trust->subject_by_it, RULE_SUSPENSION_ABSENT);

@@ -17,6 +17,7 @@
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
 #include "formats/event/hosted.h"
+#include "formats/event/outcome.h"
 #include "governance/eligibility/adverse.h"
 #include "governance/eligibility/concerns.h"
 #include "governance/eligibility/requirements.h"
@@ -108,6 +109,9 @@ static enum tally_err store_origin(const struct event *event, const struct facts
     if (has_run) {
         origin.run = run;
         origin.pickle = event->version_registered.pickle;
+        origin.uninspected =
+            level_has(facts->governance.level, FEATURE_RECIPES_NEED_INSPECTION) &&
+            event_is_uninspected(event);
     }
     return origin_put(facts->entries, event->subject, &origin);
 }
@@ -381,6 +385,9 @@ static enum tally_err match_origin(struct match *match, const struct provenance_
         ORIGIN_FAULT(match, "a recipe covers only versions of the kinds adapter and full");
     if (origin.pickle)
         ORIGIN_FAULT(match, "a file of the version can run code when it is loaded");
+    if (origin.uninspected)
+        ORIGIN_FAULT(match, "the version's files were not inspected, so one may run code when "
+                            "it is loaded; register the folder, or send its inspection");
     err = check_step(match, &origin.registered, &service, version->subject, "registered");
     if (err == TALLY_OK) err = check_run(match, origin.run, &version->registration);
     check_weights(match, version);
@@ -816,7 +823,8 @@ static enum tally_err check_history(struct match *match, const struct registrati
         [FINDING_BREACH] = "a monitoring breach",
         [FINDING_INCIDENT] = "an open incident",
         [FINDING_APPROVAL_WITHDRAWN] = "the withdrawal of an approval",
-        [FINDING_RETIREMENT] = "a retirement"};
+        [FINDING_RETIREMENT] = "a retirement",
+        [FINDING_STOPPING_ROLLBACK] = "a rollback"};
     const struct event *event = match->event;
     struct terms terms;
     uint64_t withdrawal = 0;

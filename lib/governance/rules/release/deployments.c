@@ -238,6 +238,7 @@ static enum tally_err gather_verdict(const struct event *event, struct facts *fa
     enum tally_err err;
 
     if (!back && !deploy->version_known) return TALLY_OK;
+    if (event->type != EVENT_ALIAS_SET) inquiry.endpoint = event->subject;
     err = back ? find_rollback(&inquiry, &event->deployment.to_root, facts, &verdict)
                : verdict_find(&inquiry, facts->version, facts->environment, &verdict);
     if (err != TALLY_OK || verdict.version == NULL) return err;
@@ -329,6 +330,7 @@ static void check_reasons(uint32_t reasons, struct failures *failures)
         [REASON_DATA_QUARANTINED] = RULE_INPUT_WITHDRAWN,
         [REASON_DATA_WITHDRAWN] = RULE_INPUT_WITHDRAWN,
         [REASON_EVALUATION_FAILED] = RULE_BYTES_FAILED,
+        [REASON_ROLLED_BACK] = RULE_ROLLED_BACK,
         [REASON_APPROVAL_EXPIRED] = RULE_APPROVAL_EXPIRED,
         [REASON_KEY_COMPROMISED] = RULE_APPROVAL_STOLEN,
         [REASON_EVIDENCE_RETRACTED] = RULE_GROUND_RETRACTED,

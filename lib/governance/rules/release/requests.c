@@ -8,9 +8,11 @@
  * model with the same behaviour. These ends, like expiry, are derived on each reading. */
 #include "governance/rules/release/requests.h"
 
+#include "base/scoped.h"
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
 #include "governance/authority/person.h"
+#include "governance/rules/artifacts/rollbacks.h"
 #include "governance/rules/legacy/promotions.h"
 #include "governance/state/application.h"
 #include "governance/state/content.h"
@@ -224,13 +226,14 @@ enum tally_err votes_mark_counted(struct facts *facts)
 
 /* An approval or its withdrawal ends every older request. Otherwise the votes on a second old
  * request could renew the approval or bring it back. So do a request that replaces it, and a
- * rejection or a withdrawal for a version with the same behaviour. `index` is that of the
+ * rejection, a withdrawal or a stopping rollback of a version with the same behaviour. `index` is that of the
  * request's record. */
 static enum tally_err is_superseded(const struct entries *entries, uint32_t level,
                                     const char *version, const struct request *request,
                                     uint64_t index, bool *ret_superseded)
 {
     struct stage stage = {.approved = false};
+    struct indexes rollbacks;
     uint64_t refusal = 0;
     enum tally_err err;
 
@@ -245,7 +248,10 @@ static enum tally_err is_superseded(const struct entries *entries, uint32_t leve
                                1U << FINDING_REJECTION | 1U << FINDING_APPROVAL_WITHDRAWN,
                                &refusal);
     *ret_superseded = refusal > index;
-    return err;
+    if (err != TALLY_OK || !level_has(level, FEATURE_STOPPING_ROLLBACKS)) return err;
+    TRY(rollbacks_against(entries, version, request->environment, &rollbacks));
+    *ret_superseded |= rollbacks.count > 0 && rollbacks.items[rollbacks.count - 1] > index;
+    return TALLY_OK;
 }
 
 enum tally_err requests_end(const struct govern *govern, uint32_t level, const char *version,
