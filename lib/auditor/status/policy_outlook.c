@@ -217,6 +217,25 @@ struct policy_outlook policy_outlook_read(struct cluster cluster, struct region 
     return outlook;
 }
 
+json_t *policy_outlook_base_stoppers(struct cluster cluster)
+{
+    struct replay replay = {.region = region_open()};
+    struct history_policy now;
+    struct stoppers people;
+    struct names ids;
+    json_t *list = NULL;
+
+    if (history_policy_now(cluster, region_arena(replay.region), &now, NULL) == TALLY_OK &&
+        read_people(cluster, &replay, &people) == TALLY_OK &&
+        stoppers_of_bases(&people, now.is_any ? &now.policy : NULL, clock_wall_ms(), &ids) ==
+            TALLY_OK) {
+        list = json_array();
+        for (uint32_t i = 0; i < ids.count; i++) out_push(list, json_string(ids.items[i]));
+    }
+    region_close(replay.region);
+    return list;
+}
+
 /* ---- output ---- */
 
 void policy_outlook_print(struct output *output, const struct policy_outlook *outlook)

@@ -32,6 +32,10 @@ void policy_outlook_print(struct output *output, const struct policy_outlook *ou
 /* Adds `impossible_stops` and `pending_policy` to an object, if there are any. */
 void policy_outlook_json(const struct policy_outlook *outlook, struct json_t *object);
 
+/* Returns a new array of the principals who could quarantine a base alone at feature level 9,
+ * or NULL if the people or the policy cannot be read. */
+struct json_t *policy_outlook_base_stoppers(struct cluster cluster);
+
 /* Returns a new array with what 'tally policy check' finds in the policy that the event
  * publishes, or NULL if that is nothing. With `ask`, it uses the ledger's people. */
 struct json_t *policy_outlook_warnings(struct cluster cluster, const struct event *event,

@@ -4,6 +4,7 @@
 
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/outcome.h"
 #include "formats/record/record.h"
 
 static uint64_t derive_key(uint64_t outer, struct bytes name)
@@ -67,6 +68,7 @@ static const struct tally_hash *stopped_root(const struct event *event)
 /* These stops concern many artifacts or are frequent, and can only cause a warning. */
 static bool only_warns(const struct event *event)
 {
+    if (event_rolls_back_for_harm(event)) return false;
     return event->type == EVENT_INCIDENT_OPENED || event->type == EVENT_RECIPE_WITHDRAWN ||
            text_begins(event->subject, "endpoint/");
 }

@@ -257,12 +257,13 @@ static enum tally_err yes_may_remain(const struct tally_diag *why, struct tally_
 
 /* A finding or a retirement is about the artifact, and not about one approval. An answer does
  * not show whether a finding spares another environment, so the cache assumes that it does
- * not. */
+ * not. Only a rollback always does. */
 enum cache_scope cache_scope_of(const struct tally_answer *no)
 {
     static const char *const reasons[] = {"data_quarantined", "data_withdrawn",
                                           "evaluation_failed", "retired"};
 
+    if (text_same(no->reason, "rolled_back")) return CACHE_ONE_ENVIRONMENT;
     if (no->check.answer == TALLY_E_REVOKED || no->check.answer == TALLY_E_BLOCKED)
         return CACHE_EVERYWHERE;
     for (size_t i = 0; i < COUNT(reasons); i++)

@@ -151,6 +151,7 @@ static enum tally_err find_pair(const struct sides *sides, struct answer_pairs *
     const struct eligibility_question question = {
         .root = row->served->manifest_root,
         .environment = text_bytes(sides->before.place.environment),
+        .endpoint = place_endpoint(&sides->before.place),
         .model = row->model,
         .time_ms = time_ms};
 

@@ -4,6 +4,7 @@
 
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
+#include "governance/eligibility/concerns.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/key_text.h"
@@ -427,6 +428,23 @@ static void identify(const struct eligibility_question *question, struct tally_h
     hash_finish(&state, ret_hash);
 }
 
+/* The entries that an answer reads never depend on its endpoint, and the answer itself only
+ * through a rollback. */
+static bool has_rollback(const struct tally_answer *answer)
+{
+    const char *word = reason_word(REASON_ROLLED_BACK);
+
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        if (strcmp(answer->warnings[i].type, word) == 0) return true;
+    return strcmp(answer->reason, word) == 0;
+}
+
+static bool is_reusable(const struct answer_pair *pair, bool always)
+{
+    if (!pair->computed) return !always;
+    return !has_rollback(&pair->before) && !has_rollback(&pair->after);
+}
+
 enum tally_err answer_pairs_find(struct answer_pairs *pairs,
                                  const struct eligibility_question *question, bool always)
 {
@@ -435,7 +453,7 @@ enum tally_err answer_pairs_find(struct answer_pairs *pairs,
 
     identify(question, &id);
     if (hash_equal(&id, &pairs->question) && question->time_ms == pairs->time_ms &&
-        (pairs->pair.computed || !always))
+        is_reusable(&pairs->pair, always))
         return TALLY_OK;
     pairs->question = id;
     pairs->time_ms = question->time_ms;

@@ -86,8 +86,8 @@ struct answer_pairs {
     struct answer_pair pair;
 };
 
-/* Set pairs->pair for a question that has a root, an environment, a time and perhaps a model.
- * A question about a version needs no root.
+/* Set pairs->pair for a question that has a root, an environment, a time, and perhaps a model
+ * and an endpoint. A question about a version needs no root.
  * With `always`, both answers are computed even if they are the same. Errors: those of
  * consistent_read(); TALLY_E_BUSY also if the overlay is out of date. */
 TALLY_NODISCARD enum tally_err answer_pairs_find(struct answer_pairs *pairs,

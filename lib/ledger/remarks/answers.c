@@ -1,9 +1,11 @@
 /* Remarks on events after which the answer of a check is not the one that their actor wants. */
 #include "base/count.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
 #include "formats/event/hosted.h"
+#include "formats/event/outcome.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/artifacts/evidence.h"
@@ -151,6 +153,32 @@ static void tell_cost(struct remarks *remarks)
                     (unsigned)percent, rule_info(RULE_ANSWER_LIMIT)->remedy);
 }
 
+/* Whoever rolls back for safety or fairness expects the artifact to stop everywhere. */
+static enum tally_err tell_not_stopped(struct remarks *remarks)
+{
+    const struct event *event = remarks->event;
+    const struct facts *facts = remarks->facts;
+    struct tally_check_result check;
+
+    if (!event_rolls_back_for_harm(event)) return TALLY_OK;
+    TRY(find_answer(remarks, &remarks->after, &event->deployment.manifest_root, NULL,
+                    facts->environment, &check));
+    if (check.answer != TALLY_OK) return TALLY_OK;
+    if (level_has(facts->governance.level, FEATURE_STOPPING_ROLLBACKS))
+        remarks_add(remarks,
+                    "the rollback stops %s only in checks for %s, because its signers may not "
+                    "roll back every endpoint in %s; to stop it everywhere, run 'tally "
+                    "quarantine --version=%s'",
+                    check.version, event->subject, check.environment, check.version);
+    else
+        remarks_add(remarks,
+                    "below feature level %d a rollback stops no gate, so %s still may run in "
+                    "%s; to stop it, run 'tally quarantine --version=%s'",
+                    FEATURE_LEVEL(FEATURE_STOPPING_ROLLBACKS), check.version, check.environment,
+                    check.version);
+    return TALLY_OK;
+}
+
 enum tally_err remarks_of_start(struct remarks *remarks)
 {
     const struct event *event = remarks->event;
@@ -180,7 +208,7 @@ enum tally_err remarks_of_start(struct remarks *remarks)
             "%s may not run in %.*s, so servers that check it will refuse to load it: %s",
             version, (int)environment.size, (const char *)environment.data, check.why);
     return event->type == EVENT_DEPLOYMENT_ACTIVATED ? tell_dropped(remarks, version)
-                                                     : TALLY_OK;
+                                                     : tell_not_stopped(remarks);
 }
 
 /* ---- stopping a hosted application ---- */
@@ -445,11 +473,16 @@ static enum tally_err tell_use(struct remarks *remarks, const struct event *use,
     struct inquiry inquiry;
 
     if (use->type != EVENT_VERSION_QUARANTINED) {
+        struct tally_hash stopped;
+
+        TRY(rolled_back_get(&remarks->before, index, &stopped));
         remarks_add(remarks,
                     "the review does not undo the %s at %s (record %llu); to serve that "
-                    "version again, run 'tally deploy start'",
+                    "version again, %srun 'tally deploy start'",
                     use->type == EVENT_DEPLOYMENT_RETIRED ? "retirement" : "rollback",
-                    use->subject, (unsigned long long)index);
+                    use->subject, (unsigned long long)index,
+                    hash_is_zero(&stopped) ? ""
+                                           : "approve it again or override the rollback, and ");
         return TALLY_OK;
     }
     enum tally_err err = inquiry_open(&remarks->after, remarks->govern->time_ms, &inquiry);

@@ -190,6 +190,8 @@ enum tally_err remarks_of_permissions(struct remarks *remarks)
         return tell_each(remarks, EVENT_VERSION_REGISTERED, 0, tell_uninspected);
     }
     case EVENT_RECIPE_APPROVED:
+        if (level_has(remarks->facts->governance.level, FEATURE_RECIPES_NEED_INSPECTION))
+            return TALLY_OK;
         remarks_add(remarks, "the recipe also approves versions whose files were not inspected "
                              "for pickles; make sure that its service registers the folder");
         return TALLY_OK;

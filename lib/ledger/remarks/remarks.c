@@ -694,7 +694,8 @@ static enum tally_err judge_outcome(struct remarks *remarks)
     case EVENT_VERSION_REGISTERED:
         return remarks_of_version(remarks);
     case EVENT_BASE_MODEL_STATUS:
-        return event->bytes_changed.status == STATUS_REVOKED ? remarks_of_stop(remarks)
+        if (event_releases(event)) return remarks_of_clearing(remarks);
+        return event->bytes_changed.status >= STATUS_REVOKED ? remarks_of_stop(remarks)
                                                              : TALLY_OK;
     case EVENT_MONITORING_REPORTED:
         return event->monitoring.outcome != OUTCOME_BREACH ? remarks_of_report(remarks)

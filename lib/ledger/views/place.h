@@ -21,6 +21,12 @@ struct place {
     struct endpoint served;  /* empty for an alias without an environment */
 };
 
+/* The endpoint that a question about the place names; NULL for an alias. */
+static inline const char *place_endpoint(const struct place *place)
+{
+    return place->alias == NULL ? place->subject : NULL;
+}
+
 /* Reads the place whose state entry has this key. TALLY_E_NOT_FOUND: it is an endpoint that is
  * not registered. */
 TALLY_NODISCARD enum tally_err place_read(const struct entries *entries,

@@ -229,7 +229,8 @@ static enum tally_err add_item(struct listing *listing, struct tally_serving ite
 static enum tally_err add_served(struct listing *listing, const struct place *place,
                                  const struct served *served)
 {
-    struct eligibility_question question = {.root = served->manifest_root};
+    struct eligibility_question question = {.root = served->manifest_root,
+                                            .endpoint = place_endpoint(place)};
 
     arena_reset(listing->item.arena);
     const enum tally_err err =

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "governance/authority/person.h"
 #include "governance/policy/policy_gate.h"
@@ -425,6 +426,38 @@ static enum tally_err find_gap(struct search *search, struct stop_gap *ret_gap)
                                  "change the policy",
                                  kind->action, models, search->where, search->reason);
     return ret_gap->text == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+static bool has_base_role(const struct stopper *stopper, uint64_t time_ms)
+{
+    for (uint32_t i = 0; i < stopper->roles_count; i++) {
+        const struct held_role *role = &stopper->roles[i];
+
+        if (role_is_live(role, time_ms) && role_may(role->role, EVENT_BASE_MODEL_STATUS) &&
+            (role->scope.size == 0 || bytes_begin_with(role->scope, text_bytes("base"))))
+            return true;
+    }
+    return false;
+}
+
+enum tally_err stoppers_of_bases(const struct stoppers *stoppers, const struct policy *policy,
+                                 uint64_t time_ms, struct names *ret_ids)
+{
+    static const struct stop_kind quarantine = {.type = EVENT_BASE_MODEL_STATUS, .top = "base"};
+    struct stoppers alone = {.arena = stoppers->arena, .count = 1};
+    struct search search = {.stoppers = &alone, .kind = &quarantine, .time_ms = time_ms};
+
+    *ret_ids = (struct names){.count = 0};
+    if (policy != NULL) TRY(reduce(&search, policy));
+    for (uint32_t i = 0; i < stoppers->count; i++) {
+        alone.items = &stoppers->items[i];
+        const bool may = policy == NULL ? has_base_role(alone.items, time_ms)
+                                        : count_cases(&search, "base/?") == 0 ||
+                                              is_possible_in_a_scope(&search, quarantine.top);
+
+        if (may) TRY(names_add(stoppers->arena, ret_ids, alone.items->person.id));
+    }
+    return TALLY_OK;
 }
 
 enum tally_err stoppers_gaps(const struct stoppers *stoppers, const struct policy *policy,

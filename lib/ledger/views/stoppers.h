@@ -38,6 +38,12 @@ bool stoppers_select(const struct stoppers *stoppers, const struct policy *polic
                      uint64_t wanted, const char *subject, uint64_t time_ms,
                      struct policy_person to[POLICY_PERSONS_MAX], uint32_t *ret_count);
 
+/* List those who could put some base in quarantine without another signer. `policy` is NULL if
+ * none is in force. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err stoppers_of_bases(const struct stoppers *stoppers,
+                                                 const struct policy *policy, uint64_t time_ms,
+                                                 struct names *ret_ids);
+
 enum { STOP_KINDS = 11 };
 
 struct stop_gap {

@@ -4,6 +4,7 @@
 
 #include "auditor/explain/policy_idle.h"
 #include "auditor/status/effects.h"
+#include "auditor/status/policy_outlook.h"
 #include "auditor/status/serving_list.h"
 #include "client/read/history.h"
 #include "client/read/search.h"
@@ -79,6 +80,7 @@ struct changes {
     json_t *listed;          /* the set of "VERSION ENVIRONMENT" of `items` */
     json_t *applications;    /* versions that need a new registration; NULL: not known */
     json_t *rules;           /* policy rules that begin to apply; NULL: not known */
+    json_t *base_stoppers;   /* who gain the power to quarantine a base; NULL: not known */
     struct release outdated; /* the newest one without the next level, or zero */
     bool unknown;            /* the node cannot answer by the rules of a later level */
 };
@@ -201,6 +203,19 @@ static void print_rules(struct output *output, const json_t *rules)
                  "'tally correct --data-class'");
 }
 
+static void print_base_stoppers(struct output *output, const json_t *people)
+{
+    out_line(output, "bases",
+             "from level %d on, one person can quarantine a base, which stops every version "
+             "that is built on it, and two people release it; %s",
+             FEATURE_LEVEL(FEATURE_BASE_QUARANTINES),
+             people == NULL
+                 ? "who gains this power is unknown, because the log could not be read"
+             : json_array_size(people) == 0 ? "the policy lets nobody do that alone"
+                                            : "this power goes to:");
+    JSON_EACH (people, person) out_line(output, "", "%s", json_string_value(person));
+}
+
 static void print_consequences(struct output *output, uint32_t level,
                                const struct changes *changes)
 {
@@ -252,6 +267,7 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
     static const struct release releases[LEVEL_NEWEST] = {
         [2] = {"0.1.0", "c1f8f20"}, [3] = {"0.2.0", "03c9530"}, [4] = {"0.3.0", "8c4dfcb"},
         [5] = {"0.4.0", "d97317c"}, [6] = {"0.5.0", "fb83f7a"}, [7] = {"0.7.0", "55b3a78"},
+        [8] = {"0.8.0", "2e90fe5"},
     };
     struct tally_serving_query query = {.next_level = true};
     enum tally_err err = TALLY_OK;
@@ -268,9 +284,16 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
         changes->applications = find_applications(cli, client);
     if (err == TALLY_OK && !level_has(status->feature_level, FEATURE_DATA_CLASSES))
         changes->rules = find_rules(cli, cluster_of(client));
+    const bool opens_quarantines = !level_has(status->feature_level, FEATURE_BASE_QUARANTINES);
+
+    if (err == TALLY_OK && opens_quarantines) {
+        changes->base_stoppers = policy_outlook_base_stoppers(cluster_of(client));
+        if (changes->base_stoppers != NULL) cli_keep(cli, changes->base_stoppers);
+    }
     if (err != TALLY_OK || cli_flag(cli, "json")) return err;
     print_changes(cli->output, status->feature_level, changes);
     print_rules(cli->output, changes->rules);
+    if (opens_quarantines) print_base_stoppers(cli->output, changes->base_stoppers);
     print_consequences(cli->output, status->feature_level, changes);
     return TALLY_OK;
 }
@@ -280,12 +303,13 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
 static json_t *level_json(struct cli *cli, uint32_t level, bool already,
                           const struct changes *changes, json_t *effects)
 {
-    return json_pack("{s:i, s:b, s:b, s:O?, s:b, s:s?, s:O?, s:O?, s:O*}", "feature_level",
-                     (int)level, "already", already, "dry_run", cli_flag(cli, "dry-run"),
-                     "changes", changes->unknown ? NULL : changes->items, "only_serving",
-                     changes->unknown, "outdated_release", changes->outdated.commit,
-                     "to_register_again", changes->applications, "rules_to_apply",
-                     changes->rules, "effects", effects);
+    return json_pack("{s:i, s:b, s:b, s:O?, s:b, s:s?, s:O?, s:O?, s:O?, s:O*}",
+                     "feature_level", (int)level, "already", already, "dry_run",
+                     cli_flag(cli, "dry-run"), "changes",
+                     changes->unknown ? NULL : changes->items, "only_serving", changes->unknown,
+                     "outdated_release", changes->outdated.commit, "to_register_again",
+                     changes->applications, "rules_to_apply", changes->rules,
+                     "may_quarantine_bases", changes->base_stoppers, "effects", effects);
 }
 
 /* `already` is true if the ledger needed no upgrade. `effects` may be NULL. */
@@ -374,9 +398,9 @@ static enum tally_err dry_run(struct cli *cli, struct changes *changes)
 
 static enum tally_err run(struct cli *cli)
 {
-    struct changes changes = {cli_keep(cli, json_array()),
-                              .listed = cli_keep(cli, json_object()),
-                              .rules = cli_keep(cli, json_array())};
+    struct changes changes = {
+        cli_keep(cli, json_array()), .listed = cli_keep(cli, json_object()),
+        .rules = cli_keep(cli, json_array()), .base_stoppers = cli_keep(cli, json_array())};
     struct members now = {.status = NULL};
     struct submit submit;
 
@@ -430,8 +454,9 @@ const struct cli_command command_cluster_upgrade = {
         "refuses to start on this ledger.\n\n"
         "Before upgrading, the command lists every serving artifact and every approved version "
         "whose 'tally check' result or warnings differ by the rules of the newest level. It "
-        "also names the policy rules that begin to apply and the releases that stop working, "
-        "and counts the versions that need a new "
+        "also names the policy rules that begin to apply, the people who gain the power to "
+        "quarantine a base, and the releases that stop working, and counts the versions that "
+        "need a new "
         "registration. It does not ask for confirmation, so run it with --dry-run first.",
     .examples = "tally cluster upgrade --dry-run\n"
                 "tally cluster upgrade --key=admin --with=admin2 --ack=committed",

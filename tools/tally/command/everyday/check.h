@@ -130,8 +130,8 @@ void check_close(struct check *check);
          "version is retired, or its approval has expired"},                                   \
         {TALLY_E_REVOKED,                                                                      \
          "no: the artifact's weights are revoked, under this or any other name"},              \
-        {TALLY_E_BLOCKED,                                                                      \
-         "no: the artifact is in quarantine, or was built on a revoked input"},                \
+        {TALLY_E_BLOCKED, "no: the artifact or an input is in quarantine, an input is "        \
+                          "revoked, or the version was rolled back for safety or fairness"},   \
         {TALLY_E_ABSENT, "no: the artifact was never registered"},                             \
         {TALLY_E_TOO_LARGE, "a status proof is required, and would exceed its size limit"},    \
         {TALLY_E_LEVEL,                                                                        \

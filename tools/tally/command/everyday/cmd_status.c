@@ -113,7 +113,8 @@ static const struct cli_exit exits[] = {
     {TALLY_E_NOT_APPROVED, "a serving artifact is not approved for its environment, is "
                            "retired, or has an expired approval"},
     {TALLY_E_REVOKED, "a serving artifact is revoked"},
-    {TALLY_E_BLOCKED, "a serving artifact is in quarantine, or was built on a revoked input"},
+    {TALLY_E_BLOCKED, "a serving artifact is in quarantine, was built on a stopped input, or "
+                      "was rolled back for safety or fairness"},
     {TALLY_E_ABSENT, "an artifact was observed at an endpoint but was never registered"},
     {TALLY_E_LEVEL, "the nodes are too old for this program"},
     {TALLY_E_WITHDRAWN,
