@@ -22,7 +22,9 @@ static enum tally_err add_signer(struct trial *trial, const struct enrolled_sign
 {
     const struct entries *entries = trial->facts->entries;
     const bool acts =
-        signature->meaning == MEANING_AUTHOR || signature->meaning == MEANING_APPROVE;
+        trial->event->type == EVENT_DEPLOYMENT_ROLLED_BACK
+            ? signature->meaning == MEANING_EXECUTE
+            : signature->meaning == MEANING_AUTHOR || signature->meaning == MEANING_APPROVE;
     struct signer *signer = &trial->signers[trial->signers_count];
 
     for (uint32_t i = 0; i < trial->signers_count; i++) {
