@@ -1,7 +1,8 @@
-"""Status proofs for the reasons and warnings of feature levels 6 and 7. The script `record` writes these cases.
+"""Status proofs for the reasons and warnings of feature levels 6, 7 and 9. The script `record` writes these cases.
 
-Most histories run at both levels, because level 7 stores the same facts in other entries."""
+Most histories run at levels 6 and 7, because level 7 stores the same facts in other entries."""
 
+import json
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -232,11 +233,51 @@ def long_lineage(ledger: Ledger) -> Iterator[Case]:
     yield case
 
 
+def stops(ledger: Ledger) -> Iterator[Case]:
+    ledger.approve("quarantined-again")
+    root = good(*tally("adapter", "root", "--json", "quarantined-again")).json()["manifest_root"]
+    quarantine = {"manifest_root": root, "cause": "QUARANTINE_CAUSE_SAFETY"}
+    event = {"subject": "model/quarantined-again/version/1", "version_quarantined": quarantine}
+    Path("quarantine.json").write_text(json.dumps(event), encoding="utf-8")
+    for _ in range(2):  # `tally quarantine` would recognise its own record
+        ledger.by("reviewer", "append quarantine.json")
+    yield ledger.answer("quarantined-again", "quarantined", "A reviewer quarantined the version twice.")
+
+    ledger.base("doubtful-base")
+    ledger.approve("base-quarantined", base="doubtful-base")
+    ledger.by("steward", "base status --base=doubtful-base --status=quarantined --cause=safety")
+    yield ledger.answer("base-quarantined", "input_quarantined", "One person quarantined the base.")
+
+
+def rollbacks(ledger: Ledger) -> Iterator[Case]:
+    def roll_back(model: str, deployer: str) -> None:
+        ledger.approve(model)
+        ledger.deploy(model, "east")
+        ledger.by(deployer, f"deploy rollback --endpoint=east --from={model}/1 --to=restored/1 --cause=safety")
+
+    ledger.by("admin", "endpoint register --endpoint=east --environment=production --kind=online")
+    ledger.by("admin+admin2", "role grant --principal=owner --role=deployer --scope=endpoint/east")
+    ledger.approve("restored")
+    ledger.deploy("restored", "east")
+    roll_back("rolled-back", "deployer")
+    yield ledger.answer("rolled-back", "rolled_back", "A deployer of all endpoints rolled the version back for safety.")
+    roll_back("scoped", "owner")
+    description = "The deployer of one endpoint rolled the version back there for safety."
+    yield ledger.answer("rolled-back-here", "rolled_back", description, "scoped", {"endpoint": "east"})
+    yield ledger.warning("rolled-back-elsewhere", "rolled_back", description, "scoped")
+
+
 def cases(ledger: Ledger, level: int) -> Iterator[Case]:
     ledger.by("admin+admin2", "environment register --environment=production --kind=production")
     ledger.base("sound-base")
     for name in "sound-data", "holdout":
         ledger.dataset(name)
+    if level == 9:
+        while ledger.level < level:
+            ledger.upgrade()
+        yield from stops(ledger)
+        yield from rollbacks(ledger)
+        return
     approve_under_forged_policy(ledger, "admin3", "old-unvoted", "old-voted")
     histories = [forged_policies, endpoints, results, shared_weights, hosted, premises]
     if level == 7:

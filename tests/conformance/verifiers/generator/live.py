@@ -22,6 +22,7 @@ REASONS = {
     "quarantined": "blocked",
     "input_revoked": "blocked",
     "input_quarantined": "blocked",
+    "rolled_back": "blocked",
     "data_quarantined": "data-blocked",
     "data_withdrawn": "data-blocked",
     "evaluation_failed": "failed",
