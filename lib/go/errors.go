@@ -73,7 +73,7 @@ var codeTexts = map[Code]string{
 	ErrWrongLedger: "the data belongs to another ledger",
 	ErrNotApproved: "the artifact has no valid approval",
 	ErrRevoked:     "the artifact is revoked",
-	ErrBlocked:     "the artifact is quarantined, or an input is revoked or quarantined",
+	ErrBlocked:     "the artifact is quarantined or rolled back, or an input is revoked or quarantined",
 	ErrAbsent:      "the artifact is not registered as a version",
 	ErrTooLarge:    "a size limit is exceeded",
 	ErrSigners:     "a signature is missing or not accepted",

@@ -31,7 +31,7 @@ SERVER, COMPUTER = "tally.acme.example", "alice.acme.example"
 HOSTS = {**NODES, SERVER: "10.0.3.1", COMPUTER: "10.0.4.1"}
 URLS = {name: f"tls+tcp://{address}:7500" for name, address in NODES.items()}
 PAGE = Path(SOURCE, "docs/operations/upgrade.md").read_text()
-OLD_LEVEL, NEW_LEVEL = 8, 8  # the newest feature level of each release
+OLD_LEVEL, NEW_LEVEL = 8, 9  # the newest feature level of each release
 YES, REVOKED = 0, 21  # exit statuses
 APPROVED, REVOKED_BEFORE, REVOKED_DURING = "1", "2", "3"  # versions of one model, and the names of their folders
 NOTE = "The review found no faults.\n"
@@ -377,8 +377,7 @@ def main() -> None:
         story.configure_the_clients()
         story.nothing_is_lost(story.upgrade_under_load())
         story.finish()
-        if NEW_LEVEL > OLD_LEVEL:
-            story.raise_the_level()
+        story.raise_the_level()
     except SystemExit:
         for machine in story.machines:
             print(f"---- {machine.name}\n{machine.try_as_root('journalctl --unit=tally* --lines=15').text}")

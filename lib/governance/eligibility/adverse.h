@@ -8,7 +8,8 @@
 enum adverse_effect {
     ADVERSE_STOPS,
     ADVERSE_STOPS_LATER,
-    /* It stops only an earlier approval in one place, so a verdict decides. Otherwise it warns. */
+    /* It stops only an earlier approval in one place, so a verdict decides. Otherwise it
+     * warns. */
     ADVERSE_STOPS_THERE,
     ADVERSE_WARNS,
     /* The verdict of the record's own subject reads these two from the subject's state. */

@@ -19,7 +19,8 @@ struct eligibility_question {
     struct tally_hash root;   /* of the artifact */
     struct bytes environment; /* its name */
     /* endpoint/<name> instead of `environment`, or NULL. Call status_resolve() first, because
-     * eligibility_answer() reads it only for a rollback, and for a question about any prompt. */
+     * eligibility_answer() reads it only for a rollback, and for a question about any
+     * prompt. */
     const char *endpoint;
     const char *version; /* only as model/<m>/version/<v>; NULL: as any version */
     const char *model;   /* only as a version of model/<m>; NULL: of any model */

@@ -76,8 +76,8 @@ static bool is_for_elsewhere(const struct finding *finding, struct bytes environ
            !bytes_equal(text_bytes(finding->label), environment);
 }
 
-/* A rollback never blocks a new approval, because that is how it ends. The entries that are read
- * do not depend on the endpoint. */
+/* A rollback never blocks a new approval, because that is how it ends. The entries that are
+ * read do not depend on the endpoint. */
 static enum tally_err judge_rollback(struct inquiry *inquiry, struct verdict *verdict,
                                      struct concern *concern)
 {

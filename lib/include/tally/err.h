@@ -49,7 +49,8 @@ extern "C" {
     X(E_WRONG_LEDGER, 19, false, "the data belongs to a different ledger")                     \
     X(E_NOT_APPROVED, 20, false, "the artifact is not approved for this environment")          \
     X(E_REVOKED, 21, false, "the artifact is revoked")                                         \
-    X(E_BLOCKED, 22, false, "the artifact is quarantined, or an input is blocked")             \
+    X(E_BLOCKED, 22, false,                                                                    \
+      "the artifact is quarantined or rolled back, or an input is blocked")                    \
     X(E_ABSENT, 23, false, "the artifact is not registered")                                   \
     X(E_TOO_LARGE, 24, false, "a size limit is exceeded")                                      \
     X(E_SIGNERS, 25, false, "the signers are not the ones that the event requires")            \

@@ -159,7 +159,8 @@ static bool signature_counts(const struct event *event, const struct facts *fact
     if (event->type == EVENT_CORRECTION_RECORDED) return may_revoke_all(facts->govern, person);
     if (facts->in_force->version == 0)
         return person_may(person, event->type, event->subject, facts->govern->time_ms);
-    /* The policy decides on the roles, but may ask nothing of the second signer of a release. */
+    /* The policy decides on the roles, but may ask nothing of the second signer of a
+     * release. */
     return !event_releases(event) ||
            has_role_over(person, event->subject, facts->govern->time_ms);
 }

@@ -166,7 +166,8 @@ bool findings_same_series(const struct finding *older, const struct finding *new
     if (strcmp(older->subject, newer->subject) != 0) return false;
     if (newer->kind == FINDING_ADVISORY || newer->kind == FINDING_DEPRECATION) return status;
     if (older->kind != newer->kind) return false;
-    /* Each revocation and withdrawal is kept, and so is each quarantine below feature level 9. */
+    /* Each revocation and withdrawal is kept, and so is each quarantine below feature level
+     * 9. */
     if (newer->kind < FINDING_FAILURE && !newer->personal) return false;
     /* An ending can turn out not to count, or can leave the finding in force for others. */
     if (newer->kind == FINDING_QUARANTINE && older->endings_count > 0) return false;

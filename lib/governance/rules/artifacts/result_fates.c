@@ -200,8 +200,8 @@ static uint64_t reviewed_before(const struct suite_results *suite, uint32_t at)
     return newest;
 }
 
-/* Does `other` miss the limit whenever `one` does? From feature level 9 on, it must also miss an
- * absolute limit on a value by at least as much. */
+/* Does `other` miss the limit whenever `one` does? From feature level 9 on, it must also miss
+ * an absolute limit on a value by at least as much. */
 static bool misses_too(const struct result_uses *uses, const struct threshold *limit,
                        const struct full_result *other, const struct full_result *one)
 {

@@ -15,7 +15,8 @@ bool rollbacks_stops(const struct event *event, const struct facts *facts)
 }
 
 /* Could the signers have rolled back every present and future endpoint of the environment? A
- * policy can except single endpoints from a role, but those of other environments do not matter. */
+ * policy can except single endpoints from a role, but those of other environments do not
+ * matter. */
 static enum tally_err covers_environment(const struct facts *facts,
                                          const struct authority *authority, bool *ret_covers)
 {

@@ -1,8 +1,8 @@
 /* rollbacks - Makes a rollback for safety or fairness a stop, from feature level 9 on.
  *
  * Its finding is stored with the weights of the artifact that was live (findings.h), and a
- * verdict decides which approvals it stops (eligibility/verdict.h). Results live in the entries'
- * arena; errors are those of the entries. */
+ * verdict decides which approvals it stops (eligibility/verdict.h). Results live in the
+ * entries' arena; errors are those of the entries. */
 #ifndef ARTIFACTS_ROLLBACKS_H
 #define ARTIFACTS_ROLLBACKS_H
 

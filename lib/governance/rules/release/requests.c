@@ -226,8 +226,8 @@ enum tally_err votes_mark_counted(struct facts *facts)
 
 /* An approval or its withdrawal ends every older request. Otherwise the votes on a second old
  * request could renew the approval or bring it back. So do a request that replaces it, and a
- * rejection, a withdrawal or a stopping rollback of a version with the same behaviour. `index` is that of the
- * request's record. */
+ * rejection, a withdrawal or a stopping rollback of a version with the same behaviour. `index`
+ * is that of the request's record. */
 static enum tally_err is_superseded(const struct entries *entries, uint32_t level,
                                     const char *version, const struct request *request,
                                     uint64_t index, bool *ret_superseded)
