@@ -249,7 +249,8 @@ set(main
   behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted job_keys
   mistakes onboard policy_report prompts repeated_jobs root signer_add signers silent_server stops workflow
   # gates and libraries
-  enforcement exec known_links library observer old_node python refused_stops round_trips static store store_distance store_ollama switch
+  enforcement exec known_links library lost_stops observer old_node python refused_stops round_trips static store store_distance
+  store_ollama switch
   # the server, the console and the notifier
   console_files console_reports curl_example gateway gateway_keys job_signer notify officer_week rpc_access rpc_faults serve
   serve_barriers sign_in_claims sign_in_tokens

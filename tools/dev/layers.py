@@ -158,7 +158,7 @@ THIRD = {
     "event2": r"lib/(wire/http/url|http_server/\w+)\.c|tests/bench/bench_gateway\.c",
     "llhttp.h": r"lib/http_server/reader\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
-    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/recorder|client/workflow|base)/[\w/]+|lib/gate/check/(known_members|last_answer)|lib/wire/http/job_token|lib/client/server_link|lib/client/job/\w+|lib/ledger/views/naming|(lib/(auditor|bucket|cli|gate/models|output|pending)|tools/server|tools/tally/\w+)/[\w/]+|tools/tally/main|tools/verifier/(audit/)?\w+|node/main|node/run/memory)\.c",
+    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/recorder|client/workflow|base)/[\w/]+|lib/gate/check/(known_members|last_answer|seen_stop|stop_store)|lib/wire/http/job_token|lib/client/server_link|lib/client/job/\w+|lib/ledger/views/naming|(lib/(auditor|bucket|cli|gate/models|output|pending)|tools/server|tools/tally/\w+)/[\w/]+|tools/tally/main|tools/verifier/(audit/)?\w+|node/main|node/run/memory)\.c",
     "zlib.h": r"lib/artifact/formats/inflate\.c|lib/wire/http/client\.c",
     "utf8proc.h": r"lib/base/(bytes|text/\w+)\.c|tools/server/console/search_text\.c|tests/unit/base/test_encoding\.c",
     "zstd.h": r"lib/artifact/formats/zstandard\.c",

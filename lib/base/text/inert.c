@@ -41,3 +41,8 @@ size_t inert_copy(struct bytes text, bool lines, char *to)
     to[at] = '\0';
     return at;
 }
+
+void inert_hold(char *to, size_t size, const char *text)
+{
+    (void)inert_copy(bytes_of(text, text == NULL ? 0 : strnlen(text, size - 1)), false, to);
+}

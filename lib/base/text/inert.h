@@ -20,5 +20,7 @@ bool inert_is_active(uint32_t character);
  * With `lines`, newlines are kept, CR LF becomes a newline and a tab becomes a space. `to`
  * needs text.size + 1 bytes, and may be text.data. */
 size_t inert_copy(struct bytes text, bool lines, char *to);
+/* Copy as much of a string as fits into `size` bytes, without active characters. NULL is "". */
+void inert_hold(char *to, size_t size, const char *text);
 
 #endif

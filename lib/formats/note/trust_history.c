@@ -89,17 +89,33 @@ bool trust_history_has_members(struct bytes history)
     return false;
 }
 
-bool trust_history_has_recovery(struct bytes history, struct trust_end from)
+static bool take_recovery(struct bytes *history, struct trust_end *ret_end)
 {
-    struct trust_end end;
     struct bytes line;
 
-    while (take_line(&history, &line))
+    while (take_line(history, &line))
         if (bytes_skip(&line, text_bytes(recovery)) &&
-            bytes_skip(&line, text_bytes("until ")) && parse_end(line, &end) &&
-            end.records == from.records && end.time_ms == from.time_ms)
+            bytes_skip(&line, text_bytes("until ")) && parse_end(line, ret_end))
             return true;
     return false;
+}
+
+bool trust_history_has_recovery(struct bytes history, struct trust_end from)
+{
+    for (struct trust_end end; take_recovery(&history, &end);)
+        if (end.records == from.records && end.time_ms == from.time_ms) return true;
+    return false;
+}
+
+struct trust_kept trust_history_kept_since(struct bytes history, uint64_t time_ms)
+{
+    struct trust_kept kept = {.records = UINT64_MAX};
+
+    for (struct trust_end end; take_recovery(&history, &end);) {
+        if (end.time_ms > time_ms && end.records < kept.records) kept.records = end.records;
+        kept.lists_recovery |= end.time_ms == time_ms;
+    }
+    return kept;
 }
 
 static bool same_policy(struct bytes a, struct bytes b)

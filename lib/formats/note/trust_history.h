@@ -34,6 +34,13 @@ bool trust_history_has_members(struct bytes history);
 /* Does it list this recovery? */
 bool trust_history_has_recovery(struct bytes history, struct trust_end from);
 
+/* What the recoveries after some time have left of the records that existed then. */
+struct trust_kept {
+    uint64_t records;    /* the fewest that one of them kept; UINT64_MAX if there is none */
+    bool lists_recovery; /* the history has a recovery at exactly that time */
+};
+struct trust_kept trust_history_kept_since(struct bytes history, uint64_t time_ms);
+
 /* Record that the policy of the trust file `before` ended, unless `after` has the same one. */
 void trust_history_put_change(struct bytes_writer *writer, struct bytes before,
                               struct bytes after, struct trust_end end);

@@ -448,9 +448,14 @@ const struct trust *receipt_trust(const struct tally_receipt *receipt)
     return receipt_judge_trust(((const struct checked *)receipt)->judge);
 }
 
+const struct trust_chain *receipt_chain(const struct tally_receipt *receipt)
+{
+    return ((const struct checked *)receipt)->judge->chain;
+}
+
 uint64_t receipt_recovered_ms(const struct tally_receipt *receipt)
 {
-    return trust_chain_recovered_ms(((const struct checked *)receipt)->judge->chain);
+    return trust_chain_recovered_ms(receipt_chain(receipt));
 }
 
 struct stop_position receipt_judge_history(const struct receipt_judge *judge)

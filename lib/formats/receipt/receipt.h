@@ -78,6 +78,7 @@ TALLY_NODISCARD enum tally_err receipt_verify(struct receipt_verifier by, struct
 
 /* Return the trust file of the receipt's judge, with the changes that it has followed. */
 const struct trust *receipt_trust(const struct tally_receipt *receipt);
+const struct trust_chain *receipt_chain(const struct tally_receipt *receipt); /* as a chain */
 /* Return the extra data of the receipt's proof file. It lives as long as the receipt. */
 const struct proof_extra *receipt_extra(const struct tally_receipt *receipt);
 /* Return the policy that accepted the receipt's checkpoint, and the witnesses that cosigned it.

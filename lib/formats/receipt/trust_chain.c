@@ -159,6 +159,11 @@ bool trust_chain_has_recovery(const struct trust_chain *chain, uint64_t size, ui
                                       (struct trust_end){size, time_ms});
 }
 
+struct bytes trust_chain_history(const struct trust_chain *chain)
+{
+    return buffer_bytes(chain->history);
+}
+
 const char *trust_chain_trouble(const struct trust_chain *chain)
 {
     return chain->trouble.text;

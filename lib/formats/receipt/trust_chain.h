@@ -36,6 +36,8 @@ const struct trust *trust_chain_now(const struct trust_chain *chain);
 uint64_t trust_chain_recovered_ms(const struct trust_chain *chain);
 /* Is a recovery known that kept `size` records at this time? */
 bool trust_chain_has_recovery(const struct trust_chain *chain, uint64_t size, uint64_t time_ms);
+/* Return the lines of the history, for the functions of trust_history.h. They are borrowed. */
+struct bytes trust_chain_history(const struct trust_chain *chain);
 
 /* Follow one link. Returns false, with nothing changed, if the link is not newer than the file
  * or cannot be followed. trust_chain_trouble() then describes the first link of this ledger

@@ -19,6 +19,7 @@
 #include "gate/check/known_members.h"
 #include "gate/check/last_answer.h"
 #include "gate/check/layers.h"
+#include "gate/check/lost_stops.h"
 #include "gate/enforcement/assessment.h"
 #include "gate/enforcement/writable.h"
 
@@ -67,6 +68,7 @@ static enum tally_err decide_from_own_state(void *context, const struct tally_ga
                                             struct tally_diag *diag)
 {
     struct poll *poll = context;
+    struct seen_stop stop;
 
     poll->known_size = last_answer_assess(&(struct cache){gate, question}).size;
     const enum tally_err polled = poll->cluster.calls->poll_nodes(
@@ -79,6 +81,8 @@ static enum tally_err decide_from_own_state(void *context, const struct tally_ga
         return polled;
     }
     if (poll->worst.answer == NULL) return fail(diag, TALLY_E_TIMEOUT, "no node answered");
+    if (lost_stops_hear(gate, question, poll->worst.answer, &stop))
+        lost_stops_keep(gate->cache, &stop);
     const enum tally_err err =
         gate_result_of_reply(question, &poll->worst, TALLY_E_PROOF, "", ret_result);
 
@@ -318,6 +322,8 @@ static enum tally_err look_up_version(struct cluster cluster, const struct cache
     struct gate_result *result = (struct gate_result *)found;
     const uint8_t *root = result->question.check.manifest_root;
 
+    err = lost_stops_apply(cache->gate, result);
+    if (err != TALLY_OK) return gate_result_return(result, err, &result);
     err = cache_store(&(struct cache){cache->gate, &result->question}, result, diag);
     gate_remember(cache->gate, result);
     known_members_learn(cluster, cache->gate, result);

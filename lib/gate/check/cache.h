@@ -19,6 +19,8 @@
  * environment. It never answers, but keeps an older yes, which was still on its way, out of all
  * subdirectories.
  *
+ * The directory stops belongs to stop_store.h.
+ *
  * If the trust file requires outside witnesses, a no is stored with the members' cosignatures
  * alone. Such a proof never answers yes, whatever the question is.
  *

@@ -14,18 +14,21 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "client/perform.h"
 #include "client/workflow/register/differences.h"
 #include "crypto/hash.h"
 #include "formats/event/content_key.h"
 #include "formats/event/hosted.h"
+#include "formats/receipt/receipt.h"
 #include "gate/check/cache.h"
 #include "gate/check/gate_internal.h"
 #include "gate/check/kept.h"
 #include "gate/check/known_members.h"
 #include "gate/check/known_stops.h"
 #include "gate/check/last_answer.h"
+#include "gate/check/lost_stops.h"
 #include "gate/check/result.h"
 #include "governance/eligibility/mismatch.h"
 
@@ -217,6 +220,26 @@ struct nodes {
     struct gate_seen seen; /* for the last question */
 };
 
+/* Passes on a result, which becomes a no if a recovery has lost a stop that concerns it. */
+static enum tally_err keep_lost_stops(const struct tally_gate *gate, struct gate_result *result,
+                                      struct gate_result **ret_result)
+{
+    if (gate->cache != NULL && result->status != NULL &&
+        receipt_recovered_ms(result->status->receipt) != 0)
+        last_answer_hand_over(gate, result);
+    return gate_result_return(result, lost_stops_apply(gate, result), ret_result);
+}
+
+static enum tally_err ask_nodes(struct nodes *nodes, const struct tally_gate *gate,
+                                const struct tally_question *question,
+                                struct gate_result **ret_result, struct tally_diag *diag)
+{
+    struct gate_result *result = NULL;
+
+    TRY(gate_ask(nodes->cluster, gate, question, &nodes->seen, &result, diag));
+    return keep_lost_stops(gate, result, ret_result);
+}
+
 /* Answers one question, from the nodes or from the cache. A reachable node is asked even after
  * the check has turned to the cache, because it may know a no.
  *
@@ -231,15 +254,14 @@ static enum tally_err decide_from_nodes(void *context, const struct tally_gate *
 
     nodes->objection |= seen->objection;
     *seen = (struct gate_seen){0};
-    if (gate->cache == NULL)
-        return gate_ask(nodes->cluster, gate, question, seen, ret_result, diag);
+    if (gate->cache == NULL) return ask_nodes(nodes, gate, question, ret_result, diag);
     const struct cache cache = {gate, question};
     struct tally_diag why = {"the nodes are taken to be unreachable"};
     struct gate_result *result = NULL;
     const bool asks_nodes = !gate_in_outage(gate) || nodes->reachable;
     enum tally_err err = TALLY_E_TIMEOUT;
 
-    if (asks_nodes) err = gate_ask(nodes->cluster, gate, question, seen, &result, &why);
+    if (asks_nodes) err = ask_nodes(nodes, gate, question, &result, &why);
     nodes->reachable = seen->yes || seen->no;
     nodes->outage = err == TALLY_E_TIMEOUT && gate->source != TALLY_CACHE_ONLINE;
     if (err == TALLY_OK)
@@ -249,10 +271,13 @@ static enum tally_err decide_from_nodes(void *context, const struct tally_gate *
     if (may_be_no && cache_forget(&cache, NULL, CACHE_ONE_ENVIRONMENT, diag) != TALLY_OK)
         return TALLY_E_IO;
     if (!nodes->outage) return fail(diag, err, "%s", why.text);
-    if (nodes->silent) return cache_load(&cache, why.text, ret_result, diag);
-    err = gate_answer_in_outage(nodes->cluster, &cache, why.text, seen, ret_result, diag);
-    nodes->silent = !seen->response;
-    return err;
+    if (nodes->silent) {
+        err = cache_load(&cache, why.text, &result, diag);
+    } else {
+        err = gate_answer_in_outage(nodes->cluster, &cache, why.text, seen, &result, diag);
+        nodes->silent = !seen->response;
+    }
+    return err == TALLY_OK ? keep_lost_stops(gate, result, ret_result) : err;
 }
 
 static enum tally_cache_source next_source(const struct nodes *nodes,

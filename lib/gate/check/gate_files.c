@@ -441,20 +441,6 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
 
 static const char from_files[] = "this no follows from the files, and not from the ledger";
 
-/* Turns the ledger's yes into a no. Its proof is dropped, because it still verifies as a
- * yes. */
-static void overrule(struct gate_result *result, enum tally_err no, const char *reason,
-                     struct tally_cause cause, const char *unverified)
-{
-    ASSERT(no != TALLY_OK);
-    result->answer.check.answer = no;
-    result->answer.reason = reason;
-    result->answer.cause = cause;
-    result->answer.valid_until_ms = 0;
-    result->public.proof = (struct tally_bytes){0};
-    gate_result_doubt(result, no, unverified);
-}
-
 /* Versions with one key share their results, so a false key may have borrowed the passes. */
 static enum tally_err judge_behaviour(struct gate_result *result,
                                       const struct gate_folder *folder)
@@ -476,8 +462,8 @@ static enum tally_err judge_behaviour(struct gate_result *result,
                    "artifact's results",
                    answer->check.version);
     answer->check.why = arena_strdup(result->arena, text.text);
-    overrule(result, TALLY_E_NOT_APPROVED, "wrong_behaviour",
-             cause_of_version(answer, "wrong_behaviour"), from_files);
+    gate_result_overrule(result, TALLY_E_NOT_APPROVED, "wrong_behaviour",
+                         cause_of_version(answer, "wrong_behaviour"), from_files);
     return answer->check.why == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
@@ -488,9 +474,9 @@ static void judge_hosted(struct gate_result *result, const struct tally_hash *di
 
     if (!gate_is_yes(result) || hosted_is_answered(digests, answer->hosted)) return;
     answer->check.why = "the approved version was not registered as this hosted model";
-    overrule(result, TALLY_E_NOT_APPROVED, "not_approved",
-             cause_of_version(answer, CAUSE_OTHER_VERSION),
-             "the node's yes was for another artifact");
+    gate_result_overrule(result, TALLY_E_NOT_APPROVED, "not_approved",
+                         cause_of_version(answer, CAUSE_OTHER_VERSION),
+                         "the node's yes was for another artifact");
 }
 
 /* ---- a strict check -------------------------------------------------------------------- */
@@ -505,8 +491,8 @@ static enum tally_err add_warning(struct gate_result *result, struct tally_cause
         return TALLY_E_NO_MEMORY;
     answer->check.why = "the artifact is approved, but its files fail a strict check";
     answer->check.warning = answer->warnings[0].text;
-    overrule(result, TALLY_E_WARNING, "warning", cause_of_strict(&answer->warning_causes[0]),
-             from_files);
+    gate_result_overrule(result, TALLY_E_WARNING, "warning",
+                         cause_of_strict(&answer->warning_causes[0]), from_files);
     return TALLY_OK;
 }
 

@@ -5,6 +5,7 @@
  *   identities.c  asks about both identities of an Ollama model
  *   gate_files.c  compares the files behind a yes with their registration, and may ask again
  *   ask.c         asks the nodes one question, and verifies their answer
+ *   lost_stops.c  turns an answer into a no if a recovery has lost a stop that concerns it
  *   outage.c      answers from the cache, unless a node's own state has a later no
  *
  * The client's rules for threads apply. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "formats/receipt/receipt.h"
 #include "formats/stops/stop_keys.h"
@@ -46,6 +47,21 @@ static enum tally_err read_content(const struct gate_result *proven, struct byte
 
     if (err == TALLY_OK || err == TALLY_E_NO_MEMORY) return err;
     *ret_content = (struct content){.first = ""}; /* the answer did not read this entry */
+    return TALLY_OK;
+}
+
+enum tally_err known_stops_contents(const struct gate_result *proven,
+                                    struct proven_contents *ret_contents)
+{
+    const struct proof_extra *extra = receipt_extra(proven->status->receipt);
+    struct content content;
+
+    *ret_contents = (struct proven_contents){.count = 0};
+    for (uint32_t i = 0; i < extra->shown_count; i++) {
+        if (!is_content(extra->shown[i].key)) continue;
+        TRY(read_content(proven, extra->shown[i].key, &content));
+        TRY(ARENA_APPEND(proven->arena, ret_contents->items, ret_contents->count, content));
+    }
     return TALLY_OK;
 }
 

@@ -23,19 +23,13 @@
 #include "crypto/hash.h"
 #include "formats/receipt/receipt.h"
 #include "gate/check/layers.h"
+#include "gate/check/lost_stops.h"
 #include "gate/enforcement/assessment.h"
 #include "governance/eligibility/cause.h"
 
 enum { RECORD_SIZE_MAX = 8192, NAME_SIZE = 32 };
 
 /* ---- one record ------------------------------------------------------------------------ */
-
-/* The text can come from a node, and can be cut inside a character. */
-static void copy_text(char *to, size_t size, const char *text)
-{
-    (void)snprintf(to, size, "%s", text);
-    (void)inert_copy(text_bytes(to), false, to);
-}
 
 static enum last_answer_scope scope_of(const struct tally_answer *answer)
 {
@@ -58,9 +52,9 @@ struct last_answer last_answer_of(const struct tally_gate *gate,
 
     /* A stored yes supersedes a stored no, so an unverified response is not enough. */
     ASSERT(IMPLIES(to.code == TALLY_OK, result->verified));
-    copy_text(to.reason, sizeof to.reason, answer->reason);
-    copy_text(to.environment, sizeof to.environment, answer->check.environment);
-    copy_text(to.why.text, sizeof to.why.text, answer->check.why);
+    inert_hold(to.reason, sizeof to.reason, answer->reason);
+    inert_hold(to.environment, sizeof to.environment, answer->check.environment);
+    inert_hold(to.why.text, sizeof to.why.text, answer->check.why);
     to.with_files |= text_same(answer->reason, "wrong_behaviour");
     if (result->status == NULL) return to;
     to.recovered_ms = receipt_recovered_ms(result->status->receipt);
@@ -76,7 +70,7 @@ struct last_answer last_answer_of_error(enum tally_err err, const char *why)
     struct last_answer to = {.code = err, .reason = "unspecified", .time_ms = clock_wall_ms()};
 
     ASSERT(err != TALLY_OK); /* the record would count as a verified yes */
-    copy_text(to.why.text, sizeof to.why.text, why);
+    inert_hold(to.why.text, sizeof to.why.text, why);
     return to;
 }
 
@@ -84,12 +78,12 @@ struct last_answer last_answer_of_error(enum tally_err err, const char *why)
 static char *encode(const struct last_answer *answer)
 {
     json_t *json = json_pack(
-        "{si si ss ss ss sI sI sI sI sb sb}", "code", (int)answer->code, "scope",
+        "{si si ss ss ss sI sI sI sI sb sb sb}", "code", (int)answer->code, "scope",
         (int)answer->scope, "reason", answer->reason, "environment", answer->environment, "why",
         answer->why.text, "size", (json_int_t)answer->size, "recovered_ms",
         (json_int_t)answer->recovered_ms, "time_ms", (json_int_t)answer->time_ms,
         "valid_until_ms", (json_int_t)answer->valid_until_ms, "with_files", answer->with_files,
-        "withdrawn", answer->withdrawn);
+        "withdrawn", answer->withdrawn, "stop_stored", !answer->only_here);
     char *text = json_tree_text(json, JSON_INDENT(2));
 
     json_decref(json);
@@ -119,10 +113,11 @@ static bool decode(const json_t *json, struct last_answer *to)
                              .recovered_ms = (uint64_t)out_number_in(json, "recovered_ms"),
                              .time_ms = (uint64_t)out_number_in(json, "time_ms"),
                              .valid_until_ms = (uint64_t)out_number_in(json, "valid_until_ms"),
-                             .with_files = out_true_in(json, "with_files")};
-    copy_text(to->reason, sizeof to->reason, out_text_in(json, "reason"));
-    copy_text(to->environment, sizeof to->environment, out_text_in(json, "environment"));
-    copy_text(to->why.text, sizeof to->why.text, out_text_in(json, "why"));
+                             .with_files = out_true_in(json, "with_files"),
+                             .only_here = !out_true_in(json, "stop_stored")};
+    inert_hold(to->reason, sizeof to->reason, out_text_in(json, "reason"));
+    inert_hold(to->environment, sizeof to->environment, out_text_in(json, "environment"));
+    inert_hold(to->why.text, sizeof to->why.text, out_text_in(json, "why"));
     to->withdrawn = json_object_get(json, "withdrawn") != NULL
                         ? out_true_in(json, "withdrawn")
                         : saved_text_is_withdrawal(to->code, to->why.text);
@@ -191,6 +186,11 @@ static void name_record(const struct records *records, const char *name, char to
     (void)snprintf(to, DISK_PATH_MAX, "%s/%.*s", records->directory, NAME_SIZE, name);
 }
 
+static bool is_record(const char *name)
+{
+    return strlen(name) == NAME_SIZE && !file_is_temporary(name);
+}
+
 /* Returns false if there is no such record. */
 static bool read_record(const struct records *records, const char *name, struct last_answer *to)
 {
@@ -216,12 +216,12 @@ static bool read_record(const struct records *records, const char *name, struct 
     return true;
 }
 
-static enum tally_err write_record(const struct records *records,
+static enum tally_err write_record(const struct records *records, const char *name,
                                    const struct last_answer *answer, struct tally_diag *diag)
 {
     char path[DISK_PATH_MAX], *text = encode(answer);
 
-    name_record(records, records->own, path);
+    name_record(records, name, path);
     const enum tally_err err = text == NULL ? fail(diag, TALLY_E_IO, "out of memory")
                                             : file_write(path, text_bytes(text), 0644, diag);
 
@@ -278,8 +278,8 @@ static bool find_covering(const struct records *records, const struct last_answe
     for (const struct dirent *entry; (entry = readdir(records->locked)) != NULL;) {
         const char *name = entry->d_name;
 
-        if (strlen(name) != NAME_SIZE || file_is_temporary(name) ||
-            strcmp(name, records->own) == 0 || !read_record(records, name, &other) ||
+        if (!is_record(name) || strcmp(name, records->own) == 0 ||
+            !read_record(records, name, &other) ||
             !covers(&other, records->cache->question, yes))
             continue;
         if (!found || other.scope > ret_no->scope) *ret_no = other;
@@ -326,9 +326,56 @@ enum tally_err last_answer_store(const struct cache *cache, const struct last_an
 
     if (err == TALLY_OK &&
         (!read_record(&records, records.own, &stored) || is_news(answer, &stored)))
-        err = write_record(&records, answer, diag);
+        err = write_record(&records, records.own, answer, diag);
     records_unlock(&records);
     return err;
+}
+
+static void hand_over(const struct tally_gate *gate, const struct gate_result *result,
+                      const struct last_answer *no)
+{
+    const bool is_of_input =
+        text_begins(no->reason, "input_") || text_begins(no->reason, "data_");
+    struct tally_answer answer = result->answer;
+    struct seen_stop stop;
+
+    answer.check.answer = no->code;
+    answer.check.why = no->why.text;
+    answer.check.size = no->size;
+    answer.reason = no->reason;
+    answer.cause = cause_of_kind(no->withdrawn ? CAUSE_APPROVAL_WITHDRAWN : no->reason);
+    if (text_same(no->reason, "unspecified") || text_same(no->reason, "wrong_behaviour"))
+        return; /* the ledger did not give this no */
+    if (!is_of_input) answer.cause.subject = answer.check.version;
+    if (!lost_stops_hear(gate, &result->question, &answer, &stop)) return;
+    stop.since_ms = no->time_ms;
+    lost_stops_keep(gate->cache, &stop);
+}
+
+/* A recovery raises the feature level, so a gate may be upgraded after it saw the stop. */
+void last_answer_hand_over(const struct tally_gate *gate, const struct gate_result *result)
+{
+    const struct cache cache = {gate, &result->question};
+    struct records records;
+    struct last_answer no;
+
+    records_name(&cache, &records);
+    const bool locked = records_lock(&records, LOCK_EX, NULL) == TALLY_OK;
+
+    for (const struct dirent *entry; locked && (entry = readdir(records.locked)) != NULL;) {
+        const char *name = entry->d_name;
+
+        if (!is_record(name) || !read_record(&records, name, &no) || !no.only_here ||
+            no.code == TALLY_OK)
+            continue;
+        if (no.scope != LAST_ANSWER_EVERYWHERE &&
+            strcmp(no.environment, result->answer.check.environment) != 0)
+            continue;
+        hand_over(gate, result, &no);
+        no.only_here = false;
+        (void)!write_record(&records, name, &no, NULL);
+    }
+    records_unlock(&records);
 }
 
 /* ---- reading --------------------------------------------------------------------------- */

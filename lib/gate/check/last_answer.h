@@ -36,6 +36,7 @@ struct last_answer {
     uint64_t valid_until_ms;     /* of a yes, or 0 */
     bool withdrawn;              /* as in struct tally_assessment */
     bool with_files;             /* the files, or their digests, took part in the answer */
+    bool only_here;              /* a release up to 0.8.0 saved it, and had no stop_store.h */
 };
 
 /* `result` is a no, or a verified yes of that gate. */
@@ -49,6 +50,10 @@ struct last_answer last_answer_of_error(enum tally_err err, const char *why);
 TALLY_NODISCARD enum tally_err last_answer_store(const struct cache *cache,
                                                  const struct last_answer *answer,
                                                  struct tally_diag *diag);
+
+/* Passes the stops that only these records have to lost_stops_keep(), once. `result` is about
+ * the same artifact, and supplies what they lack. It may fail silently. */
+void last_answer_hand_over(const struct tally_gate *gate, const struct gate_result *result);
 
 /* Notes that a question about the artifact is about to be asked. It may fail silently. */
 void last_answer_expect(const struct cache *cache);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/inert.h"
@@ -144,6 +145,18 @@ enum tally_err gate_result_of_reply(const struct tally_question *question,
     take_reply(*ret_result, reply);
     gate_result_doubt(*ret_result, defect, why);
     return TALLY_OK;
+}
+
+void gate_result_overrule(struct gate_result *result, enum tally_err no, const char *reason,
+                          struct tally_cause cause, const char *unverified)
+{
+    ASSERT(no != TALLY_OK);
+    result->answer.check.answer = no;
+    result->answer.reason = reason;
+    result->answer.cause = cause;
+    result->answer.valid_until_ms = 0;
+    result->public.proof = (struct tally_bytes){0};
+    gate_result_doubt(result, no, unverified);
 }
 
 enum tally_err gate_result_keep_proof(struct gate_result *result, struct bytes proof)

@@ -83,6 +83,10 @@ bool gate_predates_trust_file(const struct trust_chain *chain,
 
 /* Marks a result as unverified. */
 void gate_result_doubt(struct gate_result *result, enum tally_err defect, const char *why);
+/* Turns the ledger's answer into the gate's own no, whose text the caller sets. The proof is
+ * dropped, because it still verifies as that answer. The result borrows the strings. */
+void gate_result_overrule(struct gate_result *result, enum tally_err no, const char *reason,
+                          struct tally_cause cause, const char *unverified);
 /* If the question is strict, applies mismatch_refuse() to the answer and its proven status. */
 void gate_result_refuse_mismatch(struct gate_result *result);
 /* Attaches a copy of a proof. Errors: TALLY_E_NO_MEMORY. */

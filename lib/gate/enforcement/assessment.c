@@ -101,6 +101,7 @@ struct tally_assessment assessment_of_result(const struct tally_gate_result *res
                                                       answer->check.why, answer->check.size);
 
         no.withdrawn = cause_is_withdrawal(answer);
+        no.lost_stop = cause_is_lost_stop(answer);
         return no;
     }
     return (struct tally_assessment){.outcome = TALLY_OUTCOME_YES,
@@ -127,9 +128,10 @@ static bool is_recovering(const struct tally_assessment *latest)
 }
 
 /* A recovered ledger can have fewer records than the lost one, so a no outweighs a smaller
- * answer only while that could be a replay. */
+ * answer only while that could be a replay. The no for a lost stop is of the recovered ledger. */
 static bool outweighs(const struct tally_assessment *no, const struct tally_assessment *latest)
 {
+    if (latest->lost_stop) return false;
     return !is_answer(latest) || (latest->size < no->size && is_within(no, REPLAY_MS));
 }
 

@@ -92,20 +92,13 @@ void answer_state_doubt(struct answer_state *state, bool forgets_position)
 
 /* ---- outcomes ---- */
 
-/* The text can come from a node, and can be cut inside a character. */
-static void hold_text(char *to, size_t size, const char *text)
-{
-    (void)snprintf(to, size, "%s", text);
-    (void)inert_copy(text_bytes(to), false, to);
-}
-
 static struct held_cause hold_cause(const struct tally_cause *cause)
 {
     struct held_cause held = {.record = cause->record, .deadline_ms = cause->deadline_ms};
 
-    hold_text(held.kind, sizeof held.kind, cause->kind);
-    hold_text(held.subject, sizeof held.subject, cause->subject);
-    hold_text(held.suite, sizeof held.suite, cause->suite);
+    inert_hold(held.kind, sizeof held.kind, cause->kind);
+    inert_hold(held.subject, sizeof held.subject, cause->subject);
+    inert_hold(held.suite, sizeof held.suite, cause->suite);
     return held;
 }
 

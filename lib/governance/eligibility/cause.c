@@ -32,8 +32,14 @@ enum tally_err cause_copy(struct arena *arena, struct tally_cause from,
 
 bool cause_is_withdrawal(const struct tally_answer *answer)
 {
-    return answer->check.answer == TALLY_E_NOT_APPROVED &&
-           text_same(answer->cause.kind, CAUSE_APPROVAL_WITHDRAWN);
+    if (answer->check.answer != TALLY_E_NOT_APPROVED) return false;
+    return cause_is_lost_stop(answer) ? text_same(answer->reason, "not_approved")
+                                      : text_same(answer->cause.kind, CAUSE_APPROVAL_WITHDRAWN);
+}
+
+bool cause_is_lost_stop(const struct tally_answer *answer)
+{
+    return text_same(answer->cause.kind, CAUSE_LOST_STOP);
 }
 
 struct tally_cause cause_of_strict(const struct tally_cause *warning)

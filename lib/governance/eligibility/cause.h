@@ -15,6 +15,7 @@
 #define CAUSE_APPROVAL_WITHDRAWN     "approval_withdrawn"
 #define CAUSE_OTHER_VERSION          "other_version"
 #define CAUSE_REGISTRATION_RETRACTED "registration_retracted"
+#define CAUSE_LOST_STOP              "lost_stop" /* only a gate gives it, with any reason */
 
 /* A cause with its kind and its record; further members are given by name. */
 #define CAUSE(name, index, ...)                                                                \
@@ -30,6 +31,8 @@ TALLY_NODISCARD enum tally_err cause_copy(struct arena *arena, struct tally_caus
 
 /* Is the answer a no because an approval was withdrawn? */
 bool cause_is_withdrawal(const struct tally_answer *answer);
+/* Is it the no of a gate for a stop that a recovery has lost? */
+bool cause_is_lost_stop(const struct tally_answer *answer);
 /* Returns the cause of a strict no, which names the record of the given warning. It borrows. */
 struct tally_cause cause_of_strict(const struct tally_cause *warning);
 

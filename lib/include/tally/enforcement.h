@@ -66,6 +66,8 @@ struct tally_assessment {
     /* True if the gate asked through a server's address. An unreachable server does not show
      * that the ledger is down, so TALLY_FAIL_OPEN then tolerates nothing. */
     bool through_server;
+    /* True for the gate's own no for a stop that a recovery of the ledger has lost. */
+    bool lost_stop;
     /* The number of records that the answer reflects, or 0. */
     uint64_t size;
     /* When the last yes was confirmed, and when it expires, since 1970; 0 if unknown. */

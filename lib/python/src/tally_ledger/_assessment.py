@@ -73,6 +73,8 @@ class Assessment:
         """The cause of the ledger's no, of which an assessment keeps only the kind."""
         if not self.is_no or not self.reason:
             return None
+        if self.struct().lost_stop:
+            return Cause("lost_stop")
         return Cause("approval_withdrawn" if self.struct().withdrawn else self.reason)
 
     @property

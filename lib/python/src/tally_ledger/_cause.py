@@ -19,7 +19,8 @@ class Cause:
     Attributes:
         kind: The answer's `reason`, or a kind that says more. A "not_approved" can have the kinds
             "never_approved", "approval_withdrawn" and "other_version", and a "retired" the kind
-            "registration_retracted". Later releases may add kinds.
+            "registration_retracted". A stop that a recovery of the ledger has lost has the kind
+            "lost_stop". Later releases may add kinds.
         record: The index of the record that causes the no, such as a revocation; or None.
         subject: The subject of that record, such as "base/llama". Without a record, it is the
             version that the cause is about, or "".

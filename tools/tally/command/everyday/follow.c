@@ -81,7 +81,8 @@ static void log_tolerated(struct follow *follow, enum tally_enforcement mode)
 
     if (follow->action == TALLY_ACTION_TOLERATE) {
         (void)print_end(follow);
-        tally_diag_set(&cause, "%d %d %d %s", mode, known->outcome, known->code, known->reason);
+        tally_diag_set(&cause, "%d %d %d %d %s", mode, known->outcome, known->code,
+                       known->lost_stop, known->reason);
         if (strcmp(cause.text, follow->told.text) != 0)
             check_print_tolerated(follow->check.cli, mode, known);
     }
@@ -235,7 +236,8 @@ static void take_from_recheck(struct follow *follow, uint32_t wait_ms)
     learn_root(follow, result->question);
     if (follow->known.outcome == TALLY_OUTCOME_YES)
         adopt_yes(follow, result);
-    else if (strcmp(follow->known.reason, before.reason) != 0)
+    else if (strcmp(follow->known.reason, before.reason) != 0 ||
+             follow->known.lost_stop != before.lost_stop)
         keep_no(follow, result);
     else
         tally_gate_result_free(result);

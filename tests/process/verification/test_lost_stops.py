@@ -1,0 +1,283 @@
+#!/usr/bin/env python3
+"""Goal: a stop that a gate has seen outlasts a recovery that lost it, and no other no does.
+
+Method: each version has another history of stops around one snapshot. The ledger is recovered from that snapshot, and
+then twice more. Checks with a cache, a supervisor and a gateway outlive the recoveries.
+"""
+
+import contextlib
+import glob
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from runner import gate_world as world
+from runner.gate_world import PRODUCTION, REVOKED, VERIFIED, Outcome, Reply
+from runner.histories import Histories, History
+from runner.http_api import Client, serve
+from runner.release import record
+from support import Cluster, check, digest, good, run, until
+
+NOT_APPROVED, BLOCKED, WITHDRAWN, FAILED = 20, 22, 27, 28
+MAX_AGE = "--max-age=1h"
+CACHE = "--cache=cache", MAX_AGE
+TWO = "--with=keys/peer"
+RELEASE = f"--report=report {TWO}"
+TEST = "--category=quality --suite=s --tests=report --report=report --result="
+
+# For each version: its status, and who stops and ends it with which command.
+STOPS = {
+    "quarantined": (BLOCKED, "approver quarantine {} --cause=safety", f"approver release {{}} {RELEASE}"),
+    "failed": (FAILED, f"author evaluate {{}} {TEST}failed", f"author evaluate {{}} {TEST}passed"),
+    "withdrawn": (NOT_APPROVED, f"approver withdraw {{}} --approval {PRODUCTION}", ""),
+    "trained": (
+        WITHDRAWN,
+        "author dataset quarantine data --cause=privacy",
+        "author dataset release data --report=report --with=keys/approver,keys/peer",
+    ),
+}
+FINAL = {
+    "revoked": (REVOKED, f"approver revoke {{}} --cause=safety {TWO}"),
+    "retired": (NOT_APPROVED, "author retire {} --cause=age"),
+    "derived": (BLOCKED, "author base status other --status=revoked --with=keys/approver,keys/peer"),
+}
+LICENCE = "peer quarantine {} --cause=licence"
+QUARANTINE, END_QUARANTINE = STOPS["quarantined"][1:]
+
+
+def do(command: str, name: str) -> None:
+    record(*command.format(f"assistant/{name}").split(" ", 1))
+
+
+def end(name: str) -> None:
+    if STOPS[name][2]:
+        do(STOPS[name][2], name)
+    else:
+        world.promote(f"assistant/{name}")
+
+
+def kind_of(answer: dict) -> str:
+    return (answer.get("cause") or {}).get("kind", "")
+
+
+def expect(outcome: Outcome, name: str, cache: str = "cache") -> Reply:
+    reply = world.expect(outcome, PRODUCTION, f"--cache={cache}", MAX_AGE, name)
+    check(kind_of(reply.answer) != "lost_stop", f"{name} is not lost: {reply.text}")
+    return reply
+
+
+def expect_lost(outcome: Outcome, name: str, *words: str, cache: str = "cache") -> str:
+    answer = world.expect(outcome, PRODUCTION, f"--cache={cache}", MAX_AGE, *words, name).answer
+    check(kind_of(answer) == "lost_stop" and answer["cause"]["record"] is None, answer)
+    return str(answer["why"])
+
+
+def recover(histories: Histories, snapshot: History) -> None:
+    histories.recover(snapshot)
+    shutil.copy(histories.recovered_trust, histories.trust + ".new")
+    os.replace(histories.trust + ".new", histories.trust)
+
+
+@contextlib.contextmanager
+def supervisor(name: str, *words: str) -> Iterator[subprocess.Popen[bytes]]:
+    """Run a model server that adds a line to NAME.starts, and yield after its start."""
+    command = ["tally", "exec", PRODUCTION, *words, name, "--", "sh", "-c", f"echo >>{name}.starts; exec sleep 600"]
+    with Path(f"{name}.log").open("wb") as log, subprocess.Popen(command, stdout=log, stderr=log) as process:
+        try:
+            until(Path(f"{name}.starts").exists, f"{name} starts")
+            yield process
+        finally:
+            process.terminate()
+
+
+def starts(name: str) -> int:
+    return len(Path(f"{name}.starts").read_text())
+
+
+def await_log(name: str, text: str) -> None:
+    until(lambda: text in Path(f"{name}.log").read_text(), f"the gate of {name} logs '{text}'")
+
+
+def ask_gateway(address: str, name: str) -> tuple[Outcome, str]:
+    client = Client(address)
+    client.send("POST", "/v1/check", {"environment": "production", "version": f"assistant/{name}"})
+    body = client.receive("POST", "/v1/check").json()
+    if "answer" not in body:
+        return body["code"], ""
+    return world.outcome_of(body["answer"]), kind_of(body["answer"])
+
+
+def approve_all() -> None:
+    Path("report").write_text("a report")
+    record("author", "base register --base=other " + digest("other"))
+    record("author", "dataset register data " + digest("data"))
+    inputs = {"derived": "--base=other", "sibling": "--base=other", "trained": "--base=tiny --trained-on=data"}
+    for name in (
+        *STOPS,
+        *FINAL,
+        "sibling",
+        "kept",
+        "ended",
+        "late",
+        "again",
+        "old",
+        "twice",
+        "live",
+        "watched",
+        "waiting",
+    ):
+        world.folder(name)
+        record("author", f"register assistant/{name} {inputs.get(name, '--base=tiny')} --any-files {name}")
+        if name != "late":
+            world.promote(f"assistant/{name}")
+
+
+def make_old(cache: Path) -> None:
+    """Remove what release 0.8.0 does not write."""
+    shutil.rmtree(cache / "stops", ignore_errors=True)
+    for file in cache.glob("answers-*/*"):
+        file.write_text(
+            json.dumps({key: value for key, value in json.loads(file.read_text()).items() if key != "stop_stored"})
+        )
+
+
+def stop_before_the_loss() -> None:
+    for name, (status, stop, *_) in (STOPS | FINAL).items():
+        do(stop, name)
+        expect(status, name)
+    expect(BLOCKED, "kept")
+    expect(NOT_APPROVED, "late")
+    record("deployer", "deploy rollback --endpoint=chat --cause=safety")
+    expect(BLOCKED, "live")
+    for name in "ended", "again", "twice":
+        do(QUARANTINE, name)
+        expect(BLOCKED, name)
+    do(END_QUARANTINE, "ended")
+    expect(VERIFIED, "ended")
+    do(QUARANTINE, "old")
+    expect(BLOCKED, "old", cache="old-cache")
+    make_old(Path("old-cache"))
+    # The watch ends at a no without a proof, and nothing asks again.
+    with supervisor("watched", *CACHE) as process:
+        do(QUARANTINE, "watched")
+        check(process.wait(timeout=60) == BLOCKED, "the watch did not end")
+
+
+def only_lost_stops_remain() -> None:
+    check("unacknowledged_recovery" in expect(VERIFIED, "good").text, "the recovery is not reported")
+    expect_lost(REVOKED, "revoked", "--strict")
+    record("admin", "cluster acknowledge --ledger=demo")
+    for name, (status, *_) in (STOPS | FINAL).items():
+        expect_lost(status, name)
+    for name in "sibling", "watched", "live":
+        expect_lost(BLOCKED, name)
+    expect_lost(BLOCKED, "old", cache="old-cache")
+    expect(VERIFIED, "ended")
+    do(END_QUARANTINE, "kept")
+    expect(VERIFIED, "kept")
+    world.promote("assistant/late")
+    expect(VERIFIED, "late")
+    for mode, status in ("fail-open", REVOKED), ("report", 0):
+        result = run("tally", "exec", PRODUCTION, *CACHE, f"--enforcement={mode}", "revoked", "--", "true")
+        check(result.status == status and "a recovery lost" in result.text, f"{mode}: {result.text}")
+
+
+def the_ledger_counts_again() -> None:
+    """The gate does not see the new stops before they end."""
+    for name, (_, stop, _) in STOPS.items():
+        do(stop, name)
+        end(name)
+        expect(VERIFIED, name)
+    do(QUARANTINE, "old")
+    do(END_QUARANTINE, "old")
+    for _ in range(2):
+        expect(VERIFIED, "old", cache="old-cache")
+    world.promote("assistant/live")
+    expect(VERIFIED, "live")
+    do(FINAL["derived"][1], "derived")
+    expect(BLOCKED, "sibling")
+
+
+def another_stop_is_no_substitute() -> None:
+    do(QUARANTINE, "revoked")
+    expect(BLOCKED, "revoked")
+    do(END_QUARANTINE, "revoked")
+    expect_lost(REVOKED, "revoked")
+    do(END_QUARANTINE, "twice")  # only the first of its two quarantines was kept
+    expect_lost(BLOCKED, "twice")
+    do(QUARANTINE, "twice")
+    expect(BLOCKED, "twice")
+    do(END_QUARANTINE, "twice")
+    expect(VERIFIED, "twice")
+
+
+def the_operator_clears_one_stop() -> None:
+    files = glob.glob(re.findall(r"delete (\S+)", expect_lost(NOT_APPROVED, "retired"))[0])
+    check(files, "the advice names no file")
+    for file in files:
+        os.unlink(file)
+    expect(VERIFIED, "retired")
+    expect_lost(REVOKED, "revoked")
+
+
+def further_recoveries(histories: Histories, first: History) -> None:
+    """The second keeps more records than the ledger first had, and the third drops the other two."""
+    do(QUARANTINE, "again")
+    expect(BLOCKED, "again")
+    recover(histories, histories.export())
+    expect_lost(REVOKED, "revoked")
+    do(END_QUARANTINE, "again")
+    expect(VERIFIED, "again")
+    do(QUARANTINE, "good")
+    expect(BLOCKED, "good")
+    recover(histories, first)
+    expect_lost(BLOCKED, "good")
+    expect_lost(REVOKED, "revoked")
+    expect(VERIFIED, "again")
+
+
+def an_outage_changes_nothing(cluster: Cluster) -> None:
+    cluster.local("kill", "--node=n1")
+    result = run("tally", "exec", PRODUCTION, *CACHE, "--enforcement=fail-open", "--timeout=1", "revoked", "--", "true")
+    check(result.status == REVOKED, result.text)
+
+
+def main(cluster: Cluster) -> None:
+    histories = Histories(cluster)
+    approve_all()
+    do(QUARANTINE, "kept")
+    do(LICENCE, "twice")
+    for name in "good", "live":
+        do("deployer deploy start {} --endpoint=chat", name)
+        record("deployer", f"deploy activate chat --root={name}")
+    good("tally", "check", PRODUCTION, "good")  # waits for the checkpoint
+    snapshot = histories.export()
+    with supervisor("waiting", "--wait"), serve("--anonymous=gate") as gateway:
+        stop_before_the_loss()
+        do(QUARANTINE, "waiting")
+        await_log("waiting", "quarantine")
+        check(ask_gateway(gateway, "waiting") == (BLOCKED, "quarantined"), "the gateway misses the stop")
+        recover(histories, snapshot)
+        only_lost_stops_remain()
+        await_log("waiting", "a recovery lost")
+        until(lambda: ask_gateway(gateway, "waiting") == (BLOCKED, "lost_stop"), "the gateway keeps the stop")
+        check(starts("waiting") == 1, "the supervisor has started a stopped model")
+        do(QUARANTINE, "waiting")
+        do(END_QUARANTINE, "waiting")
+        until(lambda: starts("waiting") > 1, "the supervisor follows the ledger again")
+        check(ask_gateway(gateway, "waiting") == (VERIFIED, ""), "the gateway does not follow the ledger again")
+    the_ledger_counts_again()
+    another_stop_is_no_substitute()
+    the_operator_clears_one_stop()
+    further_recoveries(histories, snapshot)
+    an_outage_changes_nothing(cluster)
+
+
+with world.ledger() as started:
+    main(started)
