@@ -22,6 +22,9 @@ import (
 // also follows every stop of the artifact or its inputs that c has verified, by a check, a
 // receipt or [Client.Follow]; otherwise the error is [ErrStale]. Within these bounds, a
 // dishonest server can hide another revocation by repeating an earlier proof.
+//
+// If a recovery of the ledger loses a stop that a check of c has seen, the answer remains no,
+// with the cause "lost_stop", until the stop is recorded again. A new Client knows no stops.
 func (c *Client) Check(ctx context.Context, q Question) (Answer, error) {
 	answer, _, err := c.check(ctx, q, c.postCheck)
 	return answer, err
@@ -46,6 +49,9 @@ func (c *Client) checkOnce(ctx context.Context, q Question, ask func(context.Con
 		fmt.Sprintf("--max-age=%ds", c.maxProofAge/time.Second),
 		fmt.Sprintf("--seen-size=%d", seen.Size),
 		fmt.Sprintf("--seen-recovered-ms=%d", seen.RecoveredMS))
+	if err == nil {
+		err = c.trust.stops.passSeen(&call)
+	}
 	if err != nil {
 		return Answer{}, nil, err
 	}

@@ -100,7 +100,8 @@ type Warning struct {
 type Cause struct {
 	// Kind is the answer's reason, or a kind that says more. A "not_approved" can have the kinds
 	// "never_approved", "approval_withdrawn" and "other_version", and a "retired" the kind
-	// "registration_retracted". Later releases may add kinds.
+	// "registration_retracted". A stop that a recovery of the ledger has lost has the kind
+	// "lost_stop". Later releases may add kinds.
 	Kind string `json:"kind"`
 	// Record is the index of the record that causes the no, such as a revocation.
 	Record uint64 `json:"record,omitzero"`

@@ -23,6 +23,8 @@ type mark struct {
 type stopReport struct {
 	Stops   []mark // what the run has verified
 	Depends []mark // what its yes depends on, each with the position of the proof
+	// The answers that are stops, by name. The module reads them, and null removes one.
+	Seen map[string]*json.RawMessage
 }
 
 // cutStopReport removes the report from the output of a run.
@@ -43,6 +45,7 @@ type stopMemory struct {
 	mu          sync.Mutex
 	recoveredMS uint64
 	sizes       *[stopCounters]uint64
+	seen        map[string]*json.RawMessage // as in a stopReport; a recovery does not clear them
 }
 
 func counters(key uint64) [4]uint64 {
@@ -63,6 +66,37 @@ func (m *stopMemory) add(stops []mark) {
 			m.sizes[i] = max(m.sizes[i], stop.Size)
 		}
 	}
+}
+
+func (m *stopMemory) updateSeen(changes map[string]*json.RawMessage) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.seen == nil {
+		m.seen = map[string]*json.RawMessage{}
+	}
+	for name, stop := range changes {
+		if stop == nil {
+			delete(m.seen, name)
+		} else {
+			m.seen[name] = stop
+		}
+	}
+}
+
+// passSeen gives the seen stops to a check, which refuses what a recovery would let run again.
+func (m *stopMemory) passSeen(call *verifier.Call) error {
+	if m == nil { // that of the zero Trust
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.seen) == 0 {
+		return nil
+	}
+	file, err := json.Marshal(m.seen)
+	call.Args = append(call.Args, "--seen-stops="+verifier.Memory+"seen")
+	call.Files = map[string][]byte{"seen": file}
+	return err
 }
 
 // refuses reports whether a proof precedes a stop of its key, or a recovery that a stop has followed.

@@ -86,6 +86,7 @@ func (t *Trust) runDepending(ctx context.Context, call verifier.Call, out any) (
 	}
 	if t.stops != nil { // the zero Trust has none, and verifies nothing
 		t.stops.add(report.Stops)
+		t.stops.updateSeen(report.Seen)
 	}
 	result.Stdout = rest
 	return report.Depends, decodeOutput(result, nil, out)

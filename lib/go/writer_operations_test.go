@@ -53,6 +53,7 @@ func (f *fixture) otherGateway(t *testing.T, trust *Trust, options ...string) *C
 func TestWriterInOperation(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	kept := need(f.alice.Register(ctx, f.adapter("scorer/1")))
+	approved := Question{Environment: "production", Version: "assistant/1", NoFiles: true}
 	f.Run(t, "export", "snapshot")
 	dropped := need(f.alice.Append(ctx, newModel("dropped")))
 
@@ -100,6 +101,9 @@ func TestWriterInOperation(t *testing.T) {
 	})
 
 	t.Run("following after a recovery", func(t *testing.T) {
+		gate := need(NewClient(f.URL, need(LoadTrust(ctx, f.TrustFile)), WithToken(f.Token)))
+		f.Run(t, "quarantine", approved.Version, "--cause=safety", "--key=bob")
+		expectCheck(t, gate, approved, ErrBlocked)
 		last, dir := need(f.alice.Append(ctx, newModel("last"))), t.TempDir()
 		setup := exec.Command("tallyd", "setup", "--name=n2", "--address="+randomLoopback())
 		node := exec.Command("tallyd", "run", "--config=n2.yaml")
@@ -122,5 +126,15 @@ func TestWriterInOperation(t *testing.T) {
 				break
 			}
 		}
+		// The new server has not seen the quarantine that the recovery lost.
+		gate.url = client.url
+		expectCheck(t, client, approved, 0)
+		if answer := expectCheck(t, gate, approved, ErrBlocked); answer.Cause.Kind != "lost_stop" {
+			t.Errorf("the cause is %v", answer.Cause)
+		}
+		recovered := []string{"--cluster=" + strings.Split(member, ",")[3], "--trust=recovered/ledger.trust", "--ca=recovered/ledger.trust", "--key=bob"}
+		f.Run(t, append([]string{"quarantine", approved.Version, "--cause=safety"}, recovered...)...)
+		f.Run(t, append([]string{"release", approved.Version, "--report=" + f.TrustFile, "--with=carol"}, recovered...)...)
+		expectCheck(t, gate, approved, 0)
 	})
 }

@@ -117,7 +117,7 @@ tally_objects(shared
   lib/client/{command_context,read/cause_json,workflow/workflow,workflow/workflow_documents,workflow/workflow_subject,read/names}.c
   lib/client/workflow/register/{adapter_text,contents,contents_take,data_files,description,differences,folder,prompts,register}.c
   lib/client/documents/{document,documents}.c
-  lib/gate/check/{cache,gate,gate_files,identities,kept,known_stops,layers,result}.c
+  lib/gate/check/{cache,gate,gate_files,identities,kept,known_stops,layers,lost_stops,result,seen_stop}.c
   lib/{config/config,ledger/replay/replay}.c
   lib/ledger/views/{observed_periods,service_periods,serving,undeployed_periods}.c
   lib/{cli/cli_values,output/out,output/output}.c
