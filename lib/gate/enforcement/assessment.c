@@ -128,7 +128,8 @@ static bool is_recovering(const struct tally_assessment *latest)
 }
 
 /* A recovered ledger can have fewer records than the lost one, so a no outweighs a smaller
- * answer only while that could be a replay. The no for a lost stop is of the recovered ledger. */
+ * answer only while that could be a replay. The no for a lost stop always comes from the
+ * recovered ledger. */
 static bool outweighs(const struct tally_assessment *no, const struct tally_assessment *latest)
 {
     if (latest->lost_stop) return false;
