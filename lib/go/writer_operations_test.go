@@ -134,6 +134,7 @@ func TestWriterInOperation(t *testing.T) {
 		}
 		recovered := []string{"--cluster=" + strings.Split(member, ",")[3], "--trust=recovered/ledger.trust", "--ca=recovered/ledger.trust", "--key=bob"}
 		f.Run(t, append([]string{"quarantine", approved.Version, "--cause=safety"}, recovered...)...)
+		expectCheck(t, gate, approved, ErrBlocked)
 		f.Run(t, append([]string{"release", approved.Version, "--report=" + f.TrustFile, "--with=carol"}, recovered...)...)
 		expectCheck(t, gate, approved, 0)
 	})

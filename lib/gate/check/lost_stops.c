@@ -1,6 +1,8 @@
 /* A recovery names the number of records that it kept, so a stop is lost if its record has no
  * smaller index. Each record of the recovered ledger from that index on is new. A finding among
- * them, which a status proof shows, is the stop that was recorded again. */
+ * them, which a status proof shows, is the stop that was recorded again. A proof omits most
+ * findings that have ended, and the end of one cannot be told from that of another. A stop that
+ * was recorded again and ended between two checks therefore usually remains lost. */
 #include "gate/check/lost_stops.h"
 
 #include <inttypes.h>
@@ -133,12 +135,8 @@ static const char *endpoint_of(const struct gate_result *result)
 /* A stop that was first seen in an earlier history, or without a proof, takes the new place. */
 static bool merge(struct seen_stop *stored, const struct seen_stop *stop)
 {
-    if (stop->proven && (!stored->proven || stop->since_ms > stored->since_ms)) {
-        *stored = *stop;
-        return true;
-    }
-    if (stored->accompanied || !stop->accompanied) return false;
-    stored->accompanied = true;
+    if (!stop->proven || (stored->proven && stop->since_ms <= stored->since_ms)) return false;
+    *stored = *stop;
     return true;
 }
 
@@ -177,21 +175,6 @@ static const struct content *content_with(const struct review *review, uint64_t 
     return NULL;
 }
 
-/* Returns the last record that may have ended a finding of the stop's kind, or 0. A proof omits
- * a released quarantine, but has the records on which its release depends. */
-static uint64_t last_ending(const struct content *content, const struct seen_stop *stop)
-{
-    const struct older_findings *older = content->older;
-    uint64_t last = 0;
-
-    if (older == NULL) return 0;
-    if (kind_of(stop)->finding == FINDING_FAILURE) return older->changed_index;
-    for (uint32_t i = 0; i < older->grounds.count; i++)
-        if (older->grounds.items[i].line < LINE_OF_CONDITIONS)
-            last = max_u64(last, older->grounds.items[i].index);
-    return last;
-}
-
 /* A no names one cause. Further quarantines of its subject stand behind it, and a recovery can
  * keep the first and lose the others. */
 static enum tally_err remember_findings(const struct review *review, struct seen_stop stop,
@@ -199,12 +182,6 @@ static enum tally_err remember_findings(const struct review *review, struct seen
 {
     const struct finding *cause = findings_at(&content->findings, stop.record);
 
-    stop.last_ending = last_ending(content, &stop);
-    for (uint32_t i = 0; i < content->findings.count; i++) {
-        const struct finding *other = &content->findings.items[i];
-
-        stop.accompanied |= other != cause && other->kind == FINDING_QUARANTINE;
-    }
     for (uint32_t i = 0; i < content->findings.count; i++) {
         const struct finding *finding = &content->findings.items[i];
         const bool stands_behind =
@@ -314,13 +291,6 @@ static uint64_t records_kept(const struct review *review, const struct seen_stop
     return min_u64(kept.records, index_of(stop));
 }
 
-static bool is_of_subject(const struct content *content, const char *subject)
-{
-    for (uint32_t i = 0; i < content->versions.count; i++)
-        if (strcmp(content->versions.items[i], subject) == 0) return true;
-    return subject[0] != '\0' && strcmp(content->first, subject) == 0;
-}
-
 /* The suite is unknown if an earlier release saw the failure. */
 static bool is_same_test(const struct seen_stop *failure, const char *suite)
 {
@@ -338,18 +308,6 @@ static bool repeats(const struct finding *finding, const struct seen_stop *stop)
         return strcmp(text_last_segment(finding->label), stop->environment) == 0;
     if (kind == FINDING_FAILURE) return is_same_test(stop, finding->label);
     return finding->label[0] == '\0' || strcmp(finding->label, stop->label) == 0;
-}
-
-/* A proof omits a finding that has ended, and shows only the record of the last ending. That
- * counts unless it may have ended another finding, or be a lost ending that was repeated. */
-static bool shows_new_ending(const struct content *content, const struct seen_stop *stop,
-                             uint64_t kept)
-{
-    const enum finding_kind kind = kind_of(stop)->finding;
-
-    if (kind != FINDING_QUARANTINE && kind != FINDING_FAILURE) return false;
-    if (stop->accompanied || stop->last_ending >= kept) return false;
-    return is_of_subject(content, stop->subject) && last_ending(content, stop) >= kept;
 }
 
 /* Is the answer itself the lost stop, with a new record? */
@@ -385,7 +343,6 @@ static bool is_recorded_again(const struct review *review, const struct seen_sto
 
             if (finding->index >= kept && repeats(finding, stop)) return true;
         }
-        if (!is_stop(&result->answer) && shows_new_ending(content, stop, kept)) return true;
     }
     return false;
 }
@@ -461,14 +418,10 @@ static enum tally_err review_stops(struct review *review)
     TRY(stop_store_find(review->cache, (struct stop_filter){concerns, review}, arena, &stops));
     if (stops.count > 0) TRY(read_contents(review));
     for (uint32_t i = 0; i < stops.count; i++) {
-        struct seen_stop *stop = &stops.items[i];
+        const struct seen_stop *stop = &stops.items[i];
 
         if (!settle(review, stop)) continue;
         if (lost == NULL || stop->code == TALLY_E_REVOKED) lost = stop;
-        if (!is_stop(&result->answer) || !result->public.verified) continue;
-        /* The end of that other stop must not pass for the end of the lost one. */
-        stop->accompanied = true;
-        lost_stops_keep(review->cache, stop);
     }
     return lost == NULL || is_stop(&result->answer) ? TALLY_OK : refuse(review, lost);
 }

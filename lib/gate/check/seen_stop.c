@@ -29,15 +29,14 @@ void seen_stop_name(const struct seen_stop *stop, char to[SEEN_STOP_NAME_SIZE])
 
 json_t *seen_stop_to_json(const struct seen_stop *stop)
 {
-    return json_pack("{ss ss ss ss ss ss sb si ss ss ss ss sI sb sI sI sb sI sb}", "ledger_id",
+    return json_pack("{ss ss ss ss ss ss sb si ss ss ss ss sI sb sI sI sb}", "ledger_id",
                      OUT_HEX(stop->ledger_id.bytes), "root", OUT_HEX(stop->root.bytes), "input",
                      OUT_HEX(stop->input.bytes), "version", stop->version, "environment",
                      stop->environment, "endpoint", stop->endpoint, "with_digests",
                      stop->with_digests, "code", (int)stop->code, "reason", stop->reason,
                      "subject", stop->subject, "label", stop->label, "why", stop->why.text,
                      "record", (json_int_t)stop->record, "proven", stop->proven, "since_ms",
-                     (json_int_t)stop->since_ms, "size", (json_int_t)stop->size, "accompanied",
-                     stop->accompanied, "last_ending", (json_int_t)stop->last_ending,
+                     (json_int_t)stop->since_ms, "size", (json_int_t)stop->size,
                      "only_at_endpoint", stop->only_at_endpoint);
 }
 
@@ -53,9 +52,7 @@ bool seen_stop_from_json(const json_t *json, struct seen_stop *ret_stop)
                              .only_at_endpoint = out_true_in(json, "only_at_endpoint"),
                              .proven = out_true_in(json, "proven"),
                              .since_ms = (uint64_t)out_number_in(json, "since_ms"),
-                             .size = (uint64_t)out_number_in(json, "size"),
-                             .accompanied = out_true_in(json, "accompanied"),
-                             .last_ending = (uint64_t)out_number_in(json, "last_ending")};
+                             .size = (uint64_t)out_number_in(json, "size")};
     inert_hold(to->version, sizeof to->version, out_text_in(json, "version"));
     inert_hold(to->environment, sizeof to->environment, out_text_in(json, "environment"));
     inert_hold(to->endpoint, sizeof to->endpoint, out_text_in(json, "endpoint"));

@@ -33,11 +33,6 @@ struct seen_stop {
      * gate got the answer; otherwise it is the time of the newest recovery, or 0. */
     bool proven;
     uint64_t since_ms, size;
-
-    /* The other findings against the same content: whether one has stood beside this stop,
-     * and the last record that had ended one, or 0. */
-    bool accompanied;
-    uint64_t last_ending;
 };
 
 /* Two values have the same name if they are about the same question and record. The name

@@ -189,12 +189,13 @@ def only_lost_stops_remain() -> None:
 
 
 def the_ledger_counts_again() -> None:
-    """The gate does not see the new stops before they end."""
-    for name, (_, stop, _) in STOPS.items():
+    for name, (status, stop, _) in STOPS.items():
         do(stop, name)
+        expect(status, name)
         end(name)
         expect(VERIFIED, name)
     do(QUARANTINE, "old")
+    expect(BLOCKED, "old", cache="old-cache")
     do(END_QUARANTINE, "old")
     for _ in range(2):
         expect(VERIFIED, "old", cache="old-cache")
@@ -209,6 +210,9 @@ def another_stop_is_no_substitute() -> None:
     expect(BLOCKED, "revoked")
     do(END_QUARANTINE, "revoked")
     expect_lost(REVOKED, "revoked")
+    for command in STOPS["failed"][1:]:  # the gate sees neither the failure nor the pass
+        do(command, "watched")
+    expect_lost(BLOCKED, "watched")
     do(END_QUARANTINE, "twice")  # only the first of its two quarantines was kept
     expect_lost(BLOCKED, "twice")
     do(QUARANTINE, "twice")
@@ -268,7 +272,10 @@ def main(cluster: Cluster) -> None:
         await_log("waiting", "a recovery lost")
         until(lambda: ask_gateway(gateway, "waiting") == (BLOCKED, "lost_stop"), "the gateway keeps the stop")
         check(starts("waiting") == 1, "the supervisor has started a stopped model")
+        logged = len(Path("waiting.log").read_text())
         do(QUARANTINE, "waiting")
+        until(lambda: ask_gateway(gateway, "waiting") == (BLOCKED, "quarantined"), "the gateway sees the new stop")
+        until(lambda: "is in quarantine" in Path("waiting.log").read_text()[logged:], "the supervisor sees the new stop")
         do(END_QUARANTINE, "waiting")
         until(lambda: starts("waiting") > 1, "the supervisor follows the ledger again")
         check(ask_gateway(gateway, "waiting") == (VERIFIED, ""), "the gateway does not follow the ledger again")
