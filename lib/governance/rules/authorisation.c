@@ -71,9 +71,10 @@ uint64_t authorisation_roles(const struct policy *policy, const struct event *ev
 static bool is_asked(const struct event *event, const struct facts *facts,
                      const struct held_role *role, uint64_t asked)
 {
-    return facts->in_force->version == 0
-               ? role_may(role->role, event->type)
-               : (role_bit(&facts->in_force->policy, role) & asked) != 0;
+    if (facts->in_force->version == 0) return role_may(role->role, event->type);
+    /* Any role can be the reason why a signer counts for the release of a base. */
+    return event_sets_base_status(event, STATUS_RELEASED) ||
+           (role_bit(&facts->in_force->policy, role) & asked) != 0;
 }
 
 /* Depend on the signer's key and registration, and on each role that could be why the event is
