@@ -52,7 +52,9 @@ enum tally_err rollbacks_make_stop(const struct event *event, const struct facts
 
 bool rollbacks_replaces(const struct finding *older, const struct finding *newer)
 {
-    return hash_equal(&older->restored, &newer->restored) &&
+    /* Whoever overrides the newer one would not learn of another person's or another cause. */
+    return strcmp(older->actor, newer->actor) == 0 && older->detail == newer->detail &&
+           hash_equal(&older->restored, &newer->restored) &&
            authority_includes(&newer->authority, &older->authority);
 }
 

@@ -14,8 +14,8 @@ bool rollbacks_stops(const struct event *event, const struct facts *facts);
 TALLY_NODISCARD enum tally_err rollbacks_make_stop(const struct event *event,
                                                    const struct facts *facts,
                                                    struct finding *rollback);
-/* Both are stopping rollbacks of one artifact at one endpoint. Does the newer stop everything
- * that the older does? */
+/* Both are stopping rollbacks of one artifact at one endpoint. Does the newer repeat the
+ * older, and stop everything that it does? */
 bool rollbacks_replaces(const struct finding *older, const struct finding *newer);
 
 /* The content keys of the stopping rollback that an event about an endpoint overrides; none if
