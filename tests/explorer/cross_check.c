@@ -30,13 +30,17 @@ static bool apply_history(struct player *player, struct ledger_run *run)
 /* The result borrows from the argument. */
 static struct tally_question for_clients(const struct eligibility_question *question)
 {
+    const char *environment = (const char *)question->environment.data;
+
     return (struct tally_question){
         .check = {.manifest_root = question->root.bytes,
-                  .environment = (const char *)question->environment.data,
+                  .environment = question->endpoint == NULL ? environment : NULL,
+                  .endpoint = question->endpoint,
                   .model = question->model}};
 }
 
-/* After a denied step, this also shows that the record of the denial changes no answer. */
+/* After a denied step, this also shows that the record of the denial changes no answer.
+ * Only the node warns that an artifact is not deployed at an endpoint. */
 static bool node_agrees(struct player *player, struct ledger_run *run, int number)
 {
     const struct eligibility_question question = player_question(player, number);
@@ -51,7 +55,7 @@ static bool node_agrees(struct player *player, struct ledger_run *run, int numbe
            text_same(answer.reason, expected.reason) &&
            text_same(answer.check.version, expected.check.version) &&
            answer.valid_until_ms == expected.valid_until_ms &&
-           answer.warnings_count == expected.warnings_count;
+           (question.endpoint != NULL || answer.warnings_count == expected.warnings_count);
 }
 
 static struct history_answer ask_verifier(const struct player *player, struct ledger_run *run,

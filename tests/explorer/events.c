@@ -69,6 +69,12 @@ static void define_hash(struct writer *writer, const char *name, struct tally_ha
     define(writer, name, hex_of(writer, hash.bytes, sizeof hash.bytes));
 }
 
+static void define_in_capitals(struct writer *writer, const char *name, const char *value)
+{
+    for (char *letter = define(writer, name, value); *letter != '\0'; letter++)
+        *letter = (char)toupper((unsigned char)*letter);
+}
+
 static const uint8_t *key_of(const struct writer *writer, int person)
 {
     const bool rotated = set_has(writer->particulars->rotated, person);
@@ -81,17 +87,20 @@ static void define_words(struct writer *writer)
     const struct world *world = writer->world;
     const struct action *action = writer->action;
     const struct step *step = &action->step;
-    const struct history_subject *subject = &world->subject[step->subject];
+    const struct history_subject *subject = &world->subject[step->version];
     const char *environment = world->environments.names[step->environment];
 
-    define(writer, "subject", world->path[step->subject]);
+    define(writer, "subject", world->path[step->version]);
     define(writer, "person", world->people.names[step->person]);
     define(writer, "role", world->roles.names[step->role]);
-    define(writer, "scope", action->model == 0 ? "" : world->model_path[action->model]);
+    define(writer, "scope",
+           action->model == 0 ? world->path[action->endpoint]
+                              : world->model_path[action->model]);
     define(writer, "test", world->tests.names[step->test]);
     define(writer, "environment", environment);
-    for (char *letter = define(writer, "kind", environment); *letter != '\0'; letter++)
-        *letter = (char)toupper((unsigned char)*letter);
+    define_in_capitals(writer, "kind", environment);
+    define_in_capitals(writer, "cause", causes.names[step->cause]);
+    define_hash(writer, "restored", world->root[world->subject[step->restored].files]);
     define_hash(writer, "root", world->root[subject->files]);
     define_hash(writer, "weights", fixture_hash(100 + (uint64_t)subject->weights));
     define_hash(writer, "behaviour", fixture_hash(200 + (uint64_t)subject->weights));

@@ -8,7 +8,8 @@
  * milliseconds of ledger time. The writer owns everything to which a history points.
  *
  * Each person has one key, together with its successors by rotation. Subjects with the same
- * weights have the same behaviour. There is at most one recipe, and policies have no delay. */
+ * weights have the same behaviour. An endpoint serves one version at a time, and a model has
+ * one alias in each environment. There is at most one recipe, and policies have no delay. */
 #ifndef EXPLORER_HISTORY_H
 #define EXPLORER_HISTORY_H
 
@@ -21,13 +22,17 @@ enum { HISTORY_STEPS_MAX = 192, HISTORY_QUESTIONS_MAX = 8, HISTORY_SET_MAX = 32 
 enum { THE_LEDGER = 0 };
 #define EVERY_SUBJECT UINT32_MAX
 
-/* A version, a base or a data set. It exists from its STEP_REGISTER on. */
+/* An endpoint; or a version, a base or a data set, which exists from its STEP_REGISTER on. */
 struct history_subject {
     int model;       /* 0 unless it is a version */
     int files;       /* equal numbers mean the same manifest root */
     int weights;     /* equal numbers mean the same weights or data; 0 only for THE_LEDGER */
     uint32_t inputs; /* the subjects that its registration or its run names */
+    bool is_endpoint;
+    int environment; /* of an endpoint */
 };
+
+enum cause { CAUSE_SAFETY, CAUSE_FAIRNESS, CAUSE_LICENCE, CAUSE_QUALITY, CAUSES };
 
 /* The comments name the members of a step that are set besides the first six. */
 enum step_kind {
@@ -37,7 +42,7 @@ enum step_kind {
     STEP_GRANT,       /* person, role, scope, until_ms */
     STEP_REVOKE_ROLE, /* person, role, scope */
     STEP_SUSPEND,     /* person */
-    STEP_REINSTATE,   /* person */
+    STEP_REINSTATE,   /* person, target */
     STEP_COMPROMISE,  /* person; target: the first step that an attacker may have signed */
     STEP_APPROVE_RECIPE,
     STEP_WITHDRAW_RECIPE,
@@ -52,14 +57,22 @@ enum step_kind {
     STEP_REJECT,               /* subject, environment */
     STEP_PROMOTE,              /* subject, environment, by_recipe */
     STEP_WITHDRAW_APPROVAL,    /* subject, environment */
-    STEP_SERVE,                /* subject, environment: a deployment, alias or observation */
-    STEP_QUARANTINE,           /* subject; in_emergency with its environment */
-    STEP_QUARANTINE_DATA,      /* subject */
+    STEP_DEPLOY,               /* subject: the endpoint; environment, version */
+    STEP_ACTIVATE,             /* the same */
+    STEP_FAIL_DEPLOYMENT,      /* the same */
+    STEP_END_DEPLOYMENT,       /* the same */
+    STEP_ROLL_BACK,            /* the same; restored, cause, in_emergency */
+    STEP_SET_ALIAS,            /* subject and version, which are equal; environment */
+    STEP_REMOVE_ALIAS,         /* the same */
+    STEP_QUARANTINE,           /* subject, cause; in_emergency with its environment */
+    STEP_QUARANTINE_DATA,      /* subject, cause */
+    STEP_QUARANTINE_BASE,      /* subject, cause */
     STEP_REVOKE,               /* subject */
     STEP_REVOKE_BASE,          /* subject */
     STEP_WITHDRAW_DATA,        /* subject; until_ms: the effective date */
     STEP_RELEASE,              /* subject, target */
     STEP_RELEASE_DATA,         /* subject, target */
+    STEP_RELEASE_BASE,         /* subject, target */
     STEP_OVERRIDE,             /* subject, target; entirely, or only_for, or neither */
     STEP_KINDS
 };
@@ -86,7 +99,8 @@ struct history_policy {
 /* An ordinary check, which is not strict. */
 struct history_question {
     int files, environment;
-    int model; /* 0: any */
+    int model;    /* 0: any */
+    int endpoint; /* a subject in that environment, or 0 */
 };
 
 struct history_answer {
@@ -94,6 +108,7 @@ struct history_answer {
     bool yes;          /* a proof that cannot be made or verified is a no */
     int version;       /* of a yes */
     uint64_t until_ms; /* of a yes; 0: no end is known */
+    bool rolled_back;  /* that is the reason of a no, or a warning of a yes */
 };
 
 enum answer_source { FROM_NODE, FROM_PROOF, FROM_REPLAY, ANSWER_SOURCES };
@@ -107,6 +122,8 @@ struct step {
     uint32_t signers; /* with the actor; empty for the genesis and the root keys */
 
     int subject, environment, test;
+    int version, restored; /* subjects; without an endpoint, `version` equals `subject` */
+    enum cause cause;
     int target; /* a position */
     int person, role;
     uint32_t scope;    /* the subjects that the role covers; EVERY_SUBJECT if it is global */

@@ -109,7 +109,8 @@ static void plan_search(const struct world *world, const struct search *search,
 
 static struct plan make_plan(const struct world *world, const struct arguments *arguments)
 {
-    const uint32_t searches = chosen(&world->searches, arguments->search, UINT32_MAX);
+    const int only =
+        arguments->search == NULL ? -1 : vocabulary_number(&world->searches, arguments->search);
     struct plan plan = {.jobs = arguments->jobs, .depth = arguments->depth};
 
     options.guarantee = arguments->guarantee;
@@ -119,7 +120,7 @@ static struct plan make_plan(const struct world *world, const struct arguments *
     if (arguments->minutes > 0)
         options.deadline_ms = clock_monotonic_ms() + (uint64_t)arguments->minutes * 60000;
     for (int i = 0; i < world->searches.count; i++)
-        if (set_has(searches, i)) plan_search(world, &world->search[i], arguments, &plan);
+        if (only < 0 || only == i) plan_search(world, &world->search[i], arguments, &plan);
     if (plan.count == 0) trouble("%s has no search with a policy and a start", world->file);
     return plan;
 }

@@ -15,6 +15,20 @@ static bool read_name(const struct vocabulary *vocabulary, const char *word, int
     return found >= 0;
 }
 
+static bool read_subject(const struct world *world, const char *word, struct action *action)
+{
+    int subject;
+
+    if (!read_name(&world->subjects, word, &subject)) return false;
+    if (world->subject[subject].is_endpoint) {
+        action->endpoint = subject;
+        action->step.environment = world->subject[subject].environment;
+    } else {
+        action->step.subject = subject;
+    }
+    return true;
+}
+
 static int delay_of(const char *word)
 {
     char *end;
@@ -31,15 +45,16 @@ static void read_word(const struct world *world, const char *word, struct action
     char *unit;
     const uint64_t days = strtoull(word, &unit, 10);
 
-    if (read_name(&world->subjects, word, &step->subject) ||
-        read_name(&world->people, word, &step->person) ||
+    if (read_subject(world, word, action) || read_name(&world->people, word, &step->person) ||
         read_name(&world->roles, word, &step->role) ||
         read_name(&world->environments, word, &step->environment) ||
         read_name(&world->tests, word, &step->test) ||
         read_name(&world->models, word, &action->model) ||
         read_name(&world->policies, word, &action->policy))
         return;
-    if (verb_named(word) != NULL)
+    if (vocabulary_find(&causes, word) >= 0)
+        step->cause = (enum cause)vocabulary_find(&causes, word);
+    else if (verb_named(word) != NULL)
         action->target = verb_named(word);
     else if (days > 0 && strcmp(unit, "d") == 0)
         action->duration_ms = days * DAY_MS;
@@ -47,6 +62,8 @@ static void read_word(const struct world *world, const char *word, struct action
         action->delay = delay_of(word);
     else if (strcmp(word, "from") == 0)
         step->only_for = step->subject;
+    else if (strcmp(word, "to") == 0)
+        step->version = step->subject;
     else if (strcmp(word, "oldest") == 0)
         action->oldest = true;
     else if (strcmp(word, "last-signature") == 0)
@@ -67,6 +84,21 @@ static void read_signers(const struct world *world, char *names, struct step *st
     }
 }
 
+/* The words name versions, but a deployment and the override of a rollback have an endpoint as
+ * their subject. */
+static void place_versions(const struct world *world, struct action *action)
+{
+    struct step *step = &action->step;
+
+    if (step->version != 0)
+        step->restored = step->subject;
+    else
+        step->version = step->subject;
+    if (text_same(action->verb->path, "model/") && action->model == 0)
+        action->model = world->subject[step->version].model;
+    if (action->endpoint != 0 && action->verb->path == NULL) step->subject = action->endpoint;
+}
+
 static const char *path_of(const struct world *world, const struct action *action)
 {
     const char *path = action->verb->path;
@@ -81,13 +113,14 @@ static const char *path_of(const struct world *world, const struct action *actio
     return path;
 }
 
-static uint32_t scope_of(const struct world *world, int model)
+static uint32_t scope_of(const struct world *world, const struct action *action)
 {
     uint32_t scope = 0;
 
-    if (model == 0) return EVERY_SUBJECT;
+    if (action->endpoint != 0) return 1U << action->endpoint;
+    if (action->model == 0) return EVERY_SUBJECT;
     for (int i = 0; i < world->subjects.count; i++)
-        if (world->subject[i].model == model) scope |= 1U << i;
+        if (world->subject[i].model == action->model) scope |= 1U << i;
     return scope;
 }
 
@@ -111,12 +144,13 @@ const struct action *notation_action(struct world *world, const char *text)
     if (verb->type != NULL) action->type = event_type_named(verb->type);
     if (verb->target != NULL) action->target = verb_named(verb->target);
     while (words != NULL) read_word(world, strsep(&words, " "), action);
+    place_versions(world, action);
     action->path = path_of(world, action);
     step->kind = verb->kind;
     step->entirely = verb->entirely;
     step->by_recipe = verb->by_recipe;
     step->in_emergency = verb->in_emergency;
-    step->scope = scope_of(world, action->model);
+    step->scope = scope_of(world, action);
     if (step->kind == STEP_PUBLISH) step->policy = &world->policy[action->policy].described;
     actions_add(&world->parsed, action);
     return action;
@@ -131,5 +165,6 @@ struct history_question notation_question(const struct world *world, const char 
     while (words != NULL) read_word(world, strsep(&words, " "), &read);
     return (struct history_question){.files = world->subject[read.step.subject].files,
                                      .environment = read.step.environment,
-                                     .model = read.model};
+                                     .model = read.model,
+                                     .endpoint = read.endpoint};
 }

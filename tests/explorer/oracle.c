@@ -13,6 +13,10 @@ enum { NONE = -1, ANYWHERE = -1 };
 enum { GUARANTEED_LEVEL = 7 };
 /* Lower levels do not keep the time of a change of roles, so an upgrade cannot protect one. */
 enum { TIMED_ROLES_LEVEL = 8 };
+/* The level from which a quarantine can be repeated, and a rollback can stop a version. */
+enum { FURTHER_STOPS_LEVEL = 9 };
+
+#define EVERY_ROLE UINT32_MAX
 
 /* A history as it looks to someone who knows some of its declarations of compromise. */
 struct scan {
@@ -107,6 +111,9 @@ static bool counts(const struct scan *scan, int at)
     if (step->signers == 0) return true;
     if (scan->is_void[at] || !permits(scan, at, only(step->actor), step->kind, step->subject))
         return false;
+    if (step->kind == STEP_RELEASE_BASE)
+        return __builtin_popcount(
+                   entitled(scan, step->signers, EVERY_ROLE, step->subject, at)) >= 2;
     if (step->kind != STEP_OVERRIDE && step->kind != STEP_RETRACT_REGISTRATION) return true;
     const uint32_t roles = revoke->actor_roles | revoke->signer_roles;
 
@@ -221,6 +228,66 @@ static bool outlasts(const struct scan *scan, const struct yes *yes, uint64_t en
     return scan->steps[scan->count - 1].time_ms >= end_ms || yes->until_ms > end_ms;
 }
 
+/* ---- deployments and rollbacks --------------------------------------------------------- */
+
+static int files_of(const struct scan *scan, int version)
+{
+    return scan->history->subjects[version].files;
+}
+
+/* The version that a step puts into service, or 0. */
+static int put_into_service(const struct step *step)
+{
+    if (step->kind == STEP_ROLL_BACK) return step->restored;
+    if (step->kind == STEP_DEPLOY || step->kind == STEP_ACTIVATE ||
+        step->kind == STEP_SET_ALIAS)
+        return step->version;
+    return 0;
+}
+
+static bool is_removal(const struct step *step)
+{
+    return step->kind == STEP_FAIL_DEPLOYMENT || step->kind == STEP_END_DEPLOYMENT ||
+           step->kind == STEP_ROLL_BACK || step->kind == STEP_REMOVE_ALIAS;
+}
+
+/* Are both steps about the same endpoint, or about the same alias? */
+static bool have_same_place(const struct scan *scan, const struct step *a, const struct step *b)
+{
+    const struct history_subject *subjects = scan->history->subjects;
+
+    if (subjects[a->subject].is_endpoint) return a->subject == b->subject;
+    return subjects[a->subject].model == subjects[b->subject].model &&
+           a->environment == b->environment;
+}
+
+/* Is it a rollback for safety or fairness from the weights of this version to other files? */
+static bool blames(const struct scan *scan, const struct step *step, int version)
+{
+    return step->kind == STEP_ROLL_BACK &&
+           (step->cause == CAUSE_SAFETY || step->cause == CAUSE_FAIRNESS) &&
+           has(with_copies(scan, only(step->version), IN_ANY_MODEL), version) &&
+           files_of(scan, step->restored) != files_of(scan, version);
+}
+
+/* A rollback from before the upgrade keeps its old effect. One in a history that has not
+ * upgraded is held to the guarantee, which shows the fault of its level. */
+static bool is_stopping_rollback(const struct scan *scan, int at, int version, int environment)
+{
+    const struct step *step = &scan->steps[at];
+
+    return blames(scan, step, version) && step->environment == environment &&
+           (step->level >= FURTHER_STOPS_LEVEL ||
+            newest(scan, STEP_UPGRADE, only(THE_LEDGER), ANYWHERE) < at);
+}
+
+/* Only a global role covers the endpoints that an environment does not have yet. */
+static bool reaches(const struct scan *scan, int rollback, int endpoint)
+{
+    return scan->steps[rollback].subject == endpoint ||
+           has(original_authority(scan, rollback), THE_LEDGER);
+}
+
 /* ---- 1. These files -------------------------------------------------------------------- */
 
 static const char *these_files(const struct scan *scan, const struct yes *yes)
@@ -271,6 +338,9 @@ static uint32_t voters(const struct scan *scan, int at)
                 step->kind == STEP_WITHDRAW_APPROVAL)
                 people = 0;
         }
+        if (!promotion->by_recipe &&
+            is_stopping_rollback(scan, i, promotion->subject, promotion->environment))
+            people = 0;
         if (people != 0)
             people = entitled(scan, people, policy->voter_roles, promotion->subject, i);
     }
@@ -332,16 +402,22 @@ static const char *these_people(const struct scan *scan, const struct yes *yes)
 
 /* ---- 3. No stop ------------------------------------------------------------------------ */
 
-static bool is_finding(const struct step *step)
+static bool is_quarantine(const struct step *step)
 {
     return step->kind == STEP_QUARANTINE || step->kind == STEP_QUARANTINE_DATA ||
-           step->kind == STEP_REVOKE || step->kind == STEP_REVOKE_BASE ||
+           step->kind == STEP_QUARANTINE_BASE;
+}
+
+static bool is_finding(const struct step *step)
+{
+    return is_quarantine(step) || step->kind == STEP_REVOKE || step->kind == STEP_REVOKE_BASE ||
            step->kind == STEP_WITHDRAW_DATA || step->kind == STEP_FAIL;
 }
 
 static bool is_release(const struct step *step)
 {
-    return step->kind == STEP_RELEASE || step->kind == STEP_RELEASE_DATA;
+    return step->kind == STEP_RELEASE || step->kind == STEP_RELEASE_DATA ||
+           step->kind == STEP_RELEASE_BASE;
 }
 
 static bool is_binding(const struct scan *scan, int at, int version, int environment)
@@ -358,8 +434,8 @@ static bool had_served(const struct scan *scan, const struct yes *yes, int withd
     for (int i = 0; i < scan->count; i++) {
         const struct step *step = &scan->steps[i];
 
-        if (step->kind == STEP_SERVE && step->environment == yes->question.environment &&
-            scan->history->subjects[step->subject].files == yes->question.files)
+        if (step->environment == yes->question.environment &&
+            files_of(scan, put_into_service(step)) == yes->question.files)
             return i < withdrawal || step->time_ms < scan->steps[withdrawal].until_ms;
     }
     return false;
@@ -376,7 +452,25 @@ static uint64_t deadline(const struct scan *scan, const struct yes *yes, int wit
            (had_served(scan, yes, withdrawal) ? grace_ms : 0);
 }
 
-/* Does the step `at` end an earlier finding for this yes? */
+/* Whoever is shown a stop knows an earlier one only if the same person has said the same. */
+static bool repeats(const struct step *step, const struct step *earlier)
+{
+    return earlier < step && earlier->level >= FURTHER_STOPS_LEVEL &&
+           (is_quarantine(step) || step->kind == STEP_ROLL_BACK) &&
+           step->kind == earlier->kind && step->subject == earlier->subject &&
+           step->version == earlier->version && step->restored == earlier->restored &&
+           step->actor == earlier->actor && step->cause == earlier->cause &&
+           step->in_emergency == earlier->in_emergency &&
+           step->environment == earlier->environment;
+}
+
+/* Were the signers of a step shown this stop? */
+static bool names(const struct scan *scan, const struct step *step, int stop)
+{
+    return step->target == stop || repeats(&scan->steps[step->target], &scan->steps[stop]);
+}
+
+/* Does the step `at` end an earlier finding or rollback for this yes? */
 static bool ends(const struct scan *scan, const struct yes *yes, int at, int finding)
 {
     const struct step *step = &scan->steps[at], *stop = &scan->steps[finding];
@@ -388,12 +482,76 @@ static bool ends(const struct scan *scan, const struct yes *yes, int at, int fin
                has(with_copies(scan, tested, IN_ANY_MODEL), step->subject) &&
                is_valid_pass(scan, yes, roles, at, scan->count) &&
                (authority(scan, at) & lineage(scan, yes->version)) != 0;
-    if (step->target != finding || !counts(scan, at)) return false;
+    if (!names(scan, step, finding) || !counts(scan, at)) return false;
     if (is_release(step)) return (authority(scan, at) & lineage(scan, yes->version)) != 0;
     if (step->kind == STEP_RETRACT_RESULT) return step->actor == stop->actor;
     if (step->kind != STEP_OVERRIDE) return false;
     if (step->only_for != 0) return step->only_for == yes->version;
     return step->entirely || stop->kind != STEP_WITHDRAW_DATA || had_served(scan, yes, finding);
+}
+
+static bool is_ended(const struct scan *scan, const struct yes *yes, int stop)
+{
+    for (int i = stop + 1; i < scan->count; i++)
+        if (ends(scan, yes, i, stop)) return true;
+    return false;
+}
+
+/* Does a rollback stop the approval that this yes would need? */
+static bool is_rolled_back(const struct scan *scan, const struct yes *yes)
+{
+    for (int i = yes->promotion + 1; i < scan->count; i++)
+        if (is_stopping_rollback(scan, i, yes->version, yes->question.environment) &&
+            reaches(scan, i, yes->question.endpoint) && !is_ended(scan, yes, i))
+            return true;
+    return false;
+}
+
+/* The yes that a version could give. */
+static struct yes yes_of(const struct scan *scan, const struct history_question *question,
+                         int version)
+{
+    return (struct yes){.question = *question,
+                        .version = version,
+                        .promotion =
+                            newest(scan, STEP_PROMOTE, only(version), question->environment),
+                        .until_ms = UINT64_MAX};
+}
+
+/* Of the versions with the files of a question that were approved in its environment, how many
+ * does a rollback stop, or spare? */
+static int count_approved(const struct scan *scan, const struct history_question *question,
+                          bool rolled_back)
+{
+    int count = 0;
+
+    for (int version = 0; version < scan->history->subjects_count; version++) {
+        if (files_of(scan, version) != question->files) continue;
+        const struct yes yes = yes_of(scan, question, version);
+
+        if (yes.promotion != NONE && is_rolled_back(scan, &yes) == rolled_back) count++;
+    }
+    return count;
+}
+
+static const char *no_return(const struct scan *scan, const struct step *last)
+{
+    const bool at_endpoint = scan->history->subjects[last->subject].is_endpoint;
+    const struct history_question question = {.files = files_of(scan, put_into_service(last)),
+                                              .environment = last->environment,
+                                              .endpoint = at_endpoint ? last->subject : 0};
+
+    if (question.files == 0 || count_approved(scan, &question, false) > 0) return NULL;
+    return "a version that is rolled back or was never approved is put into service";
+}
+
+static const char *warns_elsewhere(const struct scan *scan, const struct yes *yes,
+                                   const struct history_answer *answer)
+{
+    for (int i = yes->promotion + 1; i < scan->count && !answer->rolled_back; i++)
+        if (blames(scan, &scan->steps[i], yes->version) && !is_ended(scan, yes, i))
+            return "a yes does not warn of a rollback";
+    return NULL;
 }
 
 /* This never asks whether a stop counts, because one that an attacker signed remains. */
@@ -403,16 +561,16 @@ static const char *no_stop(const struct scan *scan, const struct yes *yes)
 
     for (int i = 0; i < scan->count; i++) {
         const struct step *stop = &scan->steps[i];
-        bool stands = is_finding(stop) && has(concerned, stop->subject) &&
-                      is_binding(scan, i, yes->version, yes->question.environment);
 
-        for (int k = i + 1; stands && k < scan->count; k++) stands = !ends(scan, yes, k, i);
-        if (!stands) continue;
+        if (!is_finding(stop) || !has(concerned, stop->subject) ||
+            !is_binding(scan, i, yes->version, yes->question.environment) ||
+            is_ended(scan, yes, i))
+            continue;
         if (stop->kind != STEP_WITHDRAW_DATA) return "a binding finding stands";
         if (outlasts(scan, yes, deadline(scan, yes, i)))
             return "the yes outlasts the grace period";
     }
-    return NULL;
+    return is_rolled_back(scan, yes) ? "a rollback stops the version" : NULL;
 }
 
 /* ---- 4. A compromised key supports nothing --------------------------------------------- */
@@ -436,28 +594,14 @@ static void judge_yes(const struct scan *scan, const struct yes *yes, const char
 
 /* ---- 5. You can always stop ------------------------------------------------------------ */
 
-/* Does the earlier step `at` stand, and reach as far as the denied one would? An ending that
- * has lost some of its authority to a compromise ends nothing. */
-static bool reaches_as_far(const struct scan *scan, int at)
+/* Nothing ends a retraction or a declaration of compromise, so only these two may be denied as
+ * redundant. Any other stop could end through people who never learn of the denied one. */
+static bool makes_needless(const struct step *earlier, const struct step *denied)
 {
-    const struct step *earlier = &scan->steps[at], *denied = &scan->steps[scan->count];
-
-    if (earlier->subject != denied->subject || denied->kind == STEP_FAIL) return false;
+    if (earlier->kind != denied->kind) return false;
     if (denied->kind == STEP_COMPROMISE)
-        return earlier->kind == denied->kind && earlier->person == denied->person &&
-               earlier->target <= denied->target;
-    if (denied->kind == STEP_RETRACT_RESULT)
-        return earlier->kind == denied->kind && earlier->target == denied->target;
-    if (earlier->kind != denied->kind && earlier->kind != STEP_REVOKE) return false;
-    if (earlier->in_emergency &&
-        (!denied->in_emergency || denied->environment != earlier->environment))
-        return false;
-    for (int i = at + 1; i < scan->count; i++)
-        if ((is_release(&scan->steps[i]) || scan->steps[i].kind == STEP_OVERRIDE) &&
-            scan->steps[i].target == at && counts(scan, i) &&
-            authority(scan, i) == original_authority(scan, i))
-            return false;
-    return (authority(scan, scan->count) & ~original_authority(scan, at)) == 0;
+        return earlier->person == denied->person && earlier->target <= denied->target;
+    return denied->kind == STEP_RETRACT_RESULT && earlier->target == denied->target;
 }
 
 /* Below level 8, a revocation must name the version's latest change. */
@@ -471,6 +615,39 @@ static bool is_outdated_revocation(const struct scan *scan, const struct step *s
     return false;
 }
 
+/* Is the deployment or the alias that a removal names still there? */
+static bool is_in_place(const struct scan *scan, const struct step *removal)
+{
+    int starting = 0, live = 0;
+
+    for (const struct step *step = scan->steps; step < removal; step++) {
+        if (!have_same_place(scan, removal, step)) continue;
+        if (step->kind == STEP_DEPLOY)
+            starting = step->version;
+        else if (step->kind != STEP_FAIL_DEPLOYMENT &&
+                 (is_removal(step) || put_into_service(step) != 0))
+            live = put_into_service(step);
+        if (step->kind == STEP_ACTIVATE || step->kind == STEP_FAIL_DEPLOYMENT) starting = 0;
+    }
+    return files_of(scan, removal->kind == STEP_FAIL_DEPLOYMENT ? starting : live) ==
+           files_of(scan, removal->version);
+}
+
+/* A rollback may be denied unless a check shows that the files to restore may run there. */
+static bool may_restore(const struct scan *scan, const struct step *rollback)
+{
+    const struct step *before = rollback - 1;
+
+    for (int i = 0; i < scan->history->questions_count; i++) {
+        const struct history_question *question = &scan->history->questions[i];
+
+        if (question->files == files_of(scan, rollback->restored) &&
+            question->endpoint == rollback->subject)
+            return before->answers[i][FROM_NODE].yes;
+    }
+    return false;
+}
+
 static bool is_permitted_stop(const struct scan *scan)
 {
     const int at = scan->count;
@@ -481,6 +658,14 @@ static bool is_permitted_stop(const struct scan *scan)
     if (!step->in_emergency && !counts(scan, at)) return false;
     if (step->kind == STEP_COMPROMISE)
         return permits(scan, at, only(step->actor), STEP_PUBLISH, THE_LEDGER);
+    /* The rules may protect somebody who can still publish a policy. */
+    if (step->kind == STEP_SUSPEND)
+        return entitled(scan, only(step->person),
+                        policy_at(scan, at)->permits[STEP_PUBLISH].actor_roles, THE_LEDGER,
+                        at) == 0;
+    if (is_removal(step))
+        return is_in_place(scan, step) &&
+               (step->kind != STEP_ROLL_BACK || may_restore(scan, step));
     if (!happened(scan, STEP_REGISTER, step->subject)) return false;
     if (step->kind == STEP_REVOKE || step->kind == STEP_REVOKE_BASE)
         return __builtin_popcount(active) >= 2;
@@ -502,8 +687,8 @@ static const char *can_always_stop(const struct scan *scan, const struct step *l
     if (!last->denied) return locks_out(scan, last) ? "nobody can publish a policy" : NULL;
     if (!is_permitted_stop(scan) || is_outdated_revocation(scan, last)) return NULL;
     for (int i = 0; i < scan->count; i++)
-        if (reaches_as_far(scan, i)) return NULL;
-    return "a permitted stop is denied, and none that reaches as far stands";
+        if (makes_needless(&scan->steps[i], last)) return NULL;
+    return "a permitted stop is denied";
 }
 
 /* ---- 6. Everybody gets the same answer ------------------------------------------------- */
@@ -537,6 +722,8 @@ static bool is_permission(const struct scan *scan, int version, int environment)
 
     if (step->kind == STEP_PROMOTE)
         return step->subject == version && step->environment == environment;
+    if (step->kind == STEP_OVERRIDE && scan->steps[step->target].kind == STEP_ROLL_BACK)
+        return is_stopping_rollback(scan, step->target, version, environment);
     if (is_release(step) || step->kind == STEP_OVERRIDE || step->kind == STEP_PASS ||
         (step->kind == STEP_RETRACT_RESULT && scan->steps[step->target].kind == STEP_FAIL))
         return is_related(scan, step->subject, version);
@@ -547,17 +734,27 @@ static bool is_permission(const struct scan *scan, int version, int environment)
 static const char *only_permissions(const struct scan *scan, int question)
 {
     const int at = scan->count - 1;
-    const int environment = scan->history->questions[question].environment;
+    const struct history_question *asked = &scan->history->questions[question];
+    const int environment = asked->environment;
     const struct step *step = &scan->steps[at];
     const struct history_answer *before = &scan->steps[at - 1].answers[question][FROM_NODE];
     const struct history_answer *after = &step->answers[question][FROM_NODE];
 
+    if (!after->yes && after->rolled_back && count_approved(scan, asked, true) == 0)
+        return "the answer is 'rolled_back', but no rollback stops the version there";
     if (!before->asked || before->yes == after->yes) return NULL;
-    if (after->yes && !is_permission(scan, after->version, environment))
-        return "a step that is no permission for the version turned a no into a yes";
-    if (before->yes && (before->until_ms == 0 || step->time_ms < before->until_ms) &&
-        is_finding(step) && !is_binding(scan, at, before->version, environment))
+    if (after->yes)
+        return is_permission(scan, after->version, environment)
+                   ? NULL
+                   : "a step that is no permission for the version turned a no into a yes";
+    if (before->until_ms != 0 && step->time_ms >= before->until_ms) return NULL;
+    if (is_finding(step) && !is_binding(scan, at, before->version, environment))
         return "a finding outside its signers' authority ended a yes";
+    if (step->kind == STEP_UPGRADE && step->level == FURTHER_STOPS_LEVEL)
+        return "the upgrade ended a yes";
+    if (is_removal(step) && !(is_stopping_rollback(scan, at, before->version, environment) &&
+                              reaches(scan, at, asked->endpoint)))
+        return "a removal ended a yes that it does not stop";
     return NULL;
 }
 
@@ -609,8 +806,16 @@ static bool lifts(const struct scan *scan, const struct step *step,
     switch (step->kind) {
     case STEP_PASS:
         return lifts_by_pass(scan, step, restriction);
+    case STEP_DEPLOY:
+    case STEP_ACTIVATE:
+    case STEP_SET_ALIAS:
+        return is_removal(restriction) && have_same_place(scan, step, restriction) &&
+               restriction->version == step->version;
     case STEP_PROMOTE:
         if (restriction->environment != step->environment) return false;
+        if (restriction->kind == STEP_ROLL_BACK)
+            return is_stopping_rollback(scan, (int)(restriction - scan->steps), step->subject,
+                                        step->environment);
         if (restriction->kind == STEP_REJECT) return restriction->subject == step->subject;
         return restriction->kind == STEP_WITHDRAW_APPROVAL &&
                has(with_copies(scan, only(step->subject), IN_ITS_MODEL), restriction->subject);
@@ -639,7 +844,7 @@ static bool restores_yes(const struct scan *scan, int question)
             return false;
         if (scan->steps[i - 1].answers[question][FROM_NODE].yes)
             return is_finding(step) || step->kind == STEP_RETRACT_RESULT ||
-                   step->kind == STEP_WITHDRAW_APPROVAL;
+                   step->kind == STEP_WITHDRAW_APPROVAL || step->kind == STEP_ROLL_BACK;
     }
     return false;
 }
@@ -652,6 +857,9 @@ static const char *no_late_event(const struct scan *scan)
     for (const struct step *earlier = scan->steps; earlier < last; earlier++)
         if (earlier->drafted_ms > last->drafted_ms && lifts(scan, last, earlier))
             return "an event lifts a restriction that was drafted after it";
+    for (int i = last->target + 1; last->kind == STEP_REINSTATE && i < scan->count; i++)
+        if (scan->steps[i].kind == STEP_SUSPEND && scan->steps[i].person == last->person)
+            return "a reinstatement ends a suspension that its signers were not shown";
     for (int i = 0; i < scan->history->questions_count; i++)
         if (restores_yes(scan, i)) return "an event ends a no whose cause was drafted after it";
     return NULL;
@@ -667,8 +875,10 @@ void oracle_judge(const struct history *history, const char *ret_violations[GUAR
 
     for (int i = 0; i < GUARANTEES; i++) ret_violations[i] = NULL;
     ret_violations[CAN_ALWAYS_STOP] = can_always_stop(&scan, last);
-    if (!last->denied) ret_violations[ONLY_PERMISSIONS] = no_late_event(&scan);
-    for (int i = 0; i < history->questions_count && !last->denied; i++) {
+    if (last->denied) return;
+    ret_violations[NO_STOP] = no_return(&scan, last);
+    ret_violations[ONLY_PERMISSIONS] = no_late_event(&scan);
+    for (int i = 0; i < history->questions_count; i++) {
         const struct history_question *question = &history->questions[i];
         const struct history_answer *answer = &last->answers[i][FROM_NODE];
 
@@ -680,13 +890,11 @@ void oracle_judge(const struct history *history, const char *ret_violations[GUAR
         if (ret_violations[ONLY_PERMISSIONS] == NULL && scan.count > 1)
             ret_violations[ONLY_PERMISSIONS] = only_permissions(&scan, i);
         if (!answer->yes) continue;
-        const struct yes yes = {
-            .question = *question,
-            .version = answer->version,
-            .promotion =
-                newest(&scan, STEP_PROMOTE, only(answer->version), question->environment),
-            .until_ms = answer->until_ms == 0 ? UINT64_MAX : answer->until_ms};
+        struct yes yes = yes_of(&scan, question, answer->version);
 
+        if (answer->until_ms != 0) yes.until_ms = answer->until_ms;
+        if (ret_violations[NO_STOP] == NULL && yes.promotion != NONE)
+            ret_violations[NO_STOP] = warns_elsewhere(&scan, &yes, answer);
         judge_yes(&scan, &yes, ret_violations);
     }
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/text/text.h"
 #include "explorer/notation.h"
 #include "explorer/real_ledger.h"
 #include "explorer/references.h"
@@ -201,6 +202,7 @@ struct eligibility_question player_question(const struct player *player, int num
     return (struct eligibility_question){
         .root = world->root[question->files],
         .environment = text_bytes(world->environments.names[question->environment]),
+        .endpoint = question->endpoint == 0 ? NULL : world->path[question->endpoint],
         .model = world->model_path[question->model],
         .time_ms = history->steps[history->count - 1].time_ms};
 }
@@ -221,7 +223,10 @@ struct history_answer player_describe(const struct player *player,
     const struct world *world = player->scenario.world;
     struct history_answer described = {.asked = true, .yes = answer->check.answer == TALLY_OK};
 
+    described.rolled_back = text_same(answer->reason, "rolled_back");
     if (!described.yes) return described;
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        described.rolled_back |= text_same(answer->warnings[i].type, "rolled_back");
     described.until_ms = answer->valid_until_ms;
     for (int i = 0; i < world->subjects.count; i++)
         if (strcmp(world->path[i], answer->check.version) == 0) described.version = i;

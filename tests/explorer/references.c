@@ -37,7 +37,7 @@ static bool can_be_target(const struct player *player, int position, const struc
         return earlier->person == step->person;
     case STEP_REQUEST:
     case STEP_PROMOTE:
-        return earlier->subject == step->subject && earlier->environment == step->environment &&
+        return earlier->subject == step->version && earlier->environment == step->environment &&
                !move->repeats;
     default:
         return earlier->subject == step->subject && !is_retracted(&player->history, position);
@@ -133,8 +133,8 @@ bool references_find(const struct player *player, struct step *step, struct move
     const struct action *action = move->action;
     struct particulars *particulars = &move->particulars;
 
-    if (action->verb->path == NULL && step->kind != STEP_REGISTER &&
-        registration_of(history, step->subject) == NONE)
+    if (step->version != 0 && step->kind != STEP_REGISTER && step->kind != STEP_OTHER &&
+        registration_of(history, step->version) == NONE)
         return false;
     if (action->verb->rotates && set_has(move->rotated, step->person)) return false;
     if (action->target != NULL && !find_target(player, step, move)) return false;

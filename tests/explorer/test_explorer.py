@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import re
 import shlex
 import subprocess
 import tempfile
@@ -85,7 +86,7 @@ class FaultsOfLevel6(unittest.TestCase):
 class FaultsOfLevel7(unittest.TestCase):
     def rediscover(self, search: str, *actions: str) -> None:
         """The search is not told the actions. Level 8 must deny the last one as late."""
-        scope = [f"--search={search}", f"--depth={len(actions)}", "--keep-going"]
+        scope = [f"--search={search}", f"--depth={len(actions)}", "--keep-going", "--guarantee=7"]
         report = explore(*scope, "--level=7", status=VIOLATION)
         replay = f"--replay={'; '.join(actions)}"
         self.assertIn(replay.replace("=", "='") + "'", report)
@@ -116,6 +117,43 @@ class FaultsOfLevel7(unittest.TestCase):
         self.assertIn("needs an earlier step", explore("--search=late-results", actions, status=TROUBLE))
         actions = "--replay=adam+bea publish open; adam+bea publish lax delayed-1"
         self.assertIn("denied by rule", explore("--search=late-roles", actions))
+
+
+class FaultsOfLevel8(unittest.TestCase):
+    def rediscover(self, scenario: str, violation: str, *actions: str) -> str:
+        """The search is not told the actions. Return their replay at level 9, which must have no violation."""
+        report = explore(*scenario.split(), "--level=8", f"--depth={len(actions)}", "--keep-going", status=VIOLATION)
+        replay = f"--replay={'; '.join(actions)}"
+        self.assertIn(replay.replace("=", "='") + "'", report)
+        self.assertIn(violation, explore(*scenario.split(), replay, "--level=8", status=VIOLATION))
+        return explore(*scenario.split(), replay, "--level=9")
+
+    def rediscover_denial(self, scenario: str, *actions: str) -> None:
+        self.assertNotIn("denied", self.rediscover(scenario, "a permitted stop is denied", *actions))
+
+    def test_a_further_quarantine_is_denied(self) -> None:
+        self.rediscover_denial("--search=further-stops", "ria quarantine scorer/1 licence", "rob quarantine scorer/1")
+
+    def test_a_further_revocation_is_denied(self) -> None:
+        self.rediscover_denial("--search=further-stops", "ria+rob revoke ranker/1", "ria+rob revoke ranker/1")
+
+    def test_a_further_suspension_is_denied(self) -> None:
+        self.rediscover_denial("--search=late-suspensions", "adam suspend val", "bea suspend val")
+
+    def test_an_overtaken_removal_is_denied(self) -> None:
+        for change, removal in (
+            ("dev set-alias scorer/1 staging", "dev remove-alias scorer/1"),
+            ("dev deploy scorer/2 endpoint/a", "dan end-deployment scorer/1 endpoint/a"),
+            ("dev deploy scorer/2 endpoint/a", "dan roll-back scorer/1 to scorer/2 endpoint/a"),
+        ):
+            self.rediscover_denial("--search=late-removals --guarantee=5", change, f"{removal} delayed-1")
+
+    def test_a_version_keeps_its_yes_after_a_rollback_for_safety(self) -> None:
+        scenario, violation = "--search=rollbacks --start=serving", "a rollback stops the version"
+        report = self.rediscover(scenario, violation, "dev roll-back scorer/1 to scorer/2 endpoint/a")
+        self.assertIn("check scorer/1 endpoint/b: no (rolled_back)", report)
+        report = self.rediscover(scenario, violation, "dan roll-back scorer/1 to ranker/1 endpoint/a")
+        self.assertEqual(re.findall(r"check (.*): no", report), ["scorer/1 endpoint/a"])
 
 
 class Reports(unittest.TestCase):

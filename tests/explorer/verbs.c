@@ -10,7 +10,14 @@
 #define STAGE                                                                                  \
     ROOT "'environment': '$environment', 'policy_digest': '$digest', "                         \
          "'from_stage': 'registered', 'to_stage': 'approved', "
-#define CORRECTS "'refs': [{'rel': 'REL_CORRECTS', 'event_hash': '$target'}]"
+#define CORRECTS   "'refs': [{'rel': 'REL_CORRECTS', 'event_hash': '$target'}]"
+#define CAUSED_BY  "'refs': [{'rel': 'REL_CAUSED_BY', 'event_hash': '$target'}]"
+#define QUARANTINE ROOT "'cause': 'QUARANTINE_CAUSE_$cause'"
+#define DEPLOYMENT ROOT "'deployment': 'd'"
+#define ROLLBACK                                                                               \
+    "'deployment': 'd', 'from_root': '$root', 'to_root': '$restored', "                        \
+    "'cause': 'DEPLOYMENT_FAULT_$cause'"
+#define ALIAS "'alias': 'champion', 'environment': '$environment', "
 #define FILES(role, aliases)                                                                   \
     "'artifacts': [{" ROOT "'role': '" role "', 'size': 1, 'file_count': 1, "                  \
     "'aliases': [{'kind': 'weights-primary', 'digest': '$weights'}" aliases "]}]"
@@ -42,7 +49,7 @@ const struct verb verbs[] = {
     /* Registrations. */
     {"add-environment", STEP_OTHER, "environment.registered", .path = "environment/",
      .payload = "'kind': 'ENVIRONMENT_KIND_$kind'"},
-    {"add-endpoint", STEP_OTHER, "endpoint.registered", .path = "endpoint/",
+    {"add-endpoint", STEP_OTHER, "endpoint.registered",
      .payload = "'environment': '$environment', 'kind': 'ENDPOINT_KIND_ONLINE'"},
     {"add-model", STEP_OTHER, "model.created", .path = "model/",
      .payload = "'name': '$scope', 'owner': 'principal/$person', "
@@ -110,16 +117,29 @@ const struct verb verbs[] = {
      .payload = STAGE "'approvals': []"},
     {"withdraw-approval", STEP_WITHDRAW_APPROVAL, "approval.withdrawn", .target = "promote",
      .payload = "'withdrawn': '$target'"},
-    {"deploy", STEP_SERVE, "deployment.started", .path = "endpoint/", .target = "promote",
-     .payload = ROOT "'deployment': 'd', 'version': '$subject', 'transition': '$target'"},
-    {"activate", STEP_SERVE, "deployment.activated", .path = "endpoint/",
-     .payload = ROOT "'deployment': 'd'"},
+
+    /* Deployments and aliases. */
+    {"deploy", STEP_DEPLOY, "deployment.started", .target = "promote",
+     .payload = DEPLOYMENT ", 'version': '$subject', 'transition': '$target'"},
+    {"activate", STEP_ACTIVATE, "deployment.activated", .payload = DEPLOYMENT},
+    {"fail-deployment", STEP_FAIL_DEPLOYMENT, "deployment.failed",
+     .payload = DEPLOYMENT ", 'cause': 'DEPLOYMENT_FAULT_HEALTH'"},
+    {"end-deployment", STEP_END_DEPLOYMENT, "deployment.retired", .payload = DEPLOYMENT},
+    {"roll-back", STEP_ROLL_BACK, "deployment.rolled_back", .payload = ROLLBACK},
+    {"set-alias", STEP_SET_ALIAS, "alias.set", .path = "model/",
+     .payload = ALIAS "'version': '$subject', 'new_root': '$root'"},
+    {"remove-alias", STEP_REMOVE_ALIAS, "alias.removed", .path = "model/",
+     .payload = ALIAS "'old_root': '$root'"},
 
     /* Findings, and their ends. */
-    {"quarantine", STEP_QUARANTINE, "version.quarantined",
-     .payload = ROOT "'cause': 'QUARANTINE_CAUSE_SAFETY'"},
-    {"quarantine-data", STEP_QUARANTINE_DATA, "dataset.quarantined",
-     .payload = ROOT "'cause': 'QUARANTINE_CAUSE_SAFETY'"},
+    {"quarantine", STEP_QUARANTINE, "version.quarantined", .payload = QUARANTINE},
+    {"quarantine-data", STEP_QUARANTINE_DATA, "dataset.quarantined", .payload = QUARANTINE},
+    {"quarantine-base", STEP_QUARANTINE_BASE, "base_model.status",
+     .payload = QUARANTINE ", 'status': 'BASE_STATUS_QUARANTINED'"},
+    {"advise", STEP_OTHER, "base_model.status",
+     .payload = ROOT "'status': 'BASE_STATUS_ADVISORY'"},
+    {"deprecate", STEP_OTHER, "base_model.status",
+     .payload = ROOT "'status': 'BASE_STATUS_DEPRECATED'"},
     {"revoke", STEP_REVOKE, "version.revoked", .payload = ROOT "'cause': 'END_CAUSE_SAFETY'"},
     {"revoke-base", STEP_REVOKE_BASE, "base_model.status",
      .payload = ROOT "'status': 'BASE_STATUS_REVOKED'"},
@@ -129,6 +149,8 @@ const struct verb verbs[] = {
      .payload = ROOT "'report_digest': '$document', 'quarantine': '$target'"},
     {"release-data", STEP_RELEASE_DATA, "dataset.released", .target = "quarantine-data",
      .payload = ROOT "'report_digest': '$document', 'quarantine': '$target'"},
+    {"release-base", STEP_RELEASE_BASE, "base_model.status", .target = "quarantine-base",
+     .payload = ROOT "'status': 'BASE_STATUS_RELEASED', 'quarantine': '$target'"},
     {"override", STEP_OVERRIDE, "correction.recorded", .target = "quarantine",
      .payload = "'field': 'set_aside', 'digest': '$document'", .envelope = CORRECTS},
     {"override-entirely", STEP_OVERRIDE, "correction.recorded", .target = "withdraw-data",
@@ -144,10 +166,12 @@ const struct verb verbs[] = {
     {"open-emergency", STEP_OTHER, "breakglass.opened", .path = "incident/outage",
      .payload = "'environment': '$environment', 'expires_ms': $until, "
                 "'review_due_ms': $until, 'uses_max': 16, "
-                "'actions': ['BREAKGLASS_ACTION_QUARANTINE']"},
+                "'actions': ['BREAKGLASS_ACTION_ROLL_BACK', 'BREAKGLASS_ACTION_QUARANTINE']"},
     {"emergency-quarantine", STEP_QUARANTINE, "version.quarantined", .target = "open-emergency",
-     .in_emergency = true, .payload = ROOT "'cause': 'QUARANTINE_CAUSE_SAFETY'",
-     .envelope = "'refs': [{'rel': 'REL_CAUSED_BY', 'event_hash': '$target'}]"},
+     .in_emergency = true, .payload = QUARANTINE, .envelope = CAUSED_BY},
+    {"emergency-roll-back", STEP_ROLL_BACK, "deployment.rolled_back",
+     .target = "open-emergency", .in_emergency = true, .payload = ROLLBACK,
+     .envelope = CAUSED_BY},
 };
 const size_t verbs_count = COUNT(verbs);
 

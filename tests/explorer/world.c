@@ -10,6 +10,12 @@
 #include "formats/event/level.h"
 #include "program/allocated.h"
 
+const struct vocabulary causes = {CAUSES,
+                                  {[CAUSE_SAFETY] = "safety",
+                                   [CAUSE_FAIRNESS] = "fairness",
+                                   [CAUSE_LICENCE] = "licence",
+                                   [CAUSE_QUALITY] = "quality"}};
+
 /* ---- the file ---- */
 
 #define WORD(row, key) CONFIG_KEY(#key, struct row, key, TEXT, .max = 64)
@@ -33,13 +39,14 @@ static const struct config_table person_table = CONFIG_TABLE(person_fields, stru
 
 struct subject_row {
     struct config_location location;
-    struct config_text name, files_of, weights_of;
+    struct config_text name, files_of, weights_of, environment;
     struct config_texts inputs;
 };
 static const struct config_field subject_fields[] = {
     NAME(subject_row),
     WORD(subject_row, files_of),
     WORD(subject_row, weights_of),
+    WORD(subject_row, environment),
     LIST(subject_row, inputs),
 };
 static const struct config_table subject_table =
@@ -93,7 +100,8 @@ static const struct config_field file_fields[] = {
     ROWS(subjects, subject_table),
     ROWS(policies, policy_row_table),
     ROWS(starts, start_table),
-    ROWS(searches, search_table),
+    CONFIG_KEY("searches", struct file, searches, MAPS, .max = SEARCHES_MAX,
+               .table = &search_table),
 };
 static const struct config_table file_table = CONFIG_TABLE(file_fields, struct file);
 
@@ -118,12 +126,17 @@ int vocabulary_number(const struct vocabulary *vocabulary, const char *name)
     trouble("'%s' is unknown; use one of:%s", name, known);
 }
 
-static int add_name(struct vocabulary *vocabulary, const char *name)
+static int add_name_up_to(struct vocabulary *vocabulary, const char *name, int count_max)
 {
     if (vocabulary_find(vocabulary, name) >= 0) trouble("'%s' is defined twice", name);
-    if (vocabulary->count == HISTORY_SET_MAX) trouble("'%s' exceeds HISTORY_SET_MAX", name);
+    if (vocabulary->count == count_max) trouble("'%s' exceeds %d names", name, count_max);
     vocabulary->names[vocabulary->count] = name;
     return vocabulary->count++;
+}
+
+static int add_name(struct vocabulary *vocabulary, const char *name)
+{
+    return add_name_up_to(vocabulary, name, HISTORY_SET_MAX);
 }
 
 static void add_names(struct vocabulary *vocabulary, struct config_texts names)
@@ -189,6 +202,9 @@ static void add_subject(struct world *world, const struct subject_row *row)
             vocabulary_number(&world->subjects, row->files_of.text);
     if (row->weights_of.text != NULL)
         subject->weights = vocabulary_number(&world->subjects, row->weights_of.text);
+    subject->is_endpoint = row->environment.text != NULL;
+    if (subject->is_endpoint)
+        subject->environment = vocabulary_number(&world->environments, row->environment.text);
     hash_sha256(name, strlen(name), &world->root[number]);
     world->path[number] = name;
     for (int model = 1; model < world->models.count; model++) {
@@ -248,7 +264,8 @@ static void add_delayed_actions(struct world *world, int delays, struct actions 
 
 static void add_search(struct world *world, const struct search_row *row, int delays)
 {
-    struct search *search = &world->search[add_name(&world->searches, row->name.text)];
+    struct search *search =
+        &world->search[add_name_up_to(&world->searches, row->name.text, SEARCHES_MAX)];
 
     *search = (struct search){.name = row->name.text,
                               .policies = set_of(&world->policies, row->policies),

@@ -14,12 +14,12 @@
 
 #define WORLD_FILE "tests/explorer/world.yaml"
 
-enum { ACTIONS_MAX = 1024, DEPTH_MAX = 32, DELAY_MAX = 4 };
+enum { ACTIONS_MAX = 1024, DEPTH_MAX = 32, DELAY_MAX = 4, SEARCHES_MAX = 64 };
 
-/* Numbers things by their names. */
+/* Numbers things by their names. Only searches, which form no sets, exceed HISTORY_SET_MAX. */
 struct vocabulary {
     int count;
-    const char *names[HISTORY_SET_MAX];
+    const char *names[SEARCHES_MAX];
 };
 
 struct person {
@@ -40,7 +40,7 @@ struct action {
     const struct event_type_info *type; /* of its event; NULL if there is none */
     const char *path;                   /* the subject of its event */
     struct step step;                   /* the members that do not depend on the history */
-    int model, policy;
+    int model, endpoint, policy;
     int delay; /* the number of steps that overtake its event */
     uint64_t duration_ms;
     bool oldest, last_signature, old_key;
@@ -77,10 +77,12 @@ struct world {
     const char *model_path[HISTORY_SET_MAX]; /* NULL for model 0 */
     struct world_policy policy[HISTORY_SET_MAX];
     struct actions start[HISTORY_SET_MAX];
-    struct search search[HISTORY_SET_MAX];
+    struct search search[SEARCHES_MAX];
     struct actions publications; /* a lock-out denies all of them */
     struct actions parsed;
 };
+
+extern const struct vocabulary causes;
 
 static inline bool set_has(uint32_t set, int number)
 {

@@ -6,7 +6,9 @@
 #   a subject, a role, a policy   what the action is about
 #   a person                      whom it is about; by default the actor
 #   an environment, a test        by default the first of the list
-#   a model                       the scope of a role
+#   a model, an endpoint          the scope of a role; an endpoint is also the place of a deployment
+#   a cause                       safety, which is the default, fairness, licence or quality
+#   to                            "roll-back A to B" restores the version B
 #   5d                            when a role, a recipe or an emergency expires, or a withdrawal takes effect
 #   a verb                        the kind of step to which the action refers, such as the `fail` that it retracts
 #   oldest                        it refers to the oldest such step about its subject, and not to the newest
@@ -15,7 +17,7 @@
 #   delayed-2                     the event is drafted before the last two steps, and knows nothing of them
 #   last-signature                the key is compromised from its last signature on, and not from its first
 #
-# A question names a subject, which stands for its files, and perhaps an environment and a model.
+# A question names a subject, which stands for its files, and perhaps a model, and an environment or an endpoint.
 
 roles: [admin, approver, author, deployer, evaluator, reviewer]
 environments: [production, staging]
@@ -28,6 +30,7 @@ people:
   - {name: cal, roles: [admin]} # the admin whose key is stolen
   - {name: ann, roles: [author, approver, evaluator]}
   - {name: dev, roles: [deployer]}
+  - {name: dan} # gets the role deployer for one endpoint
   - {name: eva, roles: [evaluator]}
   - {name: eli, roles: [evaluator]}
   - {name: val, roles: [approver]}
@@ -52,6 +55,8 @@ subjects:
   - {name: scorer/mistake, files_of: scorer/1, inputs: [base/b, dataset/extra]}
   - {name: ranker/1, weights_of: scorer/1, inputs: [base/b]}
   - {name: ranker/merge, inputs: [base/b, scorer/1]}
+  - {name: endpoint/a, environment: production}
+  - {name: endpoint/b, environment: production}
 
 # A permit covers the event types of its verbs, and anybody may record the other types. Votes and approvals of the
 # recipe need the role approver, and a required pass the role evaluator.
@@ -68,7 +73,7 @@ policies:
       - {verbs: [register, request, retire], role: author}
       - {verbs: [pass, retract], role: evaluator}
       - {verbs: [vote, reject, withdraw-approval, approve-recipe, withdraw-recipe], role: approver}
-      - {verbs: [promote, deploy, activate, open-emergency], role: deployer}
+      - {verbs: [promote, deploy, activate, roll-back, open-emergency], role: deployer}
       - {verbs: [quarantine, quarantine-data, withdraw-data, override], role: reviewer}
       - {verbs: [revoke, revoke-base, release, release-data], role: reviewer, signers: 2}
   - name: small # one person suffices for most things
@@ -89,6 +94,13 @@ policies:
       - {verbs: [upgrade, suspend, revoke-role], role: admin}
       - {verbs: [quarantine, quarantine-data, withdraw-data, revoke, revoke-base, release, release-data],
          role: reviewer}
+  - name: operations # a reviewer can open an emergency, and has no role for what it allows
+    votes: 1
+    grace_days: 10
+    permits:
+      - {verbs: [publish, grant, reinstate, compromise, upgrade, suspend, revoke-role], role: admin}
+      - {verbs: [deploy, activate, fail-deployment, end-deployment, roll-back, set-alias, remove-alias], role: deployer}
+      - {verbs: [quarantine, revoke, release, override, open-emergency], role: reviewer}
   - name: lax # what an attacker would publish
     grace_days: 90
     permits:
@@ -107,7 +119,7 @@ publications: [adam+bea publish lax, adam+cal publish lax, bea+cal publish lax, 
 
 starts:
   - name: registered
-    actions: [adam add-environment production, adam add-environment staging, dev add-endpoint production,
+    actions: [adam add-environment production, adam add-environment staging, dev add-endpoint endpoint/a,
       ann add-model scorer, ann add-model ranker, ann register-base base/b, ann register-data dataset/train,
       ann register-data dataset/extra, ann register scorer/1, ann register ranker/1,
       adam+bea grant sam reviewer scorer, adam+bea grant sue reviewer scorer,
@@ -128,9 +140,23 @@ starts:
       eva pass ranker/1, ann request ranker/1, val vote ranker/1, tia vote ranker/1, dev promote ranker/1]
   - name: live # and approved for staging, where an emergency is open
     from: approved
-    actions: [dev deploy scorer/1, dev activate scorer/1,
+    actions: [dev deploy scorer/1 endpoint/a, dev activate scorer/1 endpoint/a,
       ann request scorer/1 staging, val vote scorer/1 staging, vic vote scorer/1 staging, dev promote scorer/1 staging,
       dev open-incident staging, dev open-emergency staging 1d]
+  - name: serving # scorer/1 is live at both endpoints, and scorer/2 and ranker/1 can take its place
+    from: approved
+    actions: [ann register scorer/2, eva pass scorer/2, ann request scorer/2, val vote scorer/2, vic vote scorer/2,
+      dev promote scorer/2, ann request scorer/1 staging, val vote scorer/1 staging, vic vote scorer/1 staging,
+      dev promote scorer/1 staging, dev add-endpoint endpoint/b, adam+bea grant dan deployer endpoint/a,
+      dev deploy scorer/1 endpoint/a, dev activate scorer/1 endpoint/a, dev deploy scorer/1 endpoint/b,
+      dev activate scorer/1 endpoint/b, dev set-alias scorer/1, ria open-incident, ria open-emergency 1d]
+  - name: renewing # only the promotion is missing
+    from: serving
+    actions: [ann request scorer/1, val vote scorer/1]
+  - name: returned # scorer/1 is live again after a rollback, which still stops ranker/1
+    from: serving
+    actions: [dev roll-back scorer/1 to scorer/2 endpoint/a, ann request scorer/1, val vote scorer/1,
+      dev promote scorer/1, dev deploy scorer/1 endpoint/a, dev activate scorer/1 endpoint/a]
   - name: quarantined
     from: approved
     actions: [ria quarantine scorer/1]
@@ -160,7 +186,8 @@ starts:
 
 # A search tries every sequence of its actions and attempts, under each of its policies and from each of its starts.
 # Each action must be allowed somewhere within `depth` steps, but an attempt need not. A search without actions has
-# those of all searches before it. One with a `level` begins there, and judges the histories that have upgraded.
+# those of all searches before it. One with a `level` begins there, and judges the histories that end with an upgrade
+# or have reached the newest level.
 # With `delays: 2`, it also attempts each event as delayed-1 and as delayed-2.
 searches:
   - name: votes
@@ -199,7 +226,7 @@ searches:
     actions: [ria withdraw-data dataset/train, ria withdraw-data dataset/train 5d, ria quarantine-data dataset/train,
       ria+rob release-data dataset/train, ria+rob override dataset/train withdraw-data,
       ria+rob override-entirely dataset/train, ria+rob exempt scorer/1 from dataset/train withdraw-data,
-      dev deploy scorer/1, adam+bea publish open, adam+cal publish lax, adam+bea compromise cal, wait 10d]
+      dev deploy scorer/1 endpoint/a, adam+bea publish open, adam+cal publish lax, adam+bea compromise cal, wait 10d]
   - name: sources
     depth: 5
     policies: [strict]
@@ -263,7 +290,7 @@ searches:
     starts: [approved]
     questions: [scorer/1]
     actions: [adam+cal publish lax, adam+bea publish lax, nat pass scorer/1, eva fail scorer/1,
-      eva retract scorer/1 oldest pass, dev deploy scorer/1, ria withdraw-data dataset/train, adam+bea compromise cal]
+      eva retract scorer/1 oldest pass, dev deploy scorer/1 endpoint/a, ria withdraw-data dataset/train, adam+bea compromise cal]
   - name: evaluators
     depth: 5
     policies: [open]
@@ -359,25 +386,61 @@ searches:
     questions: [scorer/1]
     actions: [adam grant val approver, adam grant val approver 5d, adam revoke-role val approver, adam suspend val,
       adam reinstate val, adam+bea publish open, adam+bea publish lax, val vote scorer/1, dev promote scorer/1]
-  - name: late-upgrade
-    level: 7
+  - name: further-stops
+    depth: 5
+    policies: [small]
+    starts: [approved]
+    questions: [scorer/1, ranker/1]
+    actions: [ria quarantine scorer/1, ria quarantine scorer/1 licence, rob quarantine scorer/1,
+      sam quarantine scorer/1, sam+ria quarantine scorer/1, ria+rob release scorer/1, ria+rob release scorer/1 oldest,
+      sam+sue release scorer/1, ria+rob exempt ranker/1 from scorer/1 quarantine, ria+rob revoke ranker/1,
+      ria+rob override ranker/1 revoke, adam+bea compromise rob]
+  - name: late-stops
     depth: 4
     delays: 2
     policies: [small]
     starts: [approved]
     questions: [scorer/1]
+    actions: [ria quarantine scorer/1, rob quarantine scorer/1, ria+rob release scorer/1,
+      ria+rob override scorer/1 quarantine, ria quarantine-data dataset/train, ria+rob release-data dataset/train,
+      ria+rob revoke-base base/b, ria+rob override base/b revoke-base]
+  - name: late-suspensions
+    depth: 5
+    delays: 2
+    policies: [small]
+    starts: [requested]
+    questions: [scorer/1]
+    actions: [adam suspend val, bea suspend val, adam reinstate val, val vote scorer/1, dev promote scorer/1]
+  - name: bases # anybody may record the status of a base under the policy lax
+    depth: 4
+    delays: 1
+    policies: [small, lax]
+    starts: [approved]
+    questions: [scorer/1, ranker/1]
+    actions: [ria quarantine-base base/b, rob quarantine-base base/b licence, ria+rob release-base base/b,
+      ria+rob release-base base/b oldest, ria+nat release-base base/b, ria advise base/b, ria deprecate base/b,
+      ria+rob revoke-base base/b, ria+rob override base/b revoke-base, adam+cal grant nat reviewer,
+      adam+bea compromise cal]
+    attempts: [ria release-base base/b, ria+sam release-base base/b]
+  - name: late-upgrade # an event of level 7 can be overtaken by a restriction and both upgrades
+    level: 7
+    depth: 4
+    delays: 3
+    policies: [small]
+    starts: [approved]
+    questions: [scorer/1]
     actions: [adam upgrade, eva pass scorer/1, eva fail scorer/1, eva retract scorer/1 pass, adam grant val approver,
       adam revoke-role val approver]
-  - name: upgrade-from-6 # its histories end with the upgrade to level 7, or contain both upgrades
+  - name: upgrade-from-6
     level: 6
-    depth: 5
+    depth: 6
     policies: [strict]
     starts: [voted, crowded]
     questions: [scorer/1]
     actions: [adam upgrade, vic vote scorer/1, dev promote scorer/1, eva fail scorer/1, eva pass scorer/1,
       eva retract scorer/1 pass, adam+cal publish lax, adam+bea compromise cal]
   - name: upgrade
-    level: 7
+    level: 8
     depth: 5
     policies: [strict]
     starts: [voted, live, crowded]
@@ -402,8 +465,57 @@ searches:
     starts: [live]
     questions: [scorer/1, ranker/1]
   - name: all-upgraded
-    level: 7
+    level: 8
     depth: 3
     policies: [strict, open]
     starts: [live]
     questions: [scorer/1, ranker/1]
+  # These come last, because their actions need the start `serving`.
+  - name: rollbacks
+    depth: 5
+    policies: [operations]
+    starts: [serving, returned]
+    questions: [scorer/1, scorer/1 endpoint/a, scorer/1 endpoint/b, scorer/1 staging, scorer/2 endpoint/a,
+      ranker/1 endpoint/a, ranker/1 endpoint/b]
+    actions: [dev roll-back scorer/1 to scorer/2 endpoint/a, dan roll-back scorer/1 to scorer/2 endpoint/a fairness,
+      dan roll-back scorer/1 to ranker/1 endpoint/a, dev roll-back scorer/1 to ranker/1 endpoint/b,
+      dev roll-back scorer/1 to scorer/2 endpoint/a quality, ria emergency-roll-back scorer/1 to scorer/2 endpoint/a,
+      dev roll-back scorer/2 to scorer/1 endpoint/a, adam+bea grant dan deployer endpoint/b,
+      dev deploy scorer/1 endpoint/a, ria+rob override endpoint/a roll-back,
+      ria+rob override endpoint/a roll-back oldest, ria+rob exempt ranker/1 from endpoint/a roll-back,
+      adam+bea compromise rob]
+    attempts: [dan roll-back scorer/1 to scorer/2 endpoint/b]
+  - name: late-renewals
+    depth: 4
+    delays: 2
+    policies: [operations, lax]
+    starts: [renewing]
+    questions: [scorer/1 endpoint/a, scorer/1 endpoint/b, ranker/1]
+    actions: [dev roll-back scorer/1 to scorer/2 endpoint/a, dan roll-back scorer/1 to ranker/1 endpoint/a,
+      ann request scorer/1, val vote scorer/1, dev promote scorer/1, dev promote-without-request ranker/1,
+      ria+rob override endpoint/a roll-back]
+  - name: late-removals
+    depth: 4
+    delays: 2
+    policies: [operations]
+    starts: [serving]
+    questions: [scorer/1 endpoint/a, scorer/2 endpoint/a]
+    actions: [dev deploy scorer/2 endpoint/a, dev activate scorer/2 endpoint/a, dev deploy scorer/1 endpoint/a,
+      dev fail-deployment scorer/2 endpoint/a, dan end-deployment scorer/1 endpoint/a,
+      dan roll-back scorer/1 to scorer/2 endpoint/a, dev set-alias scorer/1, dev set-alias scorer/1 staging,
+      dev remove-alias scorer/1, ria quarantine scorer/1]
+  - name: upgrade-stops
+    level: 8
+    depth: 4
+    delays: 1
+    policies: [operations]
+    starts: [renewing]
+    questions: [scorer/1, scorer/1 endpoint/a, scorer/2 endpoint/a]
+    actions: [adam upgrade, dev roll-back scorer/1 to scorer/2 endpoint/a, dev promote scorer/1,
+      ria+rob override endpoint/a roll-back, ria quarantine scorer/1, ria+rob release scorer/1, adam suspend val,
+      adam reinstate val, dev set-alias scorer/1 staging, dev remove-alias scorer/1]
+  - name: all-serving
+    depth: 2
+    policies: [operations]
+    starts: [serving]
+    questions: [scorer/1 endpoint/a, scorer/2 endpoint/a, ranker/1]
