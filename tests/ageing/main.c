@@ -14,6 +14,7 @@
 #include "ageing/organisation.h"
 #include "base/count.h"
 #include "base/os/clock.h"
+#include "formats/event/feature.h"
 #include "formats/event/level.h"
 #include "ledger/replay/replay.h"
 
@@ -55,6 +56,7 @@ enum {
     STOP_DAY = 25,
     UPGRADE_DAY = 26, /* the stops must outlast the upgrade */
     RELEASE_DAY = 27,
+    EXERCISE_DAY = 28,
     SURVEY_DAY = 29,
     MONTH_DAYS = 30,
 };
@@ -92,6 +94,11 @@ static bool is_later_upgrade_month(struct date date)
            recorder_level() < options.level;
 }
 
+static bool is_exercise_day(struct date date)
+{
+    return date.day == EXERCISE_DAY && level_has(recorder_level(), FEATURE_FURTHER_STOPS);
+}
+
 static bool gets_new_version(const struct model *model, struct date date)
 {
     const unsigned weekday = (schedule_day() + model->number) % 7;
@@ -125,6 +132,7 @@ static void look_after(struct model *model, struct date date)
         serving_clear_replicas(model);
     if (has_stops && date.day == STOP_DAY) stops_plant(model, date.month);
     if (date.day == RELEASE_DAY) stops_end(model);
+    if (has_stops && is_exercise_day(date)) exercises_run(model, date.month);
 }
 
 /* The history must have reached the limits of level 6, or the recovery would show nothing. */
@@ -188,6 +196,7 @@ static void play_day(void)
         administration_upgrade();
         oracle_survey(false); /* no approved model has lost its yes, and no stop has ended */
     }
+    if (is_exercise_day(date)) exercises_suspend_twice();
     if (date.day == SURVEY_DAY) oracle_survey(date.month % 3 == 0);
     if (today() % YEAR_DAYS == YEAR_DAYS - 1) oracle_measure();
     recorder_end_day();
@@ -257,6 +266,8 @@ int main(int argc, char **argv)
                    today() / YEAR_DAYS, ledger_size(recorder_run()->ledger),
                    (double)clock() / CLOCKS_PER_SEC);
     }
+    if (recorder_level() < options.level)
+        fault("the last feature level was not reached", "lengthen the history");
     /* A first year at level 6 has another history, because of its denials. */
     if (options.upgrade_after == 0 && options.years > 1) oracle_compare_years();
     oracle_report_answers();

@@ -8,6 +8,7 @@
 #include "ageing/organisation.h"
 #include "base/assert.h"
 #include "base/count.h"
+#include "formats/event/feature.h"
 #include "formats/event/hosted.h"
 #include "governance/state/auth_chain.h"
 #include "ledger/effects/overlay.h"
@@ -33,6 +34,7 @@ static struct proof_size first_year[MODELS_MAX][FORMS], second_year[MODELS_MAX][
 
 static struct {
     const char *reason;
+    uint32_t level; /* from which it can occur */
     unsigned count;
 } verified[] = {{.reason = ""},
                 {.reason = "revoked"},
@@ -43,6 +45,7 @@ static struct {
                 {.reason = "data_withdrawn"},
                 {.reason = "evaluation_failed"},
                 {.reason = "retired"},
+                {.reason = "rolled_back", .level = FEATURE_LEVEL(FEATURE_STOPPING_ROLLBACKS)},
                 {.reason = "not_approved"},
                 {.reason = "approval_expired"},
                 {.reason = "key_compromised"},
@@ -199,6 +202,11 @@ void oracle_verify(const struct model *model, const struct version *version)
     verify(model, version, applies(model, version, form) ? form : IN_ENVIRONMENT);
 }
 
+size_t oracle_proof_bytes(const struct model *model)
+{
+    return verify(model, model->live, IN_ENVIRONMENT).bytes;
+}
+
 void oracle_verify_warning(const struct model *model, const char *type, bool is_expected)
 {
     struct proof_size size;
@@ -227,7 +235,7 @@ void oracle_report_answers(void)
     printf("\n");
     if (today() < 2 * YEAR_DAYS) return; /* no approval expires in the first year */
     for (size_t i = 0; i < COUNT(verified); i++)
-        if (verified[i].count == 0)
+        if (verified[i].count == 0 && recorder_level() >= verified[i].level)
             fault("an answer was never verified", answer_name(verified[i].reason));
 }
 

@@ -192,6 +192,8 @@ bool approve(const struct model *model, struct version *version);
 /* ---- serving.c ---- */
 
 const char *serving_endpoint(const struct model *model);
+/* Record a deployment, and return whether it was activated. Its replicas are not recorded. */
+bool serving_activate(const struct model *model, const struct version *version);
 /* Replace the live version, and its replicas. */
 void serving_deploy(struct model *model, struct version *version);
 /* Start a further replica of the live version. */
@@ -210,6 +212,12 @@ void stops_compromise_key(void);
 void stops_archive_model(void);
 void stops_handle_incident(const struct model *model);
 
+/* ---- exercises.c ---- */
+
+/* From feature level 9 on, these practise its stops. Each is verified and ended at once. */
+void exercises_run(struct model *model, unsigned month);
+void exercises_suspend_twice(void);
+
 /* ---- oracle.c ---- */
 
 /* The reason for which the version must be refused now, or "" for a yes. */
@@ -217,6 +225,8 @@ const char *oracle_reason(const struct version *version);
 /* Verify a status proof of a version, and compare its answer with oracle_reason(). The form of
  * the question varies from call to call. */
 void oracle_verify(const struct model *model, const struct version *version);
+/* Verify the live version in its environment, and return the size of the proof in bytes. */
+size_t oracle_proof_bytes(const struct model *model);
 /* Verify whether a yes for the live version has this warning. */
 void oracle_verify_warning(const struct model *model, const char *type, bool is_expected);
 /* Verify the live version of every model, and optionally its previous and first versions. */

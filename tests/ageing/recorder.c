@@ -37,7 +37,8 @@ static bool is_on_disk;
 static FILE *withheld;   /* or NULL */
 static char spare[1024]; /* the folder of the database that gets the withheld events */
 static unsigned team;
-static uint64_t next_delay_ms; /* or 0 */
+static uint64_t next_delay_ms;    /* or 0 */
+static struct recorded next_head; /* if it is `allowed` */
 
 void must(enum tally_err err)
 {
@@ -345,6 +346,7 @@ static const char *expected_head(const struct draft *draft)
     struct subject_state subject;
 
     if (draft->type->head != HEAD_CLAIMED) return "";
+    if (next_head.allowed) return next_head.hash;
     must(ledger_read_subject(run.store, draft->subject, &subject, &last_diag));
     return hex(&subject.head, sizeof subject.head);
 }
@@ -410,6 +412,11 @@ void recorder_delay_next(uint64_t delay_ms)
     next_delay_ms = delay_ms;
 }
 
+void recorder_overtake_next(const struct recorded *known)
+{
+    next_head = *known;
+}
+
 static struct recorded expect_late(const struct draft *draft)
 {
     struct ledger_event_result result = {0};
@@ -448,6 +455,7 @@ static struct recorded record_draft(const struct draft *draft)
     bytes_hex(result->event_hash.bytes, TALLY_HASH_BYTES, recorded.hash);
     flush();
     if (!recorded.allowed) report_denial(draft, rule);
+    next_head.allowed = false;
     return recorded;
 }
 

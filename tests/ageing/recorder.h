@@ -55,6 +55,8 @@ struct recorded record_by_two(const char *type, const struct actor pair[2], cons
 /* Make the next event one that was drafted this long ago, before a restriction that it would
  * undo. It only gets a dry run, which must deny it as late. */
 void recorder_delay_next(uint64_t delay_ms);
+/* Make the next event one that was drafted directly after this change of its subject. */
+void recorder_overtake_next(const struct recorded *known);
 /* Put the authorised membership change in force, and return the index of its record. */
 uint64_t recorder_complete_change(void);
 /* End a checkpoint, unless the newest block has just done so. */

@@ -55,7 +55,7 @@ static void take_out_of_service(struct model *model)
     model->previous = old;
 }
 
-void serving_deploy(struct model *model, struct version *version)
+bool serving_activate(const struct model *model, const struct version *version)
 {
     const char *endpoint = serving_endpoint(model);
     const char *deployment = text("'deployment': 'd%u', 'manifest_root': '%s'",
@@ -64,8 +64,13 @@ void serving_deploy(struct model *model, struct version *version)
     record("deployment.started", &staff[DEPLOYER], endpoint,
            "{%s, 'version': '%s', 'transition': '%s'}", deployment, version->input.subject,
            version->promotion.hash);
-    if (!record("deployment.activated", &staff[DEPLOYER], endpoint, "{%s}", deployment).allowed)
-        return;
+    return record("deployment.activated", &staff[DEPLOYER], endpoint, "{%s}", deployment)
+        .allowed;
+}
+
+void serving_deploy(struct model *model, struct version *version)
+{
+    if (!serving_activate(model, version)) return;
     if (model->live != NULL) take_out_of_service(model);
     model->live = version;
     for (unsigned i = 0; i < REPLICAS; i++) serving_start_replica(model);
