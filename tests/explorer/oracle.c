@@ -648,6 +648,21 @@ static bool may_restore(const struct scan *scan, const struct step *rollback)
     return false;
 }
 
+/* The rules may protect somebody who can still publish a policy. To suspend somebody whose role
+ * for that has ended can need the same signers as a new policy. */
+static bool may_suspend(const struct scan *scan, const struct step *suspension)
+{
+    const int at = scan->count;
+    const uint32_t roles = policy_at(scan, at)->permits[STEP_PUBLISH].actor_roles;
+
+    if (entitled(scan, only(suspension->person), roles, THE_LEDGER, at) != 0) return false;
+    for (const struct step *step = scan->steps; step < suspension; step++)
+        if (step->kind == STEP_GRANT && step->person == suspension->person &&
+            has(roles, step->role))
+            return permits(scan, at, only(suspension->actor), STEP_PUBLISH, THE_LEDGER);
+    return true;
+}
+
 static bool is_permitted_stop(const struct scan *scan)
 {
     const int at = scan->count;
@@ -658,11 +673,7 @@ static bool is_permitted_stop(const struct scan *scan)
     if (!step->in_emergency && !counts(scan, at)) return false;
     if (step->kind == STEP_COMPROMISE)
         return permits(scan, at, only(step->actor), STEP_PUBLISH, THE_LEDGER);
-    /* The rules may protect somebody who can still publish a policy. */
-    if (step->kind == STEP_SUSPEND)
-        return entitled(scan, only(step->person),
-                        policy_at(scan, at)->permits[STEP_PUBLISH].actor_roles, THE_LEDGER,
-                        at) == 0;
+    if (step->kind == STEP_SUSPEND) return may_suspend(scan, step);
     if (is_removal(step))
         return is_in_place(scan, step) &&
                (step->kind != STEP_ROLL_BACK || may_restore(scan, step));

@@ -290,7 +290,8 @@ searches:
     starts: [approved]
     questions: [scorer/1]
     actions: [adam+cal publish lax, adam+bea publish lax, nat pass scorer/1, eva fail scorer/1,
-      eva retract scorer/1 oldest pass, dev deploy scorer/1 endpoint/a, ria withdraw-data dataset/train, adam+bea compromise cal]
+      eva retract scorer/1 oldest pass, dev deploy scorer/1 endpoint/a, ria withdraw-data dataset/train,
+      adam+bea compromise cal]
   - name: evaluators
     depth: 5
     policies: [open]
