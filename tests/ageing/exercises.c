@@ -1,5 +1,5 @@
-/* The monthly exercises with the stops of feature level 9. Each hits a live version with all its
- * history, and leaves it live and approved. */
+/* The monthly exercises with the stops of feature level 9. Each hits a live version with all
+ * its history, and leaves it live and approved. */
 #include "ageing/faults.h"
 #include "ageing/organisation.h"
 #include "base/count.h"

@@ -286,6 +286,18 @@ void oracle_measure(void)
     if (today() < 2 * YEAR_DAYS) memcpy(second_year, this_year, sizeof second_year);
 }
 
+/* From feature level 9 on, a version keeps its worst result for each limit of the policy. It is
+ * a matter of chance whether that result would have been kept anyway. */
+static unsigned entries_of_worst_results(const struct model *model, enum form form)
+{
+    enum { LIMITS = 2, ENTRIES_OF_RESULT = 3, RESULT_TAG = 'v' };
+    const unsigned before = first_year[model->number][form].by_tag[RESULT_TAG];
+    const unsigned after = this_year[model->number][form].by_tag[RESULT_TAG];
+
+    if (!level_has(recorder_level(), FEATURE_WORST_MISSES_KEPT) || after <= before) return 0;
+    return ENTRIES_OF_RESULT * (after - before < LIMITS ? after - before : LIMITS);
+}
+
 /* A check reads the authorisation chains only of records after the ledger's first key
  * compromise. An approval of year 1 can precede that, so its chains are counted in year 2. */
 static unsigned entries_allowed(const struct model *model, enum form form)
@@ -294,7 +306,8 @@ static unsigned entries_allowed(const struct model *model, enum form form)
     const unsigned before = first->by_tag[CHAIN_OF_RECORD];
     const unsigned after = second_year[model->number][form].by_tag[CHAIN_OF_RECORD];
 
-    return first->entries + (after > before ? after - before : 0);
+    return first->entries + (after > before ? after - before : 0) +
+           entries_of_worst_results(model, form);
 }
 
 static const char *differences(const struct proof_size *first, const struct proof_size *last)
