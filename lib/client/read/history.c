@@ -14,6 +14,7 @@
 #include "client/read/cursor.h"
 #include "client/read/search.h"
 #include "crypto/hash.h"
+#include "formats/event/outcome.h"
 #include "formats/record/record.h"
 
 /* ---- reading and searching ---- */
@@ -264,6 +265,8 @@ const struct tally_hash *history_answered(const struct event *event)
     case EVENT_DATASET_RELEASED:
     case EVENT_VERSION_RELEASED:
         return &event->bytes_changed.quarantine;
+    case EVENT_BASE_MODEL_STATUS:
+        return event_releases(event) ? &event->bytes_changed.quarantine : NULL;
     case EVENT_BREAKGLASS_CLOSED:
     case EVENT_BREAKGLASS_REVIEWED:
         return &event->breakglass.opening;

@@ -2,6 +2,7 @@
 
 #include "base/fail.h"
 #include "base/scoped.h"
+#include "formats/event/outcome.h"
 
 static enum tally_err add_release(const struct validity *item, enum event_type type,
                                   struct arena *arena, struct history *undone,
@@ -42,26 +43,45 @@ enum tally_err releases_read_undone(struct cluster cluster, enum event_type type
                                     struct history *ret_undone, struct tally_diag *diag)
 {
     const struct validity_query query = {.type = type, .subject = subject};
+    const enum tally_err err = releases_query_undone(cluster, query, arena, ret_undone, diag);
+    const bool is_release = type == EVENT_VERSION_RELEASED || type == EVENT_DATASET_RELEASED;
 
-    return releases_query_undone(cluster, query, arena, ret_undone, diag);
+    /* A node that refuses another type predates feature level 9, so it has no such record. */
+    return err == TALLY_E_INVALID && !is_release ? TALLY_OK : err;
 }
 
-enum tally_err releases_remove_undone(struct cluster cluster, struct arena *arena,
-                                      struct history *history, struct tally_diag *diag)
+static enum tally_err remove_undone(struct cluster cluster, struct event like,
+                                    struct arena *arena, struct history *history,
+                                    struct tally_diag *diag)
 {
-    const struct history_event *release = history_newest(history, EVENT_VERSION_RELEASED);
     struct history undone;
     uint32_t kept = 0;
 
-    if (release == NULL) release = history_newest(history, EVENT_DATASET_RELEASED);
-    if (release == NULL) return TALLY_OK;
-    const enum tally_err err = releases_read_undone(
-        cluster, release->event.type, release->event.subject, arena, &undone, diag);
-
-    if (err != TALLY_OK) return err;
+    TRY(releases_read_undone(cluster, like.type, like.subject, arena, &undone, diag));
     for (uint32_t i = 0; i < history->count; i++)
         if (history_find(&undone, &history->events[i].event.hash) == NULL)
             history->events[kept++] = history->events[i];
     history->count = kept;
     return TALLY_OK;
+}
+
+/* Returns the event at this position among those that pass the test, or NULL. */
+static const struct event *nth_event(const struct history *history,
+                                     bool test(const struct event *), uint32_t position)
+{
+    for (uint32_t i = 0; i < history->count; i++)
+        if (test(&history->events[i].event) && position-- == 0)
+            return &history->events[i].event;
+    return NULL;
+}
+
+enum tally_err releases_remove_undone(struct cluster cluster, struct arena *arena,
+                                      struct history *history, struct tally_diag *diag)
+{
+    const struct event *release = nth_event(history, event_releases, 0);
+
+    if (release != NULL) TRY(remove_undone(cluster, *release, arena, history, diag));
+    const struct event *further = nth_event(history, event_quarantines, 1);
+
+    return further == NULL ? TALLY_OK : remove_undone(cluster, *further, arena, history, diag);
 }

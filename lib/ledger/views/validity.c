@@ -7,9 +7,12 @@
 
 #include "base/count.h"
 #include "base/fail.h"
+#include "base/scoped.h"
 #include "formats/event/feature.h"
+#include "formats/event/outcome.h"
 #include "governance/eligibility/inquiry.h"
 #include "governance/rules/artifacts/input_evidence.h"
+#include "governance/state/content.h"
 #include "ledger/answers/check.h"
 #include "ledger/storage/entries.h"
 #include "ledger/views/deadlines.h"
@@ -31,8 +34,30 @@ struct reading {
 /* Is a record of this type listed only if it no longer counts? */
 static bool can_be_undone(uint32_t type)
 {
-    return type == EVENT_VERSION_RELEASED || type == EVENT_DATASET_RELEASED ||
-           type == EVENT_ATTESTATION_ATTACHED;
+    return type == EVENT_VERSION_QUARANTINED || type == EVENT_DATASET_QUARANTINED ||
+           type == EVENT_VERSION_RELEASED || type == EVENT_DATASET_RELEASED ||
+           type == EVENT_BASE_MODEL_STATUS || type == EVENT_ATTESTATION_ATTACHED;
+}
+
+/* An ended quarantine keeps its finding, but a replaced one does not. */
+static enum tally_err quarantine_is_replaced(const struct entries *entries, const char *subject,
+                                             uint64_t index, bool *ret_replaced)
+{
+    struct registration registration;
+    struct content content;
+    bool is_spanned = false, is_kept = false;
+
+    TRY(registration_get(entries, subject, &registration));
+    if (registration.keys.count == 0) return TALLY_OK;
+    TRY(content_get(entries, &registration.keys.items[0], &content));
+    for (uint32_t i = 0; i < content.findings.count; i++) {
+        const struct finding *finding = &content.findings.items[i];
+
+        is_kept |= finding->index == index;
+        is_spanned |= finding_since(finding) <= index && index < finding->index;
+    }
+    *ret_replaced = is_spanned && !is_kept;
+    return TALLY_OK;
 }
 
 /* The results of a version follow other rules, so they are never listed. */
@@ -61,6 +86,9 @@ enum tally_err record_is_undone(const struct entries *entries, const struct even
     if (err != TALLY_OK) return err;
     if (event->type == EVENT_ATTESTATION_ATTACHED)
         return attestation_is_undone(&inquiry, event, index, ret_undone);
+    if (event_quarantines(event))
+        return quarantine_is_replaced(entries, event->subject, index, ret_undone);
+    if (!event_releases(event)) return TALLY_OK;
     /* This is the test of inquiry_ended(). Below feature level 4, a release always counts. */
     if (!level_has(inquiry.governance.level, FEATURE_COMPROMISE_UNDOES_RELEASES))
         return TALLY_OK;
@@ -179,7 +207,7 @@ enum tally_err ledger_validity(struct store *store, struct arena *arena,
     if (!deadline_is_set_by((enum event_type)query->type) && !can_be_undone(query->type))
         return fail(diag, TALLY_E_INVALID,
                     "events of type %u have no validity; ask for a type that sets a deadline, "
-                    "or for a release or an attestation",
+                    "or for a quarantine, a release or an attestation",
                     (unsigned)query->type);
     enum tally_err err = arena_open(0, &reading.records.scratch);
 
