@@ -617,13 +617,13 @@ static void fail_on_error(void *context, enum tally_err err, const char *text)
     ck_assert_msg(err == TALLY_OK, "%s", text);
 }
 
-/* Register the version as a sidecar does for a caller that has sent no inspection. */
-static void register_uninspected(const struct tally_manifest *manifest)
+/* Register the version as a server does for a caller that has sent no inspection. */
+static void register_uninspected(const struct tally_manifest *manifest, unsigned refused)
 {
     static const struct tally_option options[] = {
         {"model", "c-1"}, {"version", "1"}, {"base", "base/b"}, {"run", "r"}};
     const struct remote_artifact artifact = {.manifest = *manifest};
-    const struct command_remote remote = {.artifact = &artifact};
+    const struct command_remote remote = {.artifact = &artifact, .refused = refused};
     const struct command_context context = {.options = options,
                                             .options_count = COUNT(options),
                                             .say = fail_on_error,
@@ -643,11 +643,9 @@ static void register_uninspected(const struct tally_manifest *manifest)
     team_do("ci", "append event.json");
 }
 
-/* The caller has sent only a root, or only a list of files. */
-START_TEST(the_promotion_of_an_uninspected_version_warns)
+/* The caller has sent only a root, or only a list of files. The last does not accept the mark. */
+START_TEST(an_uninspected_version_is_not_promoted)
 {
-    static const char remark[] = "the recipe approves model/c-1/version/1 although its files "
-                                 "were not inspected (record ";
     struct tally_manifest_file files[] = {{"adapter_model.safetensors", 2, {{1}}}};
     struct tally_manifest manifest;
 
@@ -656,12 +654,9 @@ START_TEST(the_promotion_of_an_uninspected_version_warns)
     team_do("ci", START INPUTS);
     team_do("ci", "run complete --run=c-1/r --output-root=%s --flop=1e9",
             OUT_HEX(manifest.root.bytes));
-    register_uninspected(&manifest);
+    register_uninspected(&manifest, _i == 2 ? REMOTE_ADDS_UNINSPECTED : 0);
     team_do("ci", AUC "0.9");
-    team_do("ci", PROMOTE " --dry-run --json");
-    cli_must_print(remark);
-    team_do("ci", PROMOTE);
-    cli_must_say(remark);
+    must_be_denied("ci", PROMOTE, ORIGIN, "were not inspected");
 }
 END_TEST
 
@@ -687,7 +682,7 @@ static Suite *make_suite(void)
     tcase_add_test(tests, a_recipe_waits_for_other_people);
     tcase_add_test(tests, a_faulty_recipe_is_refused);
     tcase_add_test(tests, only_the_approvers_are_told_of_uninspected_versions);
-    tcase_add_loop_test(tests, the_promotion_of_an_uninspected_version_warns, 0, 2);
+    tcase_add_loop_test(tests, an_uninspected_version_is_not_promoted, 0, 3);
     tcase_add_loop_test(tests, a_pack_shows_the_recipe_and_the_delegation, 0, 2);
     tcase_add_loop_test(tests, the_register_names_the_recipe_and_its_approvers, 0, 2);
     suite_add_tcase(suite, tests);

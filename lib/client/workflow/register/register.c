@@ -22,6 +22,7 @@
 #include "base/count.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
+#include "base/scoped.h"
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
 #include "base/text/spelling.h"
@@ -168,8 +169,27 @@ static enum tally_err take_inspected_config(struct workflow_run *run,
     return workflow_set(run, "config", fields);
 }
 
-/* Tell the caller, and through an alias the approvers, that the facts do not come from the
- * files' contents. A client that compares the draft must have accepted the alias. */
+/* A recipe can promote a version with a run, and only the alias tells it that a list of files
+ * was not inspected. Such a draft therefore gets the alias even if its client does not expect
+ * it. A bare root shows by itself that it was not inspected. */
+static enum tally_err needs_mark(struct workflow_run *run, bool *ret_needs)
+{
+    uint32_t level = 0;
+
+    *ret_needs = remote_may_add(run->context, REMOTE_ADDS_UNINSPECTED);
+    if (*ret_needs || !workflow_has(run, "run") || run->manifest.files_count == 0)
+        return TALLY_OK;
+    TRY(find_level(run, &level));
+    *ret_needs = level_has(level, FEATURE_RECIPES_NEED_INSPECTION);
+    if (*ret_needs)
+        context_note(run->context,
+                     "warning: the version names a run, so its artifact gets the alias "
+                     "'uninspected' although the request does not accept that");
+    return TALLY_OK;
+}
+
+/* Tell the caller, and through an alias the approvers and the recipes, that the facts do not
+ * come from the files' contents. */
 static enum tally_err mark_uninspected(struct workflow_run *run)
 {
     const struct command_remote *remote = run->context->remote;
@@ -187,7 +207,10 @@ static enum tally_err mark_uninspected(struct workflow_run *run)
             "warning: the artifact has no 'inspection', so the server cannot determine its "
             "kind, or whether a file can run code (pickle); send the artifact that 'tally "
             "adapter root --describe' prints");
-    if (!remote_may_add(run->context, REMOTE_ADDS_UNINSPECTED)) return TALLY_OK;
+    bool is_marked = false;
+
+    TRY(needs_mark(run, &is_marked));
+    if (!is_marked) return TALLY_OK;
     return workflow_append(run->context, json_object_get(artifact, "aliases"),
                            workflow_alias(EVENT_ALIAS_UNINSPECTED, &run->manifest.root));
 }
