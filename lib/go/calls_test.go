@@ -144,6 +144,8 @@ func TestCallsRecordTheEventsOfTheCommands(t *testing.T) {
 		bind(t, alice.WithdrawDataset, DatasetWithdrawal{Dataset: "loans", Scope: tallypb.ConsentScope_CONSENT_SCOPE_PART, Records: 3,
 			Effective: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}))
 	f.Run(t, "role", "grant", "carol", "--role=author", "--scope=base", "--with=bob")
+	f.sameAsCommand(t, "quarantine base/second --cause=safety --incident=i-1",
+		bind(t, alice.QuarantineBase, BaseQuarantine{Base: "second", Cause: safety, Incident: "i-1"}))
 	f.sameAsCommand(t, "base status second --with=carol --status=revoked --advisory=data/a.csv",
 		bind(t, alice.RevokeBase, BaseRevocation{Base: "second", Advisory: []byte("the text of a.csv")}, withCarol))
 }

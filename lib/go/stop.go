@@ -120,6 +120,28 @@ func (w *Writer) RevokeBase(ctx context.Context, r BaseRevocation, opts ...Write
 	return w.record(ctx, d, opts)
 }
 
+// A BaseQuarantine stops a base model, and all that is built on it, until it is released. Base and
+// Cause are required.
+type BaseQuarantine struct {
+	Base     string
+	Cause    tallypb.QuarantineCause
+	Incident string // the id of a related incident; an unknown one gives only a note
+	Comment  string // goes to the document store
+}
+
+// QuarantineBase records a quarantine, as "tally quarantine base/NAME" does. It needs feature level 9.
+func (w *Writer) QuarantineBase(ctx context.Context, q BaseQuarantine, opts ...WriteOption) (Result, error) {
+	d, root, err := w.beginStop(ctx, baseSubject, q.Base, q.Cause != 0, q.Comment)
+	if err != nil {
+		return Result{}, err
+	}
+	w.causeByIncident(ctx, d, q.Incident)
+	d.event.Payload = &tallypb.Event_BaseModelStatus{BaseModelStatus: &tallypb.BaseModelStatus{
+		Status: tallypb.BaseStatus_BASE_STATUS_QUARANTINED, ManifestRoot: root, Cause: q.Cause,
+	}}
+	return w.record(ctx, d, opts)
+}
+
 // A DatasetQuarantine stops a data set until it is released. Dataset and Cause are required.
 type DatasetQuarantine struct {
 	Dataset  string
@@ -134,9 +156,7 @@ func (w *Writer) QuarantineDataset(ctx context.Context, q DatasetQuarantine, opt
 	if err != nil {
 		return Result{}, err
 	}
-	if incident := w.findIncident(ctx, d, q.Incident); incident.Event != nil {
-		d.event.Refs = []*tallypb.Ref{{Rel: tallypb.Rel_REL_CAUSED_BY, EventHash: incident.EventHash[:]}}
-	}
+	w.causeByIncident(ctx, d, q.Incident)
 	d.event.Payload = &tallypb.Event_DatasetQuarantined{DatasetQuarantined: &tallypb.DatasetQuarantined{ManifestRoot: root, Cause: q.Cause}}
 	return w.record(ctx, d, opts)
 }
@@ -192,6 +212,13 @@ func commented(subject, comment string) *draft {
 		d.documents = []document{{kind: "comment", content: []byte(comment)}}
 	}
 	return d
+}
+
+// causeByIncident refers to the incident, for a payload that has no field for it.
+func (w *Writer) causeByIncident(ctx context.Context, d *draft, id string) {
+	if incident := w.findIncident(ctx, d, id); incident.Event != nil {
+		d.event.Refs = []*tallypb.Ref{{Rel: tallypb.Rel_REL_CAUSED_BY, EventHash: incident.EventHash[:]}}
+	}
 }
 
 // findIncident returns the record that opened an incident. A stop must not fail because of its

@@ -748,6 +748,8 @@ const (
 	BaseStatus_BASE_STATUS_ADVISORY    BaseStatus = 1 // information only; forbids nothing
 	BaseStatus_BASE_STATUS_DEPRECATED  BaseStatus = 2 // nothing new may be built on the base model
 	BaseStatus_BASE_STATUS_REVOKED     BaseStatus = 3 // final; also affects everything that is built on the base model
+	BaseStatus_BASE_STATUS_QUARANTINED BaseStatus = 4 // stops everything that is built on it; from feature level 9 on
+	BaseStatus_BASE_STATUS_RELEASED    BaseStatus = 5 // ends one quarantine; from feature level 9 on
 )
 
 // Enum value maps for BaseStatus.
@@ -757,12 +759,16 @@ var (
 		1: "BASE_STATUS_ADVISORY",
 		2: "BASE_STATUS_DEPRECATED",
 		3: "BASE_STATUS_REVOKED",
+		4: "BASE_STATUS_QUARANTINED",
+		5: "BASE_STATUS_RELEASED",
 	}
 	BaseStatus_value = map[string]int32{
 		"BASE_STATUS_UNSPECIFIED": 0,
 		"BASE_STATUS_ADVISORY":    1,
 		"BASE_STATUS_DEPRECATED":  2,
 		"BASE_STATUS_REVOKED":     3,
+		"BASE_STATUS_QUARANTINED": 4,
+		"BASE_STATUS_RELEASED":    5,
 	}
 )
 
@@ -6670,7 +6676,9 @@ type BaseModelStatus struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Status         BaseStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=tally.BaseStatus" json:"status,omitempty"`
 	ManifestRoot   []byte                 `protobuf:"bytes,2,opt,name=manifest_root,json=manifestRoot,proto3" json:"manifest_root,omitempty"`       // 32 bytes; the affected artifact
-	AdvisoryDigest []byte                 `protobuf:"bytes,3,opt,name=advisory_digest,json=advisoryDigest,proto3" json:"advisory_digest,omitempty"` // 32 bytes or absent
+	AdvisoryDigest []byte                 `protobuf:"bytes,3,opt,name=advisory_digest,json=advisoryDigest,proto3" json:"advisory_digest,omitempty"` // 32 bytes or absent; the advisory, or the report on a quarantine or a release
+	Cause          QuarantineCause        `protobuf:"varint,4,opt,name=cause,proto3,enum=tally.QuarantineCause" json:"cause,omitempty"`             // or absent; only for a quarantine
+	Quarantine     []byte                 `protobuf:"bytes,5,opt,name=quarantine,proto3" json:"quarantine,omitempty"`                               // event hash of the quarantine that ends; present exactly for a release
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -6722,6 +6730,20 @@ func (x *BaseModelStatus) GetManifestRoot() []byte {
 func (x *BaseModelStatus) GetAdvisoryDigest() []byte {
 	if x != nil {
 		return x.AdvisoryDigest
+	}
+	return nil
+}
+
+func (x *BaseModelStatus) GetCause() QuarantineCause {
+	if x != nil {
+		return x.Cause
+	}
+	return QuarantineCause_QUARANTINE_CAUSE_UNSPECIFIED
+}
+
+func (x *BaseModelStatus) GetQuarantine() []byte {
+	if x != nil {
+		return x.Quarantine
 	}
 	return nil
 }
@@ -11268,11 +11290,15 @@ const file_event_proto_rawDesc = "" +
 	"\fderived_from\x18\x05 \x03(\tR\vderivedFrom\x12*\n" +
 	"\x11shares_files_with\x18\x06 \x03(\tR\x0fsharesFilesWith\x12/\n" +
 	"\n" +
-	"data_class\x18\a \x01(\x0e2\x10.tally.DataClassR\tdataClass\"\x8a\x01\n" +
+	"data_class\x18\a \x01(\x0e2\x10.tally.DataClassR\tdataClass\"\xd8\x01\n" +
 	"\x0fBaseModelStatus\x12)\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x11.tally.BaseStatusR\x06status\x12#\n" +
 	"\rmanifest_root\x18\x02 \x01(\fR\fmanifestRoot\x12'\n" +
-	"\x0fadvisory_digest\x18\x03 \x01(\fR\x0eadvisoryDigest\"\x8c\x01\n" +
+	"\x0fadvisory_digest\x18\x03 \x01(\fR\x0eadvisoryDigest\x12,\n" +
+	"\x05cause\x18\x04 \x01(\x0e2\x16.tally.QuarantineCauseR\x05cause\x12\x1e\n" +
+	"\n" +
+	"quarantine\x18\x05 \x01(\fR\n" +
+	"quarantine\"\x8c\x01\n" +
 	"\x12DatasetQuarantined\x12#\n" +
 	"\rmanifest_root\x18\x01 \x01(\fR\fmanifestRoot\x12,\n" +
 	"\x05cause\x18\x02 \x01(\x0e2\x16.tally.QuarantineCauseR\x05cause\x12#\n" +
@@ -11710,13 +11736,15 @@ const file_event_proto_rawDesc = "" +
 	"\x1dEXPORT_PURPOSE_EXTERNAL_AUDIT\x10\x02\x12\x1c\n" +
 	"\x18EXPORT_PURPOSE_AUTHORITY\x10\x03\x12\x1a\n" +
 	"\x16EXPORT_PURPOSE_ARCHIVE\x10\x04\x12\x1a\n" +
-	"\x16EXPORT_PURPOSE_MONITOR\x10\x05*x\n" +
+	"\x16EXPORT_PURPOSE_MONITOR\x10\x05*\xaf\x01\n" +
 	"\n" +
 	"BaseStatus\x12\x1b\n" +
 	"\x17BASE_STATUS_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14BASE_STATUS_ADVISORY\x10\x01\x12\x1a\n" +
 	"\x16BASE_STATUS_DEPRECATED\x10\x02\x12\x17\n" +
-	"\x13BASE_STATUS_REVOKED\x10\x03*\x88\x02\n" +
+	"\x13BASE_STATUS_REVOKED\x10\x03\x12\x1b\n" +
+	"\x17BASE_STATUS_QUARANTINED\x10\x04\x12\x18\n" +
+	"\x14BASE_STATUS_RELEASED\x10\x05*\x88\x02\n" +
 	"\x0fQuarantineCause\x12 \n" +
 	"\x1cQUARANTINE_CAUSE_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17QUARANTINE_CAUSE_SAFETY\x10\x01\x12\x1d\n" +
@@ -12239,77 +12267,78 @@ var file_event_proto_depIdxs = []int32{
 	12,  // 107: tally.AuditExported.purpose:type_name -> tally.ExportPurpose
 	3,   // 108: tally.DatasetRegistered.data_class:type_name -> tally.DataClass
 	13,  // 109: tally.BaseModelStatus.status:type_name -> tally.BaseStatus
-	14,  // 110: tally.DatasetQuarantined.cause:type_name -> tally.QuarantineCause
-	15,  // 111: tally.DatasetConsentWithdrawn.scope:type_name -> tally.ConsentScope
-	16,  // 112: tally.EnvironmentRegistered.kind:type_name -> tally.EnvironmentKind
-	17,  // 113: tally.EndpointRegistered.kind:type_name -> tally.EndpointKind
-	18,  // 114: tally.ModelCreated.risk_tier:type_name -> tally.RiskTier
-	18,  // 115: tally.ModelUpdated.risk_tier:type_name -> tally.RiskTier
-	21,  // 116: tally.ModelArchived.cause:type_name -> tally.ArchiveCause
-	22,  // 117: tally.ChangeRequested.kind:type_name -> tally.ChangeKind
-	18,  // 118: tally.ChangeRequested.expected_tier:type_name -> tally.RiskTier
-	20,  // 119: tally.ChangeRequested.substantial_modification:type_name -> tally.Answer
-	23,  // 120: tally.RunStarted.method:type_name -> tally.Method
-	94,  // 121: tally.Effort.compute_flop:type_name -> tally.Decimal
-	99,  // 122: tally.RunCompleted.effort:type_name -> tally.Effort
-	108, // 123: tally.RunCompleted.metrics:type_name -> tally.Metric
-	24,  // 124: tally.RunFailed.cause:type_name -> tally.RunFailure
-	99,  // 125: tally.RunFailed.effort:type_name -> tally.Effort
-	94,  // 126: tally.ConfigView.alpha:type_name -> tally.Decimal
-	19,  // 127: tally.VersionRegistered.kind:type_name -> tally.VersionKind
-	102, // 128: tally.VersionRegistered.config:type_name -> tally.ConfigView
-	105, // 129: tally.VersionRegistered.merge:type_name -> tally.MergeRecipe
-	94,  // 130: tally.MergeSource.weight:type_name -> tally.Decimal
-	25,  // 131: tally.MergeRecipe.method:type_name -> tally.MergeMethod
-	104, // 132: tally.MergeRecipe.sources:type_name -> tally.MergeSource
-	26,  // 133: tally.AttestationAttached.kind:type_name -> tally.AttestationKind
-	27,  // 134: tally.AttestationAttached.verdict:type_name -> tally.AttestationVerdict
-	30,  // 135: tally.AttestationAttached.result:type_name -> tally.Result
-	28,  // 136: tally.AttestationRetracted.cause:type_name -> tally.RetractionCause
-	94,  // 137: tally.Metric.value:type_name -> tally.Decimal
-	31,  // 138: tally.Threshold.kind:type_name -> tally.ThresholdKind
-	94,  // 139: tally.Threshold.limit:type_name -> tally.Decimal
-	29,  // 140: tally.EvaluationRecorded.category:type_name -> tally.Category
-	30,  // 141: tally.EvaluationRecorded.result:type_name -> tally.Result
-	108, // 142: tally.EvaluationRecorded.metrics:type_name -> tally.Metric
-	28,  // 143: tally.EvaluationRetracted.cause:type_name -> tally.RetractionCause
-	18,  // 144: tally.RiskAssessed.tier:type_name -> tally.RiskTier
-	20,  // 145: tally.RiskAssessed.substantial_modification:type_name -> tally.Answer
-	32,  // 146: tally.ApprovalRejected.cause:type_name -> tally.RejectionCause
-	33,  // 147: tally.DeploymentActivated.mode:type_name -> tally.ServingMode
-	34,  // 148: tally.DeploymentFailed.cause:type_name -> tally.DeploymentFault
-	34,  // 149: tally.DeploymentRolledBack.cause:type_name -> tally.DeploymentFault
-	35,  // 150: tally.DeploymentObserved.method:type_name -> tally.ObservationMethod
-	33,  // 151: tally.DeploymentObserved.mode:type_name -> tally.ServingMode
-	36,  // 152: tally.DeploymentObserved.gate_mode:type_name -> tally.GateMode
-	37,  // 153: tally.MonitoringReported.kind:type_name -> tally.MonitoringKind
-	38,  // 154: tally.MonitoringReported.outcome:type_name -> tally.MonitoringOutcome
-	108, // 155: tally.MonitoringReported.metrics:type_name -> tally.Metric
-	39,  // 156: tally.IncidentOpened.severity:type_name -> tally.Severity
-	40,  // 157: tally.IncidentOpened.kind:type_name -> tally.IncidentKind
-	39,  // 158: tally.IncidentUpdated.severity:type_name -> tally.Severity
-	41,  // 159: tally.IncidentUpdated.status:type_name -> tally.IncidentStatus
-	42,  // 160: tally.IncidentClosed.resolution:type_name -> tally.IncidentResolution
-	43,  // 161: tally.VersionDeprecated.cause:type_name -> tally.EndCause
-	14,  // 162: tally.VersionQuarantined.cause:type_name -> tally.QuarantineCause
-	43,  // 163: tally.VersionRevoked.cause:type_name -> tally.EndCause
-	43,  // 164: tally.VersionRetired.cause:type_name -> tally.EndCause
-	16,  // 165: tally.CorrectionRecorded.kind:type_name -> tally.EnvironmentKind
-	3,   // 166: tally.CorrectionRecorded.data_class:type_name -> tally.DataClass
-	44,  // 167: tally.ErasureRequested.ground:type_name -> tally.ErasureGround
-	45,  // 168: tally.ErasureExecuted.method:type_name -> tally.ErasureMethod
-	46,  // 169: tally.HoldPlaced.authority:type_name -> tally.HoldAuthority
-	2,   // 170: tally.RetentionSet.retention:type_name -> tally.Retention
-	3,   // 171: tally.RetentionSet.data_class:type_name -> tally.DataClass
-	29,  // 172: tally.RecipeSuite.category:type_name -> tally.Category
-	109, // 173: tally.RecipeSuite.thresholds:type_name -> tally.Threshold
-	18,  // 174: tally.RecipeProposed.risk_tier:type_name -> tally.RiskTier
-	144, // 175: tally.RecipeProposed.suites:type_name -> tally.RecipeSuite
-	176, // [176:176] is the sub-list for method output_type
-	176, // [176:176] is the sub-list for method input_type
-	176, // [176:176] is the sub-list for extension type_name
-	176, // [176:176] is the sub-list for extension extendee
-	0,   // [0:176] is the sub-list for field type_name
+	14,  // 110: tally.BaseModelStatus.cause:type_name -> tally.QuarantineCause
+	14,  // 111: tally.DatasetQuarantined.cause:type_name -> tally.QuarantineCause
+	15,  // 112: tally.DatasetConsentWithdrawn.scope:type_name -> tally.ConsentScope
+	16,  // 113: tally.EnvironmentRegistered.kind:type_name -> tally.EnvironmentKind
+	17,  // 114: tally.EndpointRegistered.kind:type_name -> tally.EndpointKind
+	18,  // 115: tally.ModelCreated.risk_tier:type_name -> tally.RiskTier
+	18,  // 116: tally.ModelUpdated.risk_tier:type_name -> tally.RiskTier
+	21,  // 117: tally.ModelArchived.cause:type_name -> tally.ArchiveCause
+	22,  // 118: tally.ChangeRequested.kind:type_name -> tally.ChangeKind
+	18,  // 119: tally.ChangeRequested.expected_tier:type_name -> tally.RiskTier
+	20,  // 120: tally.ChangeRequested.substantial_modification:type_name -> tally.Answer
+	23,  // 121: tally.RunStarted.method:type_name -> tally.Method
+	94,  // 122: tally.Effort.compute_flop:type_name -> tally.Decimal
+	99,  // 123: tally.RunCompleted.effort:type_name -> tally.Effort
+	108, // 124: tally.RunCompleted.metrics:type_name -> tally.Metric
+	24,  // 125: tally.RunFailed.cause:type_name -> tally.RunFailure
+	99,  // 126: tally.RunFailed.effort:type_name -> tally.Effort
+	94,  // 127: tally.ConfigView.alpha:type_name -> tally.Decimal
+	19,  // 128: tally.VersionRegistered.kind:type_name -> tally.VersionKind
+	102, // 129: tally.VersionRegistered.config:type_name -> tally.ConfigView
+	105, // 130: tally.VersionRegistered.merge:type_name -> tally.MergeRecipe
+	94,  // 131: tally.MergeSource.weight:type_name -> tally.Decimal
+	25,  // 132: tally.MergeRecipe.method:type_name -> tally.MergeMethod
+	104, // 133: tally.MergeRecipe.sources:type_name -> tally.MergeSource
+	26,  // 134: tally.AttestationAttached.kind:type_name -> tally.AttestationKind
+	27,  // 135: tally.AttestationAttached.verdict:type_name -> tally.AttestationVerdict
+	30,  // 136: tally.AttestationAttached.result:type_name -> tally.Result
+	28,  // 137: tally.AttestationRetracted.cause:type_name -> tally.RetractionCause
+	94,  // 138: tally.Metric.value:type_name -> tally.Decimal
+	31,  // 139: tally.Threshold.kind:type_name -> tally.ThresholdKind
+	94,  // 140: tally.Threshold.limit:type_name -> tally.Decimal
+	29,  // 141: tally.EvaluationRecorded.category:type_name -> tally.Category
+	30,  // 142: tally.EvaluationRecorded.result:type_name -> tally.Result
+	108, // 143: tally.EvaluationRecorded.metrics:type_name -> tally.Metric
+	28,  // 144: tally.EvaluationRetracted.cause:type_name -> tally.RetractionCause
+	18,  // 145: tally.RiskAssessed.tier:type_name -> tally.RiskTier
+	20,  // 146: tally.RiskAssessed.substantial_modification:type_name -> tally.Answer
+	32,  // 147: tally.ApprovalRejected.cause:type_name -> tally.RejectionCause
+	33,  // 148: tally.DeploymentActivated.mode:type_name -> tally.ServingMode
+	34,  // 149: tally.DeploymentFailed.cause:type_name -> tally.DeploymentFault
+	34,  // 150: tally.DeploymentRolledBack.cause:type_name -> tally.DeploymentFault
+	35,  // 151: tally.DeploymentObserved.method:type_name -> tally.ObservationMethod
+	33,  // 152: tally.DeploymentObserved.mode:type_name -> tally.ServingMode
+	36,  // 153: tally.DeploymentObserved.gate_mode:type_name -> tally.GateMode
+	37,  // 154: tally.MonitoringReported.kind:type_name -> tally.MonitoringKind
+	38,  // 155: tally.MonitoringReported.outcome:type_name -> tally.MonitoringOutcome
+	108, // 156: tally.MonitoringReported.metrics:type_name -> tally.Metric
+	39,  // 157: tally.IncidentOpened.severity:type_name -> tally.Severity
+	40,  // 158: tally.IncidentOpened.kind:type_name -> tally.IncidentKind
+	39,  // 159: tally.IncidentUpdated.severity:type_name -> tally.Severity
+	41,  // 160: tally.IncidentUpdated.status:type_name -> tally.IncidentStatus
+	42,  // 161: tally.IncidentClosed.resolution:type_name -> tally.IncidentResolution
+	43,  // 162: tally.VersionDeprecated.cause:type_name -> tally.EndCause
+	14,  // 163: tally.VersionQuarantined.cause:type_name -> tally.QuarantineCause
+	43,  // 164: tally.VersionRevoked.cause:type_name -> tally.EndCause
+	43,  // 165: tally.VersionRetired.cause:type_name -> tally.EndCause
+	16,  // 166: tally.CorrectionRecorded.kind:type_name -> tally.EnvironmentKind
+	3,   // 167: tally.CorrectionRecorded.data_class:type_name -> tally.DataClass
+	44,  // 168: tally.ErasureRequested.ground:type_name -> tally.ErasureGround
+	45,  // 169: tally.ErasureExecuted.method:type_name -> tally.ErasureMethod
+	46,  // 170: tally.HoldPlaced.authority:type_name -> tally.HoldAuthority
+	2,   // 171: tally.RetentionSet.retention:type_name -> tally.Retention
+	3,   // 172: tally.RetentionSet.data_class:type_name -> tally.DataClass
+	29,  // 173: tally.RecipeSuite.category:type_name -> tally.Category
+	109, // 174: tally.RecipeSuite.thresholds:type_name -> tally.Threshold
+	18,  // 175: tally.RecipeProposed.risk_tier:type_name -> tally.RiskTier
+	144, // 176: tally.RecipeProposed.suites:type_name -> tally.RecipeSuite
+	177, // [177:177] is the sub-list for method output_type
+	177, // [177:177] is the sub-list for method input_type
+	177, // [177:177] is the sub-list for extension type_name
+	177, // [177:177] is the sub-list for extension extendee
+	0,   // [0:177] is the sub-list for field type_name
 }
 
 func init() { file_event_proto_init() }
