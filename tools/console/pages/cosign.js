@@ -1,6 +1,6 @@
 // The co-signing page. It reads an event that needs several signatures from a .pending file, or from a link that holds
 // the same bytes in its fragment, which a browser sends to no server.
-import { quarantineNote } from '../sign/assessments.js';
+import { provenQuarantine, quarantineNote } from '../sign/assessments.js';
 import { termsNote } from '../sign/authority.js';
 import { equal, fromBase64, hex, refuse, toBase64 } from '../verify/bytes.js';
 import { rollbackNote } from '../sign/containment.js';
@@ -81,8 +81,7 @@ async function commentOf({ event, comment }) {
  */
 async function referenceNote(event) {
   const { subject, chosen, [event.chosen]: payload, recipe_approved: approval } = event;
-  if (chosen === 'version_released' || chosen === 'dataset_released')
-    return quarantineNote(await provenEvent(hex(payload.quarantine), subject, chosen.replace('released', 'quarantined')));
+  if (payload.quarantine) return quarantineNote(await provenQuarantine(hex(payload.quarantine), subject));
   if (chosen === 'deployment_rolled_back') return rollbackNote(subject, payload);
   const proposal = approval && (await provenEvent(hex(approval.proposal), subject, 'recipe_proposed'));
   return proposal && termsNote(termsView(proposal.event.recipe_proposed));

@@ -2,7 +2,7 @@
 // it, and which serving versions it concerns.
 import { quarantinesOf, releaseButton } from '../sign/assessments.js';
 import { withdrawDataButton } from '../sign/consent.js';
-import { quarantineDataButton } from '../sign/containment.js';
+import { quarantineBaseButton, quarantineDataButton } from '../sign/containment.js';
 import { documentOf, documentView } from '../ui/documents.js';
 import { hasUsers } from './impact.js';
 import { openIncidentButton } from '../sign/incidents.js';
@@ -89,6 +89,7 @@ function decisions(subject, rows) {
   const [kind] = subject.split('/');
   return [
     ['base', 'code', 'dataset', 'endpoint', 'environment'].includes(kind) && openIncidentButton(subject),
+    kind === 'base' && [quarantineBaseButton(subject), releaseButton(subject, rows)],
     kind === 'dataset' && [quarantineDataButton(subject), releaseButton(subject, rows), withdrawDataButton(subject)],
   ];
 }

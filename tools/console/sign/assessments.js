@@ -1,4 +1,4 @@
-// The judgements that rest on a report: the risk assessment of a version, and the release of a version or a data set.
+// The judgements that rest on a report: the risk assessment of a version, and the release of a quarantine.
 import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, labelled, optionWord, selection, versionOption } from './actions.js';
 import { hex } from '../verify/bytes.js';
 import { causeWord } from './intents.js';
@@ -35,8 +35,43 @@ function assess(subject) {
   });
 }
 
-/** @type {(index: number, actor: string, cause: string) => string} */
-const quarantineText = (index, actor, cause) => `record ${index}, by ${person(actor)} on grounds of ${causeWord(cause)}`;
+/** @type {(index: number, actor: string, cause?: string) => string} */
+const quarantineText = (index, actor, cause) =>
+  `record ${index}, by ${person(actor)}${cause ? ` on grounds of ${causeWord(cause)}` : ''}`;
+
+/**
+ * The command and the payloads that release this kind of subject. `report` is the command's option for the report.
+ * @param {string} subject
+ */
+function releasing(subject) {
+  const [kind] = subject.split('/');
+  if (kind === 'base')
+    return {
+      command: 'base-status',
+      options: { base: subject, status: 'released' },
+      line: commandOf('release', `${subject} --report=FILE`),
+      report: 'advisory',
+      stop: 'base_model_status',
+      end: 'base_model_status',
+      fixed: { status: 'BASE_STATUS_RELEASED' },
+    };
+  const [noun, name, option] =
+    kind === 'dataset'
+      ? ['dataset', 'dataset release', `--dataset=${subjectName(subject)}`]
+      : ['version', 'release', versionOption(subject)];
+  return {
+    command: name.replace(' ', '-'),
+    options: { [noun]: subject },
+    line: commandOf(name, `${option} --report=FILE`),
+    report: 'report',
+    stop: `${noun}_quarantined`,
+    end: `${noun}_released`,
+    fixed: {},
+  };
+}
+
+/** Returns the verified quarantine that a release names. @param {string} hash @param {string} subject */
+export const provenQuarantine = (hash, subject) => provenEvent(hash, subject, releasing(subject).stop);
 
 /**
  * Names the quarantine that a release ends.
@@ -56,26 +91,27 @@ function release(subject, quarantines) {
     quarantines.map(({ hash, index, actor, payload }) => [hash, quarantineText(index, actor, payload.cause)]),
   );
   if (quarantines.length === 1) chosen.value = quarantines[0].hash;
-  const isData = subject.startsWith('dataset/');
-  const [kind, name] = isData ? ['dataset', 'dataset release'] : ['version', 'release'];
-  const command = commandOf(name, `${isData ? `--dataset=${subjectName(subject)}` : versionOption(subject)} --report=FILE`);
-  return decide(`Release ${subjectName(subject)}`, command, async (steps) => {
+  const way = releasing(subject);
+  return decide(`Release ${subjectName(subject)}`, way.line, async (steps) => {
     const controls = [labelled('Quarantine', chosen), report.control];
     await fillIn(steps, controls, labelled('Comment (optional)', comment));
     const [{ root }, quarantine, { digest, option, note, content }] = await Promise.all([
       provenVersion(subject),
-      provenEvent(chosen.value, subject, `${kind}_quarantined`),
+      provenQuarantine(chosen.value, subject),
       report.read(),
     ]);
     const { eventHash } = quarantine;
     const intent = {
-      command: name.replace(' ', '-'),
-      options: { quarantine: hex(eventHash), report: option },
-      fields: { subject, [`${kind}_released`]: { manifest_root: root, quarantine: eventHash, report_digest: digest } },
+      command: way.command,
+      options: { ...way.options, quarantine: hex(eventHash), [way.report]: option },
+      fields: { subject, [way.end]: { ...way.fixed, manifest_root: root, quarantine: eventHash, [`${way.report}_digest`]: digest } },
       meaning: 'MEANING_AUTHOR',
       report: content,
     };
-    return { intent, comment: comment.value, notes: [quarantineNote(quarantine), note], cosigned: 'if needed' };
+    const others = quarantines
+      .filter(({ hash }) => hash !== chosen.value)
+      .map(({ index, actor, payload }) => h.p(`Another quarantine stays in force: ${quarantineText(index, actor, payload.cause)}.`));
+    return { intent, comment: comment.value, notes: [quarantineNote(quarantine), others, note], cosigned: 'if needed' };
   });
 }
 
@@ -99,14 +135,14 @@ export function quarantinesOf(subject, rows) {
 }
 
 /**
- * Returns null unless a quarantine that was recorded for this version or data set is in force.
+ * Returns null unless a quarantine that was recorded for this subject is in force.
  * @param {string} subject
  * @param {Row[]} rows As for quarantinesOf().
  */
 export function releaseButton(subject, rows) {
   const quarantines = quarantinesOf(subject, rows);
   if (quarantines.length === 0) return null;
-  const [command, option] = subject.startsWith('dataset/') ? ['dataset-release', 'dataset'] : ['release', 'version'];
-  const trial = { command, options: { [option]: subject, quarantine: quarantines[0].hash, report: ANY_FILE } };
+  const { command, options, report } = releasing(subject);
+  const trial = { command, options: { ...options, quarantine: quarantines[0].hash, [report]: ANY_FILE } };
   return actionButton('release', 'Release', () => release(subject, quarantines), '', trial);
 }

@@ -1,4 +1,4 @@
-// The decisions that contain an incident: quarantining a version or a data set, and rolling an endpoint back. A payload
+// The decisions that contain an incident: quarantining a version or an input, and rolling an endpoint back. A payload
 // that has no field for the incident names the incident's opening as its cause.
 import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, labelled, optionWord, selection, versionOption } from './actions.js';
 import { askJson, newestFirst } from '../api.js';
@@ -33,20 +33,26 @@ function quarantineVersion(subject, id) {
   });
 }
 
-/** @param {string} subject @param {string} [incident] */
-function quarantineData(subject, incident) {
+/** @param {string} subject A data set or a base. @param {string} [incident] */
+function quarantineInput(subject, incident) {
   const [box, comment] = [incident ? undefined : incidentBox(), commentBox('reason')];
-  const options = `--dataset=${subjectName(subject)} --cause=CAUSE${incident ? ` --incident=${incident}` : ''}`;
-  return decide(`Quarantine the data set ${subjectName(subject)}`, commandOf('dataset quarantine', options), async (steps) => {
+  const isBase = subject.startsWith('base/');
+  const options = `--cause=CAUSE${incident ? ` --incident=${incident}` : ''}`;
+  const command = isBase
+    ? commandOf('quarantine', `${subject} ${options}`)
+    : commandOf('dataset quarantine', `--dataset=${subjectName(subject)} ${options}`);
+  return decide(`Quarantine the ${isBase ? 'base' : 'data set'} ${subjectName(subject)}`, command, async (steps) => {
     const cause = enumSelection('cause', 'QuarantineCause');
     const controls = [labelled('Cause', cause), box && labelled('Incident id (optional)', box)];
     await fillIn(steps, controls, labelled('Comment (optional)', comment));
     const id = incident ?? box?.value ?? '';
     const [{ root }, { refs, note }] = await Promise.all([provenVersion(subject), causedBy(id)]);
+    const stop = { manifest_root: root, cause: cause.value };
+    const payload = isBase ? { base_model_status: { ...stop, status: 'BASE_STATUS_QUARANTINED' } } : { dataset_quarantined: stop };
     const intent = {
-      command: 'dataset-quarantine',
-      options: { cause: optionWord(cause.value), incident: id || undefined },
-      fields: { subject, refs, dataset_quarantined: { manifest_root: root, cause: cause.value } },
+      command: isBase ? 'base-status' : 'dataset-quarantine',
+      options: { status: isBase ? 'quarantined' : undefined, cause: optionWord(cause.value), incident: id || undefined },
+      fields: { subject, refs, ...payload },
       meaning: 'MEANING_AUTHOR',
     };
     return { intent, comment: comment.value, notes: note, cosigned: 'if needed' };
@@ -128,9 +134,17 @@ export const quarantineVersionButton = (version, id) =>
 
 /** @param {string} dataset @param {string} [id] The id of an incident. Without it, the form asks for one. */
 export const quarantineDataButton = (dataset, id) =>
-  actionButton('quarantine-data', 'Quarantine', () => quarantineData(dataset, id), 'danger', {
+  actionButton('quarantine-data', 'Quarantine', () => quarantineInput(dataset, id), 'danger', {
     command: 'dataset-quarantine',
     options: { dataset, cause: 'safety' },
+    stop: true,
+  });
+
+/** @param {string} base */
+export const quarantineBaseButton = (base) =>
+  actionButton('quarantine-base', 'Quarantine', () => quarantineInput(base), 'danger', {
+    command: 'base-status',
+    options: { base, status: 'quarantined', cause: 'safety' },
     stop: true,
   });
 

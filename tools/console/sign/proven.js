@@ -31,14 +31,15 @@ export async function provenEvent(hash, subject, payload) {
 }
 
 /**
- * Returns the manifest root with which a version or a data set was registered, and the hash of its last change.
+ * Returns the manifest root with which a version, a data set or a base was registered, and the hash of its last change.
  * @param {string} subject
  * @returns {Promise<{root: Bytes, head: Bytes}>}
  */
 export async function provenVersion(subject) {
   const reported = await askJson('subject', { subject });
+  const kind = { base: 'base_model', dataset: 'dataset' }[subject.split('/')[0]] ?? 'version';
   const [registration, head] = await Promise.all([
-    provenEvent(reported.event_hash, subject, subject.startsWith('dataset/') ? 'dataset_registered' : 'version_registered'),
+    provenEvent(reported.event_hash, subject, `${kind}_registered`),
     provenEvent(reported.head, subject),
   ]);
   return { root: /** @type {Bytes} */ (unhex(artifactRoot(registration.event), 32)), head: head.eventHash };
