@@ -8,7 +8,9 @@
  * first. Command and option names are released, and must not change. */
 #include "base/count.h"
 #include "client/workflow/authors.h"
+#include "client/workflow/base_quarantine.h"
 #include "client/workflow/defaults/defaults.h"
+#include "client/workflow/defaults/open_stops.h"
 #include "client/workflow/notes.h"
 #include "client/workflow/register/contents.h"
 #include "client/workflow/result_file.h"
@@ -28,6 +30,12 @@
 
 /* The option of the stops whose payload has no field for an incident. */
 #define RELATED_INCIDENT TEXT_OPTION("incident", "INCIDENT", "the related incident")
+
+#define RELEASE_TEXT                                                                           \
+    "A release ends one quarantine. Each signer is shown its actor and its cause, and the "    \
+    "quarantines that remain. If several are open, the command lists them and records "        \
+    "nothing; give the hash of one as --quarantine. On the command line, a comma-separated "   \
+    "list of hashes records a release for each."
 
 #define LIVE_VERSION                                                                           \
     TEXT_OPTION("version", "MODEL/VERSION", "the version, if several are live at the endpoint")
@@ -119,10 +127,11 @@ static const struct workflow rows[] = {
     {.name = "principal reinstate",
      .type = EVENT_PRINCIPAL_REINSTATED,
      .filled = "suspension",
-     .answers_field = "suspension",
-     .answers = EVENT_PRINCIPAL_SUSPENDED,
+     .find = find_reinstated,
      .summary = "end the suspension of a principal",
-     .text = "The principal's links, tokens and sessions become valid again, unless they have "
+     .text = "The event names the newest suspension, and ends all of them. Each signer is "
+             "shown their causes.\n\n"
+             "The principal's links, tokens and sessions become valid again, unless they have "
              "expired or were revoked. End those of a lost device first.",
      .example = "p7f3"},
     {.name = "key enrol",
@@ -593,8 +602,11 @@ static const struct workflow rows[] = {
          "are other models at an endpoint that has served several versions at once. If the "
          "version may not "
          "run, the newest earlier one of the same model that may run is preferred. The target "
-         "must have been approved for the environment, and must not be revoked or in "
-         "quarantine.\n\nA job should give --from. Like --to, it implies --once: if that "
+         "must have been approved for the environment, and must not be revoked, in "
+         "quarantine or stopped by a rollback.\n\nFrom feature level 9 on, the causes safety "
+         "and fairness stop the replaced version until it is approved again. The stop reaches "
+         "the whole environment if you could roll back every endpoint there.\n\nA job should "
+         "give --from. Like --to, it implies --once: if that "
          "rollback is recorded, the command succeeds without a record. Without both, the "
          "command fails if your own rollback with the same cause made the version live.",
      .example = "scoring-eu --cause=safety"},
@@ -659,7 +671,12 @@ static const struct workflow rows[] = {
     {.name = "base status",
      .type = EVENT_BASE_MODEL_STATUS,
      .found = "manifest_root",
+     .filled = "quarantine",
+     .more = OPTIONS(RELATED_INCIDENT),
+     .find = find_base_status,
      .summary = "change the status of a base model, for example to revoke it",
+     .text = "The statuses quarantined and released need feature level 9. 'tally quarantine "
+             "base/NAME' and 'tally release base/NAME' record them too.",
      .example = "tiny-llama-1.1b --status=advisory --advisory=advisory.pdf"},
     {.name = "dataset quarantine",
      .type = EVENT_DATASET_QUARANTINED,
@@ -673,9 +690,9 @@ static const struct workflow rows[] = {
      .type = EVENT_DATASET_RELEASED,
      .found = "manifest_root",
      .filled = "quarantine",
-     .answers_field = "quarantine",
-     .answers = EVENT_DATASET_QUARANTINED,
+     .find = find_released,
      .summary = "end the quarantine of a data set",
+     .text = RELEASE_TEXT,
      .example = "loans-2025 --report=review.pdf"},
     {.name = "dataset withdraw",
      .type = EVENT_DATASET_CONSENT_WITHDRAWN,
@@ -695,18 +712,21 @@ static const struct workflow rows[] = {
      .next = "tally release {version} --report=FILE --with=KEY ends the quarantine; tally "
              "revoke makes it permanent",
      .more = OPTIONS(WORKFLOW_EMERGENCY),
-     .summary = "quarantine a version's weights until they are released",
-     .text = "The quarantine follows the weights to every version that contains them or is "
-             "built from them. It blocks new approvals of all of these, and ends the approvals "
-             "of those that you could have quarantined yourself.",
+     .summary = "quarantine a version's weights, or a base, until a release",
+     .text =
+         "The quarantine follows the weights to every version that contains them or is "
+         "built from them. It blocks new approvals of all of these, and ends the approvals "
+         "of those that you could have quarantined yourself.\n\nFor a base, give base/NAME in "
+         "place of the version. That records base_model.status, and needs feature level 9.",
      .example = "credit-scorer/7 --cause=safety --incident=2026-17"},
     {.name = "release",
      .type = EVENT_VERSION_RELEASED,
      .found = "manifest_root",
      .filled = "quarantine",
-     .answers_field = "quarantine",
-     .answers = EVENT_VERSION_QUARANTINED,
-     .summary = "end the quarantine of a version's weights",
+     .find = find_released,
+     .summary = "end the quarantine of a version's weights, or of a base",
+     .text = RELEASE_TEXT "\n\nFor a base, give base/NAME in place of the version. Two people "
+                          "must sign its release, whatever the policy allows.",
      .example = "credit-scorer/7 --report=review.pdf"},
     {.name = "deprecate",
      .type = EVENT_VERSION_DEPRECATED,
@@ -727,8 +747,9 @@ static const struct workflow rows[] = {
      .find = find_objection,
      .summary = "override a finding, so that it no longer applies",
      .text =
-         "A finding is a revocation, a quarantine, a failed evaluation or a withdrawal of "
-         "data. --subject is the subject under which it was recorded. Two people must "
+         "A finding is a revocation, a quarantine, a failed evaluation, a withdrawal of "
+         "data, or a rollback for safety or fairness. --subject is the subject under which it "
+         "was recorded, so for a rollback it is the endpoint. Two people must "
          "sign, and both must be allowed to revoke versions of every model. Overrides need "
          "feature level 3, and the variants below need level 4.\n\nA plain override of a "
          "withdrawal only lets the artifacts that had already served keep running: nothing "

@@ -6,6 +6,7 @@
 #include "base/text/out_values.h"
 #include "client/read/units.h"
 #include "client/workflow/defaults/defaults.h"
+#include "client/workflow/defaults/open_stops.h"
 #include "client/workflow/forms/running.h"
 #include "client/workflow/register/links.h"
 #include "client/workflow/register/register.h"
@@ -16,10 +17,17 @@
 #include "formats/event/json/event_json.h"
 #include "formats/event/prompts.h"
 
+struct json_t *warnings_of_event(struct cluster cluster, const struct event *event,
+                                 const struct tally_ask_result *foreseen)
+{
+    return open_stops_apply(event) ? open_stops_warnings(cluster, event)
+                                   : units_warnings(cluster, event, foreseen);
+}
+
 void warnings_tell_units(const struct workflow_run *run, const struct event *event,
                          const struct tally_ask_result *foreseen)
 {
-    json_t *warnings = units_warnings(run->cluster, event, foreseen);
+    json_t *warnings = warnings_of_event(run->cluster, event, foreseen);
 
     JSON_EACH (warnings, each)
         context_note(run->context, "warning: %s", json_string_value(each));

@@ -32,6 +32,7 @@
 #include "client/read/history.h"
 #include "client/stops.h"
 #include "client/workflow/authors.h"
+#include "client/workflow/base_quarantine.h"
 #include "client/workflow/compromise_time.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/metrics.h"
@@ -703,20 +704,9 @@ static enum tally_err find_answered(struct workflow_run *run)
             !history_is_answered(&history, &event->hash, run->row->type))
             find_add(&choice, &history.events[i]);
     }
-    const struct history_event *ended = history_newest(&history, run->row->type);
-    struct text text = text_begin(nothing, sizeof nothing);
-
     (void)workflow_option(field, option);
-    text_put(&text, "there is no open %s event", event_type_name(run->row->answers));
-    /* The history does not show whether a key compromise has undone such a record. */
-    if (ended != NULL &&
-        (run->row->type == EVENT_VERSION_RELEASED || run->row->type == EVENT_DATASET_RELEASED ||
-         run->row->type == EVENT_PRINCIPAL_REINSTATED))
-        text_put(&text,
-                 ", unless the last %s event does not count, for example after a key "
-                 "compromise; to repeat that event, add --%s=%s",
-                 event_type_name(run->row->type), option,
-                 OUT_HEX(history_answered(&ended->event)->bytes));
+    (void)snprintf(nothing, sizeof nothing, "there is no open %s event",
+                   event_type_name(run->row->answers));
     err = find_choose(run, &choice, option, nothing);
     return err == TALLY_OK ? workflow_set_hash(run, field, choice.items[0]->event.hash.bytes)
                            : err;
@@ -775,6 +765,20 @@ static bool keeps_signatures(const struct workflow_run *run)
            level_has(level, FEATURE_OVERTAKEN_ENDINGS);
 }
 
+/* Does an earlier attempt that waits for signatures end the deployment that was looked up now?
+ * It then stays valid, whatever else has changed at its endpoint. */
+static bool ends_same_deployment(const struct workflow_run *run)
+{
+    const enum event_type type = run->row->type;
+    uint32_t level = 0;
+
+    return (type == EVENT_DEPLOYMENT_FAILED || type == EVENT_DEPLOYMENT_RETIRED) &&
+           !run->completes && run->before->signers_count > 1 &&
+           json_equal(run->payload, json_object_get(run->earlier, event_payload_name(type))) &&
+           cluster_level(run->cluster, &level, NULL) == TALLY_OK &&
+           level_has(level, FEATURE_OVERTAKEN_REMOVALS);
+}
+
 /* Looks up what a retried stop ends now. The earlier attempt's values are used only if that
  * attempt is recorded and has left nothing to stop, so that the command gets its receipt. */
 static enum tally_err find_stop_again(struct workflow_run *run)
@@ -795,16 +799,27 @@ static enum tally_err find_stop_again(struct workflow_run *run)
     run->context = &quiet;
     err = find_in_ledger(run);
     run->context = context;
+    if (err == TALLY_OK && ends_same_deployment(run))
+        return workflow_put(run, run->event, "expected_head",
+                            json_incref(json_object_get(run->earlier, "expected_head")));
     if (err != TALLY_E_NOT_FOUND) return err;
     run->outdated = !run->completes;
     return run->completes ? find_again(run) : err;
+}
+
+/* A waiting release of a base has the same event type as a stop of that base. */
+static bool sets_other_status(const struct workflow_run *run)
+{
+    return run->row->type == EVENT_BASE_MODEL_STATUS &&
+           !out_is(json_object_get(run->earlier, "base_model_status"), "status",
+                   out_text_in(run->payload, "status"));
 }
 
 static enum tally_err find_all(struct workflow_run *run)
 {
     bool differs = true;
 
-    if (run->earlier == NULL) return find_in_ledger(run);
+    if (run->earlier == NULL || sets_other_status(run)) return find_in_ledger(run);
     if (stop_is_rebuilt(run->before)) return find_stop_again(run);
     const enum tally_err err = find_may_differ(run, &differs);
 
@@ -819,8 +834,8 @@ static const char *hub_id_of_subject(const struct workflow_run *run)
 {
     const char *text = context_text(run->context, "base");
 
-    return run->row->type == EVENT_BASE_MODEL_STATUS && find_is_hub_id(text, false) ? text
-                                                                                    : NULL;
+    if (run->row->type != EVENT_BASE_MODEL_STATUS || text == NULL) return NULL;
+    return find_is_hub_id(text, false) ? text : NULL;
 }
 
 enum tally_err workflow_begin(struct workflow_run *run)
@@ -831,6 +846,7 @@ enum tally_err workflow_begin(struct workflow_run *run)
 
     if (err != TALLY_OK) return err;
     if (run->row == &workflow_register) return register_subject(run);
+    if (base_quarantine_begin(run)) return TALLY_OK;
     const char *id = hub_id_of_subject(run);
 
     /* This subject only names the receipt, until workflow_make() can ask a node. */
@@ -882,8 +898,8 @@ static void keep_recorded_flag(struct workflow_run *run)
 static enum tally_err make_event(struct workflow_run *run)
 {
     const char *id = hub_id_of_subject(run);
-    enum tally_err err =
-        id == NULL ? TALLY_OK : find_base(run, id, TALLY_E_INVALID, run->subject);
+    enum tally_err err = id == NULL ? base_quarantine_settle(run)
+                                    : find_base(run, id, TALLY_E_INVALID, run->subject);
 
     if (err == TALLY_OK) err = begin_event(run);
     if (err == TALLY_OK && run->row == &workflow_register) {

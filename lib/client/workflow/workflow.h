@@ -89,6 +89,7 @@ struct workflow_run {
     workflow_recipe *recipe;            /* NULL: only recipes in JSON are accepted */
     const struct tally_hash *ledger_id; /* NULL: a node is asked if it is needed */
     bool explains_denial;               /* the caller does, so no note predicts one */
+    bool releases_several;              /* the caller accepts a list for --quarantine */
 
     char subject[LIMIT_SUBJECT_SIZE + 1]; /* set by workflow_begin() */
 
@@ -114,7 +115,8 @@ struct workflow_run {
     struct remote_copy *copies;                     /* see remote.h */
 };
 
-/* Set run->subject from run->context and run->row. A remote context also needs run->arena.
+/* Set run->subject from run->context and run->row. This and workflow_make() can replace the
+ * row with one of another type (base_quarantine.h). A remote context also needs run->arena.
  * Errors, reported: TALLY_E_INVALID, and those of remote_admit(). */
 TALLY_NODISCARD enum tally_err workflow_begin(struct workflow_run *run);
 /* Build run->event; nothing is signed or sent. Errors, reported: TALLY_E_INVALID,

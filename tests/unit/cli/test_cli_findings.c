@@ -301,12 +301,7 @@ START_TEST(a_release_by_a_compromised_key_does_not_count)
     team_answer("a", "quarantined");
 
     team_do("admin+everyone", "role grant --principal=eve --role=reviewer");
-    ck_assert_int_eq(cli_run("release m/1 --report=report --key=ria --cluster=u"),
-                     TALLY_E_NOT_FOUND);
-    const char *option = strstr(cli_run_err, "--quarantine=");
-
-    ck_assert_ptr_nonnull(option);
-    team_do("ria+eve", "release --version=m/1 --report=report %.77s", option);
+    team_do("ria+eve", "release --version=m/1 --report=report");
     team_answer("a", "yes");
 }
 END_TEST
@@ -326,16 +321,6 @@ static void expect_shown_in_quarantine(bool expected)
     ck_assert(prints(review, "with the same weights: quarantined"));
     ck_assert(prints(review, "; released by") != expected);
     ck_assert(prints(review, "has prompts of model/m/version/2") == expected);
-}
-
-/* Repeats a release with the option that the refusal of the plain command names. */
-static void release_again(const char *command)
-{
-    ck_assert_int_eq(cli_run("%s --key=ria --cluster=u", command), TALLY_E_NOT_FOUND);
-    const char *option = strstr(cli_run_err, "--quarantine=");
-
-    ck_assert_ptr_nonnull(option);
-    team_do("ria+eve", "%s %.77s", command, option);
 }
 
 START_TEST(an_undone_release_hides_no_quarantine)
@@ -367,8 +352,8 @@ START_TEST(an_undone_release_hides_no_quarantine)
 
     team_do("admin+everyone", "role grant --principal=eve --role=reviewer");
     team_do("admin+everyone", "role grant --principal=eve --role=steward");
-    release_again(release);
-    release_again(release_data);
+    team_do("ria+eve", "%s", release);
+    team_do("ria+eve", "%s", release_data);
     expect_shown_in_quarantine(false);
     team_answer("a", "yes");
 }

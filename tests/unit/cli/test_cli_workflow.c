@@ -264,8 +264,8 @@ static const struct {
      "--occurred=soon: the value must be a time, such as 2026-03-01T12:00Z or",
      TALLY_E_INVALID},
     {"key enrol --principal=p --public-key=report", "report", TALLY_E_MALFORMED},
-    {"principal reinstate --principal=p",
-     "principal/p: there is no open principal.suspended event", TALLY_E_NOT_FOUND},
+    {"principal reinstate --principal=p", "principal/p has no open suspension",
+     TALLY_E_NOT_FOUND},
     {"principal reinstate --principal=p --suspension=last", "the hash of an event",
      TALLY_E_INVALID},
     {"evaluate --version=m/1 --category=quality --suite=s --tests=report --result=passed "

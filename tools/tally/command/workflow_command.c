@@ -51,6 +51,17 @@ static enum tally_err compile_policy(void *context, const char *file, const char
     return err;
 }
 
+/* The releases of several quarantines can wait for their signatures at the same time. */
+static const char *receipt_subject(struct cli *cli, const struct workflow_run *run)
+{
+    const char *quarantine = cli_text_if_any(cli, "quarantine");
+    uint8_t hash[TALLY_HASH_BYTES];
+
+    if (quarantine == NULL || !bytes_unhex(quarantine, strlen(quarantine), hash, sizeof hash))
+        return run->subject;
+    return region_printf(cli->region, "%.130s.%.12s", run->subject, quarantine);
+}
+
 enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row, uint32_t skip,
                                     uint32_t yields, struct submit_workflow *ret_made)
 {
@@ -61,13 +72,14 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     run->context = &cli->context;
     run->row = row;
     run->explains_denial = true;
+    run->releases_several = true;
     enum tally_err err = workflow_begin(run);
     if (err != TALLY_OK) return err;
     /* A registration stores the version's contents, and a vote and a promotion read them. */
     if ((row->type == EVENT_VERSION_REGISTERED && !cli_any(cli, "dry-run", "draft")) ||
         row->type == EVENT_APPROVAL_GRANTED || row->type == EVENT_STAGE_TRANSITIONED)
         documents_client_prepare(cli->context.documents, cli_text_if_any(cli, "documents"));
-    options_name_receipt(cli, run->subject, row->type, skip);
+    options_name_receipt(cli, receipt_subject(cli, run), run->row->type, skip);
     err = options_open_attempt(cli, skip, submit);
     if (err != TALLY_OK) return err;
     const bool is_out_taken =
@@ -465,7 +477,8 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, uint32_t yields,
         err = cli_invalid(
             cli, "--draft prints the event and --dry-run prints its decision; give only "
                  "one of them");
-    if (err == TALLY_OK) err = signers_open(&made->submit, row->type, made->run.event);
+    if (err == TALLY_OK)
+        err = signers_open(&made->submit, made->run.row->type, made->run.event);
     if (err == TALLY_OK && !made->submit.resumed && cli_any(cli, "draft", "dry-run"))
         data_set_accept_races(&made->run);
     if (err == TALLY_OK && cli_flag(cli, "draft") && made->run.staged != NULL)
@@ -506,6 +519,27 @@ static enum tally_err attempt_until_done(struct cli *cli, uint64_t *ret_index)
     }
 }
 
+/* Records a release for each hash of --quarantine. One that waits for a signature does not hold
+ * up the others. */
+static enum tally_err release_each(struct cli *cli, struct tally_option *option)
+{
+    const char *of_one = cli_first_given(cli, "out", "draft", "json"), *rest = option->value;
+    char hash[2 * OUT_HEX_SIZE];
+    enum tally_err status = TALLY_OK;
+    uint64_t index = 0;
+
+    if (of_one != NULL) return cli_usage(cli, "--%s takes only one quarantine", of_one);
+    while (text_part(&rest, hash, sizeof hash)) {
+        option->value = region_strdup(cli->region, hash);
+        const enum tally_err err = attempt_until_done(cli, &index);
+
+        if (err == TALLY_OK) continue;
+        if (err != TALLY_E_SIGNERS && err != (enum tally_err)OUTPUT_DONE) return err;
+        status = err;
+    }
+    return status;
+}
+
 static enum tally_err run_workflow(struct cli *cli)
 {
     const struct workflow *row = workflow_row((size_t)(cli->command - commands));
@@ -518,6 +552,13 @@ static enum tally_err run_workflow(struct cli *cli)
     if (cli_any(cli, "include", "confirm"))
         return cli_usage(cli, "--include and --confirm need --list=FILE or --conversions");
     if (cli_any(cli, "wait")) return request_wait_run(cli, attempt_until_done);
+    for (size_t i = 0; i < cli->command->options_count; i++) {
+        struct tally_option *option = &cli->options[i];
+
+        if (text_same(option->name, "quarantine") && option->value != NULL &&
+            strchr(option->value, ',') != NULL)
+            return release_each(cli, option);
+    }
     if (row->type == EVENT_DEPLOYMENT_ROLLED_BACK && cli_any(cli, "from", "to") &&
         !cli_any(cli, "draft", "dry-run"))
         cli_default(cli, "once", "");

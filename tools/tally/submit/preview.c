@@ -11,6 +11,8 @@
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
 #include "client/read/units.h"
+#include "client/workflow/defaults/open_stops.h"
+#include "client/workflow/warnings.h"
 #include "output/out.h"
 
 enum { TEXT_SIZE = 2048 };
@@ -37,7 +39,10 @@ json_t *preview_warnings(struct tally_client *client, const struct event *event,
 {
     if (event->type == EVENT_POLICY_PUBLISHED)
         return policy_outlook_warnings(cluster_of(client), event, failure == NULL);
-    if (!concerns_apply(event)) return units_warnings(cluster_of(client), event, foreseen);
+    if (open_stops_apply(event) && failure != NULL)
+        return json_pack("[o]", json_sprintf("the causes for which %s is stopped are unknown",
+                                             event->subject));
+    if (!concerns_apply(event)) return warnings_of_event(cluster_of(client), event, foreseen);
     struct region *region = region_open();
     struct dossier_texts warnings;
 

@@ -11,7 +11,7 @@
 struct json_t;
 
 /* Prints the texts of concerns_now() for a vote or a promotion, and otherwise those of
- * units_warnings(), as notes. Returns their list, which the caller releases. NULL: another
+ * warnings_of_event(), as notes. Returns their list, which the caller releases. NULL: another
  * event without warnings, or out of memory. If `failure` says why no node responds, none is
  * asked. */
 struct json_t *submit_warn(struct output *output, struct tally_client *client,

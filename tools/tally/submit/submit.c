@@ -73,6 +73,8 @@ static enum tally_err refuse_precondition(struct submit *submit,
                                                      &submit->pending.event, outcome)));
     if (err != TALLY_OK) return err;
     if (resumed_fails(submit, outcome, RULE_REQUEST_OVER) ||
+        resumed_fails(submit, outcome, RULE_QUARANTINE_OTHER) ||
+        resumed_fails(submit, outcome, RULE_SUSPENSION_ABSENT) ||
         resumed_fails(submit, outcome, RULE_HEAD_MISMATCH))
         denial.remedy = arena_printf(submit->arena,
                                      "the event in %s is out of date; delete that file, review "

@@ -58,6 +58,7 @@ static const struct cause_row {
     {"data_withdrawn", .text = "it depends on withdrawn data"},
     {"evaluation_failed", .text = "a failed result applies to it"},
     {"retired", .text = "it is retired"},
+    {"rolled_back", "it was rolled back for safety or fairness", true},
     {"model_archived", .text = "its model is archived"},
     {"approval_expired", "its approval has expired", true},
     {"key_compromised", "its approval depends on a compromised key", true},

@@ -644,8 +644,8 @@ enum tally_err find_incident(struct workflow_run *run)
 {
     const char *text = context_text(run->context, "incident");
     const enum event_type type = run->row->type;
-    const bool by_ref =
-        type == EVENT_DEPLOYMENT_ROLLED_BACK || type == EVENT_DATASET_QUARANTINED;
+    const bool by_ref = type == EVENT_DEPLOYMENT_ROLLED_BACK ||
+                        type == EVENT_DATASET_QUARANTINED || type == EVENT_BASE_MODEL_STATUS;
     char incident[LIMIT_SUBJECT_SIZE + 1];
     struct found_subject found = {0};
 

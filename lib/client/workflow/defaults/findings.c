@@ -6,6 +6,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/scoped.h"
 #include "base/text/out_values.h"
 #include "client/read/history.h"
 #include "client/read/releases.h"
@@ -115,7 +116,7 @@ static bool is_finding(const struct event *event)
     case EVENT_VERSION_REVOKED:
         return true;
     case EVENT_BASE_MODEL_STATUS:
-        return event->bytes_changed.status != STATUS_NONE;
+        return !event_releases(event);
     case EVENT_EVALUATION_RECORDED:
         return event->judged.verdict == RESULT_FAILED;
     case EVENT_ATTESTATION_ATTACHED:
@@ -152,7 +153,7 @@ static enum remainder left_by(const struct event *later, const struct event *fin
 {
     const struct event_ref *corrects = event_ref(later, REL_CORRECTS);
 
-    if (later->type == EVENT_DATASET_RELEASED || later->type == EVENT_VERSION_RELEASED)
+    if (event_releases(later))
         return hash_equal(&later->bytes_changed.quarantine, &finding->hash) ? NOTHING_LEFT
                                                                             : ALL_LEFT;
     if (corrects == NULL || !hash_equal(&corrects->event_hash, &finding->hash)) return ALL_LEFT;
@@ -222,18 +223,15 @@ static bool ends_rejection(const struct history *history, const struct history_e
     return false;
 }
 
-/* The record from which on a promotion can end a rejection in this history. */
-static enum tally_err find_votes_since(struct workflow_run *run, const struct history *history,
-                                       uint32_t level, uint64_t *ret_index)
+/* The record with which the ledger reached a feature level, or UINT64_MAX. */
+static enum tally_err find_level_start(struct workflow_run *run, uint32_t level,
+                                       uint64_t *ret_index)
 {
     static const enum event_type types[] = {EVENT_LEDGER_GENESIS, EVENT_LEDGER_UPGRADED,
                                             EVENT_LEDGER_RECOVERED, 0};
     struct history levels;
 
     *ret_index = UINT64_MAX;
-    if (!level_has(level, FEATURE_REJECTIONS_END_BY_VOTE) ||
-        history_newest(history, EVENT_APPROVAL_REJECTED) == NULL)
-        return TALLY_OK;
     const enum tally_err err =
         history_read_types(run->cluster, NULL, types, run->arena, &levels, &run->diag);
 
@@ -244,16 +242,32 @@ static enum tally_err find_votes_since(struct workflow_run *run, const struct hi
             : event->type == EVENT_LEDGER_UPGRADED ? event->upgraded.level
                                                    : event->recovered.level;
 
-        if (level_has(reached, FEATURE_REJECTIONS_END_BY_VOTE))
-            *ret_index = levels.events[i].index;
+        if (reached >= level) *ret_index = levels.events[i].index;
     }
     return find_checked(run, err);
 }
 
+/* The records from which on a promotion can end a rejection, and a rollback can be a stop. Each
+ * is UINT64_MAX if the history has no such event. */
+struct since {
+    uint64_t votes, rollbacks;
+};
+
+static enum tally_err find_since(struct workflow_run *run, const struct history *history,
+                                 struct since *ret_since)
+{
+    *ret_since = (struct since){UINT64_MAX, UINT64_MAX};
+    if (history_newest(history, EVENT_APPROVAL_REJECTED) != NULL)
+        TRY(find_level_start(run, FEATURE_LEVEL(FEATURE_REJECTIONS_END_BY_VOTE),
+                             &ret_since->votes));
+    if (history_newest(history, EVENT_DEPLOYMENT_ROLLED_BACK) == NULL) return TALLY_OK;
+    return find_level_start(run, FEATURE_LEVEL(FEATURE_STOPPING_ROLLBACKS),
+                            &ret_since->rollbacks);
+}
+
 /* Lists the events that match the options. Findings take precedence over other events. */
 static void list_candidates(const struct workflow_run *run, const struct history *history,
-                            uint32_t level, uint64_t votes_since,
-                            struct find_choice *ret_choice)
+                            uint32_t level, struct since since, struct find_choice *ret_choice)
 {
     const char *wanted = context_text(run->context, "event");
     const bool plain =
@@ -266,6 +280,7 @@ static void list_candidates(const struct workflow_run *run, const struct history
 
         if (strcmp(event->subject, run->subject) != 0 ||
             !(is_finding(event) ||
+              (event_rolls_back_for_harm(event) && item->index > since.rollbacks) ||
               (level_has(level, FEATURE_RETIREMENT_FINDINGS) && event_retires(event)) ||
               (level_has(level, FEATURE_WARNINGS_OVERRIDDEN) &&
                (is_warning(event) || (wanted != NULL && may_miss(event))))))
@@ -277,7 +292,7 @@ static void list_candidates(const struct workflow_run *run, const struct history
         enum remainder left = left_of(history, event, level);
 
         for (uint32_t k = i; event->type == EVENT_APPROVAL_REJECTED && k < history->count; k++)
-            if (ends_rejection(history, &history->events[k], item, votes_since))
+            if (ends_rejection(history, &history->events[k], item, since.votes))
                 left = NOTHING_LEFT;
         if (left == NOTHING_LEFT) continue;
         find_add(is_warning(event) || event_retires(event) || (plain && left == PARTLY_LEFT)
@@ -343,23 +358,37 @@ static enum tally_err add_results(struct workflow_run *run, struct history *hist
                           : find_more(run, &failures, FAILURES_MAX, history, ret_cut);
 }
 
+/* An endpoint has observations without end, and no findings other than rollbacks. */
+static enum tally_err read_candidates(struct workflow_run *run, struct history *ret_history,
+                                      bool *ret_cut)
+{
+    const struct history_search rollbacks = {
+        run->subject,
+        .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_CORRECTION_RECORDED)};
+
+    *ret_history = (struct history){0};
+    if (event_subject_kind(run->subject, NULL) == SUBJECT_ENDPOINT)
+        return find_more(run, &rollbacks, SEARCH_ALL, ret_history, NULL);
+    TRY(find_without_results(run, run->subject, ret_history));
+    return add_results(run, ret_history, ret_cut);
+}
+
 enum tally_err find_objection(struct workflow_run *run)
 {
     struct find_choice choice = {0};
     struct history history;
-    uint64_t votes_since = 0;
+    struct since since;
     bool cut = false;
     uint32_t level = 0;
     enum tally_err err = find_level(run, &level);
 
-    if (err == TALLY_OK) err = find_without_results(run, run->subject, &history);
-    if (err == TALLY_OK) err = add_results(run, &history, &cut);
+    if (err == TALLY_OK) err = read_candidates(run, &history, &cut);
     if (err == TALLY_OK)
         err = find_checked(
             run, releases_remove_undone(run->cluster, run->arena, &history, &run->diag));
-    if (err == TALLY_OK) err = find_votes_since(run, &history, level, &votes_since);
+    if (err == TALLY_OK) err = find_since(run, &history, &since);
     if (err != TALLY_OK) return err;
-    list_candidates(run, &history, level, votes_since, &choice);
+    list_candidates(run, &history, level, since, &choice);
     choice.incomplete = cut;
     err = find_choose(run, &choice, "event",
                       "no finding is open here, or it is a missed threshold, which needs "

@@ -12,6 +12,7 @@
 
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "formats/event/event_values.h"
 
 /* ---- queries ----------------------------------------------------------------------------- */
 
@@ -278,6 +279,9 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
         if (choice->items[i]->index != 0)
             text_put(&text, ", record %llu", (unsigned long long)choice->items[i]->index);
         if (event->type == EVENT_EVALUATION_RECORDED) put_evaluation(&text, event);
+        const char *cause = event_value_text(event->bytes, "cause", run->arena);
+
+        if (cause != NULL) text_put(&text, ", for %s", cause);
         context_note(run->context, "--%s=%s: %s%s%s by %s at %s%s", option,
                      OUT_HEX(event->hash.bytes), event_type_name(event->type),
                      environment[0] == '\0' ? "" : " for ", environment,

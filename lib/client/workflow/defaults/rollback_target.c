@@ -1,7 +1,7 @@
 /* Finds the default target of a rollback.
  *
  * The target is the artifact that became live at the endpoint before the one that is rolled
- * back. Artifacts that were rolled back there are skipped, and so are other
+ * back. Artifacts that were rolled back there, or that a rollback elsewhere stops, are skipped. So are other
  * models if the endpoint has ever served several versions at once. If the target may not run,
  * the newest such artifact before it that may run is preferred. */
 #include <stdio.h>
@@ -41,6 +41,7 @@ struct rollback {
     struct tally_hash target; /* set by the first try */
     bool skipped;             /* a newer target may not run */
     bool met_rolled_back;     /* an artifact was skipped because it was rolled back */
+    bool met_stopped;         /* or because a rollback elsewhere stops it */
 };
 
 struct deployed {
@@ -177,6 +178,21 @@ static enum tally_err is_candidate(struct rollback *rollback, const struct tally
     return err;
 }
 
+/* A failed request must not prevent a rollback, and the rules check its target again. */
+static bool is_stopped_by_rollback(struct cluster cluster,
+                                   const struct tally_check_query *query)
+{
+    const struct tally_answer *answer = NULL;
+
+    if (cluster.calls->answer(cluster.client, &(struct tally_question){.check = *query},
+                              &answer, NULL) != TALLY_OK)
+        return false;
+    const bool is_stopped = text_same(answer->reason, "rolled_back");
+
+    cluster.calls->free_result(answer);
+    return is_stopped;
+}
+
 static enum tally_err try_target(struct rollback *rollback, const struct tally_hash *root,
                                  bool *ret_stop)
 {
@@ -189,10 +205,15 @@ static enum tally_err try_target(struct rollback *rollback, const struct tally_h
 
     if (err != TALLY_OK) return err;
     const bool runs = result->answer == TALLY_OK;
+    const bool is_blocked = result->answer == TALLY_E_BLOCKED;
 
     run->cluster.calls->free_result(result);
+    if (is_blocked && is_stopped_by_rollback(run->cluster, &query)) {
+        rollback->met_stopped = true;
+        return TALLY_OK;
+    }
     if (runs || rollback->tries == 0) rollback->target = *root;
-    rollback->skipped = runs && rollback->tries > 0;
+    rollback->skipped = rollback->met_stopped || (runs && rollback->tries > 0);
     *ret_stop = ++rollback->tries == TRIES_MAX || runs;
     return TALLY_OK;
 }
@@ -236,7 +257,9 @@ enum tally_err find_rollback_target(struct workflow_run *run, const struct tally
             "target with --to=MODEL/VERSION, or end the live version with 'tally deploy "
             "retire'",
             rollback.same_model ? "no suitable version of this model" : "nothing", run->subject,
-            rollback.met_rolled_back ? ", except for what was rolled back there" : "");
+            rollback.met_stopped       ? ", except for what was rolled back in its environment"
+            : rollback.met_rolled_back ? ", except for what was rolled back there"
+                                       : "");
     if (rollback.skipped)
         context_note(run->context,
                      "the version that was live before may not run, so the target is an "

@@ -60,8 +60,8 @@ static bool is_about_input(const struct event *stop)
 {
     return stop->type == EVENT_DATASET_QUARANTINED ||
            stop->type == EVENT_DATASET_CONSENT_WITHDRAWN ||
-           (stop->type == EVENT_BASE_MODEL_STATUS &&
-            stop->bytes_changed.status == STATUS_REVOKED);
+           event_sets_base_status(stop, STATUS_QUARANTINED) ||
+           event_sets_base_status(stop, STATUS_REVOKED);
 }
 
 static bool is_about_version(const struct event *stop)
@@ -283,6 +283,13 @@ static enum tally_err list_versions(struct listing *listing, bool *ret_cut)
 
 /* ---- the list ---- */
 
+static json_t *command_for_base(const struct listing *listing, const char *base)
+{
+    if (event_quarantines(listing->stop)) return command_for(listing, base);
+    return json_sprintf("tally base status --base=%s --status=revoked",
+                        text_last_segment(base));
+}
+
 static enum tally_err list_bases(struct listing *listing, bool *ret_cut)
 {
     struct likely_bases bases;
@@ -296,8 +303,7 @@ static enum tally_err list_bases(struct listing *listing, bool *ret_cut)
                        MAP_GET(&listing->bases, bases.items[i]) != NULL ? RELATION_ADAPTERS
                                                                         : RELATION_NAMESAKE,
                        listing->stop->subject, json_array(),
-                       json_sprintf("tally base status --base=%s --status=revoked",
-                                    text_last_segment(bases.items[i])));
+                       command_for_base(listing, bases.items[i]));
     return err;
 }
 

@@ -148,8 +148,11 @@ static void remember_subject(const char *subject, const struct tally_subject_res
  * hash of its registration. */
 static bool needs_root(const char *subject)
 {
+    const enum event_subject_kind kind = event_subject_kind(subject, NULL);
+
+    if (drafting->row->type == EVENT_VERSION_QUARANTINED && kind == SUBJECT_BASE) return true;
     return drafting->row != &workflow_register &&
-           event_subject_kind(subject, NULL) == event_type_info(drafting->row->type)->subject;
+           kind == event_type_info(drafting->row->type)->subject;
 }
 
 static enum tally_err read_subject(struct tally_client *client, const char *subject,
@@ -394,7 +397,9 @@ static bool can_queue(const struct tally_workflow *workflow, const struct workfl
 
     return row != NULL && !context_flag(&context, "once") &&
            (row->type == EVENT_VERSION_REGISTERED || row->type == EVENT_EVALUATION_RECORDED ||
-            row->type == EVENT_VERSION_QUARANTINED || row->type == EVENT_DATASET_QUARANTINED);
+            row->type == EVENT_VERSION_QUARANTINED || row->type == EVENT_DATASET_QUARANTINED ||
+            (row->type == EVENT_BASE_MODEL_STATUS &&
+             text_same(context_text(&context, "status"), "quarantined")));
 }
 
 /* Asks for the feature level, and remembers it. Errors: TALLY_E_WRONG_LEDGER, and those of
