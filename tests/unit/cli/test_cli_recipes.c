@@ -643,7 +643,7 @@ static void register_uninspected(const struct tally_manifest *manifest, unsigned
     team_do("ci", "append event.json");
 }
 
-/* The caller has sent only a root, or only a list of files. The last does not accept the mark. */
+/* The caller sends a root or a list of files. The last one does not accept the mark. */
 START_TEST(an_uninspected_version_is_not_promoted)
 {
     struct tally_manifest_file files[] = {{"adapter_model.safetensors", 2, {{1}}}};
