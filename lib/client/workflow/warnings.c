@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "client/read/units.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/defaults/open_stops.h"
@@ -15,11 +16,34 @@
 #include "crypto/hash.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
+#include "formats/event/outcome.h"
 #include "formats/event/prompts.h"
+
+/* A command prints an event's effects only afterwards, and whoever rolls one endpoint back may
+ * not expect others to stop. Returns NULL if none does. */
+static json_t *other_endpoints(const struct event *rollback,
+                               const struct tally_effects *effects)
+{
+    json_t *warnings = NULL;
+
+    for (size_t i = 0; effects != NULL && i < effects->items_count; i++) {
+        const struct tally_serving *item = &effects->items[i].item;
+
+        if (item->next_answer == NULL || !text_same(item->next_answer->reason, "rolled_back") ||
+            text_same(item->subject, rollback->subject))
+            continue;
+        if (warnings == NULL) warnings = json_array();
+        (void)json_array_append_new(warnings, json_sprintf("the rollback also stops %s at %s",
+                                                           item->version, item->subject));
+    }
+    return warnings;
+}
 
 struct json_t *warnings_of_event(struct cluster cluster, const struct event *event,
                                  const struct tally_ask_result *foreseen)
 {
+    if (event_rolls_back_for_harm(event) && foreseen != NULL)
+        return other_endpoints(event, foreseen->effects);
     return open_stops_apply(event) ? open_stops_warnings(cluster, event)
                                    : units_warnings(cluster, event, foreseen);
 }

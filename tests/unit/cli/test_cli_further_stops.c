@@ -35,9 +35,9 @@ static const struct subject {
     {"dataset quarantine d", "dataset release d --report=report", "data_quarantined",
      "dataset-d.dataset.released.tlog-proof"},
     {"quarantine base/b", "release base/b --report=report", "input_quarantined",
-     "base-b.base_model.status.2.tlog-proof"},
+     "base-b.base_model.status.tlog-proof"},
     {"base status b --status=quarantined", "base status b --status=released --advisory=report",
-     "input_quarantined", "base-b.base_model.status.2.tlog-proof"},
+     "input_quarantined", "base-b.base_model.status.tlog-proof"},
 };
 
 static void refuse_release(const struct subject *subject, int status)
@@ -235,7 +235,7 @@ START_TEST(a_rollback_names_other_endpoints_before_it_is_signed)
     ck_assert_int_eq(
         cli_run("deploy rollback e --cause=safety --key=ops --with=rob.pub --cluster=u"),
         TALLY_E_SIGNERS);
-    cli_must_say("endpoint/f");
+    cli_must_say("also stops model/m/version/2 at endpoint/f");
 }
 END_TEST
 

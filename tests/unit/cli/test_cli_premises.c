@@ -598,7 +598,7 @@ START_TEST(each_stop_of_a_subject_needs_its_own_ending)
     const char *const *stop = stops[_i];
     char option[96];
 
-    team_open(LEVEL_NEWEST);
+    team_open(8); /* from level 9 on, the second quarantine replaces the first */
     team_adapter("a", 1, "");
     team_register("m/1", "a", "");
     team_approve("m/1");
@@ -608,9 +608,8 @@ START_TEST(each_stop_of_a_subject_needs_its_own_ending)
     team_do("admin+everyone", "role grant --principal=oda --role=reviewer");
     team_do("admin+everyone", "role grant --principal=ole --role=reviewer");
     team_do("oda+ole", "%s", stop[0]);
-    team_denied("ria+rob", "only if it stops more", stop[0]);
-    ck_assert_int_ne(cli_run("%s --key=ria --with=rob --cluster=u", stop[2]), 0);
-    cli_must_say("2 events match");
+    team_denied("ria+rob", "if it stops more", stop[0]);
+    ck_assert_int_eq(cli_run("%s --key=ria --with=rob --cluster=u", stop[2]), TALLY_E_INVALID);
     ck_assert_int_eq(sscanf(strstr(cli_run_err, stop[3]), "%95[^:]", option), 1);
     team_do("ria+rob", "%s --%s", stop[2], option);
     cli_must_say("still");

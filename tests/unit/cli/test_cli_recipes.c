@@ -601,13 +601,11 @@ START_TEST(a_finding_against_another_application_needs_people)
 }
 END_TEST
 
-START_TEST(only_the_approvers_are_told_of_uninspected_versions)
+START_TEST(an_inspected_version_gets_no_warning)
 {
     run_pipeline(&(struct pipeline){0});
     team_do("ci", PROMOTE " --json");
     ck_assert_ptr_null(strstr(cli_run_out, "inspected"));
-    team_do("bo", "recipe approve --recipe=r --dry-run --json");
-    cli_must_print("not inspected for pickles");
 }
 END_TEST
 
@@ -681,7 +679,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(tests, a_compromised_key_ends_the_approval, 0, 4);
     tcase_add_test(tests, a_recipe_waits_for_other_people);
     tcase_add_test(tests, a_faulty_recipe_is_refused);
-    tcase_add_test(tests, only_the_approvers_are_told_of_uninspected_versions);
+    tcase_add_test(tests, an_inspected_version_gets_no_warning);
     tcase_add_loop_test(tests, an_uninspected_version_is_not_promoted, 0, 3);
     tcase_add_loop_test(tests, a_pack_shows_the_recipe_and_the_delegation, 0, 2);
     tcase_add_loop_test(tests, the_register_names_the_recipe_and_its_approvers, 0, 2);

@@ -1,9 +1,9 @@
 /* Finds the default target of a rollback.
  *
  * The target is the artifact that became live at the endpoint before the one that is rolled
- * back. Artifacts that were rolled back there, or that a rollback elsewhere stops, are skipped. So are other
- * models if the endpoint has ever served several versions at once. If the target may not run,
- * the newest such artifact before it that may run is preferred. */
+ * back. Artifacts that were rolled back there, or that a rollback elsewhere stops, are skipped.
+ * So are other models if the endpoint has ever served several versions at once. If the target
+ * may not run, the newest such artifact before it that may run is preferred. */
 #include <stdio.h>
 #include <string.h>
 
