@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "auditor/evidence/pack/pack_account.h"
-#include "auditor/evidence/pack/pack_authors.h"
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -236,24 +235,6 @@ START_TEST(a_failure_ends_with_the_pass_that_the_ledger_accepts)
 }
 END_TEST
 
-/* The pages of older ledgers are frozen, and an older completion makes nobody an author. */
-START_TEST(a_run_counts_from_feature_level_8_on)
-{
-    const struct event start = {.type = EVENT_RUN_STARTED, .actor = "principal/ann"};
-    const struct event completion = {.type = EVENT_RUN_COMPLETED, .actor = "principal/bob"};
-    const struct event upgrade = {.type = EVENT_LEDGER_UPGRADED,
-                                  .upgraded.level = _i == 0 ? 7 : 8};
-    const uint64_t index = _i == 1 ? 30 : 5;
-    const uint64_t since = pack_authors_begin_with(&upgrade) ? index : UINT64_MAX;
-    struct pack_authors authors = {0};
-
-    pack_authors_add_run(region, &start, 10, since, &authors);
-    pack_authors_add_run(region, &completion, 20, since, &authors);
-    ck_assert_int_eq(pack_pass_clears(&authors, start.actor, "principal/eve"), _i == 0);
-    ck_assert_int_eq(pack_pass_clears(&authors, completion.actor, "principal/eve"), _i != 2);
-}
-END_TEST
-
 START_TEST(rows_have_the_named_authors)
 {
     size_t found = 0;
@@ -420,6 +401,89 @@ START_TEST(an_emergency_stops_only_its_environment)
     make(PRODUCTION, 1, 1);
     says(_i == 0 ? NOTHING_RAN
                  : "1 version was recorded as deployed while a stop may have applied.");
+}
+END_TEST
+
+static const struct {
+    const char *quarantine, *release;
+} quarantined[] = {
+    {"quarantine --version=a/1", "release --version=a/1 --report=report"},
+    {"dataset quarantine --dataset=d", "dataset release --dataset=d --report=report"},
+    {"base status --base=b --status=quarantined", "base status --base=b --status=released"},
+};
+
+START_TEST(a_replaced_quarantine_ends_with_its_successor)
+{
+    go_live("a/1", 1, "--trained-on=d");
+    for (int i = 0; i < 2; i++) {
+        cli_fleet_wait(2);
+        AS("evaluator", 0, "%s --cause=safety --comment=run%d", quarantined[_i].quarantine, i);
+    }
+    cli_fleet_wait(2);
+    AS("everyone", 0, "%s --with=approver", quarantined[_i].release);
+    cli_fleet_wait(3);
+    cli_fleet_register("a/2", 2, "");
+    for (int i = 0; i < 2; i++) {
+        make(i == 0 ? PRODUCTION : "--version=a/1", 3, 3);
+        says("1 version was recorded as deployed while a stop applied.");
+        says("was quarantined (cause: safety) on 2023-11-16");
+        says("The stop ended on 2023-11-20");
+        make(i == 0 ? PRODUCTION : "--version=a/1", 8, 8);
+        says(NOTHING_RAN);
+    }
+}
+END_TEST
+
+/* a/2 is live at e and f, and is rolled back at e, where a replica keeps running it. */
+static void roll_back(const char *scope)
+{
+    AS("everyone", 0, "endpoint register --endpoint=f --kind=online " PRODUCTION);
+    AS("admin", 0, "role grant --principal=evaluator --role=deployer %s", scope);
+    go_live("a/1", 1, "");
+    cli_fleet_register("a/2", 2, "");
+    cli_fleet_approve("a/2");
+    cli_fleet_deploy("a/2", "");
+    AS("everyone", 0, "deploy start --endpoint=f --version=a/2");
+    AS("everyone", 0, "deploy activate --endpoint=f --root=a2");
+    AS("everyone", 0, "observe --endpoint=e --replica=r --method=files --root=a2");
+    cli_run_write_text("own.yaml",
+                       "name: own\nroles: [admin, approver, deployer]\nrules:\n"
+                       "  - {id: 1100, permit: all}\n"
+                       "  - {id: 1200, require: deployers, events: [deployment.rolled_back], "
+                       "clauses: [{actor_role: [deployer]}]}\n");
+    AS("admin", 0, "policy publish --policy=own --file=own.yaml --with=everyone");
+    cli_fleet_wait(2);
+    AS("evaluator", 0, "deploy rollback --endpoint=e --cause=safety --to=a/1");
+    cli_fleet_wait(3);
+}
+
+START_TEST(a_rollback_is_a_stop_where_it_reaches)
+{
+    const bool is_scoped = _i % 2 == 1, has_ended = _i >= 2;
+
+    roll_back(is_scoped ? "--scope=endpoint/e" : "");
+    if (has_ended) cli_fleet_approve("a/2");
+    cli_fleet_wait(3);
+    cli_fleet_register("a/3", 3, "");
+    for (int i = 0; i < 2; i++) {
+        make(i == 0 ? PRODUCTION : "--version=a/2", 3, 3);
+        says("endpoint/e was rolled back (cause: safety) on 2023-11-16");
+        says(is_scoped ? "was observed running while stopped at endpoint/e (observed), between"
+                       : "while stopped at endpoint/f and endpoint/e (observed), between");
+        says(has_ended ? "The stop ended on 2023-11-19" : "shows no end of the stop");
+    }
+    make(PRODUCTION, 7, 7);
+    says(has_ended ? NOTHING_RAN : "while a stop applied.");
+
+    /* The other reports ask about each endpoint too. */
+    (void)cli_run("report statement --from-log=log --trust=trust --jobs=1 --json");
+    json_auto_t *statement = json_loads(cli_run_out, 0, NULL);
+    const json_t *served =
+        out_find(json_object_get(statement, "exceptions"), "kind", "served_while_stopped");
+
+    ck_assert_int_eq(out_number_in(served, "count"), is_scoped ? 1 : 2);
+    (void)cli_run("report live --from-log=log --trust=trust --jobs=1 --json");
+    if (!has_ended) cli_must_print("was rolled back for safety");
 }
 END_TEST
 
@@ -913,12 +977,14 @@ int main(void)
     tcase_add_test(stories, an_endpoint_says_nothing_about_an_alias);
     tcase_add_loop_test(stories, a_failure_ends_with_the_pass_that_the_ledger_accepts, 0,
                         COUNT(passes));
-    tcase_add_loop_test(stories, a_run_counts_from_feature_level_8_on, 0, 3);
     tcase_add_test(stories, rows_have_the_named_authors);
     tcase_add_test(stories, a_retracted_result_is_a_stop);
     tcase_add_loop_test(stories, copies_and_overrides, 0, 2);
     tcase_add_test(stories, a_compromised_vote_is_a_stop);
     tcase_add_loop_test(stories, an_emergency_stops_only_its_environment, 0, 2);
+    tcase_add_loop_test(stories, a_replaced_quarantine_ends_with_its_successor, 0,
+                        COUNT(quarantined));
+    tcase_add_loop_test(stories, a_rollback_is_a_stop_where_it_reaches, 0, 4);
     tcase_add_test(stories, a_later_input_was_no_certain_stop);
     tcase_add_test(stories, a_later_policy_does_not_shorten_a_past_grace_period);
     tcase_add_loop_test(stories, a_restored_grace_period_does_not_hide_a_stop, 0, 3);

@@ -8,9 +8,11 @@
 #include <unistd.h>
 
 #include "auditor/evidence/pack/pack.h"
+#include "auditor/evidence/pack/pack_authors.h"
 #include "auditor/evidence/pack/pack_hunks.h"
 #include "base/count.h"
 #include "base/text/text.h"
+#include "formats/event/feature.h"
 #include "output/out.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
@@ -560,6 +562,25 @@ START_TEST(an_approval_without_its_record_has_no_rule)
 }
 END_TEST
 
+/* The pages of older ledgers are frozen, and an older completion makes nobody an author. */
+START_TEST(a_run_counts_from_feature_level_8_on)
+{
+    const struct event start = {.type = EVENT_RUN_STARTED, .actor = "principal/ann"};
+    const struct event completion = {.type = EVENT_RUN_COMPLETED, .actor = "principal/bob"};
+    const struct event upgrade = {.type = EVENT_LEDGER_UPGRADED,
+                                  .upgraded.level = _i == 0 ? 7 : 8};
+    const uint64_t index = _i == 1 ? 30 : 5;
+    const uint64_t since =
+        level_has(pack_level_set_by(&upgrade), FEATURE_NAMED_AUTHORS) ? index : UINT64_MAX;
+    struct pack_authors authors = {0};
+
+    pack_authors_add_run(region, &start, 10, since, &authors);
+    pack_authors_add_run(region, &completion, 20, since, &authors);
+    ck_assert_int_eq(pack_pass_clears(&authors, start.actor, "principal/eve"), _i == 0);
+    ck_assert_int_eq(pack_pass_clears(&authors, completion.actor, "principal/eve"), _i != 2);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("pack_history");
@@ -587,6 +608,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, an_end_without_its_record_is_not_ordinary);
     tcase_add_test(all, an_end_without_its_proof_is_not_ordinary);
     tcase_add_test(all, an_approval_without_its_record_has_no_rule);
+    tcase_add_loop_test(all, a_run_counts_from_feature_level_8_on, 0, 3);
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -24,6 +24,7 @@ const REASONS = {
   data_withdrawn: 'its training data were withdrawn',
   evaluation_failed: 'it, or something that it was built from, failed a test',
   retired: 'it is retired or was revoked',
+  rolled_back: 'it was rolled back there for safety or fairness',
   not_approved: 'it has no approval there',
   approval_expired: 'its approval has expired',
   key_compromised: 'its approval depends on a compromised key',

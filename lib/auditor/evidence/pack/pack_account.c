@@ -17,6 +17,7 @@ const char *const pack_stop_names[STOP_KINDS] = {
     [STOP_FAILURE] = "failure",
     [STOP_COMPROMISE] = "key_compromise",
     [STOP_LOST_RESULT] = "retracted_result",
+    [STOP_ROLLBACK] = "rollback",
     [STOP_APPROVAL_WITHDRAWAL] = "approval_withdrawal",
     [STOP_EXPIRY] = "expiry",
     [STOP_NO_APPROVAL] = "no_approval",

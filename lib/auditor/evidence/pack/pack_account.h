@@ -79,6 +79,7 @@ enum pack_stop_kind {
     STOP_FAILURE,
     STOP_COMPROMISE,
     STOP_LOST_RESULT,
+    STOP_ROLLBACK, /* from feature level 9 on */
     STOP_APPROVAL_WITHDRAWAL,
     STOP_EXPIRY,
     STOP_NO_APPROVAL,
@@ -99,6 +100,7 @@ enum pack_effect {
 struct pack_case {
     const struct pack_runner *runner;
     const char *through; /* the version itself, or the input that the stop reaches */
+    const char *only_at; /* the endpoint to which a rollback is limited, or NULL */
     enum pack_effect effect;
     struct pack_range range;   /* in which it applied or may have; not cut to the interval */
     struct pack_range certain; /* the part of that in which it did */
@@ -138,6 +140,11 @@ struct pack_account {
     struct pack_observed observed[EFFECTS];      /* a time under several stops counts once */
     bool control_worked; /* there are cases with EFFECT_RAN_STOPPED, and it holds for each */
 };
+
+static inline bool pack_case_covers(const struct pack_case *found, const struct pack_run *run)
+{
+    return found->only_at == NULL || strcmp(found->only_at, run->place) == 0;
+}
 
 /* Returns the part of the interval to which the effect of a case refers. */
 static inline struct pack_range pack_case_range(const struct pack_account *account,

@@ -1,19 +1,18 @@
 #include "auditor/evidence/pack/pack_authors.h"
 
 #include "base/text/text.h"
-#include "formats/event/feature.h"
 
-bool pack_authors_begin_with(const struct event *event)
+uint32_t pack_level_set_by(const struct event *event)
 {
     switch (event->type) {
     case EVENT_LEDGER_GENESIS:
-        return level_has(event->genesis.feature_level, FEATURE_NAMED_AUTHORS);
+        return event->genesis.feature_level;
     case EVENT_LEDGER_UPGRADED:
-        return level_has(event->upgraded.level, FEATURE_NAMED_AUTHORS);
+        return event->upgraded.level;
     case EVENT_LEDGER_RECOVERED:
-        return level_has(event->recovered.level, FEATURE_NAMED_AUTHORS);
+        return event->recovered.level;
     default:
-        return false;
+        return 0;
     }
 }
 

@@ -14,13 +14,13 @@ struct pack_authors {
     MAP_OF(bool) principals; /* the value is false for one who is only a named author */
 };
 
-/* Does this allowed event put the ledger at a feature level that has named authors? */
-bool pack_authors_begin_with(const struct event *event);
+/* Return the feature level at which this allowed event puts the ledger, or 0. */
+uint32_t pack_level_set_by(const struct event *event);
 /* Add the authors from a version's registration. The names are copied into the region. */
 void pack_authors_add(struct region *region, const struct event *event,
                       struct pack_authors *to);
-/* Likewise from an allowed event of its run, in record `index`. `since` is the first record for
- * which pack_authors_begin_with() holds, or UINT64_MAX. */
+/* Likewise from an allowed event of its run, in record `index`. `since` is the first record of
+ * a level with named authors, or UINT64_MAX. */
 void pack_authors_add_run(struct region *region, const struct event *event, uint64_t index,
                           uint64_t since, struct pack_authors *to);
 /* An author's pass clears only its recorder's own failure, or that of an author who is not

@@ -1,5 +1,6 @@
 #include "auditor/evidence/pack/pack_eligibility.h"
 
+#include "governance/eligibility/adverse.h"
 #include "governance/eligibility/verdict.h"
 
 struct pack_open_finding *pack_eligibility_finding(const struct pack_eligibility *eligibility,
@@ -23,8 +24,27 @@ static void add_finding(struct region *region, const struct concern *concern,
     if (deadline_ms != 0) finding->deadline_ms = deadline_ms;
 }
 
-const struct pack_eligibility *pack_eligibility_copy(const struct verdict *verdict,
-                                                     struct region *region)
+void pack_eligibility_add_rollbacks(const struct entries *entries,
+                                    const struct verdict *verdict,
+                                    const struct findings *findings, struct region *region,
+                                    struct pack_eligibility *to)
+{
+    for (uint32_t i = 0; i < findings->count; i++) {
+        const struct finding *finding = &findings->items[i];
+        bool stops = false;
+        /* The proof can lack the artifact of a rollback that has ended. */
+        const enum tally_err err = adverse_rolls_back(entries, finding, &verdict->registration,
+                                                      verdict->environment, &stops);
+
+        if (err != TALLY_OK || !stops) continue;
+        REGION_APPEND(region, to->rollbacks, to->rollbacks_count,
+                      (struct pack_rollback){
+                          finding->index, authority_covers(&finding->authority, "endpoint")});
+    }
+}
+
+struct pack_eligibility *pack_eligibility_copy(const struct verdict *verdict,
+                                               struct region *region)
 {
     const struct provenance *provenance = &verdict->concerns.provenance;
     struct pack_eligibility *copy = region_zalloc(region, 1, sizeof *copy);

@@ -35,12 +35,24 @@ struct sum {
     const char *place;
 };
 
-static void add_runs(const struct pack_account *account, const struct pack_runner *runner,
-                     struct pack_range range, struct sum *sum)
+struct stretch {
+    const struct pack_case *found;
+    struct pack_range range;
+};
+
+/* `added_until_ms` has an item for each run of the runner, so that no time counts twice. */
+static void add_runs(const struct pack_account *account, struct stretch stretch,
+                     uint64_t *added_until_ms, struct sum *sum)
 {
+    const struct pack_runner *runner = stretch.found->runner;
+
     for (uint32_t i = 0; i < runner->runs_count; i++) {
         const struct pack_run *run = &runner->runs[i];
+        const struct pack_range range = {max_u64(stretch.range.from_ms, added_until_ms[i]),
+                                         stretch.range.until_ms};
 
+        if (!pack_case_covers(stretch.found, run)) continue;
+        added_until_ms[i] = max_u64(range.until_ms, added_until_ms[i]);
         if (!pack_ranges_overlap(run->range, range)) continue;
         sum->observed.ways |= (uint8_t)(1U << run->way);
         sum->observed.is_summed |= sum->runner != NULL && (sum->runner != runner ||
@@ -53,34 +65,29 @@ static void add_runs(const struct pack_account *account, const struct pack_runne
     }
 }
 
-struct stretch {
-    const struct pack_runner *runner;
-    struct pack_range range;
-};
-
 static int compare_stretches(const void *a, const void *b)
 {
     const struct stretch *one = a, *other = b;
 
-    if (one->runner != other->runner) return one->runner < other->runner ? -1 : 1;
+    if (one->found->runner != other->found->runner)
+        return one->found->runner < other->found->runner ? -1 : 1;
     return pack_compare_numbers(&one->range.from_ms, &other->range.from_ms);
 }
 
 /* Adds up the union of the stretches of each runner. */
-static struct pack_observed add_union(const struct pack_account *account,
+static struct pack_observed add_union(struct region *region, const struct pack_account *account,
                                       struct stretch *stretches, uint32_t count)
 {
     struct sum sum = {.runner = NULL};
-    uint64_t added_until_ms = 0;
+    uint64_t *added_until_ms = NULL;
 
     if (count > 1) qsort(stretches, count, sizeof *stretches, compare_stretches);
     for (uint32_t i = 0; i < count; i++) {
-        struct pack_range range = stretches[i].range;
+        const struct pack_runner *runner = stretches[i].found->runner;
 
-        if (i > 0 && stretches[i].runner != stretches[i - 1].runner) added_until_ms = 0;
-        range.from_ms = max_u64(range.from_ms, added_until_ms);
-        added_until_ms = max_u64(range.until_ms, added_until_ms);
-        add_runs(account, stretches[i].runner, range, &sum);
+        if (i == 0 || runner != stretches[i - 1].found->runner)
+            added_until_ms = region_zalloc(region, runner->runs_count, sizeof *added_until_ms);
+        add_runs(account, stretches[i], added_until_ms, &sum);
     }
     return sum.observed;
 }
@@ -109,7 +116,8 @@ static bool has_worked(const struct pack_account *account, const struct pack_cas
     for (uint32_t i = 0; i < found->runner->runs_count; i++) {
         const struct pack_run *run = &found->runner->runs[i];
 
-        if (pack_ranges_overlap(run->range, pack_case_range(account, found)) &&
+        if (pack_case_covers(found, run) &&
+            pack_ranges_overlap(run->range, pack_case_range(account, found)) &&
             !pack_stopped_promptly(account, found->runner, run, found->certain))
             return false;
     }
@@ -143,14 +151,14 @@ void pack_find_observed(const struct pack *pack, struct pack_account *account)
         for (uint32_t i = 0; i < account->stops_count; i++) {
             for (uint32_t k = 0; k < account->stops[i]->cases_count; k++) {
                 struct pack_case *found = &account->stops[i]->cases[k];
-                struct stretch own = {found->runner, pack_case_range(account, found)};
+                struct stretch own = {found, pack_case_range(account, found)};
 
                 if (found->effect != effect) continue;
-                found->observed = add_union(account, &own, 1);
+                found->observed = add_union(pack->region, account, &own, 1);
                 REGION_APPEND(pack->region, stretches, count, own);
             }
         }
-        account->observed[effect] = add_union(account, stretches, count);
+        account->observed[effect] = add_union(pack->region, account, stretches, count);
     }
 }
 

@@ -154,6 +154,7 @@ static const struct stop_words {
     {REASON_DATA_WITHDRAWN, "data_withdrawn", "its training data were withdrawn", NULL},
     {REASON_EVALUATION_FAILED, "evaluation_failed", "it, or a source of it, failed a test",
      NULL},
+    {REASON_ROLLED_BACK, "rolled_back", "it was rolled back for safety or fairness", NULL},
     {REASON_EVIDENCE_RETRACTED, "evidence_retracted", "a result that its approval for ",
      " needed no longer counts"},
     {REASON_NOT_APPROVED, "approval_withdrawn", "its approval for ", " was withdrawn"},
@@ -253,7 +254,7 @@ static void add_concern(const struct finder *finder, const struct concern *conce
     const struct finding *finding = concern->finding;
     const bool is_own = concern->item == verdict->concerns.provenance.items;
 
-    if (finding->kind == FINDING_ROLLBACK && is_own &&
+    if (finding_is_rollback(finding) && is_own &&
         hash_equal(&finding->root, &verdict->registration.root))
         add(finder, pack_rollback_exception(finder->pack, finding->index, finding->detail));
     if (verdict->reasons == 0) return;

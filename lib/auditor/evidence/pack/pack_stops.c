@@ -15,6 +15,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/feature.h"
 #include "formats/event/outcome.h"
 #include "governance/authority/in_force.h"
 #include "governance/policy/policy.h"
@@ -28,10 +29,11 @@ struct records {
 
 struct known_stop {
     struct pack_stop stop;
-    const struct pack_record *target;  /* the approval or the result that it takes away */
-    struct records endings;            /* its releases, retractions and overrides */
-    uint64_t grace_ms;                 /* of a withdrawal of data */
-    const struct pack_runner *visitor; /* the last runner that it was examined for */
+    const struct pack_record *target;   /* the approval or the result that it takes away */
+    struct records endings;             /* its releases, retractions and overrides */
+    uint64_t grace_ms;                  /* of a withdrawal of data */
+    const struct known_stop *successor; /* the quarantine that has replaced it, or NULL */
+    const struct pack_runner *visitor;  /* the last runner that it was examined for */
 };
 
 struct known_stops {
@@ -42,6 +44,7 @@ struct known_stops {
 struct known_subject {
     const struct pack_record *registration;
     const struct pack_record *completion; /* of a run */
+    const struct pack_record *endpoint;   /* its registration, if it is one */
     struct pack_authors authors;
     struct records approvals, votes;
     struct known_stops stops;  /* that were recorded against it */
@@ -75,10 +78,12 @@ struct search {
     MAP_OF(bool) cited;            /* the results that requests name, by event hash */
     MAP_OF(struct twins) twins;    /* by twins_key() */
     MAP_OF(bool) missing;          /* by record */
-    struct known_stops compromises;
+    struct known_stops compromises, rollbacks;
+    MAP_OF(struct known_stop *) quarantines; /* the newest, by series_key() */
     struct known_policy *policies;
     uint32_t policies_count;
     uint64_t authors_since; /* see pack_authors_add_run() */
+    uint64_t level_9_since; /* the record that begins that feature level, or UINT64_MAX */
 
     /* The runner that is being examined. */
     const struct pack_runner *runner;
@@ -208,14 +213,13 @@ static enum pack_stop_kind kind_of(const struct search *search,
 {
     const struct event *event = &record->item->event;
 
+    if (event_quarantines(event)) return STOP_QUARANTINE;
+    if (event_rolls_back_for_harm(event)) return STOP_ROLLBACK;
     switch (event->type) {
     case EVENT_VERSION_REVOKED:
         return STOP_REVOCATION;
     case EVENT_BASE_MODEL_STATUS:
         return event->bytes_changed.status == STATUS_REVOKED ? STOP_REVOCATION : STOP_KINDS;
-    case EVENT_VERSION_QUARANTINED:
-    case EVENT_DATASET_QUARANTINED:
-        return STOP_QUARANTINE;
     case EVENT_DATASET_CONSENT_WITHDRAWN:
         return STOP_DATA_WITHDRAWAL;
     case EVENT_EVALUATION_RECORDED:
@@ -285,6 +289,27 @@ static void learn_approval(struct search *search, const struct pack_record *reco
     twins->has_several |= !text_same(twins->first, event->subject);
 }
 
+/* Names the subject, the actor, the cause and the environment of an emergency. */
+static const char *series_key(const struct search *search, const struct event *quarantine)
+{
+    const struct pack_record *cause = referred(search, quarantine, REL_CAUSED_BY);
+    const bool is_limited = cause != NULL && cause->item->event.type == EVENT_BREAKGLASS_OPENED;
+
+    return region_printf(search->region, "%s %s %u %s", quarantine->subject, quarantine->actor,
+                         (unsigned)quarantine->bytes_changed.cause,
+                         is_limited ? cause->item->event.environment : "");
+}
+
+/* See "Further stops" in docs/spec/eligibility.md. */
+static void learn_quarantine(struct search *search, struct known_stop *known)
+{
+    const char *key = series_key(search, &known->stop.record->item->event);
+    struct known_stop **newest = REGION_MAP_PUT(search->region, &search->quarantines, key);
+
+    if (*newest != NULL && (*newest)->endings.count == 0) (*newest)->successor = known;
+    *newest = known;
+}
+
 static void learn_stop(struct search *search, const struct pack_record *record,
                        struct known_subject *subject)
 {
@@ -303,7 +328,13 @@ static void learn_stop(struct search *search, const struct pack_record *record,
         known->stop.from_ms = max_u64(time_of(record), event->bytes_changed.effective_ms);
         known->grace_ms = grace_of(search, record->item->record.event.decision.policy_version);
     }
-    add_stop(search, kind == STOP_COMPROMISE ? &search->compromises : &subject->stops, known);
+    if (kind == STOP_QUARANTINE && record->index > search->level_9_since)
+        learn_quarantine(search, known);
+    if (kind == STOP_ROLLBACK)
+        add_stop(search, &search->rollbacks, known);
+    else
+        add_stop(search, kind == STOP_COMPROMISE ? &search->compromises : &subject->stops,
+                 known);
 }
 
 static bool is_override(const struct event *event)
@@ -320,7 +351,7 @@ static void learn_ending(struct search *search, const struct pack_record *record
     const struct event_ref *corrected = event_ref(event, REL_CORRECTS);
     const struct tally_hash *ended = NULL;
 
-    if (event->type == EVENT_VERSION_RELEASED || event->type == EVENT_DATASET_RELEASED)
+    if (event_releases(event))
         ended = &event->bytes_changed.quarantine;
     else if (corrected != NULL &&
              (is_override(event) || event_type_info(event->type)->effect == EFFECT_RETRACTS))
@@ -365,7 +396,10 @@ static void learn_record(struct search *search, const struct pack_record *record
     if (event_own_artifact(event) != NULL || event->type == EVENT_RUN_STARTED)
         subject->registration = earlier(subject->registration, record);
     if (event->type == EVENT_RUN_COMPLETED) subject->completion = record;
-    if (pack_authors_begin_with(event))
+    if (event->type == EVENT_ENDPOINT_REGISTERED) subject->endpoint = record;
+    if (level_has(pack_level_set_by(event), FEATURE_FURTHER_STOPS))
+        search->level_9_since = min_u64(search->level_9_since, record->index);
+    if (level_has(pack_level_set_by(event), FEATURE_NAMED_AUTHORS))
         search->authors_since = min_u64(search->authors_since, record->index);
     if (event->type == EVENT_STAGE_TRANSITIONED) learn_approval(search, record, subject);
     if (event->type == EVENT_STAGE_TRANSITIONED || event->type == EVENT_APPROVAL_GRANTED)
@@ -582,7 +616,7 @@ static bool twin_may_run(const struct search *search, enum pack_stop_kind kind)
     const struct pack_runner *runner = search->runner;
 
     if (kind != STOP_EXPIRY && kind != STOP_RETIREMENT && kind != STOP_COMPROMISE &&
-        kind != STOP_LOST_RESULT)
+        kind != STOP_LOST_RESULT && kind != STOP_ROLLBACK)
         return false;
     const char *key = twins_key(search, runner->version, runner->root, runner->environment);
     const struct twins *twins = MAP_GET(&search->twins, key);
@@ -613,7 +647,7 @@ static void add_case(struct search *search, struct pack_stop *stop, struct pack_
         const enum pack_effect effect =
             effect_on(&found, pack_range_common(run->range, interval), run->is_doubtful);
 
-        if (effect > found.effect) found.effect = effect;
+        if (pack_case_covers(&found, run) && effect > found.effect) found.effect = effect;
     }
     if (found.effect == EFFECT_WHILE_IDLE && !pack_ranges_overlap(found.certain, interval))
         return;
@@ -664,14 +698,22 @@ static bool surely_binds(const struct search *search, const struct known_stop *k
             text_same(cause->item->event.environment, search->runner->environment));
 }
 
+/* A replaced quarantine lasts as long as the one that has replaced it. */
+static const struct known_stop *last_of_series(const struct known_stop *known)
+{
+    while (known->successor != NULL) known = known->successor;
+    return known;
+}
+
 /* A revocation, a quarantine, a withdrawal of data or a failure. */
 static void examine_finding(struct search *search, struct known_stop *known,
                             const char *through)
 {
-    const struct pack_record *record = known->stop.record;
+    const struct known_stop *last = last_of_series(known);
+    const struct pack_record *record = last->stop.record;
     const struct pack_eligibility *eligibility = search->runner->eligibility;
     const struct pack_open_finding *open = pack_eligibility_finding(eligibility, record->index);
-    const struct endings endings = endings_of(search, known);
+    const struct endings endings = endings_of(search, last);
     const struct pack_record *shown = earlier(endings.full, endings.partial);
     const bool is_sure = surely_binds(search, known, through);
     struct pack_case found = {.through = through};
@@ -777,6 +819,46 @@ static void examine_compromise(struct search *search, struct pack_stop *stop)
                  has_signed && is_proven && ending == NULL ? PACK_NEVER : 0);
 }
 
+static const struct pack_rollback *proven_rollback(const struct pack_eligibility *eligibility,
+                                                   uint64_t index)
+{
+    for (uint32_t i = 0; eligibility != NULL && i < eligibility->rollbacks_count; i++)
+        if (eligibility->rollbacks[i].index == index) return &eligibility->rollbacks[i];
+    return NULL;
+}
+
+/* Do the records alone show a stopping rollback from the runner's artifact? */
+static bool took_runner_down(const struct search *search, const struct pack_record *record)
+{
+    const struct event *rollback = &record->item->event;
+    const struct pack_record *endpoint =
+        MAP_GET(&search->subjects, rollback->subject)->endpoint;
+
+    return record->index > search->level_9_since &&
+           hash_equal(&rollback->deployment.manifest_root, search->runner->root) &&
+           endpoint != NULL &&
+           text_same(endpoint->item->event.environment, search->runner->environment);
+}
+
+/* Only a proof tells how far a rollback reaches, and which other artifacts it stops. */
+static void examine_rollback(struct search *search, struct known_stop *known)
+{
+    const struct pack_runner *runner = search->runner;
+    const struct pack_record *record = known->stop.record;
+    const struct pack_record *approval = next_approval(search, 0, 0);
+    const struct pack_rollback *proven = proven_rollback(runner->eligibility, record->index);
+    const bool is_open = pack_eligibility_finding(runner->eligibility, record->index) != NULL;
+    const struct pack_record *ending =
+        earlier(endings_of(search, known).full, next_approval(search, record->index, 0));
+    struct pack_case found = {.through = runner->version};
+
+    if (approval == NULL || approval->index > record->index) return;
+    if (proven == NULL && !is_open && !took_runner_down(search, record)) return;
+    if (proven != NULL && !proven->is_everywhere) found.only_at = record->item->event.subject;
+    add_case(search, &known->stop, found, is_open ? NULL : ending,
+             proven != NULL || is_open ? time_of(ending) : 0);
+}
+
 /* Adds a stop that no record begins. */
 static void add_implied(struct search *search, struct pack_stop implied, bool is_certain)
 {
@@ -865,13 +947,18 @@ static void examine_runner(struct search *search, const struct pack_runner *runn
         examine_open(search, &eligibility->findings[i]);
     for (uint32_t i = 0; i < search->compromises.count; i++)
         examine_compromise(search, &search->compromises.items[i]->stop);
+    for (uint32_t i = 0; i < search->rollbacks.count; i++)
+        examine_rollback(search, search->rollbacks.items[i]);
     examine_expiries(search);
 }
 
 void pack_find_stops(const struct pack *pack, struct pack_account *account)
 {
-    struct search search = {
-        .pack = pack, .region = pack->region, .account = account, .authors_since = UINT64_MAX};
+    struct search search = {.pack = pack,
+                            .region = pack->region,
+                            .account = account,
+                            .authors_since = UINT64_MAX,
+                            .level_9_since = UINT64_MAX};
 
     for (uint32_t i = 0; i < pack->count; i++)
         if (pack->records[i].item->record.event.decision.allowed)

@@ -134,16 +134,19 @@ static enum tally_err take_misses(const struct inquiry *inquiry, const struct pa
 
 /* The proof in a pack also has the version's older findings, which the verdict did not need. */
 static enum tally_err take_older(const struct entries *entries, const struct pack *pack,
-                                 const struct verdict *verdict)
+                                 const struct verdict *verdict, struct pack_eligibility *to)
 {
     struct content content;
 
     if (verdict->registration.keys.count == 0) return TALLY_OK;
     const enum tally_err err = content_get(entries, verdict->registration.keys.items, &content);
 
-    if (err == TALLY_OK) take_ended(pack, verdict, &content.findings);
-    if (err == TALLY_OK) take_emergencies(pack, &content.findings);
-    return err;
+    if (err != TALLY_OK) return err;
+    take_ended(pack, verdict, &content.findings);
+    take_emergencies(pack, &content.findings);
+    if (to != NULL)
+        pack_eligibility_add_rollbacks(entries, verdict, &content.findings, pack->region, to);
+    return TALLY_OK;
 }
 
 static void take_uses(const struct pack *pack, const struct verdict *verdict)
@@ -228,6 +231,7 @@ static enum tally_err take_results(struct tally_status *status, const struct pac
 {
     struct tally_diag diag;
     const struct entries entries = status_proven_entries(status, &diag);
+    struct pack_eligibility *eligibility = NULL;
     struct inquiry inquiry;
     struct verdict found;
 
@@ -243,13 +247,13 @@ static enum tally_err take_results(struct tally_status *status, const struct pac
     if (err == TALLY_OK && pack_has(pack, EDITION_PAST_APPROVAL))
         err = pack_outcome_find(pack, &inquiry, &found, &verdict->outcome);
     if (err == TALLY_OK && pack_finds_stops(pack)) {
-        verdict->eligibility = pack_eligibility_copy(&found, pack->region);
+        verdict->eligibility = eligibility = pack_eligibility_copy(&found, pack->region);
         err = take_misses(&inquiry, pack, &found);
     }
     if (err == TALLY_OK && pack_has(pack, EDITION_DATA_CLASSES))
         err = take_class(&inquiry, &found, verdict);
     if (err == TALLY_OK) err = take_ancestors(&inquiry, &found, pack->region, verdict);
-    if (err == TALLY_OK) err = take_older(&entries, pack, &found);
+    if (err == TALLY_OK) err = take_older(&entries, pack, &found, eligibility);
     if (err == TALLY_OK && pack_finds_stops(pack))
         err = take_clearings(&inquiry, pack, verdict);
     /* A proof has only the entries that its answer needed. */

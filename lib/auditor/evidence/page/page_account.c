@@ -27,6 +27,7 @@ static const struct {
     [STOP_FAILURE] = {"Failed tests", "{subject} failed a test[ of the suite {suite}]"},
     [STOP_COMPROMISE] = {"Compromised keys", "A key of {subject} was reported as compromised"},
     [STOP_LOST_RESULT] = {"Retracted results", "A result of {subject} was retracted"},
+    [STOP_ROLLBACK] = {"Rollbacks", "{subject} was rolled back (cause: {cause})"},
     [STOP_APPROVAL_WITHDRAWAL] = {"Withdrawn approvals",
                                   "The approval of {subject} was withdrawn"},
     [STOP_EXPIRY] = {"Expired approvals", "The approval of {subject} expired"},
@@ -83,10 +84,11 @@ static void put_place(struct page *page, const struct pack_run *run)
     if (run->way != PACK_DEPLOYED) page_put(page, ")");
 }
 
-/* Names the places at which a runner ran in a range, and returns from when until when. */
-static struct pack_range put_places(struct page *page, const struct pack_runner *runner,
+/* Names the places at which a case ran in a range, and returns from when until when. */
+static struct pack_range put_places(struct page *page, const struct pack_case *found,
                                     struct pack_range range)
 {
+    const struct pack_runner *runner = found->runner;
     struct region *region = region_open();
     struct pack_range hull = {PACK_NEVER, 0};
     MAP_OF(struct pack_run) places = {0};
@@ -96,7 +98,7 @@ static struct pack_range put_places(struct page *page, const struct pack_runner 
          run++) {
         const struct pack_range common = pack_range_common(run->range, range);
 
-        if (common.from_ms >= common.until_ms) continue;
+        if (common.from_ms >= common.until_ms || !pack_case_covers(found, run)) continue;
         struct pack_run *place = REGION_MAP_PUT(
             region, &places, region_printf(region, "%d %s", (int)run->way, run->place));
 
@@ -209,11 +211,13 @@ static void put_case(struct page *page, const struct pack_stop *stop,
                          " shares content with it,");
     } else if (stop->kind <= STOP_FAILURE && !text_same(subject, runner->version)) {
         page_put(page, ", which is built from it,");
+    } else if (found->only_at != NULL) {
+        page_put(page, ", which this stops only at that endpoint,");
     }
     put_effect(page, found->effect, found->observed.ways, 1);
     if (found->effect != EFFECT_WHILE_IDLE) {
         page_put(page, " at ");
-        const struct pack_range hull = put_places(page, runner, range);
+        const struct pack_range hull = put_places(page, found, range);
 
         page_put(page, ", between ");
         put_time(page, hull.from_ms);
@@ -392,7 +396,8 @@ static void put_runners(struct page *page)
         page_put(page, "<tr><th scope=row>");
         put_runner(page, runner);
         page_put(page, "</th><td>");
-        const struct pack_range hull = put_places(page, runner, account->range);
+        const struct pack_range hull =
+            put_places(page, &(struct pack_case){.runner = runner}, account->range);
 
         page_put(page, "</td><td data-label=First>");
         put_time(page, hull.from_ms);

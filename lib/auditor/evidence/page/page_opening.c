@@ -28,6 +28,7 @@ static const char *const reasons[][2] = {
     {"data_withdrawn", "Consent for its training data was withdrawn"},
     {"evaluation_failed", "An evaluation of its weights, or of a source, failed"},
     {"retired", "The version is retired or was revoked"},
+    {"rolled_back", "It was rolled back there for safety or fairness"},
     {"not_approved", "It has no approval there, or the approval was withdrawn"},
     {"approval_expired", "Its approval has expired"},
     {"key_compromised", "Its approval depends on a signature by a compromised key"},

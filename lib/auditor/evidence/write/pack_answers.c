@@ -130,6 +130,25 @@ static void choose_account(struct pack_work *work, const struct concerns *concer
         pack_choose_approval(work, asked->version, asked->environment, work->from);
 }
 
+/* An answer does not name a rollback that has ended, but the account reads it. */
+static void choose_rollbacks(struct pack_work *work, const struct entries *entries,
+                             const struct hashes *keys, struct pack_asked *asked)
+{
+    struct content content;
+
+    if (keys->count == 0 || !pack_work_ok(work, content_get(entries, keys->items, &content)))
+        return;
+    for (uint32_t i = 0; i < content.findings.count; i++) {
+        const struct finding *finding = &content.findings.items[i];
+
+        if (finding->kind != FINDING_STOPPING_ROLLBACK || finding->index >= work->to) continue;
+        asked->was_stopped = true;
+        pack_choose(work, finding->index);
+        for (uint32_t k = 0; k < finding->endings_count; k++)
+            pack_choose(work, finding->endings[k].index);
+    }
+}
+
 /* Of the evaluations that an answer reads, these are required: the open failures, and those on
  * which the approval was based. */
 static void choose_grounds(struct pack_work *work, struct pack_asked *asked)
@@ -147,6 +166,7 @@ static void choose_grounds(struct pack_work *work, struct pack_asked *asked)
         pack_choose(work, verdict.concerns.items[i].finding->index);
     for (uint32_t i = 0; i < verdict.terms.passes_count; i++)
         pack_choose(work, verdict.terms.passes[i].index);
+    choose_rollbacks(work, entries, &verdict.registration.keys, asked);
     if (has_interval(work)) choose_account(work, &verdict.concerns, asked);
     choose_class(work, entries, &verdict.concerns.provenance);
 }

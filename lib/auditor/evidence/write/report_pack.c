@@ -23,6 +23,7 @@
 #include "crypto/hash.h"
 #include "formats/event/event_documents.h"
 #include "formats/event/event_extras.h"
+#include "formats/event/feature.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/registration.h"
 #include "governance/state/subject.h"
@@ -121,7 +122,7 @@ static void learn_policy(struct pack_work *work, const struct replay_item *item)
 static enum tally_err learn_record(struct pack_work *work, const struct replay_item *item)
 {
     if (!report_allowed(item)) return TALLY_OK;
-    if (pack_authors_begin_with(&item->event))
+    if (level_has(pack_level_set_by(&item->event), FEATURE_NAMED_AUTHORS))
         work->authors_since = min_u64(work->authors_since, item->record.index);
     if (work->report->subject != NULL && !work->registered) learn_change(work, item);
     if (erasure_index_add(&work->erasures, item->record.index, &item->event) != TALLY_OK)
