@@ -66,18 +66,39 @@ export function rowOf(record) {
   };
 }
 
+/** Does the record put a version, a data set or a base in quarantine? @param {any} row */
+export const isQuarantine = ({ type, payload }) =>
+  type.endsWith('.quarantined') || payload?.status === 'BASE_STATUS_QUARANTINED';
+
+/** Does it end a quarantine? @param {any} row */
+export const isRelease = ({ payload }) => Boolean(payload?.quarantine);
+
 /**
- * Sets `undone` in each release of a quarantine, and returns the rows. A record does not show that it depends on a
- * compromised key, so every reader of a list calls this. A node is asked only if the list has a release.
+ * Returns the quarantine whose release ends this one. That is a later one if its actor has repeated it.
+ * @param {any} quarantine @param {any[]} rows Marked by markUndone().
+ */
+export function lastOfSeries(quarantine, rows) {
+  const { replaced, index, subject, actor, payload } = quarantine;
+  /** @param {any} row */
+  const repeats = (row) =>
+    row.replaced === false && row.index > index && row.subject === subject &&
+    row.actor === actor && row.payload.cause === payload.cause;
+  return (replaced && rows.filter(repeats).sort((a, b) => a.index - b.index)[0]) || quarantine;
+}
+
+/**
+ * Sets `undone` in each release and `replaced` in each quarantine, and returns the rows. A record does not show that it
+ * depends on a compromised key, or that a later one has replaced it, so every reader of a list calls this. A node is
+ * asked only if the list has a release or a quarantine.
  * @param {any[]} rows @returns {Promise<any[]>}
  */
 export async function markUndone(rows) {
-  const releases = rows.filter((row) => row.allowed && ['version.released', 'dataset.released'].includes(row.type));
-  if (releases.length === 0) return rows;
-  const { subject } = releases[0];
-  const query = releases.every((row) => row.subject === subject) ? { subject } : {};
+  const marked = rows.filter((row) => row.allowed && (isRelease(row) || isQuarantine(row)));
+  if (marked.length === 0) return rows;
+  const { subject } = marked[0];
+  const query = marked.every((row) => row.subject === subject) ? { subject } : {};
   const { indexes } = await askJson('undone-releases', query);
-  for (const row of releases) row.undone = indexes.includes(row.index);
+  for (const row of marked) row[isRelease(row) ? 'undone' : 'replaced'] = indexes.includes(row.index);
   return rows;
 }
 

@@ -230,6 +230,15 @@ def undone_releases(pages: Pages, ledger: Ledger) -> None:
     pages.open(review, "third released it from that quarantine")
     check(len(pages.texts(".callout .undone")) == 1, "only the first of two releases is undone")
 
+    for run in "first", "second":  # the second replaces the first
+        ledger.record("author", "dataset quarantine", dataset="claims", cause="safety", comment=run)
+    last = json.loads(ledger.tally("log", "--json", type="dataset.quarantined").splitlines()[-1])["event"]["event_hash"]
+    ledger.record("author officer third", "dataset release", dataset="claims", quarantine=last, report="report")
+    ledger.publish()
+    pages.open("model/scorer/version/9")
+    pages.open(data, UNDONE)
+    pages.expect(".page-header .badge, [data-action=release]")
+
 
 def undeployed_periods(pages: Pages, ledger: Ledger) -> None:
     """The browser verifies the records of an alias and of observations, whose replicas share a row."""

@@ -134,7 +134,7 @@ function remedyButtons(mentions) {
     );
   if (type === 'incident') return [linkButton(`#/${modelOf(row)}/incidents`, 'Open the incidents')];
   const stopped = remedy === RELEASE && row.cause?.subject;
-  return stopped && !stopped.startsWith('base/') ? [linkButton(subjectAddress(stopped), 'Review the quarantine')] : [];
+  return stopped ? [linkButton(subjectAddress(stopped), 'Review the quarantine')] : [];
 }
 
 /** @param {Mention[]} mentions Those of one version. @param {boolean} explained The cause has one explanation. */

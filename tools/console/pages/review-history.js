@@ -1,6 +1,7 @@
 // What happened before the request: misses that a later run hides, and earlier rejections and withdrawals. The
 // version's own are taken from its records, of which none can be omitted unless the history is abridged.
 // A node adds those of the same weights under other names.
+import { lastOfSeries } from '../api.js';
 import { personLink, subjectLink } from '../ui/names.js';
 import { rowMark, undoneNote } from '../ui/records.js';
 import { allRuns, countsText, missesIn } from './runs.js';
@@ -55,7 +56,8 @@ export function setbacksCallout(review) {
       : target
         ? target.type === 'approval.granted' ? 'a vote for ' : 'an approval of '
         : type === 'approval.withdrawn' && 'a request, a vote or an approval of ';
-    const releases = recordsOf(review).filter((one) => one.type === 'version.released' && one.payload.quarantine === row.hash);
+    const { hash } = lastOfSeries(row, rows);
+    const releases = recordsOf(review).filter((one) => one.type === 'version.released' && one.payload.quarantine === hash);
     return h.li(
       [personLink(row.actor), ' ', h.b(SETBACKS[type]), ' ', what],
       subject === review.version ? 'this version' : [subjectLink(subject), ', which has the same weights'],

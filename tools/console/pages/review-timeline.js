@@ -51,7 +51,7 @@ function entryOf(row, { version, rows, votes, ended }) {
     case 'version.revoked':
       return ['danger', h.b(word(type).split(' ')[1]), ' the version', cause];
     case 'version.released':
-      return ['neutral', 'released the version from quarantine', row.undone && ['.', undoneNote(row)]];
+      return ['neutral', 'released the version from a quarantine', row.undone && ['.', undoneNote(row)]];
     case 'version.deprecated':
     case 'version.retired':
       return ['warning', h.b(word(type).split(' ')[1]), ' the version', cause];

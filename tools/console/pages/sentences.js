@@ -136,7 +136,7 @@ const SENTENCES = {
   'incident.closed': ['closed', 'close', (row) => [incident(row), ` as ${valueWord(row.payload.resolution)}`]],
   'version.deprecated': ['deprecated', 'deprecate', withCause],
   'version.quarantined': ['quarantined', 'quarantine', withCause],
-  'version.released': ['released', 'release', (row) => [it(row), ' from quarantine']],
+  'version.released': ['released', 'release', (row) => [it(row), ' from a quarantine']],
   'version.revoked': ['revoked', 'revoke', withCause],
   'version.retired': ['retired', 'retire', withCause],
   'annotation.added': ['added', 'add', (row) => [`a note (${row.payload.kind}) to `, it(row)]],

@@ -1,5 +1,6 @@
 // The top of the page of a subject that is not a model, a version or an incident: what it is, what was recorded against
 // it, and which serving versions it concerns.
+import { isQuarantine, isRelease } from '../api.js';
 import { quarantinesOf, releaseButton } from '../sign/assessments.js';
 import { withdrawDataButton } from '../sign/consent.js';
 import { quarantineBaseButton, quarantineDataButton } from '../sign/containment.js';
@@ -34,7 +35,9 @@ function badges(subject, rows) {
   const current = [...MARKERS].filter(
     ([type, { end }]) => rows.find((row) => row.type === type || row.type === end)?.type === type,
   );
-  const statuses = rows.filter((row) => row.type === 'base_model.status').map((row) => word(row.payload.status));
+  const statuses = rows
+    .filter((row) => row.type === 'base_model.status' && !isQuarantine(row) && !isRelease(row))
+    .map((row) => word(row.payload.status));
   return [
     rows.some((row) => row.payload.retracts) && badge('warning', 'Retracted'),
     quarantinesOf(subject, rows).length > 0 && badge('danger', 'Quarantined'),

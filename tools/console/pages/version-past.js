@@ -1,7 +1,7 @@
 // The past of a version, which its page states before the present: whether it was recorded and approved, and what has
 // stopped it. A past approval is never green, because only the state of today says whether the version may run.
 // The rules and the hidden stops come from the server's copy of the log (tools/server/console/version_past.h).
-import { askJson, askRoute } from '../api.js';
+import { askJson, askRoute, isQuarantine, lastOfSeries } from '../api.js';
 import { reviewAddress } from './attention.js';
 import { outcomeOf } from './evaluations.js';
 import { stepwiseList } from '../ui/folds.js';
@@ -92,7 +92,7 @@ export function approvalsCard(version, states) {
     retired && h.p('It was retired', onAndBy(retired), ` (cause: ${valueWord(retired.payload.cause)}). `, rowMark(retired)),
     promotions.length > 0 && [unverifiedNote(
         'The server derived the approvers and the rule from its copy of the log. ',
-        'Only the evidence pack shows service between an expiry and a renewal, or under any other ended stop of an input than a quarantine.',
+        'Only the evidence pack shows service between an expiry or a rollback and a new approval, or under any other ended stop of an input than a quarantine.',
       ), presentLine(states)],
   );
 }
@@ -131,7 +131,7 @@ const compromisedCallout = (version, indexes) =>
  * @param {Version} version @returns {Promise<Service>}
  */
 async function readService({ subject, facts, registered }) {
-  const type = 'dataset.quarantined,dataset.released,version.quarantined,version.released,correction.recorded';
+  const type = 'base_model.status,dataset.quarantined,dataset.released,version.quarantined,version.released,correction.recorded';
   const [page, rows] = await Promise.all([askRoute('service-periods', { version: subject, limit: PERIODS_READ }), allRecords({ type })]);
   const inputs = new Set([subject, registered.payload.base_model, ...[...facts.data, ...facts.sources].map((input) => input.subject)]);
   return {
@@ -175,9 +175,10 @@ function serviceCallout(version, { expiries }, { periods, isCut, findings }) {
       return { isGrave: !reaction, line: h.p('It was still in service ', place, ' ', words, '.', reaction) };
     });
   }
+  const quarantines = findings.filter(isQuarantine).sort((a, b) => a.index - b.index);
   /** @param {Row} release */
   function during(release) {
-    const stop = findings.find(({ hash }) => hash === release.payload.quarantine);
+    const stop = quarantines.find((row) => lastOfSeries(row, quarantines).hash === release.payload.quarantine);
     return stop ? cases(['during a quarantine of ', subjectLink(stop.subject)], stop.time, { until: release.time }) : [];
   }
   const failure = ownRecords(version, 'evaluation.recorded').find((row) => outcomeOf(row) === 'failed');
@@ -285,11 +286,12 @@ export async function pastStops(version, { rollbacks, incidents }) {
   /** @param {Row} row */
   function line(row) {
     const emergency = emergencyOf(row);
-    const release = ownRecords(version, 'version.released').find(({ payload, undone }) => payload.quarantine === row.hash && !undone);
+    const { hash } = lastOfSeries(row, version.rows);
+    const release = ownRecords(version, 'version.released').find(({ payload, undone }) => payload.quarantine === hash && !undone);
     return h.p(
       [SETBACKS[row.type](row), onAndBy(row), row.payload.cause && ` (cause: ${valueWord(row.payload.cause)})`],
       [emergency && [', citing an ', h.b('emergency'), ' of the incident ', subjectLink(emergency.subject)], '. ', rowMark(row)],
-      release && [' It was released', onAndBy(release), '.'],
+      release && [' That quarantine was released', onAndBy(release), '.'],
     );
   }
   const shown = rows

@@ -1,5 +1,6 @@
 // The judgements that rest on a report: the risk assessment of a version, and the release of a quarantine.
 import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, labelled, optionWord, selection, versionOption } from './actions.js';
+import { isQuarantine, isRelease } from '../api.js';
 import { hex } from '../verify/bytes.js';
 import { causeWord } from './intents.js';
 import { person, subjectName } from '../ui/names.js';
@@ -123,15 +124,15 @@ export const assessButton = (subject) =>
   });
 
 /**
- * The quarantines that were recorded for a version or a data set, and have no release that counts.
+ * The quarantines that were recorded for a version, a data set or a base, and are neither replaced nor released.
  * @param {string} subject
  * @param {Row[]} rows They include its quarantines and releases.
  */
 export function quarantinesOf(subject, rows) {
   const own = rows.filter((row) => row.allowed && row.subject === subject);
-  const releases = own.filter(({ type, undone }) => type.endsWith('.released') && !undone);
+  const releases = own.filter((row) => isRelease(row) && !row.undone);
   const ended = new Set(releases.map(({ payload }) => payload.quarantine));
-  return own.filter(({ type, hash }) => type.endsWith('.quarantined') && !ended.has(hash));
+  return own.filter((row) => isQuarantine(row) && !row.replaced && !ended.has(row.hash));
 }
 
 /**

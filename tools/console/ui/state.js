@@ -36,6 +36,7 @@ const REASONS = new Map([
   ['data_withdrawn', 'Data withdrawn'],
   ['evaluation_failed', 'Evaluation failed'],
   ['retired', 'Retired'],
+  ['rolled_back', 'Rolled back'],
   ['not_approved', 'Not approved'],
   ['approval_expired', 'Approval expired'],
   ['key_compromised', 'Key compromised'],
@@ -98,7 +99,8 @@ function idleState(answer, named, told) {
   const stops = told?.stops.map((stop) => stopLabel(stop, told)) ?? [];
   const first = told && canBeOrdinary(answer) && answer.reason === 'retired' ? retiredLabel(told) : reasonLabel(answer);
   const hidden = stops.filter((label) => label !== first).map((label) => label.toLowerCase());
-  const label = [first, ...hidden, ...named.slice(0, 2)].join(' \u00b7 ');
+  const others = named.filter((text) => ![first.toLowerCase(), ...hidden].includes(text));
+  const label = [first, ...hidden, ...others.slice(0, 2)].join(' \u00b7 ');
   if (!canBeOrdinary(answer) || stops.length > 0 || named.includes(CONCERNS.get('rolled_back') ?? ''))
     return { tone: 'danger', label };
   return { tone: named.length > 0 || (canHideStop(answer) && !told) ? 'warning' : 'neutral', label };

@@ -423,11 +423,14 @@ enum tally_err models_input_evidence(struct call *call)
 
 enum tally_err models_undone_releases(struct call *call)
 {
-    static const enum event_type types[] = {EVENT_VERSION_RELEASED, EVENT_DATASET_RELEASED};
+    static const enum event_type types[] = {EVENT_VERSION_QUARANTINED, EVENT_VERSION_RELEASED,
+                                            EVENT_DATASET_QUARANTINED, EVENT_DATASET_RELEASED,
+                                            EVENT_BASE_MODEL_STATUS};
     const char *subject = call_text(call, "subject");
 
     if (subject != NULL && !event_scope_valid(subject))
-        return call_fail(call, TALLY_E_INVALID, "'subject' must name a version or a data set");
+        return call_fail(call, TALLY_E_INVALID,
+                         "'subject' must name a version, a data set or a base");
     json_t *indexes = json_array();
     enum tally_err err = TALLY_OK;
 

@@ -39,8 +39,8 @@ enum tally_err models_version(struct call *call);
 enum tally_err models_inherited(struct call *call);
 /* {evidence, evidence_partial}: the attestations of the input `subject`, as in a review. */
 enum tally_err models_input_evidence(struct call *call);
-/* {indexes}: the records of the releases that no longer count, because they depend on a
- * compromised key. `subject`, which may be absent, selects a version or a data set. */
+/* {indexes}: the records of the releases that depend on a compromised key, and of the
+ * quarantines that were replaced. `subject` may be absent. */
 enum tally_err models_undone_releases(struct call *call);
 
 #endif
