@@ -15,19 +15,22 @@ enum fate_kind {
 /* Which events of its type a row is about. Only a model's events can match two rows. */
 enum fate_case {
     CASE_ANY,
-    CASE_TIER,         /* it sets a model's tier */
-    CASE_OWNER,        /* it sets a model's owner */
-    CASE_FAILURE,      /* a failure or a breach, or the retraction of a failure */
-    CASE_FIRST,        /* the first policy */
-    CASE_NEW_MEMBER,   /* it adds or promotes a member */
-    CASE_RESPONSIBLE,  /* it names a responsible person */
-    CASE_OWN_KEY,      /* its actor's key is the compromised one */
-    CASE_BESIDE,       /* the artifact serves beside the others */
-    CASE_STOPPED,      /* the artifact was observed to have stopped */
-    CASE_VALUE,        /* it corrects a licence, a data class or a kind */
-    CASE_RETRACTION,   /* it retracts a registration */
-    CASE_ENDS_FORGERY, /* undoing it would restore what the attacker had granted */
-    CASE_LOWERED_TIER, /* it is sound itself, but a surviving record had lowered the tier */
+    CASE_TIER,          /* it sets a model's tier */
+    CASE_OWNER,         /* it sets a model's owner */
+    CASE_FAILURE,       /* a failure or a breach, or the retraction of a failure */
+    CASE_FIRST,         /* the first policy */
+    CASE_NEW_MEMBER,    /* it adds or promotes a member */
+    CASE_RESPONSIBLE,   /* it names a responsible person */
+    CASE_OWN_KEY,       /* its actor's key is the compromised one */
+    CASE_BESIDE,        /* the artifact serves beside the others */
+    CASE_STOPPED,       /* the artifact was observed to have stopped */
+    CASE_ROLLBACK_STOP, /* the rollback stops its artifact */
+    CASE_QUARANTINE,    /* it puts a base in quarantine */
+    CASE_RELEASE,       /* it releases a base */
+    CASE_VALUE,         /* it corrects a licence, a data class or a kind */
+    CASE_RETRACTION,    /* it retracts a registration */
+    CASE_ENDS_FORGERY,  /* undoing it would restore what the attacker had granted */
+    CASE_LOWERED_TIER,  /* it is sound itself, but a surviving record had lowered the tier */
 };
 
 enum { FATE_ENDS_MAX = 4 };

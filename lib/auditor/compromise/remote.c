@@ -5,6 +5,7 @@
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/read/releases.h"
+#include "formats/event/outcome.h"
 
 struct misses {
     uint64_t *indexes;
@@ -101,9 +102,7 @@ static bool stands(void *context, const struct history_event *item)
     struct history_event release = *item;
     struct history history = {1, &release};
 
-    if (item->event.type != EVENT_VERSION_RELEASED &&
-        item->event.type != EVENT_DATASET_RELEASED)
-        return false;
+    if (!event_releases(&item->event)) return false;
     reading->err = releases_remove_undone(source.cluster, region_arena(source.region), &history,
                                           source.diag);
     return history.count == 1;

@@ -13,6 +13,7 @@
 #include "crypto/hash.h"
 #include "formats/event/event_values.h"
 #include "formats/event/feature.h"
+#include "formats/event/outcome.h"
 #include "governance/state/subject.h"
 
 struct candidate {
@@ -77,6 +78,11 @@ static struct candidate *in_slot(const struct survivors_scan *scan, const char *
 
 /* ---- the row of an event ---- */
 
+static uint32_t level_then(const struct survivors_scan *scan)
+{
+    return authorities_level(scan->authorities, scan->item->index);
+}
+
 bool event_states_failure(const struct event *event, struct arena *scratch)
 {
     return text_same(event_value_text(event->bytes, "result", scratch), "failed") ||
@@ -133,6 +139,13 @@ static bool is_case(const struct survivors_scan *scan, enum fate_case when)
         return event->deployment.mode != 0;
     case CASE_STOPPED:
         return event->deployment.stopped;
+    case CASE_ROLLBACK_STOP:
+        return event_rolls_back_for_harm(event) &&
+               level_has(level_then(scan), FEATURE_STOPPING_ROLLBACKS);
+    case CASE_QUARANTINE:
+        return event_quarantines(event);
+    case CASE_RELEASE:
+        return event_releases(event);
     case CASE_VALUE:
         return event_corrects_registration(event);
     case CASE_RETRACTION:
@@ -161,8 +174,7 @@ static bool survives(const struct survivors_scan *scan, const struct fate *fate)
     if (link >= RELIANCE_AUTHORITY) return false;
     if (link == RELIANCE_POLICY && fate->type == EVENT_STAGE_TRANSITIONED)
         return !level_has(level, FEATURE_FORGED_POLICIES);
-    return !level_has(authorities_level(scan->authorities, scan->item->index),
-                      FEATURE_FORGED_POLICIES);
+    return !level_has(level_then(scan), FEATURE_FORGED_POLICIES);
 }
 
 /* ---- what an event supersedes ---- */
@@ -186,6 +198,21 @@ static const struct tally_hash *ended_event(const struct survivors_scan *scan,
     if (text_same(field, EVENT_OVERRIDE_ENTIRELY)) return &corrected->event_hash;
     if (candidate->survivor.type == EVENT_DATASET_CONSENT_WITHDRAWN) return NULL;
     return text_same(field, EVENT_OVERRIDE) ? &corrected->event_hash : NULL;
+}
+
+/* Returns the slot of the event, or NULL. A quarantine replaces its actor's last one with the
+ * same cause, unless different emergencies limit them. */
+static const char *slot_of(const struct survivors_scan *scan, const struct fate *fate)
+{
+    const struct event *event = &scan->item->event;
+    const struct event_ref *emergency =
+        event->type == EVENT_VERSION_QUARANTINED ? event_ref(event, REL_CAUSED_BY) : NULL;
+
+    if (!event_quarantines(event) || !level_has(level_then(scan), FEATURE_FURTHER_STOPS))
+        return fate->slot;
+    return region_printf(scan->scratch, "quarantine %s %u %s", event->actor,
+                         (unsigned)event->bytes_changed.cause,
+                         emergency == NULL ? "" : OUT_HEX(emergency->event_hash.bytes));
 }
 
 static bool slot_matches(const char *slot, const char *pattern)
@@ -263,8 +290,9 @@ static void end_candidates(struct survivors_scan *scan, const struct fate *fate)
         (*predecessor)->is_ended = true;
     if (link == NULL || *link == NULL) return;
     const char *note = event->type == EVENT_ANNOTATION_ADDED ? fill(scan, "{kind}") : NULL;
+    const char *slot = slot_of(scan, fate);
 
-    if (fate->slot != NULL) slots[count++] = fill(scan, fate->slot);
+    if (slot != NULL) slots[count++] = fill(scan, slot);
     for (size_t i = 0; i < FATE_ENDS_MAX && fate->ends[i] != NULL; i++)
         slots[count++] = fill(scan, fate->ends[i]);
     while (*link != NULL) {
@@ -382,9 +410,10 @@ static void add_candidate(struct survivors_scan *scan, const struct fate *fate)
     struct candidate **newest =
         REGION_MAP_PUT(region, &scan->of_subject, list_name(event->subject));
     const uint32_t *sound_tier = MAP_GET(&scan->sound_tiers, event->subject);
+    const char *slot = slot_of(scan, fate);
 
     describe(scan, fate, &added->survivor);
-    added->slot = fate->slot == NULL ? "" : keep(scan, fate, fate->slot);
+    added->slot = slot == NULL ? "" : keep(scan, fate, slot);
     added->hash = event->hash;
     added->declared = scan->reliance.declared;
     added->expires_ms = expiry_of(event);

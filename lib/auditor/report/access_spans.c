@@ -125,6 +125,17 @@ static void begin_role(struct access *access, const char *principal, const char 
                                 scope[0] == '\0' ? "everything" : scope, expires_ms});
 }
 
+/* It disables all of the principal's keys and roles. A further one continues the span, because
+ * a reinstatement ends them all. */
+static void begin_suspension(struct access *access, const char *principal)
+{
+    const char *name = name_of(access, HELD_SUSPENSION, principal, "", "");
+    struct span **open = MAP_GET(&access->open, name);
+
+    if (open != NULL && *open != NULL) return;
+    begin_span(access, name, (struct holding){HELD_SUSPENSION, principal, "", "everything", 0});
+}
+
 static void begin_delegation(struct access *access, const struct event *event)
 {
     const struct event_delegation *terms = &event->delegation_granted;
@@ -276,9 +287,7 @@ void access_add(struct access *access, const struct replay_item *item)
         revoke_key(access, event);
         break;
     case EVENT_PRINCIPAL_SUSPENDED:
-        /* A suspension disables all of the principal's keys and roles while it lasts. */
-        begin_span(access, name_of(access, HELD_SUSPENSION, subject, "", ""),
-                   (struct holding){HELD_SUSPENSION, subject, "", "everything", 0});
+        begin_suspension(access, subject);
         break;
     case EVENT_PRINCIPAL_REINSTATED:
         end_span(access, name_of(access, HELD_SUSPENSION, subject, "", ""), "reinstated");

@@ -247,6 +247,7 @@ static enum tally_err evaluate(struct answers *answers, uint32_t number,
     const struct answer_item *item = &followed->item;
     const struct eligibility_question question = {.root = item->root,
                                                   .environment = text_bytes(item->environment),
+                                                  .endpoint = text_or_null(item->endpoint),
                                                   .model = text_or_null(item->model),
                                                   .time_ms = answers->clock_ms};
     const bool was_no = followed->is_no;

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/text/text.h"
 #include "ledger/answers/check.h"
 
 /* Endpoints have no alias, and so come first. */
@@ -56,6 +57,7 @@ enum tally_err report_serving_answer(struct report *report, const struct report_
     struct entries entries = *report_entries(report);
     struct eligibility_question question = {.root = item->manifest_root,
                                             .environment = text_bytes(target->environment),
+                                            .endpoint = text_or_null(target->endpoint),
                                             .time_ms = report_moment(report)};
 
     entries.arena = report->arena; /* the question resets the replay's */

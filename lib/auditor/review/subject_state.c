@@ -9,6 +9,7 @@
 #include "client/read/mistakes.h"
 #include "client/workflow/defaults/defaults.h"
 #include "formats/event/event_values.h"
+#include "formats/event/outcome.h"
 #include "output/out.h"
 
 #define DEPRECATED  "deprecated"
@@ -16,10 +17,19 @@
 #define REVOKED     "revoked"
 #define WITHDRAWN   "consent withdrawn"
 
+static bool is_released(const struct history *history, const struct event *quarantine)
+{
+    return history_is_answered(history, &quarantine->hash, EVENT_VERSION_RELEASED) ||
+           history_is_answered(history, &quarantine->hash, EVENT_DATASET_RELEASED) ||
+           history_is_answered(history, &quarantine->hash, EVENT_BASE_MODEL_STATUS);
+}
+
 /* Returns the state that an event asserts as a finding, or NULL. */
 static const char *finding_of(const struct history *history, const struct event *event,
                               struct region *region)
 {
+    if (event_quarantines(event)) return is_released(history, event) ? NULL : QUARANTINED;
+    if (event_releases(event)) return NULL;
     switch (event->type) {
     case EVENT_BASE_MODEL_STATUS:
         return event_value_text(event->bytes, "status", region_arena(region));
@@ -27,11 +37,6 @@ static const char *finding_of(const struct history *history, const struct event 
         return REVOKED;
     case EVENT_DATASET_CONSENT_WITHDRAWN:
         return WITHDRAWN;
-    case EVENT_DATASET_QUARANTINED:
-    case EVENT_VERSION_QUARANTINED:
-        if (history_is_answered(history, &event->hash, EVENT_DATASET_RELEASED)) return NULL;
-        if (history_is_answered(history, &event->hash, EVENT_VERSION_RELEASED)) return NULL;
-        return QUARANTINED;
     default:
         return NULL;
     }
@@ -42,6 +47,7 @@ const char *subject_state_text(const struct history *history, bool checked,
 {
     const char *state = SUBJECT_FINE;
     const char *overridden = NULL; /* only the node knows whether the override is valid */
+    bool is_quarantined = false;
 
     if (history->count == 0) return "not registered";
     for (uint32_t i = 0; i < history->count; i++) {
@@ -57,8 +63,10 @@ const char *subject_state_text(const struct history *history, bool checked,
             state = finding;
         else if (!checked || text_same(finding, DEPRECATED)) /* which the node never reports */
             overridden = finding;
-        if (text_same(state, QUARANTINED)) return state;
+        if (text_same(state, REVOKED)) return state;
+        is_quarantined |= text_same(state, QUARANTINED);
     }
+    if (is_quarantined) return QUARANTINED;
     if (overridden == NULL || text_same(overridden, state)) return state;
     if (text_same(state, SUBJECT_FINE))
         return region_printf(region, "%s unless its override is valid", overridden);

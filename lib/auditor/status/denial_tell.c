@@ -217,8 +217,8 @@ static void explain_builtin(struct denial_account *account, uint16_t id, const c
     if ((id == RULE_BYTES_REVOKED || id == RULE_BYTES_QUARANTINED) &&
         event_is_stop(account->event))
         remedy = "run 'tally status' to see whether the earlier finding stops everything that "
-                 "you meant to stop; a further one is allowed only if it stops more, and only "
-                 "from feature level 6 on";
+                 "you meant to stop; a further one needs feature level 9, or level 6 if it "
+                 "stops more";
     /* A revocation also applies to a new version with the same artifact. */
     if (id == RULE_VERSION_ENDED && denial_fails(account, RULE_BYTES_REVOKED)) remedy = NULL;
     denial_add(account, facts != NULL ? facts : fill(account, reason),

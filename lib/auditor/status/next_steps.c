@@ -10,6 +10,7 @@
 
 #include "auditor/status/nearness.h"
 #include "auditor/status/remedies.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "client/read/catalog.h"
 #include "client/read/demands.h"
@@ -19,6 +20,7 @@
 #include "formats/event/event_values.h"
 #include "formats/event/feature.h"
 #include "formats/event/level.h"
+#include "formats/event/outcome.h"
 #include "governance/policy/policy_words.h"
 #include "output/out.h"
 
@@ -190,6 +192,8 @@ static enum tally_err set_record(const struct next_steps_query *query, uint64_t 
     const struct event *event = &found.events[0].event;
 
     set_type(values, event->type);
+    if (event_sets_base_status(event, STATUS_QUARANTINED))
+        out_set_text(values, "base_quarantine", "yes");
     out_putf(values, "record", "%" PRIu64, index);
     out_set_text(values, "hash", OUT_HEX(event->hash.bytes));
     out_set_text(values, "subject", event->subject);
@@ -345,9 +349,11 @@ static enum tally_err add_cause(struct plan *plan, struct cause cause)
     uint32_t count = 0;
 
     if (values == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err =
-        by_approval ? find_stage(plan) : set_record(plan->query, cause.index, values);
+    enum tally_err err = by_approval ? find_stage(plan) : TALLY_OK;
 
+    /* The rollback of a warning may be too old for an override. */
+    if (err == TALLY_OK && (!by_approval || plan->answer->check.answer == TALLY_E_BLOCKED))
+        err = set_record(plan->query, cause.index, values);
     out_set_text(values, "place", cause.place);
     if (cause.runs_on != NULL) set_version(values, "runs_on", cause.runs_on);
     if (err == TALLY_OK) {
@@ -359,6 +365,19 @@ static enum tally_err add_cause(struct plan *plan, struct cause cause)
     return err;
 }
 
+/* Even a yes can have such a place, because a rollback can stop a version at one endpoint. */
+static enum tally_err add_refused_places(struct plan *plan)
+{
+    for (size_t i = 0; i < plan->state.serving_count; i++) {
+        const struct catalog_serving *serving = &plan->state.serving[i];
+        const struct cause cause = {.word = tally_serving_how_name(serving->how),
+                                    .place = text_last_segment(serving->at)};
+
+        if (!serving->may_run) TRY(add_cause(plan, cause));
+    }
+    return TALLY_OK;
+}
+
 /* A stopped version is first taken out of service. One that only lacks an approval may get it
  * instead. */
 static enum tally_err add_refusal(struct plan *plan)
@@ -367,16 +386,10 @@ static enum tally_err add_refusal(struct plan *plan)
     const struct cause reason = {answer->reason, .index = answer->cause.record};
     const bool approvable = answer->check.answer == TALLY_E_NOT_APPROVED &&
                             ends_by_approval(reason.word) && !plan->query->is_archived;
-    enum tally_err err = approvable ? add_cause(plan, reason) : TALLY_OK;
 
-    for (size_t i = 0; i < plan->state.serving_count && err == TALLY_OK; i++) {
-        const struct catalog_serving *serving = &plan->state.serving[i];
-        const struct cause cause = {.word = tally_serving_how_name(serving->how),
-                                    .place = text_last_segment(serving->at)};
-
-        if (!serving->may_run) err = add_cause(plan, cause);
-    }
-    return err == TALLY_OK && !approvable ? add_cause(plan, reason) : err;
+    if (approvable) TRY(add_cause(plan, reason));
+    TRY(add_refused_places(plan));
+    return approvable ? TALLY_OK : add_cause(plan, reason);
 }
 
 /* A yes can also end with the grace period of withdrawn data, which no renewal extends. */
@@ -405,7 +418,7 @@ static enum tally_err add_expiry(struct plan *plan)
 static enum tally_err add_yes(struct plan *plan)
 {
     const struct tally_answer *answer = plan->answer;
-    enum tally_err err = TALLY_OK;
+    enum tally_err err = add_refused_places(plan);
 
     for (size_t i = 0; i < answer->warnings_count && err == TALLY_OK; i++) {
         const struct tally_cause *warning = &answer->warning_causes[i];

@@ -76,6 +76,10 @@ static const struct remedy_step release_data = {
     "dataset.quarantined",
     "tally dataset release --dataset={name} --quarantine={hash} --report=FILE --with=KEY",
     "once the cause is resolved, end the quarantine"};
+static const struct remedy_step release_base = {
+    "base_quarantine",
+    "tally base status --base={name} --status=released --quarantine={hash} --with=KEY",
+    "once the cause is resolved, two people end the quarantine"};
 static const struct remedy_step override = {
     "record", "tally override --subject={subject} --event={record} --file=FILE --with=KEY",
     "if the record is wrong or no longer matters, two people override it for all versions"};
@@ -142,10 +146,10 @@ static const struct remedy_row rows[] = {
      * nodes, which have no reason. */
     {"revoked", TALLY_E_REVOKED, do_not_serve, .steps = {&choose_version, &override}},
     {"quarantined", TALLY_E_BLOCKED, roll_back,
-     .steps = {&release, &release_data, &release_help}},
+     .steps = {&release, &release_data, &release_base, &release_help}},
     {"input_revoked", TALLY_E_BLOCKED, roll_back, .steps = {&replace, &exempt}},
     {"input_quarantined", TALLY_E_BLOCKED, roll_back,
-     .steps = {&release, &release_data, &exempt}},
+     .steps = {&release, &release_data, &release_base, &exempt}},
     {"data_withdrawn", TALLY_E_WITHDRAWN, do_not_serve, .steps = {&replace, &exempt}},
     {"data_quarantined", TALLY_E_WITHDRAWN,
      "do not serve the artifact until the data set is released from quarantine; 'tally report "
@@ -167,6 +171,10 @@ static const struct remedy_row rows[] = {
     {"retired", TALLY_E_NOT_APPROVED,
      "use another version, or register the artifact as a new version with 'tally register'",
      .steps = {&choose_version, &register_again}},
+    {"rolled_back", TALLY_E_BLOCKED, /* also a warning */
+     "do not serve the artifact there; to return it to service, run 'tally request', 'tally "
+     "approve' and 'tally promote' again",
+     .by_approval = true, .steps = {&renew_weights, &override}},
     {"approval_expired", TALLY_E_NOT_APPROVED,
      "to renew the approval, run 'tally request', 'tally approve' and 'tally promote' again",
      .by_approval = true, .steps = {&promote_by_recipe}},
@@ -177,7 +185,8 @@ static const struct remedy_row rows[] = {
 
     /* The warnings. */
     {"unacknowledged_recovery", .steps = {&acknowledge}},
-    {"outside_finding", .steps = {&release, &release_data, &evaluate, &attest, &exempt}},
+    {"outside_finding",
+     .steps = {&release, &release_data, &release_base, &evaluate, &attest, &exempt}},
     {"data_withdrawal", .steps = {&replace, &exempt}},
     {"incident", .steps = {&close_incident}},
     {"monitoring_breach", .steps = {&monitor, &monitor_elsewhere}},
@@ -187,7 +196,6 @@ static const struct remedy_row rows[] = {
     {"missed_other_tests", .steps = {&evaluate}},
     {"missed_small_run", .steps = {&evaluate}},
     {"stale_evaluation", .steps = {NEW_RESULT}},
-    {"rolled_back", .by_approval = true, .steps = {&renew_weights}},
     {"approval_withdrawn", .by_approval = true},
     {"stricter_tier", .by_approval = true},
     {"stricter_policy", .by_approval = true},

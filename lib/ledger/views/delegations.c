@@ -197,8 +197,8 @@ static enum tally_err find_ending(struct search *search, uint64_t now_ms)
     return err;
 }
 
-/* A lapse begins with the first suspension after the grant, and an interruption with the one
- * that is in force. There is none if the cause is a compromised key. */
+/* A lapse begins with the first suspension after the grant, and an interruption with the first
+ * after the last reinstatement. There is none if the cause is a compromised key. */
 static enum tally_err find_suspension(const struct search *search, const char *subject)
 {
     struct records later =
@@ -208,12 +208,16 @@ static enum tally_err find_suspension(const struct search *search, const char *s
     bool found = false;
     enum tally_err err = principal_get(search->entries, subject, &found, &party);
 
-    if (!validity->lapsed) later.from = 0;
-    while (validity->since_ms == 0 && records_next(&later, &err))
-        if (later.allowed &&
-            (validity->lapsed ||
-             (party.suspended && hash_equal(&later.event.hash, &party.suspension))))
-            validity->since_ms = later.time_ms;
+    if (!validity->lapsed) {
+        struct records ends = records_from(search, subject, EVENT_PRINCIPAL_REINSTATED, 0);
+
+        if (err != TALLY_OK || !party.suspended) return err;
+        later.from = 0;
+        while (records_next(&ends, &err))
+            if (ends.allowed) later.from = ends.index;
+    }
+    while (err == TALLY_OK && validity->since_ms == 0 && records_next(&later, &err))
+        if (later.allowed) validity->since_ms = later.time_ms;
     return err;
 }
 

@@ -59,6 +59,16 @@ ada promote m/3 {PRODUCTION}
 ada alias set m/live --model=m --alias=old {PRODUCTION}
 ada deploy start m/live --endpoint=two
 ada deploy activate --endpoint=two --root=live
+ada base register --base=held @
+ada endpoint register --endpoint=four {PRODUCTION} --kind=online
+cem register m/harmful --base=llama --kind=full harmful
+cem request m/harmful {PRODUCTION}
+bo approve m/harmful
+ada promote m/harmful {PRODUCTION}
+ada deploy start m/live --endpoint=four
+ada deploy activate --endpoint=four --root=live
+ada deploy start m/harmful --endpoint=four
+ada deploy activate --endpoint=four --root=harmful
 ada incident open --incident=bias --severity=high --kind=harm --about=model/credit
 ada incident open --incident=slow --severity=high --kind=outage
 ada hold place --hold=court --scope=model/m --authority=court --order=why.txt
@@ -139,6 +149,9 @@ eve+bo release m/1 --report=why.txt
 ! eve deprecate m/1 --cause=age
 ! eve+bo revoke m/2 --cause=safety
 ! eve base status --base=other --status=deprecated
+eve base status --base=held --status=quarantined --cause=safety
+! eve base status --base=held --status=quarantined --cause=safety --comment=again
+! eve deploy rollback --endpoint=four --cause=safety
 ! eve+bo correct --subject=base/other --licence=gpl-3.0 --file=why.txt
 ! eve dataset quarantine --dataset=faces --cause=safety
 eve key rotate --principal=eve --public-key=keys/eve2.pub
@@ -231,6 +244,7 @@ def newest_level() -> None:
         good("tally", "keygen", "--name=" + name.rstrip("2"), f"--out=keys/{name}")
     folder("live")
     folder("trained")
+    folder("harmful")
     record(BEFORE)
     marks = record(ATTACK)
     check(not warned("credit/2"), "a warning before the declaration")

@@ -52,9 +52,9 @@ enum { LINE_SIZE = 2048, STAGES_MAX = 8, FILE_SIZE_MAX = 1024 * 1024 };
 #define BREACH                                                                                 \
     "ops: monitor --endpoint=e --kind=drift --outcome=breach --from=-3h --to=-2h "             \
     "--report=report;"
-#define ROLL_BACK(version, folder)                                                             \
+#define ROLL_BACK(version, folder, cause)                                                      \
     "ann: register m/0 --base=b old;" APPROVE("m/0") DEPLOY("m/0", "e", "old") DEPLOY(         \
-        version, "e", folder) "ops: deploy rollback --endpoint=e --cause=safety --to=m/0;"
+        version, "e", folder) "ops: deploy rollback --endpoint=e --to=m/0 --cause=" cause ";"
 #define BY_RECIPE                                                                              \
     ADMINS ": principal register --principal=ci --kind=service;" ADMINS                        \
            ": key enrol --principal=ci --public-key=ci.pub;" ADMINS                            \
@@ -108,6 +108,9 @@ static const struct situation {
      .commands = "register,override"},
     {"input_quarantined", MERGED "ria: quarantine copy/1 --cause=safety;",
      .commands = "release copy/1,override"},
+    {"input_quarantined",
+     APPROVED "ria: base status --base=b --status=quarantined --cause=safety;",
+     .commands = "base status,override"},
     {"data_quarantined", APPROVED "ria: dataset quarantine --dataset=d --cause=privacy;",
      .commands = "dataset release,override"},
     {"data_withdrawn", APPROVED WITHDRAW, .commands = "register,override"},
@@ -120,6 +123,7 @@ static const struct situation {
      .commands = "evaluate,override"},
     {"evidence_retracted", REGISTERED PASSED APPROVE("m/1") "eve: " RETRACT "m/1;",
      .commands = "evaluate"},
+    {"rolled_back", APPROVED ROLL_BACK("m/1", "a", "safety"), .commands = "request,override"},
     {"approval_expired", SHORT_LIVED APPROVED "wait: 21;", .commands = "request"},
     {"approval_expired",
      SHORT_LIVED LIVE "ann: model archive --model=m --cause=unused;wait: 21;",
@@ -167,11 +171,11 @@ static const struct situation {
      POLICY("{evidence: {kind: model_card, at_least: inconclusive, max_age: 5d}}") REGISTERED
      "eve: attest m/1 --kind=model-card report;" APPROVE("m/1") "wait: 6;",
      .commands = "attest"},
-    {"rolled_back", APPROVED ROLL_BACK("m/1", "a"), .commands = "request"},
+    {"rolled_back", APPROVED ROLL_BACK("m/1", "a", "quality"), .commands = "request"},
     {"rolled_back",
-     APPROVED ROLL_BACK("m/1", "a") COPIED "oda: quarantine other/1 --cause=safety;",
+     APPROVED ROLL_BACK("m/1", "a", "quality") COPIED "oda: quarantine other/1 --cause=safety;",
      .commands = "release other/1,override"},
-    {"rolled_back", SOURCE APPROVE("copy/1") APPLICATION ROLL_BACK("copy/1", "b"),
+    {"rolled_back", SOURCE APPROVE("copy/1") APPLICATION ROLL_BACK("copy/1", "b", "safety"),
      .commands = "~request,show copy/1"},
     {"approval_withdrawn",
      SOURCE APPROVE("copy/1") APPLICATION
@@ -277,7 +281,7 @@ static const char *actor_of(const char *line)
                                             {"request register", "ann"},
                                             {"approve assess", "val"},
                                             {"evaluate attest", "eve"},
-                                            {"release dataset override", "ria"}};
+                                            {"release dataset base override", "ria"}};
 
     for (size_t i = 0; i < COUNT(actors); i++)
         if (text_word_in(actors[i][0], line, strcspn(line, " "))) return actors[i][1];
@@ -420,6 +424,30 @@ START_TEST(a_no_without_a_record_has_a_step)
 }
 END_TEST
 
+static void show_base(const char *script, const char *state)
+{
+    run_script(script);
+    ck_assert_int_eq(cli_run("show base/b --cluster=u --json"), 0);
+    json_t *shown = json_loads(cli_run_out, 0, NULL);
+
+    ck_assert_msg(out_is(shown, "own_state", state), "%s: %s", script, cli_run_out);
+    json_decref(shown);
+}
+
+#define BASE_STATUS(who, status) who ": base status --base=b --status=" status ";"
+#define STOP_BASE                BASE_STATUS("ria", "quarantined --cause=safety")
+
+START_TEST(only_a_release_ends_the_quarantine_of_a_base)
+{
+    set_up(LEVEL_NEWEST, APPROVED);
+    show_base(STOP_BASE BASE_STATUS("ria", "advisory") STOP_BASE, "in quarantine");
+    run_printed(show("m/1", "input_quarantined").commands[0], "new");
+    show_base("", "advisory");
+    show_base(STOP_BASE BASE_STATUS("ria+rob", "revoked"), "revoked");
+    team_close();
+}
+END_TEST
+
 START_TEST(values_are_quoted_and_unknown_ones_are_left_out)
 {
     json_t *values =
@@ -521,6 +549,7 @@ int main(void)
     tcase_add_loop_test(following, each_printed_command_ends_its_cause, 0, COUNT(situations));
     tcase_add_test(table, a_distant_expiry_and_a_grace_period_need_no_renewal);
     tcase_add_test(table, a_no_without_a_record_has_a_step);
+    tcase_add_test(table, only_a_release_ends_the_quarantine_of_a_base);
     tcase_add_test(table, values_are_quoted_and_unknown_ones_are_left_out);
     tcase_add_test(table, every_reason_and_warning_has_a_row);
     tcase_add_test(table, every_row_has_a_situation);

@@ -112,6 +112,24 @@ static void must_list(const char *status)
 
 /* ---- examples ---- */
 
+START_TEST(a_further_suspension_does_not_postpone_an_interruption)
+{
+    open_service(LEVEL_NEWEST);
+    delegate("a");
+    team_do(ADMINS, "principal suspend --principal=ci --cause=investigation");
+    json_auto_t *before = ask("delegation list --all");
+
+    team_wait(TEAM_DAY_MS);
+    team_do(ADMINS, "principal suspend --principal=ci --cause=misuse");
+    json_auto_t *after = ask("delegation list --all");
+
+    must_list("service_suspended");
+    ck_assert(json_equal(json_object_get(before, "delegations"),
+                         json_object_get(after, "delegations")));
+    team_close();
+}
+END_TEST
+
 START_TEST(a_delegation_ends_with_the_key_that_named_its_giver)
 {
     open_service(LEVEL_NEWEST);
@@ -420,6 +438,7 @@ int main(void)
     tcase_add_test(tests, a_recipe_shows_and_asks_for_the_approval_that_it_lost);
     tcase_add_test(tests, a_command_says_which_consents_it_ends);
     tcase_add_test(tests, a_stop_is_recorded_although_its_remarks_are_incomplete);
+    tcase_add_test(tests, a_further_suspension_does_not_postpone_an_interruption);
     tcase_add_test(tests, a_long_list_comes_in_pages);
     tcase_add_loop_test(tests, the_lists_predict_the_decisions, 0, SEEDS);
     tcase_add_loop_test(tests, a_recipe_needs_the_approvals_of_a_permit_too, 0, 2);

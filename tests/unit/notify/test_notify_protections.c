@@ -27,6 +27,8 @@ static const struct step {
 } steps[] = {
 #define STEP(who, line, type)     {who, line, NOTIFY_##type, NOTIFY_##type}
 #define REVERSAL(who, line, type) {who, line, NOTIFY_REVERSAL, NOTIFY_##type}
+    STEP("ria", "base status --base=b --status=quarantined --cause=safety", FINDING),
+    REVERSAL("ria+rob", "base status --base=b --status=released", FINDING),
     STEP("ria+rob", "base status --base=b --status=revoked", FINDING),
     REVERSAL("ria+rob", "override --subject=base/b --file=report", FINDING),
     STEP("ria", "quarantine --version=m/1 --cause=safety", FINDING),
@@ -68,6 +70,14 @@ static const struct step {
     REVERSAL("ops",
              "monitor --endpoint=f --report=report --kind=drift --outcome=within --from=-1d",
              BREACH),
+    STEP("ops", "deploy start --endpoint=f --version=m/1", RECORD),
+    STEP("ops", "deploy activate --endpoint=f --root=a", RECORD),
+    STEP("ops", "deploy start --endpoint=f --version=m/2 --deployment=z", RECORD),
+    STEP("ops", "deploy activate --endpoint=f --root=b", RECORD),
+    STEP("ops", "deploy rollback --endpoint=f --cause=safety", FINDING),
+    STEP("ann", "request --version=m/2 --environment=production", REQUEST),
+    STEP("val", "approve --version=m/2", RECORD),
+    REVERSAL("ops", "promote --version=m/2 --environment=production", FINDING),
     STEP("ann", "retire --version=m/1 --cause=safety", FINDING),
     REVERSAL("ria+rob", "override --subject=model/m/version/1 --file=report", FINDING),
     STEP("ann", "retire --version=m/3 --cause=replaced", RECORD),

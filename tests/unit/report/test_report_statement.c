@@ -518,6 +518,19 @@ START_TEST(a_rollback_names_the_version_that_it_restored)
 }
 END_TEST
 
+START_TEST(further_stops_are_counted_by_their_meaning)
+{
+    DO("base status --base=b --status=advisory");
+    DO("base status --base=b --status=quarantined --cause=safety");
+    DO("revoke --version=a/1 --cause=safety --with=approver");
+    DO("revoke --version=a/1 --cause=licence --with=approver");
+    export_later();
+    state("");
+    EXPECT_NUMBER("totals.ledger.quarantines", 1);
+    EXPECT_NUMBER("totals.ledger.versions_revoked", 1);
+}
+END_TEST
+
 /* ---- the policy ---- */
 
 START_TEST(a_policy_counts_from_when_it_takes_effect)
@@ -623,6 +636,8 @@ START_TEST(the_approvers_of_each_day_are_those_of_a_plain_model)
         const uint64_t choice = policy_random_draw(&seed, 4);
 
         if (choice == 0) {
+            if (suspended[who])
+                ADMIN("principal suspend --principal=%s --cause=misuse", holders[who]);
             ADMIN("principal %s --principal=%s %s", suspended[who] ? "reinstate" : "suspend",
                   holders[who], suspended[who] ? "" : "--cause=investigation");
             suspended[who] = !suspended[who];
@@ -844,6 +859,7 @@ int main(void)
     tcase_add_loop_test(cases, an_observation_at_the_end_of_the_log_counts, 0, 3);
     tcase_add_test(cases, a_continuous_case_counts_once_and_long_ones_stand_out);
     tcase_add_test(cases, a_rollback_names_the_version_that_it_restored);
+    tcase_add_test(cases, further_stops_are_counted_by_their_meaning);
     tcase_add_test(cases, a_policy_counts_from_when_it_takes_effect);
     tcase_add_test(cases, an_earlier_policy_returns_after_a_key_compromise);
     tcase_add_loop_test(cases, the_approvers_of_each_day_are_those_of_a_plain_model, 0, 4);

@@ -114,10 +114,11 @@ static enum tally_err begin_mismatch(const struct comparison *comparison,
     struct report *report = &comparison->log->report;
     struct endpoint_mismatches *known = comparison->known;
     const struct record *record = &comparison->item->record;
-    const struct eligibility_question question = {.root = *root,
-                                                  .environment =
-                                                      text_bytes(comparison->place.environment),
-                                                  .time_ms = record->time_ms};
+    const struct eligibility_question question = {
+        .root = *root,
+        .environment = text_bytes(comparison->place.environment),
+        .endpoint = place_endpoint(&comparison->place),
+        .time_ms = record->time_ms};
     struct eligibility eligibility;
     const enum tally_err err =
         replay_eligibility(report->replay, &question, &eligibility, &report->refusal);

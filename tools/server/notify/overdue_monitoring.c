@@ -84,6 +84,7 @@ static enum tally_err find_version(const struct scan *scan, struct overdue *over
     const struct eligibility_question question = {.root = overdue->item->manifest_root,
                                                   .environment =
                                                       text_bytes(overdue->place->environment),
+                                                  .endpoint = place_endpoint(overdue->place),
                                                   .time_ms = scan->now_ms};
     struct eligibility eligibility;
     const enum tally_err err = eligibility_answer(&scan->entries, &question, &eligibility);

@@ -1,6 +1,7 @@
 #include "server/notify/protections.h"
 
 #include "base/count.h"
+#include "base/scoped.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -8,7 +9,9 @@
 #include "governance/eligibility/concerns.h"
 #include "governance/rules/artifacts/breaches.h"
 #include "governance/rules/artifacts/evidence.h"
+#include "governance/rules/artifacts/rollbacks.h"
 #include "governance/state/content.h"
+#include "governance/state/stage.h"
 
 enum { KEY_SIZE = 16 + LIMIT_SUBJECT_SIZE + OUT_HEX_SIZE };
 
@@ -19,6 +22,8 @@ enum condition {
     IF_RETRACTS_REGISTRATION,
     IF_UNRESTRICTED,
     IF_FOR_A_CAUSE,
+    IF_QUARANTINES,
+    IF_RELEASES,
     IF_WEAKER,   /* level_of() is lower than before the event */
     IF_REVERSES, /* an earlier event had this one's type as its `reversed_by` */
 };
@@ -40,6 +45,9 @@ static const struct row {
     {EVENT_VERSION_RETIRED,
      {NOTIFY_FINDING, " was retired for a cause", NOTIFY_BIT(RECORD)},
      IF_FOR_A_CAUSE,
+     0},
+    {EVENT_BASE_MODEL_STATUS, FINDING(" was quarantined"), IF_QUARANTINES, 0},
+    {EVENT_BASE_MODEL_STATUS, REVERSAL(FINDING, " was released from a quarantine"), IF_RELEASES,
      0},
     {EVENT_BASE_MODEL_STATUS, FINDING(" was given a new status"), ALWAYS, 0},
     {EVENT_DATASET_CONSENT_WITHDRAWN, FINDING(" had consent withdrawn"), ALWAYS, 0},
@@ -79,6 +87,8 @@ static const struct row {
      EVENT_DEPLOYMENT_ACTIVATED},
     {EVENT_DEPLOYMENT_ACTIVATED, REVERSAL(FINDING, " serves an artifact that was rolled back"),
      IF_REVERSES, 0},
+    {EVENT_STAGE_TRANSITIONED, REVERSAL(FINDING, " was approved after a rollback"), IF_WEAKER,
+     0},
 
     {EVENT_INCIDENT_OPENED, FINDING(" was opened"), ALWAYS, 0},
     {EVENT_INCIDENT_UPDATED, REVERSAL(FINDING, " had its severity lowered"), IF_WEAKER, 0},
@@ -157,8 +167,21 @@ static enum tally_err find_breach(const struct entries *entries, const struct ev
     return err;
 }
 
-/* The protection that the event could weaken: the severity of its incident, 1 while a
- * failure of its test counts, or the number of breaches that it could end. */
+static enum tally_err find_rollback(const struct entries *entries, const struct event *event,
+                                    uint8_t *ret_level)
+{
+    const struct bytes environment = text_bytes(event->environment);
+    struct indexes rollbacks;
+    struct stage stage;
+
+    TRY(stage_get(entries, event->subject, environment, &stage));
+    TRY(rollbacks_against(entries, event->subject, environment, &rollbacks));
+    *ret_level = rollbacks.count > 0 && rollbacks.items[rollbacks.count - 1] > stage.index;
+    return TALLY_OK;
+}
+
+/* The protection that the event could weaken: the severity of its incident, the number of
+ * breaches that it could end, or 1 while a failure of its test or a rollback stops it. */
 static enum tally_err level_of(struct ledger_replay *replay, const struct replay_item *item,
                                uint8_t *ret_level, struct tally_diag *diag)
 {
@@ -169,6 +192,8 @@ static enum tally_err level_of(struct ledger_replay *replay, const struct replay
     if (is_result(event)) return find_failure(replay_entries(replay, diag), item, ret_level);
     if (event->type == EVENT_MONITORING_REPORTED)
         return find_breach(replay_entries(replay, diag), event, ret_level);
+    if (event->type == EVENT_STAGE_TRANSITIONED)
+        return find_rollback(replay_entries(replay, diag), event, ret_level);
     if (event->type != EVENT_INCIDENT_UPDATED) return TALLY_OK;
     const enum tally_err err = about_get(replay_entries(replay, diag), event->subject,
                                          strlen(event->subject), &incident);
@@ -262,6 +287,10 @@ static bool holds(enum condition condition, const struct protections *protection
         return event->reading.authorities.size == 0;
     case IF_FOR_A_CAUSE:
         return event_retires(event);
+    case IF_QUARANTINES:
+        return event_quarantines(event);
+    case IF_RELEASES:
+        return event_releases(event);
     case IF_WEAKER:
         return weaker;
     case IF_REVERSES:

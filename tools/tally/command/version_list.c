@@ -284,7 +284,11 @@ static enum tally_err skip_stopped(struct list *list, struct row *row, struct ta
         cluster_calls->answer(list->submit.client, &question, &answer, diag);
 
     if (err != TALLY_OK) return err;
-    if (workflow_word_in(stops, answer->reason)) settle(row, LEFT_OUT, answer->check.why);
+    /* A rollback closes all requests, so somebody has chosen a version that has one again. */
+    if (workflow_word_in(stops, answer->reason) ||
+        (text_same(answer->reason, "rolled_back") &&
+         list->workflow->type == EVENT_APPROVAL_REQUESTED))
+        settle(row, LEFT_OUT, answer->check.why);
     cluster_calls->free_result(answer);
     return TALLY_OK;
 }

@@ -69,6 +69,7 @@ static enum tally_err find_hidden(const struct answer_change *change, enum timel
     }
     enum tally_err err = inquiry_open(change->entries, change->answer->as_of_ms, &inquiry);
 
+    inquiry.endpoint = text_or_null(change->item->endpoint);
     if (err == TALLY_OK)
         err = verdict_find(&inquiry, version, text_bytes(change->item->environment), &verdict);
     if (err != TALLY_OK) return err;

@@ -11,6 +11,7 @@
 #include "auditor/report/statement/statement.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "formats/event/outcome.h"
 #include "governance/state/registration.h"
 #include "ledger/views/undeployed_periods.h"
 
@@ -66,7 +67,7 @@ const struct event_total event_totals[EVENT_TOTALS] = {
     {"requests", "approval request", {EVENT_APPROVAL_REQUESTED}},
     {"votes", "approving vote", {EVENT_APPROVAL_GRANTED}},
     {"rejections", "rejection", {EVENT_APPROVAL_REJECTED}},
-    {"quarantines", "quarantine", {EVENT_VERSION_QUARANTINED, EVENT_DATASET_QUARANTINED}},
+    {"quarantines", "quarantine", {EVENT_VERSION_QUARANTINED}},
     {"versions_revoked", "revoked version", {EVENT_VERSION_REVOKED}},
     {"incidents", "new incident", {EVENT_INCIDENT_OPENED}},
 };
@@ -224,6 +225,19 @@ void facts_needs(struct needs *needs)
     needs_types(needs, undeployed_endpoint_types, needs->size); /* for the gates */
 }
 
+/* All quarantines count alike, and a version that is revoked twice counts once. */
+static void add_to_totals(struct period_facts *facts, const struct event *event)
+{
+    const enum event_type type =
+        event_quarantines(event) ? EVENT_VERSION_QUARANTINED : event->type;
+
+    if (type == EVENT_VERSION_REVOKED &&
+        !text_set_add(facts->report->region, &facts->revoked, event->subject))
+        return;
+    for (size_t i = 0; i < EVENT_TOTALS; i++)
+        facts->events[i] += needs_type_listed(event_totals[i].types, type);
+}
+
 void facts_add(struct period_facts *facts, const struct replay_item *item)
 {
     struct report *report = facts->report;
@@ -234,8 +248,7 @@ void facts_add(struct period_facts *facts, const struct replay_item *item)
         facts->denied += is_inside;
         return;
     }
-    for (size_t i = 0; i < EVENT_TOTALS && is_inside; i++)
-        facts->events[i] += needs_type_listed(event_totals[i].types, event->type);
+    if (is_inside) add_to_totals(facts, event);
     if (event->type == EVENT_BREAKGLASS_OPENED) open_emergency(facts, item);
     if (event->type == EVENT_BREAKGLASS_CLOSED) close_emergency(facts, item);
     if (event->type == EVENT_BREAKGLASS_REVIEWED) add_review(facts, item);

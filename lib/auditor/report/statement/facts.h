@@ -121,6 +121,7 @@ struct period_facts {
     bool covers_end, covers_nothing;
 
     uint64_t denied, events[EVENT_TOTALS];
+    text_set revoked; /* the versions that were revoked in the period */
     /* After facts_end(): */
     struct approval_totals totals;
     MAP_OF(struct approval_totals) by_environment; /* by name */

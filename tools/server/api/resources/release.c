@@ -252,7 +252,8 @@ static enum tally_err put_served(struct view *view, const struct place *place,
                                  bool *wanted)
 {
     struct eligibility_question question = {.root = served->manifest_root,
-                                            .environment = text_bytes(place->environment)};
+                                            .environment = text_bytes(place->environment),
+                                            .endpoint = place_endpoint(place)};
     struct tally_answer answer;
     enum tally_err err =
         check_model_of(&view->entries, &place->served, served, &question.model);
