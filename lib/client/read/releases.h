@@ -18,8 +18,8 @@ TALLY_NODISCARD enum tally_err releases_query_undone(struct cluster cluster,
                                                      struct history *ret_undone,
                                                      struct tally_diag *diag);
 
-/* Read the undone releases or the replaced quarantines of `subject` (NULL: of all subjects) into
- * the arena. `type` is that of a release or a quarantine; base_model.status gives both. */
+/* Read the undone releases or the replaced quarantines of `subject` (NULL: of all) into the
+ * arena. `type` is that of a release or a quarantine; base_model.status gives both. */
 TALLY_NODISCARD enum tally_err releases_read_undone(struct cluster cluster,
                                                     enum event_type type, const char *subject,
                                                     struct arena *arena,
