@@ -14,7 +14,7 @@ from functools import partial
 from random import Random
 
 import caps
-from all_pinned import ALL_PINNED
+from all_pinned import RELEASED_PINNED
 from history import Policy
 from pinned import Script
 from session import Driver, Session
@@ -45,7 +45,7 @@ Pinned = tuple[int, Policy, Callable[[Script], None]]
 
 def name_pinned() -> dict[str, Pinned]:
     named, counts = {}, Counter[str]()
-    for level, policy, script in ALL_PINNED:
+    for level, policy, script in RELEASED_PINNED:
         counts[script.__name__] += 1
         named[f"pinned/{script.__name__}/{counts[script.__name__]}"] = (level, policy, script)
     return named

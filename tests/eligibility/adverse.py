@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from candidate_lists import CandidateLists
 from history import ENDPOINTS
 from lineage import Subject, are_twins, has_same_behaviour
 from monitoring import Breach
+from rollbacks import Rollbacks
 from state import Record
 
 
-class Adverse(CandidateLists):
+class Adverse(Rollbacks):
     def bearers(self, version: Subject) -> list[Subject]:
         """Return the version and, for an application, the weights that it runs on."""
         return [version, *self.lineage.carriers(version)]
@@ -56,8 +56,8 @@ class Adverse(CandidateLists):
 
         if any(self.about(each.report, version) for each in self.breaches.values()):
             yield "monitoring_breach"
-        for each in self.all("deploy rollback"):
-            for bearer in self.about(each, version) if each.step.word not in ("capacity", "cancelled") else ():
+        for each in self.rollbacks_for_a_cause(version):
+            for bearer in self.about(each, version):
                 if not after(each, bearer if self.is_approved(bearer, environment) else version):
                     if not after(each, bearer):
                         yield "rolled_back"

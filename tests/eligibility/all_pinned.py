@@ -12,10 +12,14 @@ from pinned_forgeries import PINNED_FORGERIES
 from pinned_late import PINNED_LATE
 from pinned_lineage import PINNED_LINEAGE
 from pinned_lists import PINNED_LISTS
+from pinned_misses import PINNED_MISSES
 from pinned_results import PINNED_RESULTS
 from pinned_retractions import PINNED_RETRACTIONS
+from pinned_rollbacks import PINNED_ROLLBACKS
+from pinned_stops import PINNED_STOPS
 
-ALL_PINNED = [
+# The last release can play these, so tests/decisions compares them. They end at its feature level or below.
+RELEASED_PINNED = [
     *PINNED,
     *PINNED_ADVERSE,
     *PINNED_COMBINATIONS,
@@ -30,4 +34,10 @@ ALL_PINNED = [
     *PINNED_LATE,
     *PINNED_AUTHORS,
     *PINNED_CHECKS,
+]
+ALL_PINNED = [
+    *RELEASED_PINNED,
+    *PINNED_STOPS,
+    *PINNED_ROLLBACKS,
+    *PINNED_MISSES,
 ]

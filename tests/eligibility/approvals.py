@@ -42,6 +42,8 @@ class Approvals(Recipes):
         assert request.subject
         newer = (each for each in self.all("reject") + self.all("withdraw") if each.step.id > request.step.id)
         closed = any(self.covers_version(each, request.subject, request.step.environment) for each in newer)
+        stops = self.rollbacks_against(request.subject, request.step.environment)
+        closed |= any(self.reach("a rollback closes a request", each.step.id > request.step.id) for each in stops)
         return self.is_unused(request) and request is self.newest_request(request.step) and not closed
 
     def is_current(self, request: Record) -> bool:

@@ -16,7 +16,7 @@ from identities import carrier_of
 from lineage import Subject
 from state import Record, finding_of
 
-OWN_REASONS = {"retired", "approval_expired", "key_compromised", "evidence_retracted"}
+OWN_REASONS = {"retired", "rolled_back", "approval_expired", "key_compromised", "evidence_retracted"}
 
 
 def accepted(versions: Iterable[Subject], question: Question) -> list[Subject]:

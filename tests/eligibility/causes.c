@@ -35,6 +35,7 @@ static const struct kind {
     {"evidence_retracted", NULL, RESULTS},
     {"retired", NULL, "version.retired version.revoked "},
     {CAUSE_REGISTRATION_RETRACTED, "retired", "correction.recorded "},
+    {"rolled_back", NULL, "deployment.rolled_back "},
     {"not_approved", NULL, NULL},
     {CAUSE_NEVER_APPROVED, "not_approved", NULL},
     {CAUSE_OTHER_VERSION, "not_approved", NULL},

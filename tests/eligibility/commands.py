@@ -81,6 +81,7 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
     yield "metrics", ",".join(f"{name}{group and f'[{group}]'}={value}" for name, group, value in step.metrics)
     yield from (("tested-on", ",".join(map(short, step.tested_on))), ("licence", step.licence))
     yield "data-class", CLASSES[step.data_class] if step.data_class else ""
+    yield "cause", step.cause if step.command.endswith("quarantine") else ""
     yield "authors", ",".join(step.authors)
     yield "samples", str(step.samples or "")
     yield "scope", ",".join(step.scopes)
@@ -94,8 +95,8 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
         yield TIME.get(group, "expires"), moment(step.time)
     if group == "withdraw":
         yield "approval", "true"
-    elif step.target and group not in ("deploy", "retract"):
-        names = {"key": "compromised-since", "quarantine": "emergency"}
+    elif step.target and step.command not in ("deploy start", "retract"):
+        names = {"key": "compromised-since", "quarantine": "emergency", "deploy": "emergency"}
         names |= dict.fromkeys(("approve", "reject", "promote"), "request")
         yield "quarantine" if "release" in step.command else names.get(group, "event"), f"$step{step.target}"
 
@@ -118,6 +119,10 @@ def command(step: Step, denied: bool) -> str:
         notes += [f"behaviour {step.artifact.behaviour}"] if step.artifact.behaviour else []
     if step.listed:
         notes.append("lists steps " + " ".join(map(str, step.listed)))
+    if step.overtaken:
+        notes.append(f"drafted after step {step.overtaken}")
+    if step.uninspected:
+        notes.append("uninspected")
     if step.policy or step.recipe:
         notes.append(settings(step.policy or step.recipe))
     return f"{text}  # {', '.join(notes + ['denied'] * denied)}"

@@ -21,10 +21,11 @@ class Delegations(State):
 
     def is_suspended(self, person: str, since: int = 0) -> bool:
         """Is the person suspended now, or was the person suspended after the step `since`?"""
-        return any(
-            each.step.subject == "principal/" + person and (not each.endings or 0 < since < each.step.id)
-            for each in self.all("principal suspend")
-        )
+        newest = self.newest_suspension("principal/" + person)
+        return newest is not None and (not newest.endings or 0 < since < newest.step.id)
+
+    def newest_suspension(self, principal: str) -> Record | None:
+        return next((each for each in reversed(self.all("principal suspend")) if each.step.subject == principal), None)
 
     def ends_of(self, delegation: Record) -> dict[str, bool]:
         """Return, for each way in which a delegation ends, whether it has ended in that way."""
@@ -72,7 +73,9 @@ class Delegations(State):
         return entitled and not any(self.ends_of(self.records[step.target]).values())
 
     def allows_principal_suspend(self, step: Step) -> bool:
-        return not self.is_suspended(step.subject.removeprefix("principal/"))
+        return self.level > 8 or not self.is_suspended(step.subject.removeprefix("principal/"))
 
     def allows_principal_reinstate(self, step: Step) -> bool:
-        return not self.records[step.target].endings
+        suspension = self.records[step.target]
+        is_newest = self.reach("the newest suspension is named", suspension is self.newest_suspension(step.subject))
+        return is_newest and not suspension.endings

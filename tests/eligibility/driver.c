@@ -218,7 +218,7 @@ static void claim_head(struct driver *driver, json_t *draft)
     json_t *head = json_object_get(draft, "expected_head");
     struct subject_state found;
 
-    if (head == NULL) return;
+    if (head == NULL || json_string_length(head) > 0) return;
     if (ledger_read_subject(driver->run.store, subject, &found, NULL) != TALLY_OK)
         found.head = fixture_hash(0); /* the ledger will deny the event */
     ASSERT(json_string_set(head, hex_of(driver, &found.head, sizeof found.head)) == 0);

@@ -38,6 +38,7 @@ TYPES = {
     "policy publish": "policy.published", "cluster upgrade": "ledger.upgraded",
     "environment register": "environment.registered", "endpoint register": "endpoint.registered",
     "base register": "base_model.registered", "base status": "base_model.status",
+    "base quarantine": "base_model.status", "base release": "base_model.status",
     "dataset register": "dataset.registered", "dataset quarantine": "dataset.quarantined",
     "dataset release": "dataset.released", "dataset withdraw": "dataset.consent_withdrawn",
     "model create": "model.created", "model update": "model.updated",
@@ -203,7 +204,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
     stage |= {"from_stage": "registered", "to_stage": "approved"}
     mode = {"mode": "SERVING_MODE_ADD"} if step.word == "add" else {}
     deployment, fault = {"deployment": "d"}, {"cause": "DEPLOYMENT_FAULT_" + word}
-    tier = "RISK_TIER_" + TIERS[step.tier].upper()
+    tier, cause = "RISK_TIER_" + TIERS[step.tier].upper(), {"cause": "QUARANTINE_CAUSE_" + step.cause.upper()}
     metrics = {"metrics": [each._asdict() | {"value": number(each.value)} for each in step.metrics]}
     identity = stated(hosted=step.artifact.hosted, files_root=digest(step.artifact.prompts)) if step.artifact else {}
     metrics |= stated(samples=step.samples)
@@ -246,8 +247,12 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             return {"field": "registration", "retracts": True, "digest": digest("report")}
         case "base status":
             return root | {"status": "BASE_STATUS_" + word}
+        case "base quarantine":
+            return root | cause | {"status": "BASE_STATUS_QUARANTINED"}
+        case "base release":
+            return root | {"status": "BASE_STATUS_RELEASED", "quarantine": target}
         case "quarantine" | "dataset quarantine":
-            return root | {"cause": "QUARANTINE_CAUSE_SAFETY"}
+            return root | cause
         case "release" | "dataset release":
             return root | report | {"quarantine": target}
         case "dataset withdraw":
@@ -323,7 +328,8 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             return report | {"resolution": "INCIDENT_RESOLUTION_FIXED"}
         case "breakglass open":
             times = {"expires_ms": state.now + DAY, "review_due_ms": state.now + 2 * DAY, "uses_max": 2}
-            return times | {"environment": step.environment, "actions": ["BREAKGLASS_ACTION_QUARANTINE"]}
+            action = "BREAKGLASS_ACTION_" + (word or "QUARANTINE")
+            return times | {"environment": step.environment, "actions": [action]}
     return {}
 
 
@@ -340,7 +346,7 @@ def references(step: Step, state: State) -> list[tuple[str, int]]:
         return [("CORRECTS", step.target), ("APPROVES", subjects[step.other].index)]
     if step.command.endswith(("set aside", "retract", "correct", "classify")):
         return [("CORRECTS", step.target)]
-    if step.command == "quarantine" and step.target:
+    if step.command in ("quarantine", "deploy rollback") and step.target:
         return [("CAUSED_BY", step.target)]
     return []
 
@@ -358,7 +364,7 @@ def event(step: Step, state: State, fields: Json) -> Json:
     if step.command == "promote":
         envelope |= class_field(step)
     if step.command.startswith(CLAIM_THE_HEAD):
-        envelope["expected_head"] = ""
+        envelope["expected_head"] = f"@{step.overtaken}" if step.overtaken else ""
     if artifact := step.artifact:
         kinds = {"weights-primary": artifact.primary, "weights-secondary": artifact.secondary}
         aliases = [{"kind": kind, "digest": digest(name)} for kind in kinds for name in sorted(kinds[kind])]
@@ -369,6 +375,8 @@ def event(step: Step, state: State, fields: Json) -> Json:
         if artifact.hosted and artifact.prompts:
             aliases.append({"kind": "contents", "digest": digest(contents_of(artifact.prompts))})
         aliases += [{"kind": "data-file", "digest": digest(name)} for name in sorted(artifact.files)]
+        if step.uninspected:
+            aliases.append({"kind": "uninspected", "digest": digest(artifact.root)})
         files = {"role": ARTIFACT_ROLES[step.command], "size": 1, "file_count": 1}
         envelope["artifacts"] = [files | {"manifest_root": digest(artifact.root), "aliases": aliases}]
     return envelope

@@ -63,11 +63,11 @@ class Forgeries(ResultLists):
 
     def retry_release(self, step: Step, policy: Policy) -> Outcome | None:
         stop = self.records[step.target]
-        scopes = {scope for roles in (*self.roles.values(), *stop.roles.values()) for _, scope in roles}
-        scopes |= {"", step.subject, stop.policy.guarded}
+        scopes = {each.step.other for each in self.all("role grant")}
+        scopes |= {"", step.subject, *(each.policy.guarded for each in self.all("quarantine"))}
         honest = {each for each in scopes if has_quorum(self.roles, policy, step, each)}
         actual = {each for each in scopes if has_quorum(self.roles, self.policy, step, each)}
-        needed = {each for each in scopes if stop.emergency or has_quorum(stop.roles, stop.policy, stop.step, each)}
+        needed = {each for each in scopes if stop.has_authority(each)}
         return Outcome([]) if honest >= actual or honest >= needed else None
 
     def retry_promotion(self, step: Step, policy: Policy) -> Outcome | None:

@@ -151,10 +151,11 @@ class ServiceGenerator(EvidenceGenerator):
         code = self.model.all("code register")[self.chance(0.04)].step.id if self.chance(0.97) else 0
         run, name = self.fresh(model + "/run/r"), self.fresh(model + "/version/v")
         names = tuple(self.some_inputs()) if self.chance(0.05) else (base.name,)
+        fields: dict[str, Any] = {"word": "adapter", "uninspected": self.model.level > 8 and self.chance(0.08)}
         if not (
             self.do("run start", run, names=(base.name, data), code=code)
             and self.do("run complete", run, root=artifact.root)
-            and self.do("register", name, word="adapter", artifact=artifact, names=(base.name, *names[1:]), other=run)
+            and self.do("register", name, artifact=artifact, names=(base.name, *names[1:]), other=run, **fields)
         ):
             raise NothingToChoose
         return self.model.lineage.subjects[name]

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 START = 1_700_000_000_000  # the time of genesis; all times are in milliseconds
 DAY = 86_400_000
-NEWEST_LEVEL = 8
+NEWEST_LEVEL = 9
 TIERS = ("low", "medium", "high")  # a tier is an index into this tuple
 CLASSES = ("unknown", "public", "internal", "confidential", "personal")
 UNKNOWN, PUBLIC, INTERNAL, CONFIDENTIAL, PERSONAL = range(len(CLASSES))
@@ -24,12 +24,12 @@ ENDPOINTS = {
 
 REASONS = (
     "unknown", "revoked", "quarantined", "input_revoked", "input_quarantined", "data_quarantined",
-    "data_withdrawn", "evaluation_failed", "retired", "not_approved", "approval_expired",
+    "data_withdrawn", "evaluation_failed", "retired", "rolled_back", "not_approved", "approval_expired",
     "key_compromised", "evidence_retracted", "model_archived", "other_base", "warning",
 )  # fmt: skip
 UNSPECIFIED = "any reason"  # of a no whose reason and version the documentation leaves open
 EXIT_STATUS = dict.fromkeys(REASONS, 20) | {
-    "": 0, "unknown": 23, "revoked": 21, "quarantined": 22, "input_revoked": 22,
+    "": 0, "unknown": 23, "revoked": 21, "quarantined": 22, "rolled_back": 22, "input_revoked": 22,
     "input_quarantined": 22, "data_quarantined": 27, "data_withdrawn": 27,
     "evaluation_failed": 28, "key_compromised": 29, "evidence_retracted": 28, "warning": 30,
 }  # fmt: skip
@@ -173,6 +173,9 @@ class Step:
     commands: tuple[str, ...] = ()  # of a delegation
     recipe: Recipe | None = None  # of a proposal; a promotion names its recipe in `other`
     drafted: int = 0  # the time that a delayed event claims; 0: the present
+    overtaken: int = 0  # the step that the event names as its subject's head, although a later one has moved it
+    cause: str = "safety"  # of a quarantine
+    uninspected: bool = False  # the registration of a version says that its files were not inspected
 
 
 class History(NamedTuple):
@@ -208,7 +211,10 @@ PERMITS = {
     ),
     ("admin", "approver", "evaluator", "reviewer"): ("key rotate",),
     ("author", "steward"): ("base register", "dataset register", "code register"),
-    ("steward",): ("base status", "dataset quarantine", "dataset release", "dataset withdraw"),
+    ("steward",): (
+        "base status", "base quarantine", "base release", "dataset quarantine", "dataset release",
+        "dataset withdraw",
+    ),
     ("author",): ("model create", "run start", "run complete", "register", "request"),
     ("evaluator",): ("evaluate", "evaluate retract", "attest", "attest retract", "assess", "check", "check retract"),
     ("approver",): ("approve", "reject"),

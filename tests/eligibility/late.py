@@ -55,7 +55,7 @@ class LateEvents(Forgeries):
         upgrades = [each.time for each in self.all("cluster upgrade") if each.step.level == 8]
         for record in self.stops(step):
             yield min(record.step.drafted or record.time, record.time) if record.level > 7 else upgrades[0]
-        for record in self.settings(step) + self.declarations(step):
+        for record in self.settings(step) + self.declarations(step) + self.ended_rollbacks(step):
             if record.level > 7:
                 yield min(record.step.drafted or record.time, record.time)
         if step.command == "policy publish" and not self.pending:
@@ -78,6 +78,11 @@ class LateEvents(Forgeries):
             if self.records[each.step.target].step.environment == step.environment
             if each.subject and each.subject.model == version.model and are_twins(each.subject, version)
         ]
+
+    def ended_rollbacks(self, step: Step) -> list[Record]:
+        if step.command != "promote":
+            return []
+        return self.rollbacks_against(self.lineage.subjects[step.subject], step.environment)
 
     def classified(self, step: Step, version: Subject) -> Record:
         """Return the record that a result would get, without entering it."""

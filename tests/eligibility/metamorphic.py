@@ -28,10 +28,12 @@ def is_outsider(step: Step, roles: Roles, before: Observation) -> bool:
     """Do the signers lack every role over the version and over its inputs?
 
     Whoever runs a rollout is no outsider: if it fails, the artifact may never have served. Nor is the team of an
-    ancestor when it names further inputs for that ancestor.
+    ancestor when it names further inputs for that ancestor, or whoever may roll back every endpoint.
     """
     scopes = [scope for person in step.by for _, scope in roles[person]]
     subjects = (before.answer.version, *before.answer.inputs)
+    if step.command == "deploy rollback" and (step.target or "endpoint" in scopes):
+        return False
     subjects += before.ancestors if step.command in REGISTRATIONS else ()
     return step.command not in ("wait", "deploy fail") and not any(
         in_scope(scope, each) for scope in scopes for each in subjects

@@ -334,8 +334,10 @@ class Premises(Retractions):
         """With `already`, only the findings count that were in effect when the result was recorded."""
         now = result.time if already else self.now
         for data in self.test_sets(result, with_later=not (for_warning or already)):
-            for finding in self.all("quarantine") + self.all("dataset quarantine") + self.all("dataset withdraw"):
-                if already and finding.step.id > result.step.id:
+            for finding in self.findings:
+                if finding_of(finding.step) not in ("quarantine", "withdrawal"):
+                    continue
+                if already and finding.since() > result.step.id:
                     continue
                 modes = self.overrides(finding, version) | self.overrides(finding, data)
                 for target, binding in self.targets(finding, data):

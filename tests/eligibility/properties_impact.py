@@ -26,6 +26,8 @@ def findings(trial: Trial, registration: Step) -> Iterator[Step]:
         yield trial.new_step("correct", two, subject, licence="LicenseRef-other", target=registration.id)
     if registration.command == "base register":
         yield trial.new_step("base status", one, subject, word="advisory")
+        if trial.at.level > 8:
+            yield trial.new_step("base quarantine", one, subject)
         yield trial.new_step("base status", two, subject, word="revoked")
     elif registration.command == "dataset register":
         yield trial.new_step("dataset withdraw", one, subject, time=trial.at.time)

@@ -102,11 +102,11 @@ def compare_incidents(trial: Trial, model: Json) -> None:
 
 
 def compare_access(trial: Trial) -> None:
-    """A suspension is shown as in force exactly if the rules accept no further one."""
+    """A suspension is shown as in force exactly if the rules accept a reinstatement."""
     rows = [row for row in mirrored(trial, "access") if row["what"] == "suspension"]
-    for principal in sorted({each.subject for each in trial.earlier("principal suspend")}):
-        step = trial.new_step("principal suspend", ("root1", "root2"), principal)
-        is_suspended = "suspended_already" in trial.decide("dry", step, trial.at)
+    for principal, newest in {each.subject: each.id for each in trial.earlier("principal suspend")}.items():
+        step = trial.new_step("principal reinstate", ("root1", "root2"), principal, target=newest)
+        is_suspended = "suspension_absent" not in trial.decide("dry", step, trial.at)
         if is_suspended != any(row["principal"] == principal and not row["until"] for row in rows):
             raise trial.violation("the access report differs about a suspension", f"{principal}\n  {rows}")
         trial.count("suspensions")

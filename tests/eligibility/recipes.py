@@ -92,6 +92,9 @@ class Recipes(Adverse, Delegations):
             return False
         if version.hosted and self.level > 5:  # its identifier cannot show the local base of a generated recipe
             return False
+        registration = self.records[version.index]
+        if registration.level > 8 and self.reach("a recipe's version is uninspected", registration.step.uninspected):
+            return False
         code = self.records[making[0].step.code].step.artifact
         frozen = frozenset[str]().union(*(each.contains for each in run.named))
         owned = (digest for each in lineage.subjects.values() for digest in each.own & frozen)

@@ -39,6 +39,15 @@ def may_miss(limit: Limit, result: Record) -> bool:
     return rank(result) > 0 and bool(found) and (limit.kind in RELATIVE or is_missed(limit, found, []))
 
 
+def is_no_better(other: Record, result: Record, limit: Limit) -> bool:
+    """Is the other result at least as bad for the limit? For `max_gap`, any miss is as bad as another."""
+    if limit.kind == "max_gap":
+        return may_miss(limit, other)
+    kind = {"at_least": "max_drop", "at_most": "max_rise"}.get(limit.kind, limit.kind)
+    found, compared = values(limit, result.step.metrics), values(limit, other.step.metrics)
+    return not is_missed(limit._replace(kind=kind, value="0"), found, compared)
+
+
 @dataclass
 class Suite:
     """The listed results of one kind and suite, and what is known about them."""
@@ -51,6 +60,7 @@ class Suite:
     roles: dict[Record, set[str]]
     clauses: list[Clause]  # of the policy and of the approvals
     in_production: bool
+    level: int
     relied: set[Record] = field(default_factory=set)
     needed: set[Record] = field(default_factory=set)  # by approvals
     requests: list[Record] = field(default_factory=list)  # that are open
@@ -108,8 +118,8 @@ class Suite:
         return max((each for each in steps if each < result.step.id), default=0)
 
     def open_limits(self, result: Record) -> list[Limit]:
-        """Return the limits that the result may miss, if a promotion is still to judge it."""
-        if self.in_production and not self.reviewed_before(result):
+        """Return the limits that the result may miss. Below level 9, a promotion must be still to judge it."""
+        if self.level < 9 and self.in_production and not self.reviewed_before(result):
             return []
         return [limit for each in self.clauses for limit in each.limits if may_miss(limit, result)]
 
@@ -118,15 +128,29 @@ class Suite:
 
     def is_worst(self, result: Record) -> bool:
         def is_as_bad(other: Record, limit: Limit) -> bool:
-            if limit.kind not in RELATIVE:
+            if self.level < 9 and limit.kind not in RELATIVE:
                 return may_miss(limit, other)
-            found, compared = values(limit, result.step.metrics), values(limit, other.step.metrics)
-            return not is_missed(limit._replace(value="0"), found, compared)
+            return is_no_better(other, result, limit)
 
         since = self.reviewed_before(result)
         others = [each for each in self.results if each is not result and each not in self.leaving]
         others = [each for each in others if each.step.id > since and self.repeats(each, result)]
         return not all(any(is_as_bad(each, limit) for each in others) for limit in self.open_limits(result))
+
+    def stands(self, result: Record) -> bool:
+        """A miss still counts if somebody other than its recorder retracted it."""
+        return result in self.valid or retractor(result) not in ("", result.step.by[0])
+
+    def is_worst_archived(self, result: Record) -> bool:
+        """The results are those of one series in an archive. Of equal misses, the newest is the worst."""
+
+        def is_worse(other: Record, limit: Limit) -> bool:
+            if other not in self.valid or not may_miss(limit, other) or not is_no_better(other, result, limit):
+                return False
+            return other.step.id > result.step.id or not is_no_better(result, other, limit)
+
+        limits = self.open_limits(result) if self.level > 8 and self.stands(result) else []
+        return any(not any(is_worse(each, limit) for each in self.results) for limit in limits)
 
     def followers(self, result: Record) -> list[Record]:
         """Return the newer results of the series, or of the model if the recorder has left."""
@@ -138,9 +162,9 @@ class Suite:
         return [each for each in self.followers(result) if each in self.valid and rank(each) >= rank(result)]
 
     def is_newest_miss(self, result: Record) -> bool:
-        stands = result in self.valid or retractor(result) not in ("", result.step.by[0])
         candidates = [result, *(each for each in self.followers(result) if each in self.valid)]
-        return stands and [each for each in candidates if self.misses(each) and not self.is_repeated(each)] == [result]
+        misses = [each for each in candidates if self.misses(each) and not self.is_repeated(each)]
+        return self.stands(result) and misses == [result]
 
     def fate(self, result: Record) -> str:
         if result.level < 6 or self.is_needed(result):

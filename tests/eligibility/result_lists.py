@@ -60,6 +60,7 @@ class ResultLists(InputEvidence):
             roles={each: self.roles_of(each) for each in results},
             clauses=[each for each in clauses if is_about(each._replace(digest=""), example.step)],
             in_production=any(self.is_production(each.record.step.environment) for each in approvals),
+            level=self.level,
             requests=requests,
         )
         for position, approval in enumerate(approvals):
@@ -92,7 +93,8 @@ class ResultLists(InputEvidence):
             same = (each for each in self.recorded(result.subject, result.step.command) if each.place == place)
             own = [each for each in same if (series_of(each), each.step.test) == (series_of(result), result.step.test)]
             if caps.is_reached("RESULTS_ARCHIVED_MAX", len(own)):
-                min(own, key=lambda each: rank(each) > 0).place = "dropped"
+                archive = self.suite(result.subject, own)
+                min(own, key=lambda each: (rank(each) > 0, archive.is_worst_archived(each))).place = "dropped"
             if is_doubtful:
                 self.doubtful.add(result)
         result.place = place

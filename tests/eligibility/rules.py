@@ -9,9 +9,11 @@ from __future__ import annotations
 import caps
 from approvals import BLOCKED, Approvals
 from evidence import is_about
-from history import DAY, ENDPOINTS, RETEST, ROLES_FOR, SERVICE, Question, Step, model_of
+from history import DAY, ENDPOINTS, RETEST, ROLES_FOR, SERVICE, Question, Step, in_scope, model_of
 from lineage import Subject
 from state import Record, Served, finding_of, has_quorum, holds
+
+REMOVALS = ("deploy retire", "deploy fail", "deploy rollback", "alias remove")
 
 
 def needs_level_5(step: Step) -> bool:
@@ -30,13 +32,15 @@ class Rules(Approvals):
     def is_possible(self, step: Step) -> bool:
         """Does everything exist that the step names? Shrinking removes steps that others need."""
         command, subjects = step.command, self.lineage.subjects
-        if any(each not in self.records for each in (step.target, step.code, *step.listed) if each):
+        if any(each not in self.records for each in (step.target, step.code, step.overtaken, *step.listed) if each):
             return False
         if self.level < 4 and (step.word == "add" or command in ("withdraw", "close")):
             return False
         if self.level < 5 and needs_level_5(step):
             return False
         if self.level < 8 and step.authors:
+            return False
+        if self.level < 9 and command in ("base quarantine", "base release"):
             return False
         if self.level < 6 and command == "dataset register" and any("dataset/" not in each for each in step.names):
             return False
@@ -68,6 +72,8 @@ class Rules(Approvals):
             return None
         if any(person in self.compromised or self.is_suspended(person) for person in step.by):
             return False
+        if step.overtaken and not self.reach("an overtaken event stands", self.level > 8 and step.command in REMOVALS):
+            return False
         if step.by[0] == SERVICE and not self.delegation_for(step):
             return False
         if step.command == "delegation revoke":  # the policy is not evaluated
@@ -77,7 +83,7 @@ class Rules(Approvals):
         if step.command == "breakglass open":
             return None  # the limits of emergencies decide
         if self.emergency_for(step):
-            return self.allows_quarantine(step)
+            return self.allows_quarantine(step) if step.command == "quarantine" else bool(self.rollback_version(step))
         if not holds(self.roles, step.by[0], ROLES_FOR[step.command], step.subject):
             return False
         if not has_quorum(self.roles, self.policy, step, step.subject):
@@ -145,6 +151,8 @@ class Rules(Approvals):
         """Does an earlier stop of the same subject and kind make this step needless?"""
         if self.level < 6:
             return True
+        if self.level > 8:
+            return False
         if any(each.step.command == "set aside" and each.step.other for each in earlier.endings):
             return False
         scopes = {scope for roles in self.roles.values() for _, scope in roles}
@@ -160,21 +168,40 @@ class Rules(Approvals):
         earlier = self.holding(step.subject, "quarantine")
         return not any(each.binds_in(environment) and self.repeats(step, each) for each in earlier)
 
+    def replace_quarantine(self, new: Record) -> None:
+        """Let a quarantine take the place of the one that it repeats ("Further stops" in eligibility.md)."""
+
+        def series(record: Record) -> tuple[str, ...]:
+            environment = record.emergency.step.environment if record.emergency else ""
+            return record.step.command, record.step.subject, record.step.by[0], record.step.cause, environment
+
+        for old in [each for each in self.findings if each is not new and series(each) == series(new)]:
+            if self.reach("a quarantine replaces another", old.level > 8 and not old.endings):
+                self.findings.remove(old)
+                new.replaced = old
+
     def emergency_for(self, step: Step) -> Record | None:
         """Return the opening of the emergency that a step uses. It has two uses and lasts a day."""
-        opening = self.records.get(step.target) if step.command == "quarantine" else None
+        opening = self.records.get(step.target) if step.command in ("quarantine", "deploy rollback") else None
         if not opening or opening.step.by[0] != step.by[0] or self.now >= opening.time + DAY:
             return None
         uses = (each for each in opening.endings if each.step.by[0] == step.by[0])
         if sum(each.level > 5 or bool(each.emergency) for each in uses) >= 2:
             return None
+        if step.command == "deploy rollback":
+            is_here = opening.step.environment == ENDPOINTS[step.subject]
+            return opening if is_here and not self.has_lapsed(opening) else None
         return opening if self.emergency_covers(opening, self.lineage.subjects[step.subject]) else None
 
-    def emergency_covers(self, opening: Record, version: Subject) -> bool:
-        holder, environment = opening.step.by[0], opening.step.environment
+    def has_lapsed(self, opening: Record) -> bool:
+        holder = opening.step.by[0]
         has_role = self.has_held(holder, ("deployer",), opening.step.subject, opening.step.id)
-        if not self.reach("holder has kept the role", has_role and not self.is_suspended(holder, opening.step.id)):
+        return not self.reach("holder has kept the role", has_role and not self.is_suspended(holder, opening.step.id))
+
+    def emergency_covers(self, opening: Record, version: Subject) -> bool:
+        if self.has_lapsed(opening):
             return False
+        environment = opening.step.environment
         approval = self.approvals.get((version.name, environment))
         is_named = approval or self.lineage.first[version.root] is version  # by an observation of its artifact
         serves = any(
@@ -211,6 +238,11 @@ class Rules(Approvals):
 
     allows_dataset_quarantine, allows_dataset_release = allows_quarantine, allows_release
 
+    def allows_base_release(self, step: Step) -> bool | None:
+        """The policy asks only for a steward, and the ledger for a second person with any role over the base."""
+        people = [each for each in step.by if any(in_scope(scope, step.subject) for _, scope in self.roles[each])]
+        return self.reach("two people release a base", len(people) > 1) and self.allows_release(step)
+
     def allows_base_status(self, step: Step) -> bool:
         if step.word != "revoked":
             return not self.holding(step.subject, "revocation")
@@ -233,7 +265,7 @@ class Rules(Approvals):
         record = self.records[step.target]
         if self.is_partly_released(record):
             return None
-        current = [*self.findings, *self.statuses()]
+        current = [*self.findings, *self.statuses(), *self.rollbacks]
         current += [*self.newest(self.all("reject")), *self.newest(self.all("deprecate")), *self.retirements()]
         version = self.lineage.subjects.get(step.other)
         repeats = step.word in self.overrides(record, version)
@@ -278,11 +310,13 @@ class Rules(Approvals):
     def allows_deploy_start(self, step: Step) -> bool:
         environment = ENDPOINTS[step.subject]
         current = self.approvals[step.other, environment].record.step.id == step.target
-        return current and not self.at(step.subject, "rollout") and self.may_deploy(step.other, environment)
+        with self.asking_at(step.subject):
+            return current and not self.at(step.subject, "rollout") and self.may_deploy(step.other, environment)
 
     def allows_deploy_activate(self, step: Step) -> bool:
         rollouts = self.at(step.subject, "rollout", step.root)
-        return any(self.may_deploy(each.version, each.environment) for each in rollouts)
+        with self.asking_at(step.subject):
+            return any(self.may_deploy(each.version, each.environment) for each in rollouts)
 
     def allows_deploy_fail(self, step: Step) -> bool:
         return bool(self.at(step.subject, "rollout", step.root))
@@ -298,17 +332,20 @@ class Rules(Approvals):
         return step.root not in roots if step.word == "add" else roots != [step.root]
 
     def rollback_version(self, step: Step) -> Subject | None:
-        environment = ENDPOINTS[step.subject]
+        environment, live = ENDPOINTS[step.subject], self.at(step.subject, "live", step.root)
+        if not live:
+            return None
         ignored = {"evaluation_failed", "evidence_retracted", "retired", "approval_expired"}
         if self.first_served(step.to_root, environment):
             ignored |= {"data_withdrawn", "data_quarantined"}
         candidates = self.candidates(Question(step.to_root, environment))
-        eligible = [each for each in candidates if self.judge(each, environment)[0] <= ignored]
-        replaced = model_of(self.at(step.subject, "live", step.root)[-1].version)
+        with self.asking_at(step.subject):
+            eligible = [each for each in candidates if self.judge(each, environment)[0] <= ignored]
+        replaced = model_of(live[-1].version)
         return min(eligible if self.level >= 4 else candidates, key=lambda each: each.model != replaced, default=None)
 
     def allows_deploy_rollback(self, step: Step) -> bool:
-        version = self.rollback_version(step) if self.at(step.subject, "live", step.root) else None
+        version = self.rollback_version(step)
         return version is not None and not self.refuses_tier(self.tiers[version.model], ENDPOINTS[step.subject])
 
     def alias_root(self, step: Step) -> str:
@@ -344,6 +381,8 @@ class Rules(Approvals):
             self.judge_report(record)
         elif step.command == "withdraw":
             self.withdraw(record)
+        elif finding_of(step) == "quarantine":
+            self.replace_quarantine(record)
         elif step.command.startswith("alias"):
             for each in self.at(step.subject, "alias"):
                 if each.environment == step.environment:
@@ -387,6 +426,7 @@ class Rules(Approvals):
             self.remove(endpoint, "observed", "" if was_only else step.root)
             if version:
                 self.serve(record, "live", version.root, version.name)
+                self.add_rollback(record)
 
     def forget_rollouts(self, failed: Served) -> None:
         """A failed rollout is no service, unless the artifact has begun to serve in another way."""

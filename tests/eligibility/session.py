@@ -355,7 +355,8 @@ class Session:
         for each, question in model.status():
             root = events.digest(each.root)
             item = " ".join((each.place, each.how, each.environment, each.version, root, each.replica))
-            answer = model.answer(question)
+            with model.asking_at("" if each.how == "alias" else each.place):
+                answer = model.answer(question)
             if preview and each.how == "observed" and each.place not in model.ever_deployed:
                 answer = model.answer_at(each.place, question)  # the upgrade can add `not_deployed`
             expected[item] = self.expect_answer("status", step, question, answer)

@@ -46,16 +46,24 @@ class Record:
     clears: bool = False  # a result that clears earlier failures
     place: str = "listed"  # of a result; otherwise "archived" or "dropped"
     covered: int = 0  # of the correction of a class: the highest class that the data set inherited then
-    emergency: Record | None = None  # the opening of the emergency that a quarantine used
+    emergency: Record | None = None  # the opening of the emergency that a quarantine or a rollback used
+    replaced: Record | None = None  # the earlier quarantine whose place this one has taken
 
     def binds_in(self, environment: str) -> bool:
         return not self.emergency or self.level < 6 or self.emergency.step.environment == environment
 
     def covers(self, subject: Subject) -> bool:
-        """Does the authority of this record cover the subject?"""
-        if self.emergency:
+        return self.has_authority(subject.name)
+
+    def has_authority(self, scope: str) -> bool:
+        """Does the authority of this record cover a subject, or everything below it?"""
+        if self.emergency or has_quorum(self.roles, self.policy, self.step, scope):
             return True
-        return has_quorum(self.roles, self.policy, self.step, subject.name)
+        return self.replaced is not None and self.replaced.has_authority(scope)
+
+    def since(self) -> int:
+        """Return the step since which a finding has stood."""
+        return self.replaced.since() if self.replaced else self.step.id
 
 
 Baselines = dict[tuple[Clause, Limit, Test | None], list[Fraction]]
@@ -88,6 +96,7 @@ class Served(NamedTuple):
 FINDINGS = {
     "revoke": "revocation",
     "quarantine": "quarantine",
+    "base quarantine": "quarantine",
     "dataset quarantine": "quarantine",
     "dataset withdraw": "withdrawal",
 }
@@ -114,6 +123,7 @@ class State:
         self.set_level(level)
         self.records: dict[int, Record] = {}
         self.findings: list[Record] = []
+        self.rollbacks: list[Record] = []  # those that stop, and that no later one has replaced
         self.tiers: dict[str, int] = {}  # of the models
         self.ended: set[str] = set()  # archived models, retired versions, closed incidents
         self.approvals: dict[tuple[str, str], Approval] = {}  # in the order of the first approval
