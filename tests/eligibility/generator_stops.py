@@ -91,6 +91,16 @@ class StopGenerator(Generator):
         self.do("deploy start", endpoint, other=version.name, target=approval.record.step.id)
         return bool(self.do("deploy activate", endpoint, root=version.root))
 
+    def runnable(self) -> tuple[Subject, str]:
+        """Choose an approved version that may run, or else approve a new one."""
+        model = self.model
+        approved = [(model.lineage.subjects[name], where) for name, where in model.approvals]
+        if running := [each for each in approved if not model.judge(*each)[0]]:
+            return self.pick(running)
+        version, environment = self.register(), self.environment()
+        self.approve(version, environment)
+        return version, environment
+
     def rollback_signers(self, endpoint: str) -> dict[str, Any]:
         """Mostly choose a deployer, and otherwise a responder who has no role over any endpoint."""
         if self.chance(0.8):
@@ -102,8 +112,8 @@ class StopGenerator(Generator):
 
     def roll_back(self) -> None:
         """Roll back a version that can have copies, open requests and a second endpoint, and try to return to it."""
-        earlier, environment = self.approved()
-        version = self.pick((self.register, lambda: self.approved()[0], lambda: self.twin_of(earlier)))()
+        earlier, environment = self.runnable()
+        version = self.pick((self.register, lambda: self.runnable()[0], lambda: self.twin_of(earlier)))()
         endpoint = self.endpoint(environment)
         if version.root == earlier.root or not self.approve(version, environment):
             raise NothingToChoose
@@ -129,6 +139,9 @@ class StopGenerator(Generator):
         mode = self.pick(("plain", "plain", "for", "entirely"))
         same = [each.name for each in self.subjects("version") if each.root == step.root]
         self.do("set aside", step.subject, count=2, target=step.id, word=mode, other=self.pick(same) * (mode == "for"))
+
+    def opening(self) -> list[Callable[[], object]]:
+        return [*super().opening(), self.roll_back]
 
     def weights(self) -> dict[Callable[[], object], float]:
         return {action: weight / 2 for action, weight in super().weights().items()} | {
