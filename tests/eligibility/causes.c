@@ -33,7 +33,8 @@ static const struct kind {
     {"data_withdrawn", NULL, "dataset.consent_withdrawn "},
     {"evaluation_failed", NULL, RESULTS},
     {"evidence_retracted", NULL, RESULTS},
-    {"retired", NULL, "version.retired version.revoked "},
+    /* The state has only the newest change of a version (docs/spec/eligibility.md). */
+    {"retired", NULL, "version.retired version.revoked version.quarantined version.released "},
     {CAUSE_REGISTRATION_RETRACTED, "retired", "correction.recorded "},
     {"rolled_back", NULL, "deployment.rolled_back "},
     {"not_approved", NULL, NULL},
