@@ -471,6 +471,7 @@ static void stop_and_free(struct tally_service *service)
             outgoing_end(service, batch_queue_pop(lists[i]), TALLY_E_TIMEOUT, &why);
     tally_client_close(service->sender);
     tally_client_close(service->prover);
+    tally_client_close(service->reader);
     receipt_judge_close(service->judge);
     receipt_renewer_close(service->renewer);
     outbox_close(service->outbox);
@@ -480,6 +481,7 @@ static void stop_and_free(struct tally_service *service)
     pthread_cond_destroy(&service->space);
     pthread_mutex_destroy(&service->lock);
     pthread_mutex_destroy(&service->outbox_lock);
+    pthread_mutex_destroy(&service->reader_lock);
     free(service);
 }
 
@@ -513,6 +515,7 @@ enum tally_err tally_service_open_as(const struct tally_service_options *options
     STAILQ_INIT(&service->awaited);
     pthread_mutex_init(&service->lock, NULL);
     pthread_mutex_init(&service->outbox_lock, NULL);
+    pthread_mutex_init(&service->reader_lock, NULL);
     clock_condition_init(&service->changed);
     clock_condition_init(&service->stopped);
     clock_condition_init(&service->space);
@@ -522,6 +525,8 @@ enum tally_err tally_service_open_as(const struct tally_service_options *options
         err = tally_client_open_as(&nodes, certificate, &service->sender, diag);
     if (err == TALLY_OK)
         err = tally_client_open_as(&nodes, certificate, &service->prover, diag);
+    if (err == TALLY_OK)
+        err = tally_client_open_as(&nodes, certificate, &service->reader, diag);
     if (err == TALLY_OK) err = take_outbox(service, options, diag);
     if (err == TALLY_OK) err = start_threads(service);
     if (err != TALLY_OK) {
@@ -954,9 +959,9 @@ static enum tally_err post_and_wait(struct tally_service *service, struct postin
     return err;
 }
 
-enum tally_err tally_service_record(struct tally_service *service, const char *event,
-                                    const struct tally_recorded **ret_recorded,
-                                    struct tally_diag *diag)
+enum tally_err recorder_record(struct tally_service *service, const char *event,
+                               const struct tally_recorded **ret_recorded,
+                               struct tally_diag *diag)
 {
     return post_and_wait(service, (struct posting){.event = event}, ret_recorded, diag);
 }

@@ -12,6 +12,10 @@
 TALLY_NODISCARD enum tally_err recorder_post_event(struct tally_service *service,
                                                    const struct event *event, tally_done *done,
                                                    void *context, struct tally_diag *diag);
+/* Works like tally_service_record(), but records no companions. */
+TALLY_NODISCARD enum tally_err recorder_record(struct tally_service *service, const char *event,
+                                               const struct tally_recorded **ret_recorded,
+                                               struct tally_diag *diag);
 /* Sends nothing, but reports the outcome and the verified receipt of an event that a node says
  * is this record. Errors: those of tally_service_post(). */
 TALLY_NODISCARD enum tally_err recorder_post_found(struct tally_service *service,

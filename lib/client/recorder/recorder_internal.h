@@ -135,6 +135,9 @@ struct tally_service {
     uint32_t unkept_count;          /* the accepted events that are `unkept` */
     bool pinned; /* no frame may leave the outbox, because a refusal could not be saved */
 
+    pthread_mutex_t reader_lock; /* its holder may take the other locks */
+    struct tally_client *reader; /* with which callers find the companions of a stop */
+
     /* Each of these fields is used by only one thread. */
     struct tally_client *sender, *prover;
     struct receipt_judge *judge;

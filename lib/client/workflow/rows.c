@@ -500,7 +500,9 @@ static const struct workflow rows[] = {
      .summary = "revoke a version, which forbids the use of its weights",
      .text = "Two people must sign; name the second with --with=FILE.pub. The version stays "
              "retired permanently. Only an override ('tally override') allows its weights to "
-             "be used again.",
+             "be used again.\n\nWhile the second signature is missing, the command records a "
+             "quarantine if you may, which stops the version at once. If you abandon the "
+             "revocation, end that quarantine with 'tally release'.",
      .example = "credit-scorer/7 --cause=safety --with=bob.pub"},
 
     /* ---- Approve versions automatically ---- */
@@ -737,7 +739,8 @@ static const struct workflow rows[] = {
      .type = EVENT_VERSION_RETIRED,
      .found = "manifest_root",
      .summary = "retire a version, which ends its use",
-     .text = "This cannot be undone.",
+     .text = "This cannot be undone. For any cause but 'replaced' and 'age', the command also "
+             "retires the version's declared conversions; --dry-run lists them.",
      .example = "credit-scorer/6 --cause=age"},
     {.name = "override",
      .type = EVENT_CORRECTION_RECORDED,

@@ -240,6 +240,9 @@ tally_service_post_batch(struct tally_service *service, const struct tally_batch
  * and returns its `err`. Otherwise it leaves the pointer unchanged or NULL, so initialise the
  * pointer to NULL. After TALLY_E_TIMEOUT, an event in the outbox is still sent.
  *
+ * The function then records the event's companions, as tally_companions_record() does, and
+ * describes them in `diag`, also after TALLY_OK. Each has the same time limit as the event.
+ *
  * After a timeout the event may have been recorded. A retry is idempotent only if the JSON
  * contains the event's id and time; otherwise it can record the event twice. */
 TALLY_API TALLY_NODISCARD enum tally_err

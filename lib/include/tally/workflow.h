@@ -124,6 +124,21 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_forms_running(struct tally_client
                                                              bool is_recorded, char **ret_json,
                                                              struct tally_diag *diag);
 
+/* Records the further stops that belong to an encoded stop: the quarantine of a revocation
+ * that lacks a signature, or the retirements of the conversions of a version that is retired
+ * for a harmful cause. tally_service_record() does this itself. A program that sends its events
+ * in another way calls this function once the stop is recorded or denied, or is left to wait.
+ *
+ * `signers` are those of the stop that can sign now, with the actor first. With `dry_run`,
+ * nothing is signed. The result is the JSON array `companions` of docs/reference/effects.md,
+ * which is empty for other events. It is an unverified response, and a companion that fails is
+ * one of its items. Free it with tally_event_free(). The errors are TALLY_E_INVALID,
+ * TALLY_E_MALFORMED, TALLY_E_TOO_LARGE and TALLY_E_NO_MEMORY. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_companions_record(struct tally_client *client, const void *event, size_t size,
+                        const struct tally_signer *signers, size_t signers_count, bool dry_run,
+                        char **ret_json, struct tally_diag *diag);
+
 /* Frees a result of the functions above. NULL is accepted. */
 TALLY_API void tally_event_free(char *event);
 

@@ -115,7 +115,8 @@ def every_kind_occurs(answers, api):
 
 
 def request_a_signature(api):
-    run("tally", *"revoke --version=zoo/chat --cause=safety --key=keys/bob --with=keys/carol.pub --out=half".split())
+    line = "revoke --version=zoo/quarantined --cause=security --key=keys/bob --with=keys/carol.pub --out=half"
+    run("tally", *line.split())  # Bob's own quarantine stands, so no answer changes
     api.ask("/v1/signature-requests", {"pending": base64.b64encode(Path("half.pending").read_bytes()).decode()})
 
 

@@ -135,7 +135,7 @@ ROUTES = [
     Read("/v1/decisions/{index}", "{asked}", "approved"),
     Read("/v1/receipts/{index}", "{index}", "{index}"),
     Read("/v1/documents/{hash}", "", "note."),
-    Read("/v1/signature-requests", "", "version.revoked " + subject("chat")),
+    Read("/v1/signature-requests", "", "version.revoked " + subject("quarantined")),
     Read("/v1/impact", "?subject=base/mini", ON_MINI),
     Read("/v1/stops", "?limit=500", subject("revoked")),
     Read("/v1/service-periods", "?model=zoo", CHAT_VERSION),

@@ -79,7 +79,7 @@ END_TEST
 
 START_TEST(a_missing_signature)
 {
-    denied("approver", 0, "revoke --version=m/1 --cause=safety");
+    denied("approver", 1, "revoke --version=m/1 --cause=safety"); /* only its quarantine */
     cli_must_say("next: add the signature of a second person");
     cli_as("approver", 0, "revoke --version=m/1 --cause=safety --with=everyone");
 }

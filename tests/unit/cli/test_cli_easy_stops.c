@@ -1,5 +1,6 @@
 /* Goal: a stop is never harder than it must be. A compromise can be declared since any past
- * time, and a stop that lacks signers names one that the user can record alone.
+ * time, a stop that lacks signers records or names one that the user can record alone, and a
+ * retirement for a harmful cause includes the conversions.
  * Method: commands against a real ledger in memory; suggested commands are run as printed. */
 #include <check.h>
 #include <stdio.h>
@@ -17,12 +18,17 @@
 
 #define DECLARE "key revoke --principal=eve --public-key=eve.pub --compromised-since="
 
-static void set_up(void)
+static void open_at(uint32_t level)
 {
-    team_open(LEVEL_NEWEST);
+    team_open(level);
     team_adapter("a", 1, "");
     team_register("m/1", "a", "");
     team_approve("m/1");
+}
+
+static void set_up(void)
+{
+    open_at(LEVEL_NEWEST);
 }
 
 /* ---- the time of a compromise ---- */
@@ -105,58 +111,105 @@ static void follow_suggestion(void)
                   cli_run_err);
 }
 
+static uint64_t records(void)
+{
+    return ledger_size(ledger_cluster.run.ledger);
+}
+
 static const struct {
     const char *options;
     int status;
+    bool stops;
 } attempts[] = {
-    {"", TALLY_E_DENIED},
-    {"--dry-run", TALLY_E_DENIED},
-    {"--record-denial", TALLY_E_DENIED},
-    {"--json", TALLY_E_DENIED},
-    {"--with=rob.pub", TALLY_E_SIGNERS},
-    {"--with=rob.pub --json", TALLY_E_SIGNERS},
+    {"", TALLY_E_DENIED, true},
+    {"--record-denial", TALLY_E_DENIED, true},
+    {"--json", TALLY_E_DENIED, true},
+    {"--with=oda", TALLY_E_DENIED, true},
+    {"--with=rob.pub", TALLY_E_SIGNERS, true},
+    {"--with=rob.pub --json", TALLY_E_SIGNERS, true},
+    {"--dry-run", TALLY_E_DENIED, false},
+    {"--with=rob.pub --dry-run", 0, false},
+    {"--with=rob.pub --draft", 0, false},
 };
 
-START_TEST(a_revocation_without_its_second_signer_names_the_quarantine)
+START_TEST(a_revocation_without_its_second_signer_records_the_quarantine)
 {
-    ck_assert_int_eq(
-        cli_run("revoke m/1 --cause=privacy --key=ria --cluster=u %s", attempts[_i].options),
-        attempts[_i].status);
-    team_answer("a", "yes");
-    cli_run("revoke m/1 --cause=privacy --key=ria --cluster=u %s", attempts[_i].options);
-    cli_must_say("tally quarantine m/1 --cause=privacy");
-    follow_suggestion();
-    team_answer("a", "quarantined");
+    static const char revoke[] = "revoke m/1 --cause=privacy --key=ria --cluster=u";
+
+    ck_assert_int_eq(cli_run("%s %s", revoke, attempts[_i].options), attempts[_i].status);
+    if (attempts[_i].stops) cli_must_say("m/1 is in quarantine now");
+    if (attempts[_i].stops) cli_must_say("tally release m/1");
+    if (strstr(attempts[_i].options, "json") != NULL) cli_must_print("\"companions\"");
+    team_answer("a", attempts[_i].stops ? "quarantined" : "yes");
+    if (!attempts[_i].stops || strstr(attempts[_i].options, "record-denial") != NULL) return;
+    const uint64_t before = records();
+
+    ck_assert_int_eq(cli_run("%s %s", revoke, attempts[_i].options), attempts[_i].status);
+    cli_must_say("m/1 is already in quarantine");
+    ck_assert_uint_eq(records(), before);
 }
 END_TEST
 
 START_TEST(the_quarantine_leaves_the_waiting_revocation_valid)
 {
     static const char revoke[] =
-        "revoke m/1 --cause=safety --key=ria --with=rob.pub --cluster=u --out=r";
+        "revoke m/1 --cause=age --key=ria --with=rob.pub --cluster=u --out=r";
 
+    open_at(_i == 0 ? 7 : LEVEL_NEWEST);
     ck_assert_int_eq(cli_run("%s", revoke), TALLY_E_SIGNERS);
-    follow_suggestion();
+    team_answer("a", "quarantined");
+    ck_assert_int_eq(cli_run("%s", revoke), TALLY_E_SIGNERS);
     ck_assert_int_eq(cli_run("sign --key=rob r.pending"), 0);
     ck_assert_msg(cli_run("%s", revoke) == 0, "%s", cli_run_err);
     team_answer("a", "revoked");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_repeated_revocation_replaces_a_released_quarantine)
+{
+    static const char revoke[] =
+        "revoke m/1 --cause=safety --key=ria --with=rob.pub --cluster=u";
+
+    ck_assert_int_eq(cli_run("%s", revoke), TALLY_E_SIGNERS);
+    cli_run_write_text("report", "It is harmless.");
+    team_do("ria+rob", "release m/1 --report=report");
+    team_answer("a", "yes");
+    ck_assert_int_eq(cli_run("%s", revoke), TALLY_E_SIGNERS);
+    team_answer("a", "quarantined");
+}
+END_TEST
+
+START_TEST(a_signed_revocation_is_not_made_stale_below_level_8)
+{
+    open_at(7);
+    ck_assert_int_eq(
+        cli_run("revoke m/1 --cause=safety --key=ria --with=rob.pub --cluster=u --draft"), 0);
+    cli_run_write_text("revocation.json", cli_run_out);
+    ck_assert_int_eq(cli_run("append revocation.json --key=ria --cluster=u --out=r"),
+                     TALLY_E_SIGNERS);
+    cli_must_say("has stopped nothing yet");
+    ck_assert_int_eq(cli_run("sign --key=rob r.pending"), 0);
+    ck_assert_msg(cli_run("append r.pending --cluster=u") == 0, "%s", cli_run_err);
+    team_close();
 }
 END_TEST
 
 START_TEST(somebody_who_may_not_quarantine_is_told_whom_to_ask)
 {
     cli_as("oda", TALLY_E_DENIED, "revoke m/1 --cause=safety");
+    cli_must_say("has stopped nothing yet");
     cli_must_say("ask somebody who may quarantine");
-    ck_assert_ptr_null(strstr(cli_run_err, " alone: "));
+    team_answer("a", "yes");
 }
 END_TEST
 
 START_TEST(a_revocation_that_fails_for_another_reason_suggests_nothing)
 {
     team_do("ria+rob", "revoke m/1 --cause=safety");
-    ck_assert_ptr_null(strstr(cli_run_err, "stops nothing"));
+    ck_assert_ptr_null(strstr(cli_run_err, "quarantine"));
     cli_run("revoke m/1 --cause=quality --key=ria --with=rob --cluster=u --ack=committed");
-    ck_assert_ptr_null(strstr(cli_run_err, "stops nothing"));
+    ck_assert_ptr_null(strstr(cli_run_err, "quarantine"));
 }
 END_TEST
 
@@ -170,12 +223,98 @@ START_TEST(a_declaration_without_its_second_signer_names_the_suspension)
 }
 END_TEST
 
-START_TEST(a_revocation_of_a_base_names_the_quarantine_of_its_versions)
+START_TEST(a_revocation_of_a_base_quarantines_it_from_level_9_on)
 {
-    ck_assert_int_ne(
-        cli_run("base status b --status=revoked --key=ria --with=rob.pub --cluster=u"), 0);
-    cli_must_say("'tally report derived base/b'");
-    cli_must_say("'tally quarantine'");
+    static const char revoke[] =
+        "base status b --status=revoked --key=ria --with=rob.pub --cluster=u";
+
+    open_at(_i == 0 ? 8 : LEVEL_NEWEST);
+    ck_assert_int_eq(cli_run("%s", revoke), TALLY_E_SIGNERS);
+    if (_i == 0) cli_must_say("has stopped nothing yet");
+    cli_must_say(_i == 0 ? "'tally report derived base/b'" : "base/b is in quarantine now");
+    team_answer("a", _i == 0 ? "yes" : "input_quarantined");
+    const uint64_t before = records();
+
+    ck_assert_int_eq(cli_run("%s", revoke), TALLY_E_SIGNERS);
+    ck_assert_uint_eq(records(), before);
+    ck_assert_int_eq(cli_run("sign --key=rob base-b.base_model.status.tlog-proof.pending"), 0);
+    ck_assert_msg(cli_run("%s", revoke) == 0, "%s", cli_run_err);
+    team_answer("a", "input_revoked");
+    team_close();
+}
+END_TEST
+
+START_TEST(the_weights_of_a_retired_version_are_quarantined_too)
+{
+    team_do("ann", "retire m/1 --cause=age");
+    cli_as("ria", TALLY_E_DENIED, "revoke m/1 --cause=safety");
+    cli_must_say("m/1 is in quarantine now");
+}
+END_TEST
+
+/* ---- the conversions of a retired version ---- */
+
+/* m/2 has weights of its own, and m/tiny is a conversion of a conversion. */
+static void add_conversions(void)
+{
+    team_adapter("small", 2, "");
+    team_register("m/small", "small", "--quantises=m/1");
+    team_adapter("tiny", 3, "");
+    team_register("m/tiny", "tiny", "--quantises=m/small");
+    team_adapter("other", 4, "");
+    team_register("m/2", "other", "");
+    team_approve("m/small");
+    team_approve("m/tiny");
+    team_approve("m/2");
+}
+
+START_TEST(a_retirement_for_a_harmful_cause_includes_the_conversions)
+{
+    add_conversions();
+    cli_as("ann", 0, "retire m/1 --cause=safety --dry-run");
+    cli_must_say("includes m/tiny");
+    ck_assert_ptr_null(strstr(cli_run_err, "allowed to run"));
+    team_answer("tiny", "yes");
+    ck_assert_msg(cli_run("retire m/1 --cause=safety --key=ann --cluster=u") == 0, "%s",
+                  cli_run_err);
+    cli_must_say("m/tiny is retired too");
+    team_answer("small", "retired");
+    team_answer("tiny", "retired");
+    team_answer("other", "yes");
+    const uint64_t before = records();
+
+    cli_as("ann", TALLY_E_DENIED, "retire m/1 --cause=safety");
+    ck_assert_uint_eq(records(), before);
+}
+END_TEST
+
+START_TEST(a_retirement_reaches_only_the_models_of_its_signer)
+{
+    team_adapter("theirs", 2, "");
+    team_register("other/1", "theirs", "--quantises=m/1");
+    team_adapter("ours", 3, "");
+    team_register("copy/1", "ours", "--quantises=m/1");
+    team_approve("other/1");
+    team_approve("copy/1");
+    team_do("admin+everyone", "role grant eve --role=owner --scope=model/m");
+    team_do("admin+everyone", "role grant eve --role=owner --scope=model/copy");
+    cli_as("eve", 0, "retire m/1 --cause=licence");
+    cli_must_say("other/1 is a conversion of m/1, but is not retired");
+    team_answer("ours", "retired");
+    team_answer("theirs", "yes");
+}
+END_TEST
+
+START_TEST(a_retirement_reaches_past_a_version_that_has_ended)
+{
+    add_conversions();
+    team_do("ann", "retire m/small --cause=age");
+    team_do("ann", "retire m/1 --cause=replaced");
+    team_answer("tiny", "yes");
+    cli_as("oda", TALLY_E_DENIED, "retire m/1 --cause=safety");
+    team_answer("tiny", "yes");
+    cli_as("ann", TALLY_E_DENIED, "retire m/1 --cause=safety");
+    team_answer("tiny", "retired");
 }
 END_TEST
 
@@ -195,19 +334,26 @@ int main(void)
     tcase_add_checked_fixture(all, set_up, team_close);
     tcase_add_test(all, a_compromise_may_begin_before_the_enrolment);
     tcase_add_test(all, a_compromise_cannot_begin_in_the_future);
-    tcase_add_loop_test(all, a_revocation_without_its_second_signer_names_the_quarantine, 0,
+    tcase_add_loop_test(all, a_revocation_without_its_second_signer_records_the_quarantine, 0,
                         COUNT(attempts));
-    tcase_add_test(all, the_quarantine_leaves_the_waiting_revocation_valid);
+    tcase_add_test(all, a_repeated_revocation_replaces_a_released_quarantine);
+    tcase_add_test(all, a_retirement_for_a_harmful_cause_includes_the_conversions);
+    tcase_add_test(all, a_retirement_reaches_only_the_models_of_its_signer);
+    tcase_add_test(all, a_retirement_reaches_past_a_version_that_has_ended);
     tcase_add_test(all, somebody_who_may_not_quarantine_is_told_whom_to_ask);
     tcase_add_test(all, a_revocation_that_fails_for_another_reason_suggests_nothing);
     tcase_add_loop_test(all, a_declaration_without_its_second_signer_names_the_suspension, 0,
                         2);
-    tcase_add_test(all, a_revocation_of_a_base_names_the_quarantine_of_its_versions);
+    tcase_add_test(all, the_weights_of_a_retired_version_are_quarantined_too);
     tcase_add_test(all, the_front_page_of_the_help_lists_the_quarantine);
     tcase_add_loop_test(all, a_repeated_declaration_completes_the_signed_event, 0, 2);
     suite_add_tcase(suite, all);
     tcase_add_test(quiet, a_compromise_may_begin_after_the_last_record);
     tcase_add_test(quiet, a_time_after_an_earlier_attempt_is_not_in_the_future);
+    tcase_add_loop_test(quiet, the_quarantine_leaves_the_waiting_revocation_valid, 0, 2);
+    tcase_add_test(quiet, a_signed_revocation_is_not_made_stale_below_level_8);
+    tcase_add_loop_test(quiet, a_revocation_of_a_base_quarantines_it_from_level_9_on, 0, 2);
+    tcase_set_timeout(quiet, 60);
     suite_add_tcase(suite, quiet);
     return check_main(suite);
 }

@@ -8,6 +8,7 @@
 #include "command/shell_word.h"
 #include "output/out.h"
 #include "pending/waiting.h"
+#include "submit/companion_stops.h"
 #include "wire/http/server_address.h"
 
 /* ---- the server ---- */
@@ -151,8 +152,31 @@ void absent_signers_tell(struct submit *submit, const struct batch_file *file, c
     submit->sign_command = arena_strdup(submit->arena, command);
 }
 
+void submit_print_missing(struct output *output, const struct pending *pending)
+{
+    json_t *missing = submit_json_missing(pending);
+
+    JSON_EACH (missing, each)
+        out_line(output, "missing", "'%s' signature by the key with id %s",
+                 out_text_in(each, "meaning"), out_text_in(each, "key_id"));
+    json_decref(missing);
+}
+
+struct json_t *submit_json_missing(const struct pending *pending)
+{
+    struct event_signer missing[LIMIT_EVENT_SIGNERS];
+    const uint32_t count = pending_missing(pending, missing);
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < count; i++)
+        out_push_pack(list, "{s:o, s:s}", "key_id", out_json_hash(missing[i].key_id.bytes),
+                      "meaning", event_meaning_name(missing[i].meaning));
+    return list;
+}
+
 json_t *absent_signers_json(const struct submit *submit, json_t *object)
 {
-    return out_extended(object, json_pack("{s:b, s:s*}", "on_server", submit->on_server, "next",
-                                          submit->sign_command));
+    return out_extended(
+        companion_stops_json(submit, object),
+        json_pack("{s:b, s:s*}", "on_server", submit->on_server, "next", submit->sign_command));
 }

@@ -1,6 +1,7 @@
 /* quicker_stop - Names the stop that one person can record instead of one that lacks signers.
  *
- * It ignores other events, and never fails. One thread. */
+ * The quarantine of a revocation is recorded instead (companion_stops.h). This module ignores
+ * other events, and never fails. One thread. */
 #ifndef SUBMIT_QUICKER_STOP_H
 #define SUBMIT_QUICKER_STOP_H
 

@@ -28,6 +28,7 @@
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
 #include "submit/absent_signers.h"
+#include "submit/companion_stops.h"
 #include "submit/confirm.h"
 #include "submit/data_users.h"
 #include "submit/declaration.h"
@@ -66,11 +67,13 @@ static enum tally_err refuse_precondition(struct submit *submit,
     enum tally_err err = TALLY_OK;
 
     if (output->json && !submit->options.is_step)
-        err = out_json(output, json_pack("{s:b, s:s, s:s*, s:O*, s:o}", "sent", 0, "verdict",
-                                         "deny", "why", submit->causes, "warnings",
-                                         submit->warnings, "failed_rules",
-                                         denial_json(submit->client, submit->arena,
-                                                     &submit->pending.event, outcome)));
+        err = out_json(output,
+                       companion_stops_json(
+                           submit, json_pack("{s:b, s:s, s:s*, s:O*, s:o}", "sent", 0,
+                                             "verdict", "deny", "why", submit->causes,
+                                             "warnings", submit->warnings, "failed_rules",
+                                             denial_json(submit->client, submit->arena,
+                                                         &submit->pending.event, outcome))));
     if (err != TALLY_OK) return err;
     if (resumed_fails(submit, outcome, RULE_REQUEST_OVER) ||
         resumed_fails(submit, outcome, RULE_QUARANTINE_OTHER) ||
@@ -119,6 +122,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
             json_pack("{s:b, s:b, s:s, s:s, s:O*}", "sent", 0, "dry_run", 1, "event", type,
                       "subject", event->subject, "warnings", submit->warnings);
 
+        object = companion_stops_json(submit, object);
         if (result->outcome.allowed) declaration_add_json(object, submit->client, event);
         if (result->outcome.allowed) still_running_add_json(object, submit, result);
         if (result->outcome.allowed) data_users_add_json(object, submit);
@@ -233,6 +237,7 @@ static enum tally_err run_dry(struct submit *submit)
                               submit->options.workflow->documents);
     json_decref(submit->effects);
     submit->effects = asked == TALLY_OK ? preview_effects(result) : effects_json(NULL);
+    companion_stops_before(submit, asked == TALLY_OK ? &result->outcome : NULL);
     if (submit->effects == NULL)
         err = output_fail(submit->output, TALLY_E_NO_MEMORY, NULL);
     else if (submit->options.dry_run)
@@ -256,7 +261,9 @@ static void print_effects(struct submit *submit)
     if (effects_none(submit->effects)) return;
     if (submit->index == 0) /* they follow an error, and must not look like a result */
         out_line(submit->output, "expected",
-                 "these effects occur only if the event is recorded and allowed");
+                 submit->companions.count > 0 && submit->companions.items[0].index > 0
+                     ? "these are the revocation's effects, which its quarantine may have now"
+                     : "these effects occur only if the event is recorded and allowed");
     effects_print(submit->output, submit->effects);
 }
 
@@ -416,6 +423,7 @@ void submit_close(struct submit *submit)
 {
     struct tally_diag warning = {""};
 
+    companion_stops_tell(submit); /* last, and however the command ends */
     if (!signer_client_finish(&submit->key.signer, &warning))
         output_note(submit->output, "warning: %s", warning.text);
     wipe_signers(submit);
@@ -577,7 +585,7 @@ static enum tally_err ask_and_sign(struct submit *submit, bool changed)
     for (uint32_t i = 0; i < submit->signers_count && err == TALLY_OK; i++)
         if (submit->signers[i].signs_now)
             err = sign_pending(submit, &submit->signers[i].key.signer, false);
-    wipe_signers(submit);
+    if (!companions_are_possible(&submit->pending.event)) wipe_signers(submit);
     return err;
 }
 
@@ -674,28 +682,6 @@ const char *submit_file_to_sign(const struct submit *submit, enum tally_err err)
     const bool is_allowed = !submit->unasked && !submit->expects_denial;
 
     return submit->has_pending && lacks_signatures && is_allowed ? submit->pending_path : NULL;
-}
-
-void submit_print_missing(struct output *output, const struct pending *pending)
-{
-    json_t *missing = submit_json_missing(pending);
-
-    JSON_EACH (missing, each)
-        out_line(output, "missing", "'%s' signature by the key with id %s",
-                 out_text_in(each, "meaning"), out_text_in(each, "key_id"));
-    json_decref(missing);
-}
-
-struct json_t *submit_json_missing(const struct pending *pending)
-{
-    struct event_signer missing[LIMIT_EVENT_SIGNERS];
-    const uint32_t count = pending_missing(pending, missing);
-    json_t *list = json_array();
-
-    for (uint32_t i = 0; i < count; i++)
-        out_push_pack(list, "{s:o, s:s}", "key_id", out_json_hash(missing[i].key_id.bytes),
-                      "meaning", event_meaning_name(missing[i].meaning));
-    return list;
 }
 
 /* ---- sending ---- */
@@ -839,6 +825,7 @@ static enum tally_err refuse_unsigned(struct submit *submit)
  * reads `unwitnessed` itself. */
 static enum tally_err conclude(const struct submit *submit, enum tally_err err)
 {
+    if (err == TALLY_OK) err = submit->companions.err;
     return submit->quiet || submit->options.is_step ? err : submit_status(submit, err);
 }
 

@@ -26,6 +26,7 @@
 #include "base/bytes.h"
 #include "base/os/disk.h"
 #include "client/documents/document.h"
+#include "client/workflow/forms/companions.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/pubkey.h"
 #include "formats/event/event.h"
@@ -111,6 +112,7 @@ struct submit {
     uint32_t deleted;         /* the documents that an erasure deleted from the store */
     struct signer *signers;   /* of --with, in the arena, until they have signed */
     uint32_t signers_count;
+    struct companions companions; /* see companion_stops.h; in the arena */
     /* Prints the command's own lines for submit_print_details(); or NULL. */
     void (*print_details)(struct output *output, const void *details);
     const void *details; /* borrowed until submit_send() returns */
@@ -169,7 +171,7 @@ struct json_t *submit_json_missing(const struct pending *pending);
 
 /* Handles an event's additional signers, which the --with option names. Load them before
  * submit_draft() or submit_file(), which sign with the secret keys and then wipe them. After an
- * error, submit_close() wipes those that remain. */
+ * error, or if the event can have companions, submit_close() wipes those that remain. */
 
 /* Reports the error of a key, and returns it. A refusal by a signer for jobs has the code of
  * one by a node, whose general text would mislead. */

@@ -34,6 +34,7 @@
 #include "formats/receipt/receipt.h"
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
+#include "submit/companion_stops.h"
 #include "submit/data_users.h"
 #include "submit/declaration.h"
 #include "submit/still_running.h"
@@ -345,7 +346,7 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
     if (outcome->allowed) still_running_add_json(object, submit, NULL);
     if (outcome->allowed) data_users_add_json(object, submit);
     if (submit->extra != NULL) (void)json_object_update_missing(object, submit->extra);
-    return out_json(submit->output, object);
+    return out_json(submit->output, companion_stops_json(submit, object));
 }
 
 /* Corrects submit->effects if the dry run failed or the record has another decision. */
@@ -429,6 +430,7 @@ static enum tally_err print_outcome(struct submit *submit, const struct tally_ou
     (void)denial_decision(submit->client, submit->arena, &submit->pending.event, outcome,
                           decision, sizeof decision);
     submit->index = outcome->index;
+    companion_stops_after(submit, outcome);
     if (!outcome->allowed)
         denial_tell(output, submit->client,
                     &(struct denial){.event = &submit->pending.event,

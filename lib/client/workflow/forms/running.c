@@ -18,6 +18,7 @@
 #include "base/text/text.h"
 #include "client/read/search.h"
 #include "client/workflow/defaults/defaults.h"
+#include "client/workflow/forms/companions.h"
 #include "client/workflow/forms/likely.h"
 #include "client/workflow/forms/related.h"
 #include "formats/event/event_values.h"
@@ -36,6 +37,7 @@ struct listing {
     const char *environment;    /* of a withdrawn approval; NULL: the stop is for all */
     struct history_event input; /* the registration of a base or a data set; or zeros */
     MAP_OF(bool) bases;         /* on which other forms of the stopped adapters run */
+    struct companions included; /* the conversions that a forecast retirement includes */
     json_t *items;
     const struct tally_ask_result *foreseen; /* the dry run of a forecast; or NULL */
     bool has_asked;                          /* for `foreseen`, which the listing then owns */
@@ -233,12 +235,21 @@ static enum tally_err find_running(struct listing *listing, const char *version,
     return err;
 }
 
+static bool is_included(const struct listing *listing, const struct form *form)
+{
+    for (uint32_t i = 0; i < listing->included.count; i++)
+        if (listing->included.items[i].state == COMPANION_READY &&
+            text_same(listing->included.items[i].subject, form->subject))
+            return true;
+    return false;
+}
+
 static enum tally_err examine_version(struct listing *listing, const struct form *form,
                                       const struct related *related)
 {
     const bool trusts_answer = listing->is_recorded && is_about_version(listing->stop);
 
-    if (related->relation == RELATION_NONE) return TALLY_OK;
+    if (related->relation == RELATION_NONE || is_included(listing, form)) return TALLY_OK;
     if (form->kind == KIND_ADAPTER && related->relation != RELATION_FORMAT &&
         MAP_PUT(listing->arena, &listing->bases, form->base) == NULL)
         return TALLY_E_NO_MEMORY;
@@ -362,6 +373,11 @@ json_t *running_forms(struct cluster cluster, const struct event *event, bool is
     cluster_set_terms(
         cluster,
         (struct client_terms){(uint32_t)min_u64(terms.timeout_ms, SEARCH_MS), terms.fresh});
+    if (err == TALLY_OK && !is_recorded && event_retires(event)) {
+        err = companions_take(&(struct companions_query){.cluster = cluster, .stop = event},
+                              listing.arena, &listing.included);
+        listing.deadline_ms = clock_monotonic_ms() + SEARCH_MS;
+    }
     if (err == TALLY_OK) err = list_all(&listing);
     cluster_set_terms(cluster, terms);
     arena_close(listing.arena);
