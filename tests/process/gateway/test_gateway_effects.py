@@ -133,6 +133,17 @@ def gate_tokens_learn_nothing(client):
     client.ask("/v1/dry-runs", {"event": "CAE="}, 403)
 
 
+def companions(client):
+    """A sidecar records the quarantine of a revocation, and a draft names it."""
+    serve_version(5, "centre")
+    body = {"event_id": new_id(), "options": {"version": "scorer/5", "cause": "safety"}}
+    [tried] = client.ask("/v1/dry-runs/commands/revoke", body).json()["companions"]
+    check((tried["type"], tried["state"]) == ("version.quarantined", "ready"), tried)
+    for state in "recorded", "in_force":
+        [companion] = client.ask("/v1/commands/revoke", body, 422).json()["companions"]
+        check(companion["state"] == state, companion)
+
+
 def main():
     with sandbox():
         for number, endpoint in enumerate(("north", "south", "east", "west"), 1):
@@ -143,6 +154,7 @@ def main():
             gate_tokens_learn_nothing(Client(address, gate))
             commands(Client(address, full))
             drafts_and_batches(Client(address, full))
+            companions(Client(address, full))
 
 
 main()

@@ -6,8 +6,10 @@
 #include "auditor/status/facts_json.h"
 #include "base/text/base64.h"
 #include "client/read/units.h"
+#include "client/workflow/forms/companions.h"
 #include "client/workflow/once.h"
 #include "crypto/hash.h"
+#include "formats/event/outcome.h"
 #include "output/out.h"
 #include "server/api/guard.h"
 #include "server/api/member_words.h"
@@ -81,6 +83,33 @@ static json_t *why_of(const struct write_draft *draft)
     return draft->dry_run->outcome.allowed ? json_string(why) : member_words_denial(why);
 }
 
+/* Returns the companions of a stop, which the call keeps; NULL without memory. With a signer,
+ * it records them. Their texts are added to `notes` unless that is NULL. */
+static json_t *take_companions(struct call *call, const struct event *stop,
+                               const struct tally_signer *signer, json_t *notes)
+{
+    /* A caller who signs for itself may still lack the signatures of others. */
+    const struct companions_query query = {.cluster = cluster_of(call->client),
+                                           .stop = stop,
+                                           .is_waiting = signer == NULL,
+                                           .records = signer != NULL,
+                                           .signers = signer,
+                                           .signers_count = signer != NULL ? 1 : 0};
+    struct companions companions;
+
+    if (companions_take(&query, call->arena, &companions) != TALLY_OK) return NULL;
+    for (uint32_t i = 0; notes != NULL && i < companions.count; i++)
+        out_push(notes, json_string(companions.items[i].text));
+    return call_keep(call, companions_json(&companions));
+}
+
+/* Returns the value of the member `companions`, or NULL if the event can have none. */
+static json_t *companions_of(const struct write_draft *draft, const struct tally_signer *signer)
+{
+    if (!companions_are_possible(&draft->event)) return NULL;
+    return take_companions(draft->call, &draft->event, signer, draft->notes);
+}
+
 /* ---- drafts -------------------------------------------------------------------------- */
 
 /* `follows`: the event is not the first of its batch. */
@@ -119,11 +148,11 @@ static json_t *describe_draft(const struct write_draft *draft)
 
     if (text == NULL) return NULL;
     base64_encode(event.data, event.size, text);
-    return json_pack("{s:s%, s:o, s:o, s:O, s:o*, s:O*}", "event", text,
+    return json_pack("{s:s%, s:o, s:o, s:O, s:o*, s:O*, s:O*}", "event", text,
                      BASE64_TEXT_SIZE(event.size), "expected", describe_expected(draft, false),
                      "salts", write_draft_salts(draft), "notes", draft->notes, "recorded",
                      draft->found == 0 ? NULL : out_json_number(draft->found), "sources",
-                     draft->run.sources);
+                     draft->run.sources, "companions", companions_of(draft, NULL));
 }
 
 static enum tally_err post_draft(struct call *call)
@@ -173,10 +202,17 @@ static enum tally_err post_dry_run(struct call *call)
     return expected == NULL ? TALLY_OK : call_json(call, expected);
 }
 
-static json_t *warnings_json(json_t *notes, const struct warnings_objection *objection)
+static json_t *warnings_json(const struct write_draft *draft, const struct event *event,
+                             const struct warnings_objection *objection)
 {
-    json_t *response =
-        json_pack("{s:O, s:s*}", "warnings", notes, "refusal", objection->refusal);
+    /* The warnings of a forecast omit the conversions that a retirement includes. */
+    const bool names_them = event_retires(event) && !call_flag(draft->call, "recorded");
+    json_t *companions =
+        companions_are_possible(event)
+            ? take_companions(draft->call, event, NULL, names_them ? draft->notes : NULL)
+            : NULL;
+    json_t *response = json_pack("{s:O, s:s*, s:O*}", "warnings", draft->notes, "refusal",
+                                 objection->refusal, "companions", companions);
 
     if (objection->respelled.count == 0) return response;
     json_t *names = json_array();
@@ -207,7 +243,7 @@ static enum tally_err post_warnings(struct call *call)
     struct warnings_objection objection;
 
     err = write_draft_warn(&draft, &query, &objection);
-    err = err == TALLY_OK ? call_json(call, warnings_json(draft.notes, &objection))
+    err = err == TALLY_OK ? call_json(call, warnings_json(&draft, &event, &objection))
                           : refuse_unsent(call, err, &draft);
     write_draft_end(&draft);
     return err;
@@ -326,8 +362,9 @@ static enum tally_err post_command_dry_run(struct call *call)
     if (err == TALLY_OK) err = write_draft_store(&draft, true);
     err =
         err == TALLY_OK
-            ? call_json(call, json_pack("{s:o, s:O}", "expected",
-                                        describe_expected(&draft, false), "notes", draft.notes))
+            ? call_json(call, json_pack("{s:o, s:O, s:O*}", "expected",
+                                        describe_expected(&draft, false), "notes", draft.notes,
+                                        "companions", companions_of(&draft, NULL)))
             : refuse_unsent(call, err, &draft);
     write_draft_end(&draft);
     return err;
@@ -337,10 +374,23 @@ static enum tally_err post_command_dry_run(struct call *call)
 static json_t *command_members(const struct write_draft *draft)
 {
     return call_keep(draft->call,
-                     json_pack("{s:O, s:o*, s:o*, s:o*}", "notes", draft->notes, "why",
-                               why_of(draft), "salts",
+                     json_pack("{s:O, s:O*, s:o*, s:o*, s:o*}", "notes", draft->notes,
+                               "companions", draft->companions, "why", why_of(draft), "salts",
                                draft->unstored ? write_draft_salts(draft) : NULL, "repeated",
                                draft->found != 0 ? json_true() : NULL));
+}
+
+/* They precede the command's event, because the call is deferred once that is sent. A repeated
+ * request has only the bytes of its event, and completes what is missing. */
+static void record_companions(struct write_draft *draft, struct bytes event)
+{
+    struct call *call = draft->call;
+    struct event stop;
+
+    if (event_decode(event, call->arena, &stop, NULL) == TALLY_OK &&
+        companions_are_possible(&stop) && call_client(call) == TALLY_OK)
+        draft->companions =
+            take_companions(call, &stop, call->api->writer->signer, draft->notes);
 }
 
 static enum tally_err refuse_command(struct call *call, enum tally_err err,
@@ -391,6 +441,9 @@ static enum tally_err post_command(struct call *call)
 
     sidecar_state_announce(state);
     const enum tally_err found = find_event(call, &request, &draft, &entry);
+
+    if (found == TALLY_OK || found == TALLY_E_DENIED)
+        record_companions(&draft, found == TALLY_OK ? entry.event : draft.event.bytes);
     json_t *members = command_members(&draft);
 
     if (found != TALLY_OK) err = refuse_command(call, found, &draft);
@@ -420,12 +473,27 @@ static enum tally_err post_command(struct call *call)
 #define EXPECTED PART("expected", &expected_schema, "The result of a dry run.")
 #define RECEIPT  "The text of a .tlog-proof file, which the gateway has verified."
 
+#define COMPANIONS                                                                             \
+    LIST("companions", &companion_schema,                                                      \
+         "The further stops that belong to a revocation or a retirement.", MAYBE)
+
+SCHEMA(companion_schema, "Companion",
+       "A further stop. A sidecar records it. Any other caller records each one that is ready.",
+       TEXT("type", "The type of its event."), TEXT("subject", "Its subject."),
+       TEXT("sources", "For a conversion: its source, and so on up to the retired version.",
+            .list = true, MAYBE),
+       TEXT("cause", "Its cause, as the option takes it.", MAYBE),
+       TEXT("state", "This is ready, recorded, in_force, denied or failed."),
+       NUMBER("index", "The index of its record.", MAYBE),
+       HASH("event_hash", "The hash of its recorded event.", MAYBE),
+       TEXT("text", "The state and the next step, for people."));
+
 SCHEMA(salt_schema, "Salt", "The salt of a commitment.",
        TEXT("kind", "The kind of the event's commitment."), HASH("hash", "The commitment."),
        HASH("salt", "Its salt, which is as secret as the content."),
        TEXT("text", "The committed comment, if it may have lost a credential.", MAYBE));
 
-/* An outcome has all of these members but the last four. */
+/* An outcome has all of these members but the last five. */
 static const struct api_field result_fields[] = {
     NUMBER("index", "The index of the event's record."),
     NUMBER("time_ms", "The time of the record, in milliseconds since 1970."),
@@ -441,12 +509,13 @@ static const struct api_field result_fields[] = {
          MAYBE),
     FLAG("repeated", "The option `once` found this record, and nothing was sent.", MAYBE),
     TEXT("why", "The facts behind the decision, such as a missed threshold.", MAYBE),
+    COMPANIONS,
 };
 static const struct api_schema command_result_schema = {
     "CommandResult", "The record of a command.", API_FIELDS(result_fields)};
 static const struct api_schema outcome_schema = {"Outcome", "The record of one event.",
                                                  .fields = result_fields,
-                                                 .fields_count = COUNT(result_fields) - 4};
+                                                 .fields_count = COUNT(result_fields) - 5};
 
 SCHEMA(batch_result_schema, "BatchResult", "The records of a batch.",
        LIST("outcomes", &outcome_schema, "The records, in the order of the events."), NOTES);
@@ -460,7 +529,7 @@ SCHEMA(denial_schema, "Denial", "Further members of a denial.",
        TEXT("verdict", "Its verdict, which is deny.", MAYBE), TEXT("receipt", RECEIPT, MAYBE),
        UNWITNESSED, LIST("outcomes", &outcome_schema, "The records of a batch.", MAYBE),
        TEXT("why", "The facts behind the denial, if they are known.", MAYBE),
-       EFFECTS(.optional = true));
+       EFFECTS(.optional = true), COMPANIONS);
 
 SCHEMA(
     remark_schema, "RemarkFacts", "What a remark states.",
@@ -507,9 +576,11 @@ SCHEMA(warnings_schema, "EventWarnings", "The warnings for an event. They are un
        TEXT("metric_names",
             "With the `refusal` of an evaluation: the name of each metric, in the policy's "
             "case if only the case differs.",
-            .list = true, MAYBE));
+            .list = true, MAYBE),
+       COMPANIONS);
 
-SCHEMA(command_dry_run_schema, "CommandDryRun", "The dry run of a command.", EXPECTED, NOTES);
+SCHEMA(command_dry_run_schema, "CommandDryRun", "The dry run of a command.", EXPECTED, NOTES,
+       COMPANIONS);
 
 SCHEMA(batch_dry_run_schema, "BatchDryRun", "The dry run of a batch.",
        LIST("expected", &expected_schema, "The results, in the order of the events."));
@@ -525,7 +596,7 @@ SCHEMA(draft_result_schema, "Draft", "An unsigned event.",
             "The sources that `tally dataset register` would record, if it would add one. To "
             "record them, request another draft with the option `derived-from`.",
             .list = true, MAYBE),
-       NOTES);
+       NOTES, COMPANIONS);
 
 /* ---- routes -------------------------------------------------------------------------- */
 

@@ -22,6 +22,7 @@ struct write_draft {
     uint64_t found;                         /* the index of `event` if "once" found it, or 0 */
     bool asked;                             /* a dry run was tried */
     bool unstored;                          /* a stop lacks its documents */
+    struct json_t *companions;              /* of a sidecar; the call keeps them; or NULL */
 
     /* Private. */
     struct command_remote remote;
