@@ -149,3 +149,35 @@ def test_a_stop_names_the_forms_that_still_run(people, tmp_path, caplog):  # noq
     people.approver.record(people.approver.draft("quarantine", **options))
     assert caplog.text.count(told + "may still run in production") == 1
     assert "tally quarantine formed/1 --cause=safety" in caplog.text
+
+
+def test_a_revocation_without_its_second_signer_quarantines(people, tmp_path):  # noqa: F811
+    folder = approved_version(people, "halfway", tmp_path)
+    options = {"version": "halfway/1", "cause": "safety"}
+    expected = people.approver.command("revoke", dry_run=True, **options)
+    assert any("includes a quarantine" in remark for remark in expected.remarks)
+    assert people.approver.check(folder, **PRODUCTION).approved
+    with pytest.raises(tally_ledger.errors.DeniedError, match="has stopped nothing yet"):
+        people.deployer.command("revoke", **options)
+    with pytest.raises(tally_ledger.errors.DeniedError, match="is in quarantine now"):
+        people.approver.command("revoke", **options)
+    assert people.approver.check(folder, **PRODUCTION).reason == "quarantined"
+    before = events(people.approver)
+    with pytest.raises(tally_ledger.errors.DeniedError, match="is already in quarantine"):
+        people.approver.command("revoke", **options)
+    assert events(people.approver) == before
+
+
+@pytest.mark.parametrize("way", ["command", "record", "service"])
+def test_a_retirement_for_safety_includes_the_conversions(people, tmp_path, way):  # noqa: F811
+    model, author = f"ended-by-{way}", people.author
+    folder = approved_version(people, model, tmp_path)
+    weights = folder / "adapter_model.safetensors"
+    weights.write_bytes(weights.read_bytes()[:-1] + b"?")
+    author.register(folder, model=model, version="small", quantises=f"{model}/1")
+    options = {"version": f"{model}/1", "cause": "safety"}
+    if way == "command":
+        author.command("retire", **options)
+    else:  # the service's method is tally_service_record() of the C library
+        (author if way == "record" else author._service()).record(author.draft("retire", **options))
+    assert author.check(version=f"{model}/small", **PRODUCTION).reason == "retired"

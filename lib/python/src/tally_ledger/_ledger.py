@@ -11,7 +11,7 @@ import threading
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
-from . import _decision, _deployments, _forms, _recording
+from . import _companions, _decision, _deployments, _forms, _recording
 from ._address import default_address, is_server
 from ._artifacts import digest_options, keep_path
 from ._calls import ask, call, chars, closing, enter_network, setting, text, waits
@@ -405,10 +405,14 @@ class Ledger:
         encoded = batch.events[0]
         with self._client(brief=brief) as client:
             result = ask(dry_run_of, lib.tally_client_effects, client, encoded.data, encoded.size)
-        if brief or not result.allowed:  # a brief dry run precedes the event, which must not wait
+        if brief:  # it precedes the event, which must not wait
             return result
-        forms = _forms.warn(self, event, trust, recorded=False)
-        return replace(result, remarks=result.remarks + forms)
+        remarks = result.remarks
+        if _companions.are_possible(event):
+            remarks += tuple(item["text"] for item in _companions.take(self, encoded, dry_run=True))
+        if result.allowed:
+            remarks += _forms.warn(self, event, trust, recorded=False)
+        return replace(result, remarks=remarks)
 
     @hides_seeds
     def post(self, event: Event) -> Posted:
@@ -708,6 +712,9 @@ class Ledger:
         retracted registration, then raise ConflictError. If another client changes the subject at
         the same moment, the method tries again, provided that the command still describes the same
         change.
+
+        A revocation that lacks a signature records a quarantine before it raises `DeniedError`. A
+        retirement for a harmful cause also retires the version's conversions. Both are logged.
 
         Args:
             name: The command, such as "deploy start".

@@ -10,7 +10,7 @@ from concurrent.futures import TimeoutError as FutureTimeoutError
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from . import _forms
+from . import _companions, _forms
 from ._calls import waits
 from ._documents import Store
 from ._effects import Effects, refusals
@@ -31,7 +31,7 @@ from .errors import (
 
 if TYPE_CHECKING:
     import os
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from ._dry_run import DryRun
     from ._ledger import Ledger
@@ -185,30 +185,32 @@ def record(
     service, expected = ledger._service(), None
     if OFFLINE in event and then is None:  # only the outbox can run its searches
         receipt = service.record(event)
-    elif record_denial and not staged and then is None:
+    elif record_denial and not staged and then is None and not _companions.are_possible(event):
         if not skip_effects:
             with contextlib.suppress(TallyError):  # the event must still reach an outbox
                 expected = ledger._dry_run(event, brief=True)
         receipt = service.record(event)
     else:
         batch = ledger._sign(event, service.trust, then)
-        expected = ledger._ask_first(
-            batch.events[0],
-            event.get("subject", ""),
-            record_denial=record_denial,
-            skip_effects=skip_effects,
-        )
+        with _with_companions(ledger, event, batch.events[0], only_if_denied=True):
+            expected = ledger._ask_first(
+                batch.events[0],
+                event.get("subject", ""),
+                record_denial=record_denial,
+                skip_effects=skip_effects,
+            )
         allowed, why = (True, "") if expected is None else (expected.allowed, expected.why)
         if allowed:
             store(ledger, staged, folder)
         elif then is not None:
             batch = ledger._sign(event, service.trust)
-        try:
-            receipt = _wait(ledger, service.post_batch(batch))
-        except DeniedError as denial:
-            raise _explained(denial, why) from None
-        if not allowed:
-            store(ledger, staged, folder)
+        with _with_companions(ledger, event, batch.events[0]):
+            try:
+                receipt = _wait(ledger, service.post_batch(batch))
+            except DeniedError as denial:
+                raise _explained(denial, why) from None
+            if not allowed:
+                store(ledger, staged, folder)
     effects = expected.effects if expected is not None and expected.allowed else Effects()
     for refusal_text in refusals(effects):
         log.warning("after record %d, %s", receipt.index, refusal_text)
@@ -217,6 +219,34 @@ def record(
         with ledger._client() as client:
             Store(folder, ledger._trust, client, ledger._signers).erase(erasure["commitments"])
     return replace(receipt, effects=effects)
+
+
+@contextlib.contextmanager
+def _with_companions(
+    ledger: Ledger, event: Event, encoded: Any, *, only_if_denied: bool = False
+) -> Iterator[None]:
+    """Record the companions of a stop once the block has recorded it, or has been denied."""
+    if not _companions.are_possible(event):
+        yield
+        return
+    try:
+        yield
+    except DeniedError as denial:
+        if not (items := _record_companions(ledger, encoded)):
+            raise
+        why = "; ".join([denial.why, *(item["text"] for item in items)])
+        raise DeniedError(why, denial.remedy, denial.rules, denial.receipt) from None
+    items = [] if only_if_denied else _record_companions(ledger, encoded)
+    if failed := [item["text"] for item in items if item["state"] == "failed"]:
+        raise DeadlineError("; ".join([f"{event['subject']} is retired", *failed]))
+
+
+def _record_companions(ledger: Ledger, encoded: Any) -> list[dict[str, Any]]:
+    items = _companions.take(ledger, encoded, dry_run=False)
+    for item in items:
+        if item["state"] == "recorded":
+            earlier_receipt(ledger, item["index"], item["event_hash"])
+    return items
 
 
 def store(ledger: Ledger, staged: Any, folder: str | os.PathLike[str] | None) -> None:
