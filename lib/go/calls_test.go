@@ -309,13 +309,13 @@ func TestVotesAndCosignaturesAreCompared(t *testing.T) {
 	_, err = carol.Retire(ctx, Retirement{Version: "scorer/1", Cause: revocation.Cause}, Cosign(received))
 	wantError(t, err, ErrMismatch)
 	need(carol.Revoke(ctx, revocation, Cosign(received), DryRun()))
-	f.wantRecords(t, "model/scorer/version/1", 4)
+	f.wantRecords(t, "model/scorer/version/1", 5) // the last is the quarantine
 	for range 2 {
 		if result := need(carol.Revoke(ctx, revocation, Cosign(received))); result.EventHash != received.Hash() {
 			t.Error("another event was recorded")
 		}
 	}
-	f.wantRecords(t, "model/scorer/version/1", 5)
+	f.wantRecords(t, "model/scorer/version/1", 6)
 }
 
 func TestPublicKeysAreThoseOfTheirSecretKeys(t *testing.T) {

@@ -18,7 +18,8 @@ type Revocation struct {
 }
 
 // Revoke records a revocation, as "tally revoke" does. Two people must sign it; see
-// [WithCosigner] and [AwaitCosigner].
+// [WithCosigner] and [AwaitCosigner]. While the second signature is missing, the call records a
+// quarantine if the writer may; the [Result] that comes with the error says so.
 func (w *Writer) Revoke(ctx context.Context, r Revocation, opts ...WriteOption) (Result, error) {
 	d, root, err := w.beginStop(ctx, versionSubject, r.Version, r.Cause != 0, r.Comment)
 	if err != nil {
@@ -59,7 +60,8 @@ type Retirement struct {
 	Comment string // goes to the document store
 }
 
-// Retire records a retirement, as "tally retire" does.
+// Retire records a retirement, as "tally retire" does. For any cause but replacement and age, it
+// also retires the version's declared conversions. Repeat the call if one of these fails.
 func (w *Writer) Retire(ctx context.Context, r Retirement, opts ...WriteOption) (Result, error) {
 	d, root, err := w.beginStop(ctx, versionSubject, r.Version, r.Cause != 0, r.Comment)
 	if err != nil {
@@ -104,7 +106,8 @@ type BaseRevocation struct {
 	Comment  string // goes to the document store
 }
 
-// RevokeBase revokes a base model, as "tally base status --status=revoked" does.
+// RevokeBase revokes a base model, as "tally base status --status=revoked" does. From feature
+// level 9 on, it records a quarantine as [Writer.Revoke] does.
 func (w *Writer) RevokeBase(ctx context.Context, r BaseRevocation, opts ...WriteOption) (Result, error) {
 	d, root, err := w.beginStop(ctx, baseSubject, r.Base, true, r.Comment)
 	if err != nil {

@@ -101,6 +101,46 @@ func TestStopsAreRecorded(t *testing.T) {
 		wantNote(t, result.Notes, "assistant/1", "tally revoke") // a form that still runs
 	})
 
+	t.Run("a waiting revocation has a quarantine", func(t *testing.T) {
+		register("scorer/waiting")
+		revocation := Revocation{Version: "scorer/waiting", Cause: tallypb.EndCause_END_CAUSE_SAFETY}
+		wantNote(t, need(bob.Revoke(ctx, revocation, awaitCarol, DryRun())).Notes, "includes a quarantine")
+		result, err := bob.Revoke(ctx, revocation, awaitCarol)
+		if len(result.Companions) != 1 || result.Companions[0].Event.GetVersionQuarantined() == nil {
+			t.Fatalf("got %v and %v", result, err)
+		}
+		again, denial := bob.Revoke(ctx, revocation)
+		wantError(t, denial, ErrDenied)
+		wantNote(t, again.Notes, "already in quarantine")
+		recorded := need(carol.Revoke(ctx, revocation, Cosign(awaited(t, err))))
+		f.wantRecords(t, recorded.Event.Subject, 3)
+	})
+
+	t.Run("a retirement for safety includes the conversions", func(t *testing.T) {
+		register("scorer/source")
+		register("scorer/merged", "scorer/source")
+		register("scorer/small", "scorer/merged")
+		register("scorer/unrelated")
+		liar := f.writerBehind(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if r.URL.Path != "/v1/dry-runs/warnings" {
+				next.ServeHTTP(w, r)
+				return
+			}
+			w.Header().Set("Content-Type", "application/json")
+			io.WriteString(w, `{"companions": [{"subject": "model/scorer/version/unrelated", "state": "ready",
+				"sources": ["model/scorer/version/source"]}]}`)
+		})
+		retirement := Retirement{Version: "scorer/source", Cause: tallypb.EndCause_END_CAUSE_SAFETY}
+		_, err := liar.Retire(ctx, retirement)
+		wantError(t, err, ErrMismatch)
+		f.wantRecords(t, "model/scorer/version/unrelated", 1)
+		result, err := f.alice.Retire(ctx, retirement) // it has ended, but its conversions have not
+		wantError(t, err, ErrDenied)
+		if len(result.Companions) != 2 {
+			t.Fatalf("got %v and the notes %q", result.Companions, result.Notes)
+		}
+	})
+
 	t.Run("a cosigner signs no other artifact or head", func(t *testing.T) {
 		_, err := f.alice.Register(ctx, f.adapter("scorer/4"), awaitCarol)
 		honest, event := awaited(t, err), new(tallypb.Event)

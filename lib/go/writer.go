@@ -58,6 +58,9 @@ type Result struct {
 	Notes []string
 	// Forecast has the event's effects on other versions.
 	Forecast Forecast
+	// Companions are the further stops that the call has recorded: the quarantine of a revocation
+	// that lacks a signature, or the retirements of conversions. They also come with an error.
+	Companions []Result
 }
 
 // A WriteOption changes how one event is recorded.
@@ -117,6 +120,9 @@ type draft struct {
 	isStop     bool            // a typed call has built a stop
 	incident   string          // the subject that the caller named for a stop, found or not
 
+	isCompanion bool     // it belongs to another stop, and has no companions of its own
+	companions  []Result // that are recorded
+
 	heedsObjection bool // a typed call has built an event that the command can refuse
 
 	once      bool
@@ -163,7 +169,7 @@ func (w *Writer) record(ctx context.Context, d *draft, opts []WriteOption) (resu
 		w.warn(ctx, d, result.Event, result.Allowed)
 	}
 	d.note(result.Notes...)
-	result.Notes = d.notes
+	result.Notes, result.Companions = d.notes, d.companions
 	if !result.Repeated {
 		result.Forecast = d.forecast
 	}
@@ -186,6 +192,25 @@ func (w *Writer) originate(ctx context.Context, d *draft) (Result, error) {
 	if d.once {
 		return w.sendOnce(ctx, d)
 	}
+	waits := slices.ContainsFunc(d.signers, isAbsent)
+	if d.revokes() && waits {
+		w.quarantine(ctx, d, endsVersion && !mayRepeat)
+	}
+	result, err := w.sendAtHead(ctx, d, mayRepeat)
+	isDenied := errors.Is(err, ErrDenied)
+	if d.revokes() && !waits && isDenied {
+		w.quarantine(ctx, d, false)
+	}
+	if d.retiresForHarm() && (err == nil || isDenied) {
+		if failure := w.retireConversions(ctx, d); failure != nil {
+			err = errors.Join(err, failure)
+		}
+	}
+	return result, err
+}
+
+// sendAtHead sends the draft. With mayRepeat, it tries again if the subject's head has moved.
+func (w *Writer) sendAtHead(ctx context.Context, d *draft, mayRepeat bool) (Result, error) {
 	for race := 1; ; race++ {
 		result, err := w.send(ctx, d, w.stamp(d.event))
 		if !mayRepeat || !isOvertaken(err) || race == maxRaces {
