@@ -427,13 +427,13 @@ def quarantine_and_revoke(person):
     check(person.count("prompts") == 0, "a foreseen denial caused a prompt")
     tally(f"role grant {role}")
 
-    start_finding(person, "quarantine", 1)
-    person.step("confirm", "You, officer, quarantine scorer 1 on grounds of safety.")
+    start_finding(person, "revoke", 1)
+    person.step("confirm", "You, officer, quarantine scorer 1 on grounds of safety.", "first sign a quarantine")
     person.click("#sign")
-    person.step("allowed")
+    person.step("quarantined", "in quarantine now", "tally release scorer/1")
     check(reason_of("v1") == "quarantined", "the quarantine has no effect")
 
-    start_finding(person, "revoke", 1)
+    start_finding(person, "revoke", 1)  # it needs no second quarantine
     person.step("second-signer")
     options = person.browser.ask("[...document.getElementById('second-signer').options].map((one) => one.text)")
     offered = [text.split(",")[0] for text in options[1:]]
@@ -442,7 +442,7 @@ def quarantine_and_revoke(person):
     person.click("#continue")
     person.step("confirm", "You, officer, revoke scorer 1 permanently")
     person.click("#sign")
-    person.step("pass-on", "still needs the signature of validator", "It is on their overview")
+    person.step("pass-on", "still needs the signature of validator", "It is on their overview", "already in quarantine")
     person.save("[data-action=save-comment]", "comment.txt")
     person.save("[data-action=save-salt]", "comment.txt.salt")
     link = person.browser.ask("document.getElementById('cosign-link').value")
@@ -476,7 +476,8 @@ def quarantine_and_revoke(person):
 def a_stop_needs_no_dry_run_and_no_store(person):
     person.browser.ask("loaded('sign/identity.js').then(({remember}) => remember('officer'))")
     unknown = edit_json(lambda draft: draft["expected"].update(verdict="unknown", effects={"known": False}))
-    with person.browser.spoilt("v1/drafts", unknown):
+    unforeseen = edit_json(lambda draft: draft.update(companions=[], expected={"verdict": "unknown"}))
+    with person.browser.spoilt("v1/drafts", unforeseen):
         start_finding(person, "revoke", 3)
         person.step("second-signer", "The dry run failed", "Alice")
     person.close()
@@ -608,6 +609,8 @@ def effects_come_before_the_prompt(person):
     check("<img" not in markup and "\u202e" not in markup, "a warning did not stay inert text")
 
     run("tally", *"revoke --key=bob --version=scorer/3 --cause=age --with=officer.pub --out=live".split())
+    Path("harmless.txt").write_text("It is harmless.", encoding="utf-8")
+    tally("release --key=bob --with=carol --version=scorer/3 --report=harmless.txt")  # of the revocation's quarantine
     person.open_file("live.pending")
     shows("main .effects .callout.danger", *stops)
     tally("deploy retire --key=carol --endpoint=south --ack=committed")  # after the page was built

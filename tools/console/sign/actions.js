@@ -9,6 +9,7 @@ import { approval, causeWord, closing, finding, prepare, rejection, withdrawal }
 import { person, subjectName } from '../ui/names.js';
 import { offer } from './offer.js';
 import { proveKey, provenSigners } from './proven.js';
+import { quarantineFirst } from './quarantine-first.js';
 import { schemaNow } from '../receipts.js';
 import { chooseSigner } from './signer.js';
 import { commandLine, confirmAndSign, finish, foreseenDenial, requireUnexpired } from './signing.js';
@@ -25,6 +26,7 @@ import { moment, policyText, requirementsOf, word } from '../ui/words.js';
  * @property {string} comment
  * @property {'always' | 'if needed'} [cosigned] When the dialog asks for a second signer. The default is never.
  * @property {unknown} [notes]
+ * @property {() => Promise<import('./intents.js').Intent>} [again] Builds a revocation's intent after its quarantine.
  */
 /**
  * Verifies the evidence that a page shows, and throws if it cannot. The page may have been built without a trust file.
@@ -39,6 +41,22 @@ import { moment, policyText, requirementsOf, word } from '../ui/words.js';
  * @param {string} options
  */
 export const commandOf = (command, options) => `tally ${command} --key=${me() || 'YOUR-KEY'} ${options}`;
+
+/**
+ * Builds the event with one signer, after the quarantine if it is a revocation. `meanwhile` then says what is stopped.
+ * Returns null if the user wants to sign as another person.
+ * @param {Steps} steps
+ * @param {import('./identity.js').Passkey} key
+ * @param {Decision} decision
+ */
+async function prepareAlone(steps, key, { intent, comment, again }) {
+  const alone = await prepare(intent, [key], comment.trim());
+  if (!again || alone.companions.length === 0) return { intent, alone };
+  const meanwhile = await quarantineFirst(steps, key, alone.pending.event, alone.companions[0]);
+  if (!meanwhile) return null;
+  const renewed = await again();
+  return { intent: renewed, alone: await prepare(renewed, [key], comment.trim()), meanwhile };
+}
 
 /**
  * @param {string} title
@@ -59,9 +77,12 @@ export const decide = (title, command, ask) =>
       ]);
     for (let again = false; ; again = true) {
       const key = await chooseSigner(steps, fallback, again);
-      const { intent, comment, cosigned, notes } = await ask(steps, key.principal);
-      await requireUnexpired(steps, intent.expires);
-      const alone = await prepare(intent, [key], comment.trim());
+      const decision = await ask(steps, key.principal);
+      const { comment, cosigned, notes } = decision;
+      await requireUnexpired(steps, decision.intent.expires);
+      const prepared = await prepareAlone(steps, key, decision);
+      if (!prepared) continue;
+      const { intent, alone, meanwhile } = prepared;
       const needsSecond = cosigned === 'always' || (cosigned === 'if needed' && alone.expected.verdict === 'deny');
       const second = needsSecond ? await secondSigner(steps, alone.pending.event, alone.expected) : undefined;
       const { pending, expected, text } = second ? await prepare(intent, [key, second], comment.trim()) : alone;
@@ -72,6 +93,7 @@ export const decide = (title, command, ask) =>
           h.p(`You would sign as ${person(key.principal)}.`),
           denied && foreseenDenial(expected),
           unaided && nobodyCanSign(),
+          meanwhile,
         );
         await steps.ask('foreseen', content, [{ text: 'Not you?', id: 'other-person', kind: '' }], 'Close');
         continue;
@@ -79,7 +101,8 @@ export const decide = (title, command, ask) =>
       const owners = await provenSigners(pending.event);
       const masked = text !== comment.trim() && h.p('The console removed what appears to be a credential from the comment.');
       const details = { comment: text, notes: [notes, masked], expected, expires: intent.expires, others: true };
-      if (await confirmAndSign(steps, pending, owners, key, details)) return finish(steps, pending, owners, key);
+      if (await confirmAndSign(steps, pending, owners, key, details))
+        return finish(steps, pending, owners, key, meanwhile);
     }
   });
 
@@ -340,15 +363,16 @@ function report(command, subject) {
       steps,
       h.p(
         revokes
-          ? 'A revocation is permanent, and takes effect only when a second person has signed. Until then, only a quarantine stops the version.'
+          ? 'A revocation is permanent, and takes effect only when a second person has signed. You first sign a quarantine if you may, which stops the version at once.'
           : 'A quarantine takes effect as soon as you sign, and lasts until it is released or overridden.',
       ),
       labelled('Cause', cause),
       labelled('Incident id (optional)', incident),
       labelled('Comment (optional)', comment),
     );
-    const intent = await finding(command, subject, cause.value, incident.value);
-    return { intent, comment: comment.value, cosigned: revokes ? 'always' : undefined };
+    const build = () => finding(command, subject, cause.value, incident.value);
+    const decision = { intent: await build(), comment: comment.value };
+    return revokes ? { ...decision, cosigned: 'always', again: build } : decision;
   });
 }
 

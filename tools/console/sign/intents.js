@@ -159,8 +159,8 @@ function withoutCredentials(typed, masked) {
  * @param {Intent} intent
  * @param {Key[]} keys The actor's key, and then those of the co-signers.
  * @param {string} comment "" for none.
- * @returns {Promise<{pending: import('./pending.js').Pending, expected: Message, text: string}>} `text` is the comment
- *   to show and to sign.
+ * @returns {Promise<{pending: import('./pending.js').Pending, expected: Message, text: string, companions: Message[]}>}
+ *   `text` is the comment to show and to sign.
  */
 export async function prepare(intent, keys, comment) {
   if (encode(comment).length > COMMENT_SIZE_MAX)
@@ -199,5 +199,6 @@ export async function prepare(intent, keys, comment) {
   if (!equal(same.bytes, draft.bytes))
     refuse('MISMATCH', "the console's draft is not the event that your browser built from the signed records");
   const pending = await buildEvent(types, ledger, { ...fields, claimed_time_ms: now });
-  return { pending: { ...pending, comment: attached, report: intent.report }, expected: body.expected, text };
+  const { expected, companions = [] } = body;
+  return { pending: { ...pending, comment: attached, report: intent.report }, expected, text, companions };
 }

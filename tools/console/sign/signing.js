@@ -216,11 +216,13 @@ async function recorded(pending, { state, index, receipt, unwitnessed, rules, un
  * Sends the same bytes until the outcome is known or the user gives up.
  * @param {Steps} steps
  * @param {Pending} pending
+ * @param {boolean} [goesOn] Return after an allowed event, instead of ending the decision.
  */
-async function send(steps, pending) {
+async function send(steps, pending, goesOn = false) {
   for (let attempt = 1; ; attempt++) {
     steps.wait('The ledger is recording the event.');
     const outcome = await submit(pending);
+    if (goesOn && outcome.state === 'allowed') return steps.insist();
     if ('receipt' in outcome) {
       const content = await recorded(pending, outcome);
       steps.insist();
@@ -247,6 +249,18 @@ async function send(steps, pending) {
 }
 
 /**
+ * Records an event that a further one follows. Any outcome but its proven success ends the decision.
+ * @param {Steps} steps
+ * @param {Pending} pending
+ * @param {import('./identity.js').Passkey} key The passkey that has just signed.
+ */
+export async function sendAndGoOn(steps, pending, key) {
+  steps.changed = true;
+  rememberSigner(key);
+  await send(steps, pending, true);
+}
+
+/**
  * @param {Pending} pending
  * @param {Owners} owners
  * @param {{status: number, body: Message}} response That of requestSignatures().
@@ -257,7 +271,7 @@ function passOn(pending, owners, { status, body }) {
   return [
     callout(
       'warning',
-      'Nothing is recorded yet',
+      pending.event.chosen === 'version_revoked' ? 'The revocation is not recorded yet' : 'Nothing is recorded yet',
       h.p(
         `The event still needs the signature of ${names.map((id) => (id ? person(id) : 'an unknown key')).join(' and ')}. `,
       ),
@@ -295,8 +309,9 @@ async function takeSignatures(pending, text = '') {
  * @param {Pending} pending
  * @param {Owners} owners
  * @param {import('./identity.js').Passkey} [key] The passkey that has just signed.
+ * @param {unknown} [meanwhile] What holds while the event waits.
  */
-export async function finish(steps, pending, owners, key) {
+export async function finish(steps, pending, owners, key, meanwhile) {
   steps.changed = true;
   try {
     if (missingSigners(pending).length === 0) return await send(steps, pending);
@@ -304,7 +319,7 @@ export async function finish(steps, pending, owners, key) {
     const response = await requestSignatures(pending);
     await takeSignatures(pending, response.body.pending);
     if (missingSigners(pending).length === 0) return await send(steps, pending);
-    const content = passOn(pending, owners, response);
+    const content = [meanwhile, passOn(pending, owners, response)];
     steps.insist();
     return await steps.end('pass-on', content);
   } finally {
