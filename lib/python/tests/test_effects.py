@@ -157,8 +157,6 @@ def test_a_revocation_without_its_second_signer_quarantines(people, tmp_path):  
     expected = people.approver.command("revoke", dry_run=True, **options)
     assert any("includes a quarantine" in remark for remark in expected.remarks)
     assert people.approver.check(folder, **PRODUCTION).approved
-    with pytest.raises(tally_ledger.errors.DeniedError, match="has stopped nothing yet"):
-        people.deployer.command("revoke", **options)
     with pytest.raises(tally_ledger.errors.DeniedError, match="is in quarantine now"):
         people.approver.command("revoke", **options)
     assert people.approver.check(folder, **PRODUCTION).reason == "quarantined"

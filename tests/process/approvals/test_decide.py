@@ -151,7 +151,9 @@ def the_whole_day(person, device):
 
 
 def the_encoding_is_that_of_the_command_line(person):
-    """With a co-signer who is absent, a command leaves its event in a .pending file and records nothing."""
+    """With a co-signer who is absent, a command leaves its event in a .pending file and records nothing.
+
+    Alice may not quarantine, so that also holds for her revocation."""
     tally("approve --key=bob --version=scorer/2 --ack=committed")
     [request] = [
         one for one in tally("pending --all --json").json()["requests"] if one["version"].endswith("scorer/version/2")
@@ -161,7 +163,7 @@ def the_encoding_is_that_of_the_command_line(person):
         "reject --key=bob --cause=evidence": "rejection(request, 'REJECTION_CAUSE_EVIDENCE')",
         "withdraw --key=bob": "withdrawal(request, request.approvals[0])",
         "quarantine --key=bob --cause=licence": "finding('quarantine', subject, 'QUARANTINE_CAUSE_LICENCE', '')",
-        "revoke --key=bob --cause=age --incident=i1": "finding('revoke', subject, 'END_CAUSE_AGE', 'i1')",
+        "revoke --key=alice --cause=age --incident=i1": "finding('revoke', subject, 'END_CAUSE_AGE', 'i1')",
     }
     for line, intent in cases.items():
         name = line.split()[0]

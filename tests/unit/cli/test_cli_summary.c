@@ -257,8 +257,6 @@ START_TEST(only_a_confirmed_record_is_announced)
     open_with_version(LEVEL_NEWEST);
     cli_as("ann", 0, REQUEST " --draft");
     ck_assert_int_eq(cli_run_out[0], '{');
-    cli_as("ria", TALLY_E_SIGNERS, REVOKE " --with=rob.pub");
-    ck_assert_ptr_null(strstr(cli_run_out, "Revoked"));
     ledger_cluster.lose_answer = true;
     cli_as("ann", TALLY_E_TIMEOUT, REQUEST);
     ck_assert_ptr_null(strstr(cli_run_out, "Requested"));
@@ -267,6 +265,8 @@ START_TEST(only_a_confirmed_record_is_announced)
                   "not approved there yet.");
     cli_as("ann", TALLY_E_DENIED, "approve m/1");
     ck_assert_ptr_null(strstr(cli_run_out, "Voted"));
+    cli_as("ria", TALLY_E_SIGNERS, REVOKE " --with=rob.pub");
+    ck_assert_ptr_null(strstr(cli_run_out, "Revoked"));
     team_close();
 }
 END_TEST
@@ -277,7 +277,7 @@ START_TEST(the_effects_of_an_unconfirmed_stop_are_only_expected)
     team_approve("m/1");
     team_do("ops", "deploy start m/1 --endpoint=e");
     team_do("ops", "deploy activate --endpoint=e --root=a");
-    cli_as("ria", TALLY_E_SIGNERS, REVOKE " --with=rob.pub");
+    cli_as("ria", TALLY_E_SIGNERS, QUARANTINE " --with=rob.pub");
     cli_must_print("only if the event is recorded and allowed\nchanges ");
     ledger_cluster.lose_answer = true;
     cli_as("ria", TALLY_E_TIMEOUT, QUARANTINE);

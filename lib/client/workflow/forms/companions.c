@@ -321,14 +321,13 @@ static const char *quarantine_text(const struct companion *companion, const char
 {
     const bool of_base = companion->type == EVENT_BASE_MODEL_STATUS;
     const char *name = arena_strdup(arena, SHORT(companion->subject));
-    const char *release = arena_printf(arena,
-                                       "if you abandon the revocation, two people end the "
-                                       "quarantine with: tally %s %s %s=FILE "
-                                       "--with=KEY",
-                                       of_base ? "base status" : "release",
-                                       of_base ? text_last_segment(companion->subject)
-                                               : SHORT(companion->subject),
-                                       of_base ? "--status=released --advisory" : "--report");
+    const char *release = arena_printf(
+        arena,
+        "if you abandon the revocation, two people end the quarantine with 'tally %s %s "
+        "%s=FILE --with=KEY'",
+        of_base ? "base status" : "release",
+        of_base ? text_last_segment(companion->subject) : SHORT(companion->subject),
+        of_base ? "--status=released --advisory" : "--report");
     const char *remedy =
         of_base ? arena_printf(arena,
                                "'tally quarantine' can stop each version that 'tally report "

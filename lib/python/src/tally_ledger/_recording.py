@@ -234,8 +234,8 @@ def _with_companions(
     except DeniedError as denial:
         if not (items := _record_companions(ledger, encoded)):
             raise
-        why = "; ".join([denial.why, *(item["text"] for item in items)])
-        raise DeniedError(why, denial.remedy, denial.rules, denial.receipt) from None
+        remedy = "; ".join(filter(None, [denial.remedy, *(item["text"] for item in items)]))
+        raise DeniedError(denial.why, remedy, denial.rules, denial.receipt) from None
     items = [] if only_if_denied else _record_companions(ledger, encoded)
     if failed := [item["text"] for item in items if item["state"] == "failed"]:
         raise DeadlineError("; ".join([f"{event['subject']} is retired", *failed]))
