@@ -7,12 +7,17 @@ bool stop_is_possible(enum event_type type)
            type == EVENT_MONITORING_REPORTED || event_is_stop(&(struct event){.type = type});
 }
 
+bool stop_must_stand(const struct event *event)
+{
+    return event_is_stop(event) || event->type == EVENT_ALIAS_REMOVED;
+}
+
 bool stop_is_stated(const struct event *event)
 {
     struct event stated = *event;
 
     stated.metrics.count = 0;
-    return event_is_stop(&stated);
+    return stop_must_stand(&stated);
 }
 
 bool stop_waits_untried(const struct event *event, enum tally_err err)

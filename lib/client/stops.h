@@ -10,7 +10,10 @@
 
 /* Can an event of this type be a stop? */
 bool stop_is_possible(enum event_type type);
-/* Is it a stop whatever the ledger makes of its metrics? */
+/* Must a repeat of this event show that it still stands? That holds for a stop, and for the
+ * removal of an alias, which the ledger's rules do not count as one. */
+bool stop_must_stand(const struct event *event);
+/* Does that hold whatever the ledger makes of its metrics? */
 bool stop_is_stated(const struct event *event);
 /* May this event wait for its signatures although its dry run has failed with `err`? A stop may
  * if the nodes are too old. It needs an actor, because only a dry run recognises a root key. */

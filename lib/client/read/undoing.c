@@ -5,6 +5,7 @@
 
 #include "base/count.h"
 #include "base/os/clock.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "client/read/history.h"
 #include "client/read/rivals.h"
@@ -14,37 +15,46 @@
 #include "formats/event/fact_kinds.h"
 #include "formats/event/json/event_json.h"
 
-/* Returns the type, other than a correction, that can give the permission back although the
- * stop's lookups find nothing new to stop; or 0. */
-static uint32_t opposite_of(enum event_type stop)
+/* The types, other than a correction, that can give a permission back although the stop's
+ * lookups find nothing new to stop. Both events have the same subject. */
+static const struct opposite {
+    enum event_type stop, permission;
+} opposites[] = {
+    {EVENT_ALIAS_REMOVED, EVENT_ALIAS_SET},
+    {EVENT_APPROVAL_REJECTED, EVENT_STAGE_TRANSITIONED},
+    {EVENT_APPROVAL_WITHDRAWN, EVENT_APPROVAL_GRANTED},
+    {EVENT_APPROVAL_WITHDRAWN, EVENT_APPROVAL_REQUESTED},
+    {EVENT_APPROVAL_WITHDRAWN, EVENT_STAGE_TRANSITIONED},
+    {EVENT_ATTESTATION_ATTACHED, EVENT_ATTESTATION_RETRACTED},
+    {EVENT_DATASET_QUARANTINED, EVENT_DATASET_RELEASED},
+    {EVENT_DELEGATION_REVOKED, EVENT_DELEGATION_GRANTED},
+    {EVENT_DEPLOYMENT_FAILED, EVENT_DEPLOYMENT_ACTIVATED},
+    {EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_ACTIVATED},
+    {EVENT_EVALUATION_RECORDED, EVENT_EVALUATION_RETRACTED},
+    {EVENT_HOLD_PLACED, EVENT_HOLD_RELEASED},
+    {EVENT_INCIDENT_OPENED, EVENT_INCIDENT_CLOSED},
+    {EVENT_PRINCIPAL_SUSPENDED, EVENT_PRINCIPAL_REINSTATED},
+    {EVENT_READER_REVOKED, EVENT_READING_CHANGED},
+    {EVENT_ROLE_REVOKED, EVENT_ROLE_GRANTED},
+    {EVENT_VERSION_QUARANTINED, EVENT_VERSION_RELEASED},
+};
+
+/* Can a later event of an opposite type, or a correction, concern what the stop has ended? */
+static bool may_give_back(const struct event *later, const struct event *stop)
 {
-    switch (stop) {
-    case EVENT_APPROVAL_REJECTED:
-    case EVENT_APPROVAL_WITHDRAWN:
-        return EVENT_STAGE_TRANSITIONED;
-    case EVENT_ATTESTATION_ATTACHED:
-        return EVENT_ATTESTATION_RETRACTED;
-    case EVENT_DATASET_QUARANTINED:
-        return EVENT_DATASET_RELEASED;
-    case EVENT_DEPLOYMENT_FAILED:
-    case EVENT_DEPLOYMENT_ROLLED_BACK:
-        return EVENT_DEPLOYMENT_ACTIVATED;
-    case EVENT_EVALUATION_RECORDED:
-        return EVENT_EVALUATION_RETRACTED;
-    case EVENT_HOLD_PLACED:
-        return EVENT_HOLD_RELEASED;
-    case EVENT_INCIDENT_OPENED:
-        return EVENT_INCIDENT_CLOSED;
-    case EVENT_PRINCIPAL_SUSPENDED:
-        return EVENT_PRINCIPAL_REINSTATED;
-    case EVENT_READER_REVOKED:
-        return EVENT_READING_CHANGED;
-    case EVENT_ROLE_REVOKED:
-        return EVENT_ROLE_GRANTED;
-    case EVENT_VERSION_QUARANTINED:
-        return EVENT_VERSION_RELEASED;
+    switch (later->type) {
+    case EVENT_ALIAS_SET:
+        return text_same(later->alias.alias, stop->alias.alias) &&
+               strcmp(later->environment, stop->environment) == 0;
+    case EVENT_APPROVAL_GRANTED:
+    case EVENT_APPROVAL_REQUESTED:
+        return text_same(later->actor, stop->actor);
+    case EVENT_CORRECTION_RECORDED: /* the subject of an alias also covers all its versions */
+        return stop->type != EVENT_ALIAS_REMOVED;
+    case EVENT_ROLE_GRANTED:
+        return text_same(later->role.role, stop->role.role);
     default:
-        return 0;
+        return true;
     }
 }
 
@@ -73,9 +83,10 @@ static bool may_replace(const struct event *later, const struct event *stop)
 static enum tally_err note_undoing(void *context, const struct history_event *later)
 {
     const struct event *stop = context;
+    const bool may_undo = later->event.type == stop->type ? may_replace(&later->event, stop)
+                                                          : may_give_back(&later->event, stop);
 
-    if (later->event.type != stop->type) return TALLY_E_CONFLICT;
-    return may_replace(&later->event, stop) ? TALLY_E_CONFLICT : TALLY_OK;
+    return may_undo ? TALLY_E_CONFLICT : TALLY_OK;
 }
 
 /* The same for an event that has made the artifact of a retired deployment live again. */
@@ -100,21 +111,21 @@ enum tally_err stop_find_undoing(struct cluster cluster, const struct event *sto
      * endpoint can end a breach. */
     const bool anywhere =
         (is_result && stop_is_stated(stop)) || stop->type == EVENT_MONITORING_REPORTED;
-    const struct tally_log_query later[] = {
-        {.from = index + 1, .subject = stop->subject, .type = opposite_of(stop->type)},
-        {.from = index + 1, .subject = stop->subject, .type = EVENT_CORRECTION_RECORDED},
-        {.from = index + 1, .subject = anywhere ? NULL : stop->subject, .type = stop->type},
-    };
-    enum tally_err err = TALLY_OK;
+    struct tally_log_query later = {.from = index + 1, .subject = stop->subject};
 
     if (stop->type == EVENT_DEPLOYMENT_RETIRED && !looked_up)
-        err = history_scan_query(
-            cluster, &(struct tally_log_query){.from = index + 1, .subject = stop->subject},
-            note_return, (void *)&stop->deployment.manifest_root, diag);
-    for (size_t i = 0; i < COUNT(later) && err == TALLY_OK; i++)
-        if (later[i].type != 0)
-            err = history_scan_query(cluster, &later[i], note_undoing, (void *)stop, diag);
-    return err;
+        TRY(history_scan_query(cluster, &later, note_return,
+                               (void *)&stop->deployment.manifest_root, diag));
+    for (size_t i = 0; i < COUNT(opposites); i++) {
+        if (opposites[i].stop != stop->type) continue;
+        later.type = opposites[i].permission;
+        TRY(history_scan_query(cluster, &later, note_undoing, (void *)stop, diag));
+    }
+    later.type = EVENT_CORRECTION_RECORDED;
+    TRY(history_scan_query(cluster, &later, note_undoing, (void *)stop, diag));
+    later.type = stop->type;
+    if (anywhere) later.subject = NULL;
+    return history_scan_query(cluster, &later, note_undoing, (void *)stop, diag);
 }
 
 /* Returns TALLY_E_CONFLICT if the result, with a new id, would be a failure or a breach. */
@@ -186,6 +197,14 @@ enum tally_err stop_find_ended_miss(struct cluster cluster, const struct event *
     return undone == TALLY_E_CONFLICT ? err : undone;
 }
 
+enum tally_err stop_find_end(struct cluster cluster, const struct event *event, uint64_t index,
+                             struct arena *arena, struct tally_diag *diag)
+{
+    if (!stop_must_stand(event)) return TALLY_OK;
+    return stop_is_stated(event) ? stop_find_undoing(cluster, event, index, false, diag)
+                                 : stop_find_ended_miss(cluster, event, index, arena, diag);
+}
+
 /* Ends the scan with TALLY_E_CONFLICT, unless the stop revokes another role. */
 static enum tally_err note_stop(void *context, const struct history_event *item)
 {
@@ -201,15 +220,18 @@ static enum tally_err note_stop(void *context, const struct history_event *item)
 enum tally_err permission_find_undoing(struct cluster cluster, const struct event *permission,
                                        uint64_t index, struct tally_diag *diag)
 {
-    static const enum event_type stops[] = {EVENT_DATASET_QUARANTINED,
-                                            EVENT_PRINCIPAL_SUSPENDED, EVENT_ROLE_REVOKED,
-                                            EVENT_VERSION_QUARANTINED};
+    static const struct opposite pairs[] = {
+        {EVENT_DATASET_QUARANTINED, EVENT_DATASET_RELEASED},
+        {EVENT_PRINCIPAL_SUSPENDED, EVENT_PRINCIPAL_REINSTATED},
+        {EVENT_ROLE_REVOKED, EVENT_ROLE_GRANTED},
+        {EVENT_VERSION_QUARANTINED, EVENT_VERSION_RELEASED},
+    };
 
-    for (size_t i = 0; i < COUNT(stops); i++) {
+    for (size_t i = 0; i < COUNT(pairs); i++) {
         const struct tally_log_query later = {
-            .from = index + 1, .subject = permission->subject, .type = stops[i]};
+            .from = index + 1, .subject = permission->subject, .type = pairs[i].stop};
 
-        if (opposite_of(stops[i]) == permission->type)
+        if (pairs[i].permission == permission->type)
             return history_scan_query(cluster, &later, note_stop, (void *)permission, diag);
     }
     return TALLY_OK;

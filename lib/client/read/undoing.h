@@ -27,6 +27,10 @@ TALLY_NODISCARD enum tally_err stop_find_ended_miss(struct cluster cluster,
                                                     const struct event *result, uint64_t index,
                                                     struct arena *arena,
                                                     struct tally_diag *diag);
+/* Calls whichever of these two fits the event. For one that is no stop, it returns TALLY_OK. */
+TALLY_NODISCARD enum tally_err stop_find_end(struct cluster cluster, const struct event *event,
+                                             uint64_t index, struct arena *arena,
+                                             struct tally_diag *diag);
 /* Returns TALLY_E_CONFLICT, without a message, if the event with this index is a grant, a
  * reinstatement or a release, and a later stop has undone it. Other errors: those of
  * history_read(). */

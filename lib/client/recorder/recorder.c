@@ -229,7 +229,7 @@ static struct queued_event *queued_event_new(const struct event *event, bool own
     queued->context = context;
     queued->type = event->type;
     queued->is_stop = event_is_stop(event);
-    queued->is_stated_stop = queued->is_stop && stop_is_stated(event);
+    queued->is_stated_stop = stop_is_stated(event);
     if (!own) return queued;
     queued->event_size = size;
     memcpy(queued->event, event->bytes.data, size);

@@ -693,10 +693,7 @@ static enum tally_err check_repeated_stop(struct tally_service *service,
     enum tally_err err = arena_open(0, &arena);
 
     if (err == TALLY_OK) err = history_event(cluster, &queued->hash, arena, &stop, diag);
-    if (err == TALLY_OK)
-        err = queued->is_stated_stop
-                  ? stop_find_undoing(cluster, &stop.event, queued->index, false, diag)
-                  : stop_find_ended_miss(cluster, &stop.event, queued->index, arena, diag);
+    if (err == TALLY_OK) err = stop_find_end(cluster, &stop.event, queued->index, arena, diag);
     arena_close(arena);
     /* Metrics may be a pass, whose retry must work without read access. */
     if (!queued->is_stated_stop && (err == TALLY_E_ACCESS || err == TALLY_E_NOT_FOUND))
@@ -735,7 +732,7 @@ static enum tally_err take_receipt(struct tally_service *service,
         memcmp(receipt->event_hash, queued->hash.bytes, TALLY_HASH_BYTES) != 0)
         err = fail(diag, TALLY_E_MISMATCH, "a node sent the receipt of a different event");
     if (err == TALLY_OK) err = check_growth(service, receipt, result, diag);
-    if (err == TALLY_OK && queued->repeated && queued->is_stop)
+    if (err == TALLY_OK && queued->repeated && (queued->is_stop || queued->is_stated_stop))
         err = check_repeated_stop(service, queued, diag);
     if (err != TALLY_OK) {
         tally_receipt_free(receipt);

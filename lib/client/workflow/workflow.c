@@ -788,8 +788,10 @@ static enum tally_err find_stop_again(struct workflow_run *run)
     enum tally_err err = find_completes(run);
 
     if (err != TALLY_OK) return err;
-    /* These name no other target than their subject, whose head their own record has moved. */
-    if ((run->row->type == EVENT_VERSION_REVOKED || run->row->type == EVENT_VERSION_RETIRED) &&
+    /* These name no other target than their options do, and their own record has moved their
+     * subject's head. */
+    if ((run->row->type == EVENT_VERSION_REVOKED || run->row->type == EVENT_VERSION_RETIRED ||
+         run->row->type == EVENT_ALIAS_REMOVED) &&
         (run->completes || keeps_signatures(run)))
         return find_again(run);
     quiet.say = say_unless_absent;

@@ -44,6 +44,20 @@ def test_a_repeated_stop_fails_after_it_was_undone(
 
 
 @pytest.mark.usefixtures("adapter")
+def test_a_repeated_removal_fails_after_the_alias_was_set_again(
+    ledger: tally_ledger.Ledger,
+) -> None:
+    alias = {"model": "scorer", "alias": "returning"}
+    ledger.command("alias set", version="scorer/1", **alias)
+    removal = ledger.draft("alias remove", **alias)
+    assert ledger.record(removal).index == ledger.record(removal).index
+    ledger.command("alias set", version="scorer/1", **alias)
+    with pytest.raises(ConflictError, match="may have been undone"):
+        ledger.record(removal)
+    ledger.command("alias remove", **alias)
+
+
+@pytest.mark.usefixtures("adapter")
 def test_a_late_pass_is_reported_and_not_recorded_again(
     cluster: Cluster, ledger: tally_ledger.Ledger, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:

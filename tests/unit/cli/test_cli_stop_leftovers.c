@@ -24,6 +24,14 @@
 #define WITHDRAW   "withdraw m/1 --approval --key=val --environment="
 #define QUARANTINE "quarantine m/1 --cause=safety --key=ria"
 #define REVOKE     "revoke m/1 --cause=safety --key=ria --with=rob"
+#define ALIAS      "alias set m/1 --key=ann --alias="
+#define UNALIAS    "alias remove m --alias=best --key=ann"
+#define DELEGATE                                                                               \
+    "delegation grant --principal=ci --scope=model/m --expires=9d --events=train --key=ann"
+#define SERVICE                                                                                \
+    ("principal register --principal=ci --kind=service" ADMINS),                               \
+        ("principal update --principal=ci --responsible=ann" ADMINS)
+#define GRANT(role) ("role grant --principal=eve --role=" role ADMINS)
 
 enum loss { LOST_REQUEST, LOST_REPLY };
 
@@ -79,11 +87,8 @@ static const struct {
     {"evaluate retract m/1 --suite=s --cause=mistake --key=eve",
      .permit =
          {"evaluate m/1 --suite=s --category=safety --tests=paper --result=passed --key=eve"}},
-    {"delegation revoke --principal=ci --key=ann",
-     .permit = {"delegation grant --principal=ci --scope=model/m --expires=9d --events=train "
-                "--key=ann"},
-     .prepare = {("principal register --principal=ci --kind=service" ADMINS),
-                 ("principal update --principal=ci --responsible=ann" ADMINS)}},
+    {"delegation revoke --principal=ci --key=ann", .permit = {DELEGATE}, .prepare = {SERVICE}},
+    {UNALIAS, .permit = {ALIAS "best"}},
     {"role revoke --principal=eve --role=author" ADMINS,
      .permit = {"role grant --principal=eve --role=author" ADMINS}},
     {"principal suspend --principal=eve --cause=investigation" ADMINS,
@@ -212,6 +217,38 @@ START_TEST(a_signed_retirement_holds_until_its_artifact_returns)
 }
 END_TEST
 
+/* `unrelated` leaves the stop in force, and `undoing` gives the permission back. */
+static const struct {
+    const char *prepare[4], *stop, *unrelated, *undoing;
+} signed_stops[] = {
+    {{ALIAS "best"}, UNALIAS, ALIAS "other", ALIAS "best"},
+    {{REQUEST, APPROVE}, UNVOTE, ALIAS "other", APPROVE},
+    {{REQUEST}, "withdraw m/1 --key=ann", ALIAS "other", REQUEST},
+    {{SERVICE, DELEGATE},
+     "delegation revoke --principal=ci --key=ann",
+     ALIAS "other",
+     DELEGATE},
+    {{GRANT("author")},
+     "role revoke --principal=eve --role=author" ADMINS,
+     GRANT("auditor"),
+     GRANT("author")},
+};
+
+START_TEST(a_signed_stop_is_confirmed_only_while_it_stands)
+{
+    static const char repeat[] = "append r.pending --ack=committed";
+    char line[256];
+
+    (void)snprintf(line, sizeof line, "%s --out=r", signed_stops[_i].stop);
+    record_all(signed_stops[_i].prepare);
+    interrupt(LOST_REPLY, line);
+    records(signed_stops[_i].unrelated);
+    expect(0, repeat);
+    records(signed_stops[_i].undoing);
+    expect(TALLY_E_CONFLICT, repeat);
+}
+END_TEST
+
 START_TEST(a_stop_that_faults_names_another_way)
 {
     ledger_cluster.refuse = TALLY_E_FAULT;
@@ -239,6 +276,8 @@ int main(void)
     tcase_add_loop_test(cases, a_named_receipt_keeps_the_file_that_was_in_its_way, 0, 2);
     tcase_add_test(cases, an_unsent_rollback_yields_only_to_that_of_a_new_deployment);
     tcase_add_loop_test(cases, a_signed_retirement_holds_until_its_artifact_returns, 0, 2);
+    tcase_add_loop_test(cases, a_signed_stop_is_confirmed_only_while_it_stands, 0,
+                        COUNT(signed_stops));
     tcase_add_test(cases, a_stop_that_faults_names_another_way);
     suite_add_tcase(suite, cases);
     return check_main(suite);

@@ -88,7 +88,8 @@ static bool check_signers(const struct checking *checking, const struct event *e
  * could clear future failures. A wrong clock must not prevent a stop. */
 static bool check_time(const struct checking *checking, const struct event *event)
 {
-    return event->claimed_time_ms <= clock_wall_ms() + AHEAD_MS_MAX || stop_is_stated(event) ||
+    return event->claimed_time_ms <= clock_wall_ms() + AHEAD_MS_MAX ||
+           (event_is_stop(event) && stop_is_stated(event)) ||
            refusal_set(checking->refusal, 403, "time",
                        "the event's time is more than an hour ahead; check the clocks of the "
                        "job and of the signer");

@@ -16,7 +16,7 @@
 bool leftover_yields_to(const struct submit *submit, const struct event *event)
 {
     if (!submit->options.restarts) return false;
-    return submit->options.names_out ? stop_is_rebuilt(event) : event_is_stop(event);
+    return submit->options.names_out ? stop_is_rebuilt(event) : stop_must_stand(event);
 }
 
 enum tally_err leftover_pass_over(struct submit *submit, const char *holds, const char *remedy)
@@ -163,7 +163,7 @@ enum tally_err leftover_check(struct submit *submit, const struct tally_outcome 
 {
     /* A new event can be a repeat only through the client's own retry. */
     if (!submit->resumed && !submit->has_own_id) return TALLY_OK;
-    if (!event_is_stop(&submit->pending.event)) {
+    if (!stop_must_stand(&submit->pending.event)) {
         /* The command may only be a retry, which must not end the stop with a new event. */
         if (outcome->allowed && outcome->repeated && is_undone(submit, outcome->index))
             output_note(submit->output,

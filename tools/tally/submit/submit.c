@@ -849,7 +849,7 @@ static enum tally_err send_pending(struct submit *submit)
             if (err != TALLY_OK) return err;
             if (leftover_drop_undone(submit, &record)) return TALLY_E_CONFLICT;
             if (!submit->options.names_out && !submit->has_own_id &&
-                !event_is_stop(&submit->pending.event))
+                !stop_must_stand(&submit->pending.event))
                 output_note(output, "another signer has recorded this event, so this command "
                                     "only saves its receipt; if the event was undone since, "
                                     "run the command again");

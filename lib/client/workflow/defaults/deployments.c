@@ -140,6 +140,10 @@ enum tally_err find_alias(struct workflow_run *run)
 
     if (err == TALLY_OK && last != NULL && last->event.type == EVENT_ALIAS_SET)
         err = workflow_set_hash(run, "old_root", last->event.alias.new_root.bytes);
+    if (err == TALLY_OK && version == NULL && !workflow_has(run, "old_root"))
+        return context_failf(run->context, TALLY_E_NOT_FOUND,
+                             "%s has no alias %s, so there is nothing to remove", run->subject,
+                             out_text_in(run->payload, "alias"));
     if (err != TALLY_OK || version == NULL) return err; /* alias.removed */
     err = find_root(run, version, &root);
     return err == TALLY_OK ? workflow_set_hash(run, "new_root", root.bytes) : err;

@@ -3,11 +3,15 @@
  * An event waits for an absent signer only if the ledger requires that signature. No event
  * states an expected head, so the pending files stay valid in any order. */
 #include <jansson.h>
+#include <string.h>
 
 #include "auditor/status/denial.h"
 #include "auditor/status/effects.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
+#include "client/read/search.h"
 #include "command/offboard/offboard.h"
+#include "formats/event/json/event_json.h"
 #include "governance/rule_table/rules.h"
 
 /* The sets of signers, in the order in which they are tried. The actor alone can go on if the
@@ -82,6 +86,36 @@ static const char *remedy_of(struct offboard *offboard, const struct tally_outco
                          offboard->name);
 }
 
+/* Accepts a reinstatement, or a suspension with the actor and the payload of `context`. */
+static bool decides_repeat(void *context, const struct history_event *item)
+{
+    const struct event *wanted = context;
+    SCOPED(scoped_arena_close) struct arena *arena = arena_or_stop();
+
+    if (item->event.type == EVENT_PRINCIPAL_REINSTATED) return true;
+    json_auto_t *earlier = event_json_payload(&item->event, arena);
+    json_auto_t *payload = event_json_payload(wanted, arena);
+
+    return strcmp(item->event.actor, wanted->actor) == 0 && out_same(earlier, payload, "cause");
+}
+
+/* The ledger can record a further suspension, so only the actor's own, for the same cause,
+ * makes the step needless. After a failed search, the stop is tried. */
+static bool own_suspension_stands(struct submit *submit, struct event *wanted)
+{
+    const struct history_search search = {
+        .subject = wanted->subject,
+        .types = SEARCH_TYPES(EVENT_PRINCIPAL_SUSPENDED, EVENT_PRINCIPAL_REINSTATED),
+        .accept = decides_repeat,
+        .context = wanted};
+    const struct history_event *last = NULL;
+
+    return wanted->type == EVENT_PRINCIPAL_SUSPENDED &&
+           search_first(cluster_of(submit->client), &search, submit->arena, &last, NULL) ==
+               TALLY_OK &&
+           last != NULL && last->event.type == EVENT_PRINCIPAL_SUSPENDED;
+}
+
 static struct prediction predict(struct offboard *offboard, const struct offboard_step *step,
                                  enum signers which, struct submit *submit)
 {
@@ -97,7 +131,8 @@ static struct prediction predict(struct offboard *offboard, const struct offboar
                                     .why = region_strdup(offboard->region, diag.text)};
 
     if (err != TALLY_OK) return prediction;
-    prediction.already = fails(&result->outcome, RULE_SUSPENDED_ALREADY);
+    prediction.already = fails(&result->outcome, RULE_SUSPENDED_ALREADY) ||
+                         own_suspension_stands(submit, &event);
     if (result->outcome.allowed) {
         prediction.effects = cli_keep(offboard->cli, effects_json(result->effects));
     } else {
