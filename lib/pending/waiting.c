@@ -235,6 +235,9 @@ enum tally_err waiting_send(const struct waiting_source *source, struct batch_fi
                                             &source->ledger_id, ROUTE, body, &reply, diag);
 
     if (err == TALLY_OK) err = parse_file(reply, file->region, &kept, diag);
+    if (err == TALLY_OK)
+        tally_diag_set(diag, "%s",
+                       out_text_in(json_object_get(reply, "dropped_before"), "reason"));
     json_decref(body);
     json_decref(reply);
     if (err != TALLY_OK) return err;
@@ -242,4 +245,20 @@ enum tally_err waiting_send(const struct waiting_source *source, struct batch_fi
         return fail(diag, TALLY_E_MISMATCH, "the server has answered with other events");
     batch_file_merge(file, &kept);
     return TALLY_OK;
+}
+
+enum tally_err waiting_drop(const struct waiting_source *source, struct tally_hash hash,
+                            const char *cause, json_t **ret_notice, struct tally_diag *diag)
+{
+    char route[sizeof ROUTE "/" + 2 * (size_t)TALLY_HASH_BYTES];
+    json_auto_t *body = json_pack("{s:s}", "cause", cause);
+    struct documents_outcome outcome;
+
+    if (body == NULL) return TALLY_E_NO_MEMORY;
+    (void)snprintf(route, sizeof route, ROUTE "/%s", OUT_HEX(hash.bytes));
+    const enum tally_err err =
+        documents_ask_server_noting(source->credentials, source->documents, &source->ledger_id,
+                                    route, body, ret_notice, &outcome, diag);
+
+    return outcome.status == 404 ? TALLY_E_NOT_FOUND : err;
 }

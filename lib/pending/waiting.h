@@ -17,7 +17,22 @@ enum {
     SIGNATURE_REQUEST_SIZE_MAX = 64 * 1024, /* bytes of a .pending file and its comment */
     SIGNATURE_REQUEST_DAYS = 14,            /* from the event's claimed time */
     SIGNATURE_REQUEST_LIFE_MS = SIGNATURE_REQUEST_DAYS * 24 * 3600 * 1000,
+    /* The notices of events that the server has dropped. */
+    SIGNATURE_NOTICES_MAX = 256,
+    SIGNATURE_NOTICES_PER_ACTOR = 32,
 };
+constexpr uint64_t SIGNATURE_NOTICE_LIFE_MS = UINT64_C(30) * 24 * 3600 * 1000;
+
+/* The `cause` of a notice. */
+#define DROP_DENIED    "denied"
+#define DROP_EXPIRED   "expired"
+#define DROP_DECLINED  "declined"
+#define DROP_WITHDRAWN "withdrawn"
+
+/* The server keeps no signed event from being recorded, and every message must say so. */
+#define DROP_LEAVES_FILES                                                                      \
+    "signatures stay valid, so a copy of the .pending file can still be completed and "        \
+    "recorded"
 
 struct json_t;
 
@@ -64,11 +79,21 @@ TALLY_NODISCARD enum tally_err waiting_comment(const struct json_t *item,
 
 /* Gives the server a partly signed file, and adds to it the signatures that the server has. If
  * it is then complete, the caller must record it. `comment` has no `data` if there is none.
+ * After a success, `diag` says why the server had dropped the event before, or is empty.
  * Errors: TALLY_E_MISMATCH (the server keeps other events), and those
  * of batch_file_parse() and documents_ask_server(). */
 TALLY_NODISCARD enum tally_err waiting_send(const struct waiting_source *source,
                                             struct batch_file *file,
                                             const struct document *comment,
+                                            struct tally_diag *diag);
+
+/* Has the server drop an event in the name of the credential's owner, and returns its new,
+ * unverified notice. `cause` is DROP_WITHDRAWN or DROP_DECLINED. Errors: TALLY_E_NOT_FOUND (the
+ * server has no such event), TALLY_E_ACCESS (the caller is not its actor, or not its signer),
+ * and those of documents_ask_server(). */
+TALLY_NODISCARD enum tally_err waiting_drop(const struct waiting_source *source,
+                                            struct tally_hash hash, const char *cause,
+                                            struct json_t **ret_notice,
                                             struct tally_diag *diag);
 
 #endif

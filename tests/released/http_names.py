@@ -8,7 +8,7 @@ import http
 import pathlib
 import re
 
-from support import SOURCE, check, run, until
+from support import SOURCE, check, good, run, until
 
 API = """/v1/health /v1/ledger /v1/openapi.json /v1/status?environment=production /v1/live?environment=production
     /v1/pending /v1/subjects?name=model/fine /v1/records?from=1&limit=2 /v1/records/{index} /v1/receipts/{index}
@@ -75,6 +75,18 @@ def posts(services, facts, note):
     yield "witness", "/add-checkpoint", f"old {note.splitlines()[1]}\n\n{note}".encode()
 
 
+def withdrawal(services):
+    """The line of the one route that needs a person's own token."""
+    token = pathlib.Path("author.token")
+    if not token.exists():
+        options = "--tokens=gateway.tokens", "--name=author", "--access=full"
+        token.write_text(good("tally", "gateway", "token", *options).out)
+    waiting = services.request("gateway", "/v1/signature-requests").json()["items"][-1]["event_hash"]
+    response = services.request("gateway", f"/v1/signature-requests/{waiting}", {"cause": "withdrawn"}, token=token)
+    check(response.status == http.HTTPStatus.OK, response.text)
+    return f"gateway POST /v1/signature-requests/{{hash}}: {response.status} {response.media_type}"
+
+
 def resources(services):
     """The lines of each list and of its newest item. The item of an empty list does not exist."""
     for server in API_SERVERS:
@@ -138,6 +150,7 @@ def routes(services, facts):
         response = services.request(server, target, body, method)
         check(response.status == http.HTTPStatus.OK, f"{route}: status {response.status}\n{response.text}")
         lines.append(f"{route}: {response.status} {response.media_type}")
+    lines.append(withdrawal(services))
     check_complete(services, lines)
     return lines
 

@@ -570,6 +570,22 @@ def a_signature_at_the_same_time_is_not_lost(person):
     check(len(events("version.revoked", 4)[0]["signers"]) == 3, "the revocation lacks a signature")
 
 
+def a_dropped_decision_stays_on_the_overview(person):
+    request_version(9)
+    person.browser.ask("import('./sign/identity.js').then(({ remember }) => remember('bob'))")
+    line = "revoke --key=bob --version=scorer/9 --cause=age"
+    tally(line, "--with=carol.pub", "--out=lapse", status=25)
+    entry = post_file("lapse.pending")
+    person.visit("", "#unsigned")
+    person.click("[data-action=withdraw-signature]")
+    person.step("drop", "can still be completed")
+    person.click("#confirm-drop")
+    person.step("refused", f"tally sign {entry['event_hash']} --withdraw")  # this console does not know its reader
+    tally(line, "--with=carol")
+    person.visit("", "#dropped")
+    person.sees("#dropped", "dropped", "has not taken effect", "would deny")
+
+
 def effects_come_before_the_prompt(person):
     def shows(selector, *texts):
         person.sees(selector, "effects", *texts)
@@ -677,6 +693,7 @@ def main():
         a_stop_needs_no_dry_run_and_no_store(person)
         a_batch_is_shown_whole_and_no_passkey_signs_it(person)
         a_signature_at_the_same_time_is_not_lost(person)
+        a_dropped_decision_stays_on_the_overview(person)
         other_sites_cannot_post()
         good("tally", "audit")
         thrown = [text for text in browser.complaints if "Failed to load resource" not in text]

@@ -21,7 +21,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-from runner.http_api import Client, sandbox
+from runner.http_api import Client, sandbox, token
 from runner.serving_story import record, serve_version
 from support import check, good, run, until
 
@@ -29,7 +29,8 @@ ROUTE = "/v1/signature-requests"
 ADDRESS = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3)) + ":7800"
 FOLDER = Path("state/signature-requests")
 PER_ACTOR, DAY_MS = 16, 86_400_000
-NOT_FOUND, MISMATCH, SIGNERS = 7, 15, 25
+NOTICES_PER_ACTOR = 32
+NOT_FOUND, CONFLICT, MISMATCH, SIGNERS, ACCESS = 7, 13, 15, 25, 32
 STORE = f"--documents=http://{ADDRESS}/"
 
 
@@ -42,7 +43,7 @@ def server():
         for name in ("alice", "carol")
     ]
     config = {"cluster": [os.environ["TALLY_CLUSTER"]], "trust": os.environ["TALLY_TRUST"], "state": "state"}
-    config |= {"listen": ADDRESS, "access": {"anonymous": "full"}, "notify": {"targets": targets}}
+    config |= {"listen": ADDRESS, "access": {"anonymous": "full", "tokens": "tokens"}, "notify": {"targets": targets}}
     Path("server.yaml").write_text(json.dumps(config), encoding="utf-8")
     with subprocess.Popen(["tally", "serve", "--config=server.yaml"], stdout=subprocess.PIPE) as process:
         try:
@@ -79,6 +80,10 @@ def post(client, file, status=200, says="", **more):
 
 def listed(client):
     return client.ask(ROUTE).json()["items"]
+
+
+def dropped(client):
+    return client.ask(ROUTE).json()["dropped"]
 
 
 def only_the_actor_can_ask(client, file):
@@ -143,6 +148,14 @@ def the_number_is_limited(client):
     path.write_text(json.dumps(json.loads(path.read_bytes()) | {"expires_ms": 1}), encoding="utf-8")
     post(client, extra)
     check(not path.exists(), "an expired event is kept")
+    notice = dropped(client)[-1]
+    check((notice["event_hash"], notice["cause"]) == (path.stem, "expired"), notice)
+
+    for number in range(NOTICES_PER_ACTOR):
+        other = notice | {"event_hash": f"{number:064x}", "expires_ms": notice["expires_ms"] + 1}
+        (FOLDER / f"{number:064x}.dropped").write_text(json.dumps(other), encoding="utf-8")
+    by_key(client, "bob").ask(f"{ROUTE}/{listed(client)[1]['event_hash']}", {"cause": "withdrawn"})
+    check([one["actor"] for one in dropped(client)].count("principal/bob") == NOTICES_PER_ACTOR, "the notices grow")
 
 
 def tally(line, status=0, says=""):
@@ -178,6 +191,8 @@ def a_shell_lists_and_signs(client):
     [item] = result["items"]
     check(result["covered"] and item["signed_by"] == ["principal/bob"] and item["command"] in page, result)
     check(not waiting(f"--key=bob {STORE}")["items"] and waiting(f"--key=bob --all {STORE}")["items"], "the actor")
+    page = tally(f"pending --key=bob {STORE}").out
+    check("version.revoked" in page and "--withdraw" in page and waiting(f"--key=bob {STORE}")["signed"], page)
     other = waiting(f"--key=alice --all {STORE}")
     check(not other["items"] and not other["covered"], f"a key reads an event that does not name it: {other}")
     check("nothing is" not in tally(f"pending --key=alice --all {STORE}").out, "another person's event waits")
@@ -193,6 +208,51 @@ def a_shell_lists_and_signs(client):
     check(run("tally", "check", "--version=scorer/2", "--environment=production").status, "the version may still run")
     tally(f"documents get {comment} --key=carol {STORE} --out=comment")
     tally(command, says="is already record")
+    tally(f"{sign} --key=bob --withdraw", CONFLICT, "cannot be withdrawn")
+    Path("paper").write_text("It was a mistake.", encoding="utf-8")
+    record("override --subject=model/scorer/version/2 --file=paper --key=bob --with=carol")
+    tally(command, CONFLICT, "may have been undone")
+
+
+def the_parties_can_drop_an_event(client, tokens):
+    file = note("dropped")
+    digest = post(client, file)["event_hash"]
+    sign, route = f"sign {digest} {STORE}", f"{ROUTE}/{digest}"
+    client.ask(route, {"cause": "declined"}, 403)
+    for key, option in ("alice", "decline"), ("alice", "withdraw"), ("carol", "withdraw"), ("bob", "decline"):
+        tally(f"{sign} --key={key} --{option}", ACCESS, "can " + option)
+    tally(f"sign {'0' * 64} {STORE} --key=bob --withdraw", NOT_FOUND)
+    Client(ADDRESS, tokens["portal"]).ask(route, {"cause": "declined"}, 403)
+    notice = Client(ADDRESS, tokens["carol"]).ask(route, {"cause": "declined"}).json()
+    repeated = tally(f"{sign} --key=carol --decline --json", says="can still be completed").json()
+    check(repeated == notice and notice["by"] == "principal/carol", repeated)
+    check(not listed(client) and not waiting(f"--key=alice --all {STORE}")["dropped"], "a stranger sees the notice")
+    tally(f"pending --key=bob {STORE}", says="because principal/carol declined it")
+    tally(f"{sign} --key=carol", NOT_FOUND, "declined it")
+    post(client, file, 409, "declined it")
+    tally(f"append note.json --key=bob --with=carol.pub --out=dropped {STORE}", SIGNERS, "declined it")
+    check(listed(client) and not dropped(client), "the actor cannot ask again")
+
+    tally(waiting(f"--key=bob {STORE}")["signed"][0]["drop_command"].removeprefix("tally "), says="withdrew it")
+    signed_copy(file, "carol")
+    post(client, file, 409, "withdrew it")
+    check(not listed(client) and not waiting(f"--key=bob {STORE}")["dropped"], "a withdrawn event is shown")
+    record("append copy.pending")
+    check(not dropped(client), "a recorded event is said to have no effect")
+
+
+def the_actor_learns_of_a_denial(client):
+    good("tally", "keygen", "--name=away", "--out=away")
+    record("principal register --key=alice --with=bob --principal=away --kind=human")
+    record("key enrol --key=alice --with=bob --principal=away --public-key=away.pub")
+    digest = post(client, note("lapsing", "--key=alice --with=away.pub"))["event_hash"]
+    record("key revoke --key=alice --with=bob --principal=away --public-key=away.pub")
+    [message] = until(lambda: [one for one in told("alice") if one["data"]["event_hash"] == digest], "it is told")
+    check(message["data"]["cause"] == "denied" and "revoked" in message["text"], message)
+    [notice] = waiting(f"--key=alice {STORE}")["dropped"]
+    check("revoked" in notice["denial"] and notice["denial"] in tally(f"pending --key=alice {STORE}").out, notice)
+    tally(notice["drop_command"].removeprefix("tally "))
+    check(not waiting(f"--key=alice {STORE}")["dropped"], "the notice stays")
 
 
 def three_sign_in_turn(client):
@@ -415,6 +475,7 @@ def a_restore_keeps_what_still_waits():
 def main():
     with sandbox():
         serve_version(1, "north")
+        tokens = {name: token(name, "full") for name in ("carol", "portal")}
         file = start("revoke", "revoke --key=bob --with=carol.pub --version=scorer/1 --cause=safety")
         with server() as client:
             only_the_actor_can_ask(client, file)
@@ -447,6 +508,8 @@ def main():
         with server() as client:
             the_largest_policy_waits(client)  # the key's first request
             a_shell_lists_and_signs(client)
+            the_parties_can_drop_an_event(client, tokens)
+            the_actor_learns_of_a_denial(client)
             three_sign_in_turn(client)
             an_undone_grant_is_requested_again(client)
             a_batch_is_one_entry(client)

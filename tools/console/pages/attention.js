@@ -138,24 +138,27 @@ const allowedRecords = async (subject) => (await every({ subject })).filter((row
 
 /**
  * Returns the events that wait for a signature, each with its file, its decoded events and any comment.
- * `event` is the first of `events`, of which only a batch has several.
+ * `event` is the first of `events`, of which only a batch has several. `dropped` has the notices of the events that the
+ * server has dropped, unless their actor withdrew them.
  * @param {string} principal The reader's id, or "".
  * @param {{what: string, message: string}[]} failures Receives the reader's events that are outside the scope.
  */
 export async function signatureRequests(principal, failures) {
-  const { items, out_of_scope: hidden = [] } = await askRoute('signature-requests');
+  const { items, out_of_scope: hidden = [], dropped = [] } = await askRoute('signature-requests');
   for (const { subject, actor, waiting_for: waiting } of hidden)
     if (waiting.includes(`principal/${principal}`))
       failures.push({
         what: `an event about ${subject} that waits for your signature`,
         message: `it is outside your scope, so ask ${actor} for its link.`,
       });
-  return items.map((/** @type {Json} */ { pending, comment, waiting_for: waiting, expires }) => {
+  const entries = items.map((/** @type {Json} */ item) => {
+    const { event_hash: hash, pending, comment, signed_by: signed, waiting_for: waiting, expires } = item;
     const file = fromBase64(pending) ?? new Uint8Array();
     const attached = comment && { salt: unhex(comment.salt, 32), content: fromBase64(comment.content) };
     const events = unverifiedEvents(schemaNow(), file);
-    return { file, event: events[0], events, comment: attached, waiting, expires };
+    return { hash, file, event: events[0], events, comment: attached, signed, waiting, expires };
   });
+  return { entries, dropped: dropped.filter((/** @type {Json} */ notice) => notice.cause !== 'withdrawn') };
 }
 
 const STUCK_LISTED_MS = 14 * 86_400_000;
@@ -197,7 +200,7 @@ export async function readAttention(principal) {
   const failures = [];
   const attempt = (/** @type {string} */ what, /** @type {Promise<Json>} */ query) =>
     query.catch((error) => void failures.push({ what, message: error.message }));
-  const [status, due, inbox, incidents, outlook, unsigned = [], now = Date.now()] = await Promise.all([
+  const [status, due, inbox, incidents, outlook, signatures, now = Date.now()] = await Promise.all([
     attempt('what is serving, and whether it may run', readStatus()),
     attempt('the deadlines', askJson('deadlines')),
     attempt('the open requests', askJson('inbox', { principal })),
@@ -208,8 +211,13 @@ export async function readAttention(principal) {
   ]);
   /** @type {Json[]} */
   const serving = status?.serving ?? [];
+  /** @param {Json} notice */
+  const concernsReader = ({ actor, signed_by: signed }) =>
+    !principal || !actor || signed.includes(`principal/${principal}`);
   const concerns = {
     failures,
+    /** @type {Json[]} */
+    dropped: (signatures?.dropped ?? []).filter(concernsReader),
     impossibleStops: outlook?.impossible_stops ?? [],
     stopped: serving.filter((row) => row.may_run !== true),
     mismatches: serving.filter((row) => row.differs),
@@ -228,5 +236,6 @@ export async function readAttention(principal) {
   const hasDeadline = ({ subject, due: time }) =>
     concerns.deadlines.some((one) => one.subject === subject && Math.abs(one.due - Date.parse(time)) < 1000);
   const tasks = (inbox?.others ?? []).filter((/** @type {Json} */ task) => !hasDeadline(task));
+  const unsigned = signatures?.entries ?? [];
   return { ...concerns, now, serving, inbox, stuck, tasks, unsigned, recovery, outlook, allClear };
 }

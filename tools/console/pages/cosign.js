@@ -1,5 +1,6 @@
 // The co-signing page. It reads an event that needs several signatures from a .pending file, or from a link that holds
 // the same bytes in its fragment, which a browser sends to no server.
+import { askRoute } from '../api.js';
 import { provenQuarantine, quarantineNote } from '../sign/assessments.js';
 import { termsNote } from '../sign/authority.js';
 import { equal, fromBase64, hex, refuse, toBase64 } from '../verify/bytes.js';
@@ -97,7 +98,8 @@ async function prospectOf({ bytes, event, hash }) {
   if (found) {
     const link = h.a({ href: `#/record/${found.index}` }, `record ${found.index}`);
     const title = found.allowed ? 'This event is already recorded' : 'The ledger has denied this event';
-    return { obstacle: callout(found.allowed ? 'success' : 'danger', title, h.p('It is ', link, '.')) };
+    const since = ['A later event may have ended its effect, so see the present state of ', subjectLink(event.subject), '.'];
+    return { obstacle: callout(found.allowed ? 'info' : 'danger', title, h.p('It is ', link, '. ', found.allowed && since)) };
   }
   const root = event[event.chosen].manifest_root;
   if (
@@ -111,6 +113,13 @@ async function prospectOf({ bytes, event, hash }) {
   if (status === 200) return body.verdict === 'allow' ? { expected: body } : { obstacle: foreseenDenial(body) };
   if (status !== 400 && status !== 409) return {};
   return { obstacle: callout('warning', 'The ledger would not accept this event', h.p(sentenceOf(body.detail))) };
+}
+
+/** A link or a file outlives the request on the server. @param {Pending} pending */
+async function dropNote({ hash }) {
+  const { dropped = [] } = await askRoute('signature-requests').catch(() => ({}));
+  const notice = dropped.find((/** @type {Message} */ one) => one.event_hash === hex(hash) && one.by);
+  return notice && callout('warning', `The server has dropped this request, because ${notice.reason}`, h.p('Ask its first signer before you sign.'));
 }
 
 /**
@@ -183,14 +192,16 @@ async function eventView(text, attached) {
     const bytes = bytesOf(attached);
     pending.comment = { salt: bytes.subarray(0, 32), content: bytes.subarray(32) };
   }
-  const [owners, comment, reference, { obstacle, expected = {} }] = await Promise.all([
+  const [owners, comment, reference, dropped, { obstacle, expected = {} }] = await Promise.all([
     provenSigners(pending.event),
     commentOf(pending),
     referenceNote(pending.event),
+    dropNote(pending),
     prospectOf(pending),
   ]);
   const unseen = (pending.event.commitments?.length ?? 0) > (comment === undefined ? 0 : 1);
   const notes = [
+    dropped,
     reference,
     unseen &&
       callout(

@@ -116,9 +116,9 @@ function waitingItem({ file, event, comment, waiting }) {
 async function waitingCard({ subject, about, opened, responses, versions }) {
   /** @type {{what: string, message: string}[]} */
   const hidden = [];
-  const entries = await signatureRequests(me(), hidden).catch((error) => {
+  const { entries } = await signatureRequests(me(), hidden).catch((error) => {
     hidden.push({ what: 'the events that wait for a signature', message: error.message });
-    return [];
+    return { entries: [] };
   });
   const subjects = new Set([subject, about, ...versions.keys(), ...responses.map((row) => row.subject)]);
   const own = entries.filter(

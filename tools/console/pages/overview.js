@@ -5,6 +5,7 @@ import { shortfalls } from '../ui/concerns.js';
 import { readAttention, reviewAddress } from './attention.js';
 import { extentText, mentionsOfWarnings, refusalOf, shareText } from './affected.js';
 import { causeList, command } from './causes.js';
+import { dropButton } from '../sign/drop.js';
 import { groupsOf } from '../ui/groups.js';
 import { longList } from '../ui/long-list.js';
 import { me, remember } from '../sign/identity.js';
@@ -221,7 +222,7 @@ function requestSections(requests) {
 }
 
 /** @param {Json} entry @param {boolean} mine */
-function unsignedItem({ file, event, events, comment, waiting, expires }, mine) {
+function unsignedItem({ hash, file, event, events, comment, signed, waiting, expires }, mine) {
   const href = cosignAddress(file, comment);
   const proposal = events.length > 1 ? `${events.length} events with one signature` : `to ${actOf(event)}`;
   const title = `${person(event.actor)} ${event.actor ? 'proposes' : 'propose'} ${proposal}`;
@@ -232,9 +233,25 @@ function unsignedItem({ file, event, events, comment, waiting, expires }, mine) 
       events.length > 1 && h.ol(events.map((/** @type {Json} */ one) => h.li(capitalised(actOf(one))))),
       h.p({ class: 'quiet' }, `It has no effect without the signature of ${names}. It is listed at the latest until `, moment(expires), '.'),
     ],
-    h.a({ href, class: mine ? 'button primary' : 'button', 'aria-label': `Review: ${title}` }, 'Review'),
+    h.div(
+      { class: 'row' },
+      h.a({ href, class: mine ? 'button primary' : 'button', 'aria-label': `Review: ${title}` }, 'Review'),
+      dropButton(hash, event.actor, [...signed, ...waiting]),
+    ),
   );
 }
+
+/** @param {Json} notice */
+const droppedItem = ({ event_hash: hash, type, subject, actor, reason, denial, dropped }) =>
+  item(
+    h.h3(`${type} of `, subjectLink(subject), ` by ${person(actor)} has not taken effect`),
+    [
+      h.p('The server dropped it at ', moment(dropped), ', because ', prose(reason), '.'),
+      denial && h.p(prose(capitalised(denial)), '.'),
+      h.p({ class: 'quiet' }, 'Start again if it is still needed. Its actor removes this notice by withdrawing it.'),
+    ],
+    dropButton(hash, actor, [actor]),
+  );
 
 /** @param {Json[]} entries The events that wait for a signature. */
 function unsignedSections(entries) {
@@ -388,6 +405,7 @@ export async function overviewPage() {
       (one) => deadlineItem(one, now, inbox?.requests ?? []),
       deadlineTotals(deadlines),
     ),
+    section({ id: 'dropped', tone: 'warning', title: 'Dropped without all signatures' }, found.dropped, droppedItem),
     unsignedSections(found.unsigned),
     inbox && requestSections(inbox.requests),
     section({ id: 'incidents', title: 'Open incidents' }, found.incidents, (one) => incidentItem(one, serving)),

@@ -186,7 +186,7 @@ export function statement(pending, owners, { signer, comment, notes, concerns, e
     { class: 'statement' },
     h.p({ class: 'sentence' }, sentence),
     MEANINGS[chosen] && h.p(MEANINGS[chosen]),
-    othersFollow && h.p('The other signers can complete this decision later, and you cannot withdraw your signature.'),
+    othersFollow && h.p('The other signers can complete this decision later. You can take it off their overview, but you cannot withdraw your signature.'),
     concerns,
     expected && [effectsView(expected), otherVersions(pending.event, expected)],
     notes,

@@ -47,6 +47,7 @@ static const struct route *const routes[] = {
     &route_warnings,
     &route_signature_requests,
     &route_request_signatures,
+    &route_drop_signature_request,
     &route_health,
     &route_openapi,
     &route_impact,

@@ -69,7 +69,8 @@ extern const struct route route_health, route_openapi, route_ledger, route_statu
     route_command, route_draft, route_dry_run, route_batch, route_upload_dry_run,
     route_command_dry_run, route_draft_dry_run, route_batch_dry_run;
 extern const struct route route_named_draft, route_named_draft_dry_run, route_warnings;
-extern const struct route route_signature_requests, route_request_signatures;
+extern const struct route route_signature_requests, route_request_signatures,
+    route_drop_signature_request;
 extern const struct route route_impact, route_stops, route_inventory, route_inventory_csv;
 extern const struct route route_service_periods, route_document_batch, route_rpc;
 extern const struct route route_decision;

@@ -1,14 +1,13 @@
-/* The routes that keep and list events that wait for a further signature. */
+/* The routes that keep, list and drop events that wait for a further signature. */
 #include <jansson.h>
 #include <string.h>
 
-#include "auditor/status/denial.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/scoped.h"
 #include "base/text/base64.h"
 #include "base/text/text.h"
-#include "client/stops.h"
 #include "crypto/hash.h"
 #include "formats/event/event_inputs.h"
 #include "formats/event/event_leaks.h"
@@ -18,9 +17,9 @@
 #include "server/api/erased.h"
 #include "server/api/guard.h"
 #include "server/api/key_callers.h"
-#include "server/api/member_words.h"
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
+#include "server/api/signature_sweep.h"
 #include "server/api/uploads.h"
 #include "server/api/write_request.h"
 #include "server/api/writer.h"
@@ -32,90 +31,6 @@ enum { HOUR_MS = 3600 * 1000 };
 static size_t decoded_size(const char *text)
 {
     return base64_decoded_size(text, strlen(text));
-}
-
-static enum tally_err try_event(struct call *call, const struct batch_file *file, uint32_t at,
-                                json_t **ret_rules)
-{
-    const struct event *event = &file->events[at];
-    const struct tally_ask_result *result = NULL;
-    enum tally_err err = tally_client_ask(call->client, event->bytes.data, event->bytes.size,
-                                          &result, &call->diag);
-
-    if (stop_waits_untried(event, err)) return TALLY_OK;
-    if (err != TALLY_OK) return err;
-    const struct tally_outcome outcome =
-        batch_file_outcome(file->events, at, &result->outcome, file->region);
-    const char *name = file->count == 1
-                           ? "the event"
-                           : region_printf(file->region, "event %u of the batch (%s)", at + 1,
-                                           event_type_name(event->type));
-
-    if (outcome.repeated)
-        err = call_fail(call, TALLY_E_CONFLICT,
-                        "%s is already recorded, and needs no further signature", name);
-    else if (!outcome.allowed)
-        err =
-            call_fail(call, TALLY_E_DENIED,
-                      "the ledger would deny %s even with all of its signatures; %s", name,
-                      ret_rules == NULL ? "a dry run gives the reason" : "see 'failed_rules'");
-    if (err == TALLY_E_DENIED && ret_rules != NULL)
-        *ret_rules =
-            member_words_rules(denial_json(call->client, call->arena, event, &outcome));
-    tally_client_result_free(result);
-    return err;
-}
-
-/* Asks whether the missing signatures would get every event recorded now. Errors:
- * TALLY_E_CONFLICT (one is recorded), TALLY_E_DENIED, and those of tally_client_ask(). If
- * `ret_rules` is not NULL, it receives the failed rules of a denial. */
-static enum tally_err check_prospect(struct call *call, const struct batch_file *file,
-                                     json_t **ret_rules)
-{
-    enum tally_err err = call_client(call);
-
-    for (uint32_t i = 0; i < file->count && err == TALLY_OK; i++)
-        err = try_event(call, file, i, ret_rules);
-    return err;
-}
-
-/* Is this error a verdict about the event, and not a failure to reach the nodes? */
-static bool is_final(enum tally_err err)
-{
-    return err == TALLY_E_DENIED || err == TALLY_E_CONFLICT || err == TALLY_E_UNKNOWN_KEY ||
-           err == TALLY_E_WRONG_LEDGER || err == TALLY_E_MALFORMED ||
-           err == TALLY_E_SIGNATURE || err == TALLY_E_SIGNERS;
-}
-
-/* Deletes the entries that no longer wait, and lists the others in an array of the call. */
-static enum tally_err sweep(struct call *call, json_t **ret_entries)
-{
-    struct signature_requests *store = call->api->signature_requests;
-    enum tally_err err = signature_requests_list(store, ret_entries, &call->diag);
-    json_t *entries = call_keep(call, *ret_entries);
-
-    for (size_t i = json_array_size(entries); i-- > 0 && err == TALLY_OK;) {
-        const json_t *entry = json_array_get(entries, i);
-        struct region *scratch = region_open();
-        struct batch_file file;
-
-        err = signature_entry_parse(entry, scratch, &file, &call->diag);
-        if (err == TALLY_OK) err = check_prospect(call, &file, NULL);
-        region_close(scratch);
-        if (err == TALLY_E_LEVEL) err = TALLY_OK; /* the entry stays, and blocks no stop */
-        if (!is_final(err)) continue;
-        signature_requests_remove(store, entry);
-        (void)json_array_remove(entries, i);
-        err = TALLY_OK;
-    }
-    return err;
-}
-
-enum tally_err routes_drop_settled(struct call *call)
-{
-    json_t *entries = NULL;
-
-    return sweep(call, &entries);
 }
 
 /* Outside the caller's scope, the file of an event with documents is left out too. Whoever
@@ -143,30 +58,130 @@ static enum tally_err add_entry(struct call *call, json_t *entry, json_t *list)
     return err;
 }
 
-static bool lists_caller(const struct call *call, const json_t *entry, const char *member)
+/* Returns the principal that the caller's credential belongs to, or NULL. */
+static const char *principal_of(struct call *call)
 {
-    JSON_EACH (json_object_get(entry, member), principal)
-        if (text_same(json_string_value(principal), call->caller.name)) return true;
+    if (key_callers_offered(call->api, call->request)) return call->caller.name;
+    if (call->caller.person[0] == '\0') return NULL;
+    return region_printf(call->region, "principal/%s", call->caller.person);
+}
+
+static bool lists(const json_t *item, const char *member, const char *principal)
+{
+    JSON_EACH (json_object_get(item, member), listed)
+        if (text_same(json_string_value(listed), principal)) return true;
     return false;
 }
 
-/* A key gives no right to read the ledger, so it gets only the events that name its owner as a
- * signer. */
+/* `item` is an entry or a notice. */
+static bool names_signer(const json_t *item, const char *principal)
+{
+    return lists(item, "signed_by", principal) || lists(item, "waiting_for", principal) ||
+           lists(item, "missing", principal);
+}
+
+/* A key gives no right to read the ledger, which a denial describes. Only the actor, who could
+ * have the denial recorded, needs to know it. */
+static json_t *notice_for_caller(struct call *call, const json_t *notice)
+{
+    json_t *copy = allocated(json_deep_copy(notice));
+
+    if (key_callers_offered(call->api, call->request) &&
+        !out_is(notice, "actor", call->caller.name))
+        (void)json_object_del(copy, "denial");
+    return copy;
+}
+
+/* Lists the notices in an array of the call. */
+static enum tally_err read_notices(struct call *call, json_t **ret_notices)
+{
+    TRY(signature_requests_notices(call->api->signature_requests, ret_notices, &call->diag));
+    (void)call_keep(call, *ret_notices);
+    return TALLY_OK;
+}
+
+/* A key gets only the events that name its owner as a signer. */
 static enum tally_err get_requests(struct call *call)
 {
-    json_t *entries = NULL, *list = json_pack("{s:[], s:[]}", "items", "out_of_scope");
+    json_auto_t *list = json_pack("{s:[], s:[], s:[]}", "items", "out_of_scope", "dropped");
     const bool by_key = key_callers_offered(call->api, call->request);
-    enum tally_err err = sweep(call, &entries);
+    json_t *entries = nullptr, *notices = nullptr;
 
+    TRY(signature_sweep(call, &entries));
+    TRY(read_notices(call, &notices));
     if (by_key) out_set_text(list, "only_for", call->caller.name);
-    for (size_t i = 0; i < json_array_size(entries) && err == TALLY_OK; i++) {
-        json_t *entry = json_array_get(entries, i);
+    JSON_EACH (entries, entry)
+        if (!by_key || names_signer(entry, call->caller.name))
+            TRY(add_entry(call, entry, list));
+    JSON_EACH (notices, notice)
+        if ((!by_key || names_signer(notice, call->caller.name)) &&
+            !signature_sweep_forgets(call, notice))
+            out_append(list, "dropped", notice_for_caller(call, notice));
+    return call_json(call, json_incref(list));
+}
 
-        if (!by_key || lists_caller(call, entry, "waiting_for") ||
-            lists_caller(call, entry, "signed_by"))
-            err = add_entry(call, entry, list);
-    }
-    return call_result(call, err, list);
+/* ---- withdrawing and declining -------------------------------------------------------- */
+
+/* Finds the entry or the notice of the event that the path names. */
+static enum tally_err find_item(struct call *call, const json_t **ret_item)
+{
+    const char *hash = call_text(call, "hash");
+    json_t *entries = nullptr, *notices = nullptr;
+
+    TRY(signature_sweep(call, &entries));
+    TRY(read_notices(call, &notices));
+    const json_t *notice = out_find(notices, "event_hash", hash);
+
+    *ret_item = notice != NULL && !signature_sweep_forgets(call, notice)
+                    ? notice
+                    : out_find(entries, "event_hash", hash);
+    if (*ret_item != NULL) return TALLY_OK;
+    return call_fail(call, TALLY_E_NOT_FOUND,
+                     "no event with this hash waits here; it may have been recorded");
+}
+
+static enum tally_err check_party(struct call *call, const json_t *item, const char *principal,
+                                  bool withdraws)
+{
+    if (withdraws && !out_is(item, "actor", principal))
+        return call_refuse(call, 403, "only the event's actor can withdraw it, and you are %s",
+                           principal);
+    if (!withdraws && (out_is(item, "actor", principal) || !names_signer(item, principal)))
+        return call_refuse(call, 403,
+                           "only a signer other than the event's actor can decline it, and "
+                           "you are %s",
+                           principal);
+    return TALLY_OK;
+}
+
+/* An event that is dropped already keeps its notice, unless its actor withdraws it. The time of
+ * the notice then stays, so that nobody is notified twice. */
+static enum tally_err post_drop(struct call *call)
+{
+    const char *cause = call_text(call, "cause"), *principal = principal_of(call);
+    const bool withdraws = strcmp(cause, DROP_WITHDRAWN) == 0;
+    const json_t *item = nullptr;
+
+    if (principal == NULL)
+        return call_refuse(call, 403,
+                           "the credential does not say who you are; use an enrolled key, or "
+                           "a token or a link in your own name");
+    TRY(find_item(call, &item));
+    TRY(check_party(call, item, principal, withdraws));
+    const bool waits = json_object_get(item, "cause") == NULL;
+
+    if (!waits && !withdraws) return call_json(call, notice_for_caller(call, item));
+    const char *reason =
+        region_printf(call->region, "%s %s it", principal, withdraws ? "withdrew" : "declined");
+    json_auto_t *notice =
+        waits ? signature_entry_notice(item, cause, reason) : allocated(json_deep_copy(item));
+
+    out_set_text(notice, "cause", cause);
+    out_set_text(notice, "reason", reason);
+    out_set_text(notice, "by", principal);
+    (void)json_object_del(notice, "denial");
+    TRY(signature_requests_drop(call->api->signature_requests, notice, true, &call->diag));
+    return call_json(call, json_incref(notice));
 }
 
 /* ---- a new entry ---------------------------------------------------------------------- */
@@ -271,7 +286,7 @@ struct request {
 };
 
 /* A key that the event itself enrols has no owner yet. In an event without an actor, any other
- * key that is not enrolled must be a root key, or check_prospect() fails. */
+ * key that is not enrolled must be a root key, or the dry run fails. */
 static enum tally_err find_owner(struct call *call, struct request *request, uint32_t at)
 {
     const struct event *first = &request->file.events[0];
@@ -354,22 +369,47 @@ static enum tally_err merge_stored(void *context, json_t *entry, const json_t *s
     return TALLY_OK;
 }
 
+/* Lets a dropped event wait again. Anybody who has seen it can resend it, and must not be able
+ * to overrule the person who has withdrawn or declined it. */
+static enum tally_err revive(struct call *call, json_t *entry)
+{
+    const char *principal = principal_of(call);
+    json_t *notices = nullptr;
+
+    TRY(read_notices(call, &notices));
+    json_t *notice = out_find(notices, "event_hash", out_text_in(entry, "event_hash"));
+    const char *by = out_text_or_null(notice, "by");
+
+    if (notice == NULL) return TALLY_OK;
+    if (by != NULL && !text_same(principal, by) &&
+        !text_same(principal, out_text_in(notice, "actor")))
+        return call_fail(call, TALLY_E_CONFLICT,
+                         "the event no longer waits, because %s; its actor can send it again "
+                         "with a personal credential, or sign a new event",
+                         out_text_in(notice, "reason"));
+    signature_requests_forget(call->api->signature_requests, notice);
+    (void)json_object_del(notice, "denial");
+    out_put(entry, "dropped_before", json_incref(notice));
+    return TALLY_OK;
+}
+
 static enum tally_err post_request(struct call *call)
 {
     const bool by_key = key_callers_offered(call->api, call->request);
     struct request *request = region_zalloc(call->region, 1, sizeof *request);
-    json_t *entry = NULL, *rules = NULL;
+    struct signature_prospect prospect = {};
+    json_t *entry = NULL;
     enum tally_err err = writer_require(call);
 
     if (err == TALLY_OK) err = check_request(call, &request->file);
     if (err != TALLY_OK) return err;
     err = new_entry(call, request, &entry);
-    if (err == TALLY_OK && by_key && !lists_caller(call, entry, "signed_by"))
+    if (err == TALLY_OK && by_key && !lists(entry, "signed_by", call->caller.name))
         err = call_refuse(
             call, 403, "a key can only send an event that its owner has signed; use a token");
-    /* A key gives no right to read the ledger, which the failed rules describe. */
-    if (err == TALLY_OK) err = check_prospect(call, &request->file, by_key ? NULL : &rules);
+    if (err == TALLY_OK) err = signature_sweep_try(call, &request->file, &prospect);
     if (err == TALLY_OK) err = routes_drop_settled(call); /* so that they do not count */
+    if (err == TALLY_OK) err = revive(call, entry);
     if (err == TALLY_OK) err = store_report(call, &request->file.events[0]);
     if (err == TALLY_OK)
         err = signature_requests_put(call->api->signature_requests, entry, merge_stored,
@@ -377,8 +417,9 @@ static enum tally_err post_request(struct call *call)
     if (by_key) (void)json_object_del(entry, "comment"); /* it may be outside the scope */
     if (err == TALLY_OK) return call_json(call, entry);
     json_decref(entry);
-    return call_problem(call, 0, err,
-                        rules == NULL ? NULL : json_pack("{s:o}", "failed_rules", rules));
+    /* A key gives no right to read the ledger, which the failed rules describe. */
+    if (by_key || err != TALLY_E_DENIED) return err;
+    return call_problem(call, 0, err, json_pack("{s:O*}", "failed_rules", prospect.rules));
 }
 
 /* ---- routes --------------------------------------------------------------------------- */
@@ -397,6 +438,22 @@ static enum tally_err post_request(struct call *call)
 
 SCHEMA(event_schema, "SignatureRequestEvent", "One event of a batch that waits.", EVENT_FIELDS);
 
+static const char *const causes[] = {DROP_DENIED, DROP_EXPIRED, DROP_DECLINED, DROP_WITHDRAWN,
+                                     NULL};
+SCHEMA(notice_schema, "DroppedSignatureRequest",
+       "An event that no longer waits, and that the ledger has not allowed.", EVENT_FIELDS,
+       NUMBER("batch_size", "For a batch, the number of its events.", MAYBE),
+       TEXT("signed_by", "The principals that had signed.", .list = true),
+       TEXT("missing", "The principals that had not signed.", .list = true),
+       TEXT("cause", "Why the server dropped it.", .words = causes),
+       TEXT("by", "The principal that declined or withdrew it.", MAYBE),
+       TEXT("reason", "The cause as a clause, for people."),
+       TEXT("denial", "Why the ledger would deny it, for people.", MAYBE),
+       NUMBER("dropped_ms", "When the server dropped it, in milliseconds since 1970."),
+       TIME("dropped", "The same time as text."),
+       NUMBER("expires_ms", "When the server forgets this notice at the latest."),
+       TIME("expires", "The same time as text."));
+
 static const struct api_field entry_fields[] = {
     EVENT_FIELDS,
     LIST("events", &event_schema,
@@ -406,8 +463,10 @@ static const struct api_field entry_fields[] = {
     TEXT("signed_by", "The principals that have signed, with `root` for a root key.",
          .list = true),
     TEXT("waiting_for", "The principals that have not signed, likewise.", .list = true),
-    NUMBER("expires_ms", "When the server forgets the event, in milliseconds since 1970."),
+    NUMBER("expires_ms", "When the server drops the event, in milliseconds since 1970."),
     TIME("expires", "The same time as text."),
+    PART("dropped_before", &notice_schema, "If it was sent again, why it had been dropped.",
+         MAYBE),
     PENDING,
     COMMENT,
 };
@@ -428,6 +487,8 @@ SCHEMA(list_schema, "SignatureRequestList", "The events that wait for a signatur
        LIST("items", &entry_schema, "The events, oldest first."),
        LIST("out_of_scope", &summary_schema,
             "The events that have documents outside the caller's scope.", MAYBE),
+       LIST("dropped", &notice_schema,
+            "The events that were dropped in the last 30 days, oldest first.", MAYBE),
        TEXT("only_for",
             "If the caller has used an enrolled key, its owner. The lists then have only the "
             "events that this principal has signed or is asked to sign.",
@@ -436,7 +497,7 @@ SCHEMA(list_schema, "SignatureRequestList", "The events that wait for a signatur
 READ_ROUTE(
     route_signature_requests, get_requests, "/v1/signature-requests", "listSignatureRequests",
     "List the events that wait for a signature",
-    "The list has only events that the ledger would allow now if they had their signatures.",
+    "`items` has only events that the ledger would allow now if they had their signatures.",
     .takes_keys = true, .response = &list_schema);
 WRITE_ROUTE(
     route_request_signatures, post_request, "/v1/signature-requests", "requestSignatures",
@@ -446,6 +507,22 @@ WRITE_ROUTE(
     .takes_keys = true, .request = &new_entry_schema, .response = &entry_schema,
     ROUTE_ERRORS(
         {404, .text = "The route is off."},
-        {409, .text = "The event is already recorded, its id was used for another event, or it "
-                      "waits in another batch."},
+        {409, .text = "The event is already recorded, its id was used for another event, it "
+                      "waits in another batch, or somebody else has withdrawn or declined it."},
         {422, .text = "The rules would deny the event even with all of its signatures."}));
+
+static const struct api_field drop_parameters[] = {
+    HASH("hash", "The hash of the event, or of the first event of a batch.")};
+SCHEMA(drop_schema, "SignatureRequestDrop", "The caller's decision about an event that waits.",
+       TEXT("cause", "`withdrawn` for the event's actor, or `declined` for another signer.",
+            .words = causes + 2));
+WRITE_ROUTE(
+    route_drop_signature_request, post_drop, "/v1/signature-requests/{hash}",
+    "dropSignatureRequest", "Withdraw or decline an event that waits for a signature",
+    "The server drops the event, and tells its actor and its signers. Nothing is recorded. "
+    "The " DROP_LEAVES_FILES ". Repeating the request is safe.",
+    .takes_keys = true, ROUTE_PARAMETERS(drop_parameters), .request = &drop_schema,
+    .response = &notice_schema,
+    ROUTE_ERRORS({403,
+                  .text = "The credential is not that of the event's actor, or of a signer."},
+                 {404, .text = "The server has no such event."}));

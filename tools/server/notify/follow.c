@@ -13,6 +13,7 @@
 
 #include "base/count.h"
 #include "base/os/clock.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "governance/state/terms.h"
 #include "ledger/replay/replay.h"
@@ -26,44 +27,10 @@
 #include "server/notify/mismatches.h"
 #include "server/notify/overdue_monitoring.h"
 #include "server/notify/settings.h"
+#include "server/notify/signatures.h"
 #include "server/notify/stops.h"
 #include "server/runtime/plain.h"
 #include "server/signatures/signature_requests.h"
-
-/* ---- signature requests ---- */
-
-/* Returns a new message about an entry of server/signatures/signature_requests.h, or NULL
- * without memory. Its id depends only on the event. The topic borrows from the entry. */
-static json_t *signature_message(const struct notify_log *log, const json_t *entry,
-                                 uint64_t now_ms, struct notify_topic *ret_topic)
-{
-    const json_t *waiting = json_object_get(entry, "waiting_for");
-    const size_t batch_size = json_array_size(json_object_get(entry, "events"));
-    char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE];
-    struct text text = text_begin(line, sizeof line);
-    const struct notify_head head = {
-        .id = id, .type = NOTIFY_SIGNATURE, .time_ms = now_ms, .text = line, .subject = ""};
-    json_t *data = json_deep_copy(entry);
-
-    *ret_topic = (struct notify_topic){NOTIFY_SIGNATURE, out_text_in(entry, "type"),
-                                       out_text_in(entry, "subject")};
-    (void)snprintf(id, sizeof id, "signature-%.32s", out_text_in(entry, "event_hash"));
-    delivery_put_quoted(&text, "Signature requested: ", ret_topic->event);
-    delivery_put_quoted(&text, " about ", ret_topic->subject);
-    if (batch_size > 1) text_put(&text, ", the first of a batch of %zu events,", batch_size);
-    for (size_t i = 0; i < json_array_size(waiting); i++)
-        delivery_put_quoted(&text, i == 0 ? " waits for " : ", ",
-                            json_string_value(json_array_get(waiting, i)));
-    if (out_is(entry, "actor", ""))
-        text_put(&text, "; by the root keys");
-    else
-        delivery_put_quoted(&text, "; by ", out_text_in(entry, "actor"));
-    text_put(&text, ", not yet recorded");
-    /* A comment must stay erasable, and a signature is only for the server's callers. */
-    (void)json_object_del(data, "comment");
-    (void)json_object_del(data, "pending");
-    return notify_message_new(log, &head, data);
-}
 
 /* ---- filters that match nothing ---- */
 
@@ -567,17 +534,15 @@ static enum tally_err start_replay(struct follow *follow)
 
 /* ---- deadlines and positions ---- */
 
-/* Announces a deadline or a signature request. Only the latter waits for somebody. */
-static enum tally_err announce_pending(void *context, const struct notify_topic *topic,
-                                       bool passed, const json_t *message)
+/* `people` is the list of principals that the message is for, or NULL if it is for all. */
+static enum tally_err announce(struct follow *follow, const struct notify_topic *topic,
+                               bool passed, const json_t *message, const json_t *people)
 {
-    const json_t *waiting = json_object_get(json_object_get(message, "data"), "waiting_for");
-    struct follow *follow = context;
-    enum tally_err err = TALLY_OK;
+    enum tally_err err = message == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
     for (struct feed *feed = follow->feeds; feed < follow->end && err == TALLY_OK; feed++) {
         if (feed->next <= follow->replayed.size && notify_wants(feed->target, topic) &&
-            (topic->type != NOTIFY_SIGNATURE || notify_wants_request(feed->target, waiting)))
+            (people == NULL || notify_wants_request(feed->target, people)))
             err = feed_announce(feed, message,
                                 !passed || !feed->is_new || feed_wants_history(feed),
                                 follow->now_ms, diag_of(follow));
@@ -585,25 +550,43 @@ static enum tally_err announce_pending(void *context, const struct notify_topic 
     return of_feed(follow, err);
 }
 
+static enum tally_err announce_pending(void *context, const struct notify_topic *topic,
+                                       bool passed, const json_t *message)
+{
+    return announce(context, topic, passed, message, NULL);
+}
+
+static struct notify_topic topic_of_request(const json_t *item)
+{
+    return (struct notify_topic){NOTIFY_SIGNATURE, out_text_in(item, "type"),
+                                 out_text_in(item, "subject")};
+}
+
 /* An unreadable folder must not delay the other messages. The API reports it to its callers. */
 static enum tally_err announce_requests(struct follow *follow)
 {
-    json_t *entries = NULL;
-    enum tally_err err = TALLY_OK;
+    struct signature_requests *store = follow->options.signature_requests;
+    json_auto_t *entries = nullptr, *notices = nullptr;
 
-    if (signature_requests_list(follow->options.signature_requests, &entries, NULL) != TALLY_OK)
+    if (signature_requests_peek(store, &entries, NULL) != TALLY_OK ||
+        signature_requests_notices(store, &notices, NULL) != TALLY_OK)
         return TALLY_OK;
-    for (size_t i = 0; i < json_array_size(entries) && err == TALLY_OK; i++) {
-        struct notify_topic topic;
-        json_t *message =
-            signature_message(&follow->log, json_array_get(entries, i), follow->now_ms, &topic);
+    JSON_EACH (entries, entry) {
+        const struct notify_topic topic = topic_of_request(entry);
+        json_auto_t *message = signatures_requested(&follow->log, entry, follow->now_ms);
 
-        err = message == NULL ? of_feed(follow, TALLY_E_NO_MEMORY)
-                              : announce_pending(follow, &topic, false, message);
-        json_decref(message);
+        TRY(announce(follow, &topic, false, message, json_object_get(entry, "waiting_for")));
     }
-    json_decref(entries);
-    return err;
+    JSON_EACH (notices, notice) {
+        const struct notify_topic topic = topic_of_request(notice);
+        json_auto_t *message = signatures_dropped(&follow->log, notice);
+        json_auto_t *signers = allocated(json_array());
+
+        (void)json_array_extend(signers, json_object_get(notice, "signed_by"));
+        (void)json_array_extend(signers, json_object_get(notice, "missing"));
+        TRY(announce(follow, &topic, true, message, signers));
+    }
+    return TALLY_OK;
 }
 
 /* Returns the monotonic time at which a scan that has just ended is repeated. */

@@ -27,6 +27,7 @@
 #include "server/api/caller_workers.h"
 #include "server/api/key_callers.h"
 #include "server/api/routes.h"
+#include "server/api/signature_sweep.h"
 #include "server/api/writer.h"
 #include "server/console/download_content.h"
 #include "server/console/pages.h"
@@ -131,7 +132,7 @@ static bool screen_api(const struct server *server, const struct http_request *r
           text_begins(request->path, "/v1/purges/")) &&
          (!settings->console || settings->upload_quota > 0 || settings->key_access)))
         return false;
-    if (settings->console && strcmp(request->path, route_signature_requests.path) == 0 &&
+    if (settings->console && text_begins(request->path, route_signature_requests.path) &&
         key_callers_offered(server->api, request))
         return false;
     const struct caller caller = callers_presume(server, request);
@@ -513,6 +514,8 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
         (callers_can_be_people(&settings->access) || settings->access.log_readers))
         server.watch = access_watch_start(&server);
     if (settings->api.documents != NULL) runtime_start(check_store, server.api);
+    if (server.api != NULL && server.notifier != NULL)
+        runtime_start(signature_sweep_repeatedly, server.api);
     if (listener != NULL) sign_in_start(server.sign_in, listener);
     mirror_sweep();
     if (listener != NULL) announce(&server, http_server_url(listener), url);

@@ -3,7 +3,9 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/fail.h"
+#include "base/os/clock.h"
 #include "base/text/base64.h"
 #include "crypto/hash.h"
 #include "output/out.h"
@@ -68,4 +70,24 @@ json_t *signature_entry_new(const struct batch_file *file,
     out_put(entry, "expires", out_json_time(expires_ms));
     signature_entry_update(entry, file, owners);
     return entry;
+}
+
+json_t *signature_entry_notice(const json_t *entry, const char *cause, const char *reason)
+{
+    static const char *const kept[] = {"event_hash", "type", "subject", "actor", "signed_by"};
+    const uint64_t now_ms = clock_wall_ms(), expires_ms = now_ms + SIGNATURE_NOTICE_LIFE_MS;
+    const size_t batch_size = json_array_size(json_object_get(entry, "events"));
+    json_t *notice = allocated(json_object());
+
+    for (size_t i = 0; i < COUNT(kept); i++)
+        out_put(notice, kept[i], json_deep_copy(json_object_get(entry, kept[i])));
+    out_put(notice, "missing", json_deep_copy(json_object_get(entry, "waiting_for")));
+    if (batch_size > 0) out_put(notice, "batch_size", out_json_number(batch_size));
+    out_set_text(notice, "cause", cause);
+    out_set_text(notice, "reason", reason);
+    out_put(notice, "dropped_ms", out_json_number(now_ms));
+    out_put(notice, "dropped", out_json_time(now_ms));
+    out_put(notice, "expires_ms", out_json_number(expires_ms));
+    out_put(notice, "expires", out_json_time(expires_ms));
+    return notice;
 }

@@ -30,4 +30,8 @@ struct json_t *signature_entry_new(const struct batch_file *file,
 void signature_entry_update(struct json_t *entry, const struct batch_file *file,
                             const struct signature_owners *owners);
 
+/* Returns a new DroppedSignatureRequest about the entry, which is dropped now. */
+struct json_t *signature_entry_notice(const struct json_t *entry, const char *cause,
+                                      const char *reason);
+
 #endif

@@ -56,6 +56,11 @@ void absent_signers_offer(struct submit *submit, struct batch_file *file)
     const enum tally_err err = send_as_actor(submit, file, &diag);
 
     submit->on_server = err == TALLY_OK;
+    if (err == TALLY_OK && diag.text[0] != '\0')
+        output_note(submit->output,
+                    "warning: this asks for the signatures again; the server had dropped the "
+                    "request, because %s",
+                    diag.text);
     if (err == TALLY_E_ACCESS && file->events[0].actor[0] == '\0')
         tally_diag_set(&diag, "it admits no root key, so it needs a token in TALLY_TOKEN that "
                               "may write");
@@ -113,7 +118,8 @@ static void tell_place(struct submit *submit, const struct batch_file *file, con
     if (submit->on_server)
         output_note(output,
                     "the request waits on the server until %s, and 'tally pending' lists it; "
-                    "the last signature records it, even if you delete its .pending file",
+                    "the last signature records it, even if you delete its .pending file; "
+                    "'tally sign HASH --withdraw' takes it off the server",
                     OUT_TIME_MS(file->events[0].claimed_time_ms + SIGNATURE_REQUEST_LIFE_MS));
     else if (file->count > 1)
         output_note(

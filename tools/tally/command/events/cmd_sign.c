@@ -5,9 +5,13 @@
 #include "auditor/status/denial.h"
 #include "auditor/status/effects.h"
 #include "base/fail.h"
+#include "base/scoped.h"
 #include "base/text/duration.h"
 #include "base/text/inert.h"
+#include "client/read/history.h"
+#include "client/read/undoing.h"
 #include "client/workflow/workflow_documents.h"
+#include "command/events/sign_drop.h"
 #include "command/options.h"
 #include "command/people/admin_batch.h"
 #include "command/shell_word.h"
@@ -394,6 +398,20 @@ struct cosigning {
     json_t *result;          /* for --json */
 };
 
+/* The record of a stop is no success once the stop may have ended. */
+static enum tally_err check_standing(struct cli *cli, const struct tally_hash *hash)
+{
+    struct tally_diag diag = {""};
+    struct history_event record;
+    enum tally_err err = history_event(cli->cluster, hash, cli->arena, &record, &diag);
+
+    if (err == TALLY_OK)
+        err = stop_find_end(cli->cluster, &record.event, record.index, cli->arena, &diag);
+    if (err == TALLY_E_CONFLICT)
+        return cli_failf(cli, err, UNDOING_FORMAT, (unsigned long long)record.index);
+    return err == TALLY_OK ? err : cluster_fail(cli->output, err, &diag);
+}
+
 /* Ends the command if the ledger has the event. Errors: OUTPUT_DONE if it was allowed. */
 static enum tally_err end_if_recorded(struct cli *cli, const struct tally_hash *hash)
 {
@@ -415,6 +433,7 @@ static enum tally_err end_if_recorded(struct cli *cli, const struct tally_hash *
                          "the event is already record %llu, and was denied; ask its actor to "
                          "start again",
                          index);
+    TRY(check_standing(cli, hash));
     if (cli->output->json)
         err =
             cli_json(cli, "{s:b, s:b, s:o, s:o}", "added", false, "repeated", true,
@@ -437,12 +456,16 @@ static enum tally_err find_waiting(struct cosigning *cosigning, struct tally_dia
     const char *hex = cli->arguments[0];
     const json_t *item =
         out_find(json_object_get(cli_keep(cli, list), "items"), "event_hash", hex);
+    const json_t *dropped = out_find(json_object_get(list, "dropped"), "event_hash", hex);
 
     if (item == NULL &&
         out_find(json_object_get(list, "out_of_scope"), "event_hash", hex) != NULL)
         return fail(diag, TALLY_E_ACCESS,
                     "the event's documents are outside your scope; ask its actor for the "
                     ".pending file");
+    if (item == NULL && dropped != NULL)
+        return fail(diag, TALLY_E_NOT_FOUND, "the server has dropped the event, because %s",
+                    out_text_in(dropped, "reason"));
     if (item == NULL)
         return fail(
             diag, TALLY_E_NOT_FOUND,
@@ -611,23 +634,30 @@ static enum tally_err show_waiting(struct cosigning *cosigning)
                            : dry_run(cli, &file->events[0], cosigning->result);
 }
 
+static enum tally_err open_source(struct cli *cli, struct waiting_source *ret_source)
+{
+    struct tally_diag diag = {""};
+
+    if (!cli_flag(cli, "cluster"))
+        return cli_usage(cli, "a hash needs a node; pass --cluster, or set TALLY_CLUSTER");
+    TRY(options_use_key(cli));
+    TRY(options_connect(cli, true));
+    *ret_source = (struct waiting_source){.credentials = cli->context.documents,
+                                          .documents = cli_text(cli, "documents"),
+                                          .client = cli->cluster.client};
+    const enum tally_err err = cluster_ledger_id(cli->cluster, &ret_source->ledger_id, &diag);
+
+    return err == TALLY_OK ? err : cluster_fail(cli->output, err, &diag);
+}
+
 static enum tally_err sign_waiting(struct cosigning *cosigning)
 {
     struct cli *cli = cosigning->cli;
     const struct batch_file *file = &cosigning->waiting.file;
     struct tally_diag diag = {""};
+    enum tally_err err = open_source(cli, &cosigning->source);
 
-    if (!cli_flag(cli, "cluster"))
-        return cli_usage(cli, "a hash needs a node; pass --cluster, or set TALLY_CLUSTER");
-    enum tally_err err = options_use_key(cli);
-
-    if (err == TALLY_OK) err = options_connect(cli, true);
     if (err != TALLY_OK) return err;
-    cosigning->source = (struct waiting_source){.credentials = cli->context.documents,
-                                                .documents = cli_text(cli, "documents"),
-                                                .client = cli->cluster.client};
-    err = cluster_ledger_id(cli->cluster, &cosigning->source.ledger_id, &diag);
-    if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     const enum tally_err found = find_waiting(cosigning, &diag);
 
     if (found != TALLY_OK) {
@@ -646,11 +676,28 @@ static enum tally_err sign_waiting(struct cosigning *cosigning)
 
 /* ---- the command ---- */
 
+static enum tally_err drop(struct cli *cli)
+{
+    const char *word = cli->arguments[0];
+    struct waiting_source source = {};
+    struct tally_hash hash;
+
+    if (cli_any(cli, "dry-run", "out") ||
+        (cli_flag(cli, "withdraw") && cli_flag(cli, "decline")))
+        return cli_usage(cli, "give only one of --withdraw, --decline, --dry-run and --out");
+    if (!bytes_unhex(word, strlen(word), hash.bytes, TALLY_HASH_BYTES))
+        return cli_usage(cli, "--withdraw and --decline need the event's hash, which 'tally "
+                              "pending' prints");
+    TRY(open_source(cli, &source));
+    return sign_drop(cli, &source, hash);
+}
+
 static enum tally_err run(struct cli *cli)
 {
     const char *word = cli->arguments[0];
     struct cosigning cosigning = {.cli = cli};
 
+    if (cli_any(cli, "withdraw", "decline")) return drop(cli);
     if (disk_exists(word) ||
         !bytes_unhex(word, strlen(word), cosigning.hash.bytes, TALLY_HASH_BYTES))
         return sign_file(cli);
@@ -667,6 +714,9 @@ static const struct cli_option options[] = {
                 .unless = without_key, .variable = "TALLY_KEY"),
     OPTION_FLAG("dry-run",
                 "print the decision and the effects on what is serving, and sign nothing"),
+    OPTION_FLAG("decline", "with HASH, refuse to sign; the server drops the event, and tells "
+                           "its actor"),
+    OPTION_FLAG("withdraw", "with HASH, take your own event off the server"),
     OPTION_URLS("cluster", "URL[,URL]",
                 "client URLs of nodes, which report the decision and the effects",
                 .variable = "TALLY_CLUSTER"),
@@ -686,7 +736,10 @@ static const struct cli_exit exits[] = {
     {TALLY_E_SIGNATURE, "a signature in the file does not verify"},
     {TALLY_E_NOT_FOUND, "a file does not exist, or no event with this hash waits for you"},
     {TALLY_E_IO, "the server cannot be asked"},
-    {TALLY_E_CONFLICT, "another signer changed the file, or signed at the same time"},
+    {TALLY_E_CONFLICT,
+     "another signer changed the file, or signed at the same time; or the event is recorded, "
+     "and cannot be dropped or is a stop that may have been undone"},
+    {TALLY_E_ACCESS, "the server refuses you, or you may not withdraw or decline the event"},
     {TALLY_E_MISMATCH, "the server sent another event or comment than the one that was signed"},
     {TALLY_E_DENIED, "with --dry-run or HASH: the event would be denied, or was denied"},
     {TALLY_E_SIGNERS, "the key is not one of the event's required signers"},
@@ -707,7 +760,8 @@ const struct cli_command command_sign = {
         "it. "
         "The command verifies the earlier signatures and the comment, and at a terminal asks "
         "before it signs. The last signature records the event; until then, the "
-        "server keeps it.\n\n"
+        "server keeps it. After --withdraw or --decline, the server no longer offers the "
+        "event. The " DROP_LEAVES_FILES ".\n\n"
         "Signing a file records nothing. The command lists the signers that are still missing, "
         "or prints the 'tally append' command that sends the file.\n\n"
         "The command first prints the event's fields. For a policy, it prints the "

@@ -211,7 +211,9 @@ const struct cli_command command_pending = {
     .summary = "list the approval requests and tasks that are waiting for you",
     .description =
         "The command lists the events that wait on the server for a signature, such as a "
-        "revocation, with the command that signs each. It says so if it cannot ask a server. "
+        "revocation, with the command that signs each. It also lists those that you have "
+        "signed, and says why the server has dropped one. It says so if it cannot ask a "
+        "server. "
         "The open approval requests follow, and then the emergencies that have "
         "not been reviewed and the erasures that are due.\n\n"
         "With a version, or if only one request is listed, it prints the review page, which "

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "auditor/report/rows/event_details.h"
+#include "base/count.h"
 #include "base/text/text.h"
 #include "command/options.h"
 #include "command/shell_word.h"
@@ -35,12 +36,13 @@ static bool lacks_key(const struct cli *cli, const struct pending *pending)
     return true;
 }
 
-static const char *signing_command(struct cli *cli, const struct pending *pending)
+/* `option` is empty, or begins with a space. */
+static const char *sign_command(struct cli *cli, const char *hash, const char *option,
+                                bool needs_key)
 {
-    const char *command =
-        region_printf(cli->region, "tally sign %s", OUT_HEX(pending->event.hash.bytes));
+    const char *command = region_printf(cli->region, "tally sign %s%s", hash, option);
 
-    if (lacks_key(cli, pending))
+    if (needs_key)
         command = region_printf(cli->region, "%s --key=FILE", command);
     else if (cli_flag(cli, "key"))
         command = region_printf(cli->region, "%s --key=%s", command,
@@ -48,16 +50,31 @@ static const char *signing_command(struct cli *cli, const struct pending *pendin
     return options_repeat_connection(cli, command);
 }
 
+/* Returns the command with which the person takes an event off the server. */
+static const char *drop_command(const struct listing *listing, const char *hash,
+                                const char *actor)
+{
+    struct cli *cli = listing->cli;
+
+    return sign_command(cli, hash,
+                        text_same(actor, listing->query->person) ? " --withdraw" : " --decline",
+                        !cli_flag(cli, "key"));
+}
+
 /* ---- reading ---- */
 
+static bool lists(const json_t *principals, const char *person)
+{
+    JSON_EACH (principals, principal)
+        if (text_same(json_string_value(principal), person)) return true;
+    return false;
+}
+
 static bool is_wanted(const struct review_query *query, const char *subject,
-                      const json_t *waiting_for)
+                      const json_t *principals)
 {
     if (query->version != NULL) return strcmp(subject, query->version) == 0;
-    if (query->all || query->person[0] == '\0') return true;
-    JSON_EACH (waiting_for, principal)
-        if (text_same(json_string_value(principal), query->person)) return true;
-    return false;
+    return query->all || query->person[0] == '\0' || lists(principals, query->person);
 }
 
 static json_t *details_of(const struct event *event)
@@ -70,32 +87,63 @@ static void add_event(struct listing *listing, const struct waiting_event *waiti
 {
     const struct batch_file *file = &waiting->file;
     const struct event *first = &file->events[0];
+    const struct review_query *query = listing->query;
+    const char *hash = region_strdup(listing->cli->region, OUT_HEX(first->hash.bytes));
+    const bool is_due = is_wanted(query, first->subject, waiting->waiting_for);
 
-    if (!is_wanted(listing->query, first->subject, waiting->waiting_for)) return;
+    if (!is_due && !is_wanted(query, first->subject, waiting->signed_by)) return;
     json_t *item = allocated(json_pack(
         "{s:o, s:s, s:s, s:s, s:O, s:O, s:o, s:o, s:s}", "event_hash",
         out_json_hash(first->hash.bytes), "type", event_type_name(first->type), "subject",
         first->subject, "actor", first->actor, "signed_by", waiting->signed_by, "waiting_for",
         waiting->waiting_for, "expires", out_json_time(waiting->expires_ms), "details",
-        details_of(first), "command", signing_command(listing->cli, &file->signing)));
+        details_of(first), "command",
+        sign_command(listing->cli, hash, "", lacks_key(listing->cli, &file->signing))));
 
+    if (lists(waiting->signed_by, query->person) || lists(waiting->waiting_for, query->person))
+        out_set_text(item, "drop_command", drop_command(listing, hash, first->actor));
     for (const struct event *event = first; file->count > 1 && event < first + file->count;
          event++)
         out_append(
             item, "events",
             allocated(json_pack("{s:s, s:s, s:o}", "type", event_type_name(event->type),
                                 "subject", event->subject, "details", details_of(event))));
-    out_append(listing->result, "items", item);
+    out_append(listing->result, is_due ? "items" : "signed", item);
 }
 
 static void add_out_of_scope(struct listing *listing, const json_t *item)
 {
     const char *subject = out_text_in(item, "subject");
 
-    if (!is_wanted(listing->query, subject, json_object_get(item, "waiting_for"))) return;
+    if (!is_wanted(listing->query, subject, json_object_get(item, "waiting_for")) &&
+        !is_wanted(listing->query, subject, json_object_get(item, "signed_by")))
+        return;
     out_append(listing->result, "out_of_scope",
                json_pack("{s:s, s:s, s:s}", "type", out_text_in(item, "type"), "subject",
                          subject, "actor", out_text_in(item, "actor")));
+}
+
+/* Those who had signed must learn that the event has no effect, unless its actor withdrew it. */
+static void add_dropped(struct listing *listing, const json_t *notice)
+{
+    static const char *const members[] = {"event_hash", "type",   "subject", "actor",  "cause",
+                                          "by",         "reason", "denial",  "dropped"};
+    const struct review_query *query = listing->query;
+    const char *actor = out_text_in(notice, "actor");
+    const bool is_own = actor[0] != '\0' && strcmp(actor, query->person) == 0;
+    struct tally_hash hash;
+
+    if (!out_hash_in(notice, "event_hash", &hash) ||
+        !is_wanted(query, out_text_in(notice, "subject"), json_object_get(notice, "signed_by")))
+        return;
+    if (out_is(notice, "cause", DROP_WITHDRAWN) && !query->all) return;
+    json_t *item = allocated(json_object());
+
+    for (size_t i = 0; i < COUNT(members); i++)
+        out_set_text(item, members[i], out_text_or_null(notice, members[i]));
+    if (is_own && !out_is(notice, "cause", DROP_WITHDRAWN))
+        out_set_text(item, "drop_command", drop_command(listing, OUT_HEX(hash.bytes), actor));
+    out_append(listing->result, "dropped", item);
 }
 
 /* One bad item must not hide the others, so only a failure of the nodes ends the list. The
@@ -106,6 +154,7 @@ static enum tally_err add_items(struct listing *listing, const json_t *list,
     enum tally_err result = TALLY_OK;
 
     JSON_EACH (json_object_get(list, "out_of_scope"), item) add_out_of_scope(listing, item);
+    JSON_EACH (json_object_get(list, "dropped"), notice) add_dropped(listing, notice);
     JSON_EACH (json_object_get(list, "items"), item) {
         struct tally_diag why = {""};
         struct waiting_event waiting;
@@ -150,7 +199,8 @@ json_t *pending_signatures_read(struct cli *cli, const struct review_query *quer
         .source = {.credentials = cli->context.documents,
                    .documents = query->documents,
                    .client = cli->cluster.client},
-        .result = cli_keep(cli, allocated(json_pack("{s:[], s:[]}", "items", "out_of_scope")))};
+        .result = cli_keep(cli, allocated(json_pack("{s:[], s:[], s:[], s:[]}", "items",
+                                                    "signed", "out_of_scope", "dropped")))};
     struct tally_diag diag = {""};
     json_t *list = NULL;
     enum tally_err err = cluster_ledger_id(cli->cluster, &listing.source.ledger_id, &diag);
@@ -196,10 +246,11 @@ static void print_fields(struct output *output, const json_t *event)
     }
 }
 
-static void print_item(struct output *output, const json_t *item)
+static void print_item(struct output *output, const json_t *item, bool is_due)
 {
     const json_t *events = json_object_get(item, "events");
     const char *actor = out_actor(out_text_in(item, "actor"));
+    const char *drop = out_text_or_null(item, "drop_command");
 
     if (events == NULL)
         out_line(output, "signature", "%s of %s, signed by %s; it is not in force yet",
@@ -217,21 +268,45 @@ static void print_item(struct output *output, const json_t *item)
                  out_text_in(event, "subject"));
         print_fields(output, event);
     }
-    out_line(output, "  read", "%s --dry-run", out_text_in(item, "command"));
-    out_line(output, "  sign", "%s", out_text_in(item, "command"));
+    if (is_due) {
+        out_line(output, "  read", "%s --dry-run", out_text_in(item, "command"));
+        out_line(output, "  sign", "%s", out_text_in(item, "command"));
+    }
+    if (drop != NULL) out_line(output, "  drop", "%s", drop);
+}
+
+static void print_dropped(struct output *output, const json_t *item)
+{
+    const char *denial = out_text_or_null(item, "denial");
+    const char *drop = out_text_or_null(item, "drop_command");
+
+    out_line(output, "dropped", "%s of %s, signed by %s, has not taken effect",
+             out_text_in(item, "type"), out_text_in(item, "subject"),
+             out_actor(out_text_in(item, "actor")));
+    out_line(output, "  why", "the server dropped it at %s, because %s",
+             out_text_in(item, "dropped"), out_text_in(item, "reason"));
+    if (denial != NULL) out_line(output, "  denial", "%s", denial);
+    if (drop != NULL)
+        out_line(output, "  next", "start again, or remove this notice with: %s", drop);
 }
 
 bool pending_signatures_print(struct output *output, const json_t *result)
 {
     const json_t *items = json_object_get(result, "items");
     const json_t *hidden = json_object_get(result, "out_of_scope");
+    const json_t *own = json_object_get(result, "signed");
+    const json_t *dropped = json_object_get(result, "dropped");
 
-    JSON_EACH (items, item) print_item(output, item);
+    JSON_EACH (items, item) print_item(output, item, true);
+    JSON_EACH (own, item) print_item(output, item, false);
+    JSON_EACH (dropped, item) print_dropped(output, item);
     JSON_EACH (hidden, item) {
         out_line(output, "signature", "unverified: %s of %s by %s", out_text_in(item, "type"),
                  out_text_in(item, "subject"), out_text_in(item, "actor"));
         out_line(output, "  next",
                  "the event is outside your scope; ask its actor for the .pending file");
     }
-    return json_array_size(items) + json_array_size(hidden) > 0;
+    return json_array_size(items) + json_array_size(own) + json_array_size(dropped) +
+               json_array_size(hidden) >
+           0;
 }
