@@ -14,6 +14,7 @@
 #include "formats/event/draft.h"
 #include "formats/event/fact_kinds.h"
 #include "formats/event/json/event_json.h"
+#include "formats/event/outcome.h"
 
 /* The types, other than a correction, that can give a permission back although the stop's
  * lookups find nothing new to stop. Both events have the same subject. */
@@ -79,14 +80,38 @@ static bool may_replace(const struct event *later, const struct event *stop)
     }
 }
 
+/* A subject can have several quarantines, and a release or an override names the one that it
+ * ends. A repetition by the same actor can take the place of the first. */
+static bool may_end_quarantine(const struct event *later, const struct event *quarantine)
+{
+    const struct event_ref *corrects = event_ref(later, REL_CORRECTS);
+
+    if (event_releases(later))
+        return hash_equal(&later->bytes_changed.quarantine, &quarantine->hash);
+    if (event_quarantines(later))
+        return strcmp(later->actor, quarantine->actor) == 0 &&
+               later->bytes_changed.cause == quarantine->bytes_changed.cause;
+    return event_retracts_registration(later) ||
+           (corrects != NULL && hash_equal(&corrects->event_hash, &quarantine->hash));
+}
+
 /* Ends the scan with TALLY_E_CONFLICT, which a read of the log does not return. */
 static enum tally_err note_undoing(void *context, const struct history_event *later)
 {
     const struct event *stop = context;
-    const bool may_undo = later->event.type == stop->type ? may_replace(&later->event, stop)
-                                                          : may_give_back(&later->event, stop);
+    const bool may_undo = event_quarantines(stop) ? may_end_quarantine(&later->event, stop)
+                          : later->event.type == stop->type
+                              ? may_replace(&later->event, stop)
+                              : may_give_back(&later->event, stop);
 
     return may_undo ? TALLY_E_CONFLICT : TALLY_OK;
+}
+
+/* The same for a new approval of an artifact that a rollback has stopped. */
+static enum tally_err note_approval(void *root, const struct history_event *item)
+{
+    return hash_equal(&item->event.transition.manifest_root, root) ? TALLY_E_CONFLICT
+                                                                   : TALLY_OK;
 }
 
 /* The same for an event that has made the artifact of a retired deployment live again. */
@@ -116,6 +141,11 @@ enum tally_err stop_find_undoing(struct cluster cluster, const struct event *sto
     if (stop->type == EVENT_DEPLOYMENT_RETIRED && !looked_up)
         TRY(history_scan_query(cluster, &later, note_return,
                                (void *)&stop->deployment.manifest_root, diag));
+    if (event_rolls_back_for_harm(stop))
+        TRY(history_scan_query(
+            cluster,
+            &(struct tally_log_query){.from = index + 1, .type = EVENT_STAGE_TRANSITIONED},
+            note_approval, (void *)&stop->deployment.manifest_root, diag));
     for (size_t i = 0; i < COUNT(opposites); i++) {
         if (opposites[i].stop != stop->type) continue;
         later.type = opposites[i].permission;

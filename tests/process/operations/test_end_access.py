@@ -214,7 +214,9 @@ def too_few_admins_would_remain() -> None:
 def reading_is_open() -> None:
     sh("tally reader open --with=bob")
     check("not restricted" in sh("tally principal suspend --principal=gus --cause=misuse").out, "no warning")
-    check("reading" in kinds(offboard("gus --as-root --key=root-a --with=root-b")["unchecked"]), "no warning")
+    result = offboard("gus --as-root --key=root-a --with=root-b")
+    check("reading" in kinds(result["unchecked"]), "no warning")
+    check("suspension" in kinds(result["done"]), "the suspension by another person stands for this one")
     check(sh("tally report access --json").json()["covers"]["reading"].startswith("open"), "not reported as open")
 
 

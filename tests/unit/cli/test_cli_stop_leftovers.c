@@ -249,6 +249,43 @@ START_TEST(a_signed_stop_is_confirmed_only_while_it_stands)
 }
 END_TEST
 
+START_TEST(a_retry_recognises_only_its_own_quarantine)
+{
+    char line[256];
+
+    records("quarantine m/1 --cause=safety --key=rob --json");
+    (void)snprintf(
+        line, sizeof line,
+        "override --subject=model/m/version/1 --event=%.64s --file=paper --key=rob --with=ria",
+        strstr(cli_run_out, "\"event_hash\": \"") + strlen("\"event_hash\": \""));
+    interrupt(LOST_REPLY, QUARANTINE);
+    records(line);
+    fetches_receipt(QUARANTINE);
+}
+END_TEST
+
+START_TEST(a_repeated_rollback_for_safety_succeeds_only_while_it_stops)
+{
+    static const char line[] =
+        "deploy rollback --endpoint=e --from=m/2 --cause=safety --key=ops --ack=committed";
+
+    team_adapter("b", 2, "");
+    team_register("m/2", "b", "");
+    team_approve("m/1");
+    team_approve("m/2");
+    team_deploy("m/1", "a");
+    team_deploy("m/2", "b");
+    if (_i == 0) {
+        records("deploy rollback --endpoint=e --cause=quality --key=ops");
+    } else {
+        records(line);
+        expect(0, line);
+        team_approve("m/2");
+    }
+    expect(TALLY_E_CONFLICT, line);
+}
+END_TEST
+
 START_TEST(a_stop_that_faults_names_another_way)
 {
     ledger_cluster.refuse = TALLY_E_FAULT;
@@ -278,6 +315,9 @@ int main(void)
     tcase_add_loop_test(cases, a_signed_retirement_holds_until_its_artifact_returns, 0, 2);
     tcase_add_loop_test(cases, a_signed_stop_is_confirmed_only_while_it_stands, 0,
                         COUNT(signed_stops));
+    tcase_add_test(cases, a_retry_recognises_only_its_own_quarantine);
+    tcase_add_loop_test(cases, a_repeated_rollback_for_safety_succeeds_only_while_it_stops, 0,
+                        2);
     tcase_add_test(cases, a_stop_that_faults_names_another_way);
     suite_add_tcase(suite, cases);
     return check_main(suite);

@@ -151,11 +151,15 @@ static enum tally_err check_recorded(struct submit *submit, uint64_t index)
     return output_failf(submit->output, err, UNDOING_FORMAT, (unsigned long long)index);
 }
 
-/* An event can never be allowed once it was denied, or its subject's head has moved. */
+/* An event is out of date once it was denied, or once its subject's head, or the deployment or
+ * the alias that it names, has changed. */
 static bool is_spent(const struct tally_outcome *denial)
 {
     for (size_t i = 0; i < denial->failed_rules_count; i++)
-        if (denial->failed_rules[i] == RULE_HEAD_MISMATCH) return true;
+        if (denial->failed_rules[i] == RULE_HEAD_MISMATCH ||
+            denial->failed_rules[i] == RULE_DEPLOYMENT_OTHER ||
+            denial->failed_rules[i] == RULE_ALIAS_OTHER)
+            return true;
     return denial->repeated;
 }
 

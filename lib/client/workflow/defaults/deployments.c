@@ -17,12 +17,14 @@
 #include "base/text/text.h"
 #include "client/command_context.h"
 #include "client/read/history.h"
+#include "client/read/undoing.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/register/prompts.h"
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
+#include "formats/event/outcome.h"
 #include "formats/event/prompts.h"
 
 /* ---- deployments in progress ------------------------------------------------------------- */
@@ -481,9 +483,26 @@ static const struct history_event *rollback_from(struct workflow_run *run)
     return workflow_allows(run, "to_root", last->event.deployment.to_root.bytes) ? last : NULL;
 }
 
+/* A rollback for safety or fairness also stops its artifact. One with another cause, or whose
+ * stop may have ended, therefore cannot stand for it. */
+static bool lacks_wanted_stop(struct workflow_run *run, const struct history_event *done)
+{
+    const char *cause = out_text_in(run->payload, "cause");
+    uint32_t level = 0;
+
+    if (!text_ends(cause, "_SAFETY") && !text_ends(cause, "_FAIRNESS")) return false;
+    if (cluster_level(run->cluster, &level, NULL) == TALLY_OK &&
+        !level_has(level, FEATURE_STOPPING_ROLLBACKS))
+        return false;
+    return !event_rolls_back_for_harm(&done->event) ||
+           stop_find_undoing(run->cluster, &done->event, done->index, true, NULL) != TALLY_OK;
+}
+
 void find_concurrent_rollback(struct workflow_run *run)
 {
-    run->repeated = rollback_from(run);
+    const struct history_event *done = rollback_from(run);
+
+    run->repeated = done == NULL || lacks_wanted_stop(run, done) ? NULL : done;
 }
 
 /* Completes the event like the recorded one, which the caller gets in its place. */
@@ -491,6 +510,13 @@ static enum tally_err take_recorded(struct workflow_run *run, const struct histo
 {
     const struct event_deployment *rollback = &done->event.deployment;
 
+    if (lacks_wanted_stop(run, done))
+        return context_failf(
+            run->context, TALLY_E_CONFLICT,
+            "nothing was stopped now: record %llu has rolled the version back at "
+            "%s, but for another cause, or its stop may have ended; stop the "
+            "version with 'tally quarantine'",
+            (unsigned long long)done->index, run->subject);
     if (!context_flag(run->context, "once"))
         return context_failf(run->context, TALLY_E_NOT_FOUND,
                              "record %llu already has this rollback at %s, so there is nothing "
