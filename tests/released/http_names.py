@@ -79,7 +79,7 @@ def withdrawal(services):
     """The line of the one route that needs a person's own token."""
     token = pathlib.Path("author.token")
     if not token.exists():
-        options = "--tokens=gateway.tokens", "--name=author", "--access=full"
+        options = "--tokens=gateway.tokens", "--name=author", "--for=author", "--access=full"
         token.write_text(good("tally", "gateway", "token", *options).out)
     waiting = services.request("gateway", "/v1/signature-requests").json()["items"][-1]["event_hash"]
     response = services.request("gateway", f"/v1/signature-requests/{waiting}", {"cause": "withdrawn"}, token=token)

@@ -571,17 +571,16 @@ def a_signature_at_the_same_time_is_not_lost(person):
 
 
 def a_dropped_decision_stays_on_the_overview(person):
-    request_version(9)
-    person.browser.ask("import('./sign/identity.js').then(({ remember }) => remember('bob'))")
-    line = "revoke --key=bob --version=scorer/9 --cause=age"
-    tally(line, "--with=carol.pub", "--out=lapse", status=25)
+    person.browser.ask("import('./sign/identity.js').then(({ remember }) => remember('alice'))")
+    line = "principal register --key=alice --principal=lapse --kind=human"
+    tally(line, "--with=bob.pub", "--out=lapse", status=25)
     entry = post_file("lapse.pending")
     person.visit("", "#unsigned")
     person.click("[data-action=withdraw-signature]")
     person.step("drop", "can still be completed")
     person.click("#confirm-drop")
     person.step("refused", f"tally sign {entry['event_hash']} --withdraw")  # this console does not know its reader
-    tally(line, "--with=carol")
+    tally(line, "--with=bob")
     person.visit("", "#dropped")
     person.sees("#dropped", "dropped", "has not taken effect", "would deny")
 

@@ -21,7 +21,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-from runner.http_api import Client, sandbox, token
+from runner.http_api import Client, sandbox
 from runner.serving_story import record, serve_version
 from support import check, good, run, until
 
@@ -222,7 +222,7 @@ def the_parties_can_drop_an_event(client, tokens):
     for key, option in ("alice", "decline"), ("alice", "withdraw"), ("carol", "withdraw"), ("bob", "decline"):
         tally(f"{sign} --key={key} --{option}", ACCESS, "can " + option)
     tally(f"sign {'0' * 64} {STORE} --key=bob --withdraw", NOT_FOUND)
-    Client(ADDRESS, tokens["portal"]).ask(route, {"cause": "declined"}, 403)
+    Client(ADDRESS, tokens["portal"]).ask(route, {"cause": "withdrawn"}, 403)  # a token's name proves nothing
     notice = Client(ADDRESS, tokens["carol"]).ask(route, {"cause": "declined"}).json()
     repeated = tally(f"{sign} --key=carol --decline --json", says="can still be completed").json()
     check(repeated == notice and notice["by"] == "principal/carol", repeated)
@@ -475,7 +475,8 @@ def a_restore_keeps_what_still_waits():
 def main():
     with sandbox():
         serve_version(1, "north")
-        tokens = {name: token(name, "full") for name in ("carol", "portal")}
+        create = "gateway token --tokens=tokens --access=full --name="
+        tokens = {"carol": tally(create + "phone --for=carol").out.strip(), "portal": tally(create + "bob").out.strip()}
         file = start("revoke", "revoke --key=bob --with=carol.pub --version=scorer/1 --cause=safety")
         with server() as client:
             only_the_actor_can_ask(client, file)
@@ -501,7 +502,10 @@ def main():
             a_stop_goes_on_without_a_credential(client)
             only_a_named_report_is_stored(client, Path("stop.pending").read_bytes())
             record("revoke --key=bob --with=carol --version=scorer/1 --cause=safety")
-            check(entry not in listed(client), "an event that can no longer be recorded is listed")
+            check(entry in listed(client), "a revocation has ended the wait of a further one")
+            for one in listed(client):
+                if one["actor"] == "principal/bob":
+                    tally(f"sign {one['event_hash']} --key=bob {STORE} --withdraw")
             the_number_is_limited(client)
         check([one["id"] for one in told("carol")].count(message["id"]) == 1, "the restart repeated the message")
         shutil.rmtree(FOLDER)

@@ -98,8 +98,9 @@ async function prospectOf({ bytes, event, hash }) {
   if (found) {
     const link = h.a({ href: `#/record/${found.index}` }, `record ${found.index}`);
     const title = found.allowed ? 'This event is already recorded' : 'The ledger has denied this event';
-    const since = ['A later event may have ended its effect, so see the present state of ', subjectLink(event.subject), '.'];
-    return { obstacle: callout(found.allowed ? 'info' : 'danger', title, h.p('It is ', link, '. ', found.allowed && since)) };
+    const since = ['A later event may have undone it, so see the present state of ', subjectLink(event.subject), '.'];
+    const text = h.p('It is ', link, '. ', found.allowed && since);
+    return { obstacle: callout(found.allowed ? 'info' : 'danger', title, text) };
   }
   const root = event[event.chosen].manifest_root;
   if (
@@ -119,7 +120,9 @@ async function prospectOf({ bytes, event, hash }) {
 async function dropNote({ hash }) {
   const { dropped = [] } = await askRoute('signature-requests').catch(() => ({}));
   const notice = dropped.find((/** @type {Message} */ one) => one.event_hash === hex(hash) && one.by);
-  return notice && callout('warning', `The server has dropped this request, because ${notice.reason}`, h.p('Ask its first signer before you sign.'));
+  if (!notice) return false;
+  const advice = h.p('Ask its first signer before you sign.');
+  return callout('warning', `The server has dropped this request, because ${notice.reason}`, advice);
 }
 
 /**

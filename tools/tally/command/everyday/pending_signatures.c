@@ -123,7 +123,7 @@ static void add_out_of_scope(struct listing *listing, const json_t *item)
                          subject, "actor", out_text_in(item, "actor")));
 }
 
-/* Those who had signed must learn that the event has no effect, unless its actor withdrew it. */
+/* Those who had signed must learn that the event has no effect, unless it was withdrawn. */
 static void add_dropped(struct listing *listing, const json_t *notice)
 {
     static const char *const members[] = {"event_hash", "type",   "subject", "actor",  "cause",
