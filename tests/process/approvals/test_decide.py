@@ -571,7 +571,7 @@ def a_signature_at_the_same_time_is_not_lost(person):
 
 
 def a_dropped_decision_stays_on_the_overview(person):
-    person.browser.ask("import('./sign/identity.js').then(({ remember }) => remember('alice'))")
+    person.browser.ask("localStorage.setItem('tally.me', 'alice')")
     line = "principal register --key=alice --principal=lapse --kind=human"
     tally(line, "--with=bob.pub", "--out=lapse", status=25)
     entry = post_file("lapse.pending")

@@ -163,10 +163,9 @@ static enum tally_err post_drop(struct call *call)
     const json_t *item = nullptr;
 
     if (principal == NULL)
-        return call_refuse(
-            call, 403,
-            "the credential does not say who you are; use an enrolled key, or "
-            "a link in your own name, or a token that was created with --for=NAME");
+        return call_refuse(call, 403,
+                           "the credential does not say who you are; use an enrolled key, or a "
+                           "link or a token that was issued for you");
     TRY(find_item(call, &item));
     TRY(check_party(call, item, principal, withdraws));
     const bool waits = json_object_get(item, "cause") == NULL;
