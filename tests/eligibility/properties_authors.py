@@ -209,7 +209,8 @@ def attempts(trial: Trial, question: Question, authors: tuple[str, ...]) -> Iter
     yield [new("assess", one, version)]
     # Two reviewers may release or override a finding even if both are authors, so only one author tries.
     for step in [each for each in steps if each.command.endswith("quarantine")][-2:]:
-        yield [new(step.command.replace("quarantine", "release"), one, step.subject, target=step.id)]
+        if step.command != "quarantine" or trial.at.policy.releasers > 1:  # a forger's policy can let one person do it
+            yield [new(step.command.replace("quarantine", "release"), one, step.subject, target=step.id)]
     for mode in ("plain", "for", "entirely"):
         cause = trial.at.step
         yield [new("set aside", one, cause.subject, word=mode, target=cause.id, other=version * (mode == "for"))]
