@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 import caps
-from history import Clause, Policy
+from generator_evidence import HOLDOUT
+from history import Clause, Metric, Policy
 from pinned import A1, Script
 from pinned_results import AT_LEAST, RELATIVE, deny, editions, measure, nights, vote
 from session import Failure
@@ -37,6 +38,15 @@ def the_worst_of_several_misses_stays(script: Script) -> None:
     expect_place(script, newest, "dropped", below_level_9="listed")
 
 
+def equal_ranges_stand_for_each_other(script: Script) -> None:
+    """Each result states its metric twice."""
+    script.set_up()
+    script.approve(A1, measure(script))
+    metrics = (Metric("auc", "", "0.9"), Metric("auc", "", "0.93"))
+    first, *_ = (script.do("evaluate", A1, ("gus",), word="passed", test=HOLDOUT, metrics=metrics) for _ in range(6))
+    expect_place(script, first, "dropped", below_level_9="dropped")
+
+
 @caps.small
 def a_full_archive_keeps_the_worst_miss(script: Script) -> None:
     """Passes fill the archive of the test. The miss counts again when they are retracted."""
@@ -58,6 +68,7 @@ PINNED_MISSES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     for level in (8, 9)
     for policy, script in (
         (RELATIVE, the_worst_stays_after_an_approval),
+        (RELATIVE, equal_ranges_stand_for_each_other),
         (STAGED, the_worst_of_several_misses_stays),
         (STAGED, a_full_archive_keeps_the_worst_miss),
     )

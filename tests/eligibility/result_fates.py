@@ -39,12 +39,14 @@ def may_miss(limit: Limit, result: Record) -> bool:
     return rank(result) > 0 and bool(found) and (limit.kind in RELATIVE or is_missed(limit, found, []))
 
 
-def is_no_better(other: Record, result: Record, limit: Limit) -> bool:
+def is_no_better(other: Record, result: Record, limit: Limit, level: int = 9) -> bool:
     """Is the other result at least as bad for the limit? For `max_gap`, any miss is as bad as another."""
     if limit.kind == "max_gap":
         return may_miss(limit, other)
     kind = {"at_least": "max_drop", "at_most": "max_rise"}.get(limit.kind, limit.kind)
     found, compared = values(limit, result.step.metrics), values(limit, other.step.metrics)
+    if level > 8:  # only the worst of several values counts
+        compared = sorted(compared, reverse=kind == "max_rise")[:1]
     return not is_missed(limit._replace(kind=kind, value="0"), found, compared)
 
 
@@ -130,7 +132,7 @@ class Suite:
         def is_as_bad(other: Record, limit: Limit) -> bool:
             if self.level < 9 and limit.kind not in RELATIVE:
                 return may_miss(limit, other)
-            return is_no_better(other, result, limit)
+            return is_no_better(other, result, limit, self.level)
 
         since = self.reviewed_before(result)
         others = [each for each in self.results if each is not result and each not in self.leaving]

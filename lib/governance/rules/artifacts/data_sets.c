@@ -1,5 +1,6 @@
 #include "governance/rules/artifacts/data_sets.h"
 
+#include "base/scoped.h"
 #include "crypto/hash.h"
 #include "formats/event/event_terms.h"
 #include "formats/event/feature.h"
@@ -355,11 +356,17 @@ static enum tally_err tell_test_sets(const struct facts *facts,
                                      const struct registration *stopped)
 {
     struct hashes keys;
-    enum tally_err err = registration_attached(facts->entries->arena, stopped, &keys);
+    struct content content = {.first = ""};
 
-    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
-        err = test_set_stops_attach(facts->entries, &keys.items[i], facts->govern->index);
-    return err;
+    TRY(registration_attached(facts->entries->arena, stopped, &keys));
+    if (keys.count > 0) TRY(content_get(facts->entries, &keys.items[0], &content));
+    const struct finding *stop = findings_at(&content.findings, facts->govern->index);
+    /* A quarantine that replaces another is listed already, under the first one's record. */
+    const uint64_t since = stop == NULL ? facts->govern->index : finding_since(stop);
+
+    for (uint32_t i = 0; i < keys.count; i++)
+        TRY(test_set_stops_attach(facts->entries, &keys.items[i], since));
+    return TALLY_OK;
 }
 
 enum tally_err data_sets_follow_findings(const struct event *event, const struct facts *facts)

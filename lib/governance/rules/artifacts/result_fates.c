@@ -2,6 +2,8 @@
  * are older (result_fates.h). */
 #include "governance/rules/artifacts/result_fates.h"
 
+#include <string.h>
+
 #include "crypto/hash.h"
 #include "governance/eligibility/concerns.h"
 
@@ -200,6 +202,22 @@ static uint64_t reviewed_before(const struct suite_results *suite, uint32_t at)
     return newest;
 }
 
+/* A result can state a metric more than once, and only its worst value counts. */
+static bool has_value_as_bad(const struct threshold *no_worse, const struct metrics *other,
+                             const struct full_result *one)
+{
+    const char *name = metrics_name(other, no_worse->name);
+
+    for (uint32_t i = 0; i < other->count; i++) {
+        const struct metrics value = {.count = 1, .items = &other->items[i]};
+
+        if (strcmp(value.items->name, name) == 0 &&
+            judge(no_worse, one, &value) == THRESHOLD_MET)
+            return true;
+    }
+    return false;
+}
+
 /* Does `other` miss the limit whenever `one` does? From feature level 9 on, it must also miss
  * an absolute limit on a value by at least as much. */
 static bool misses_too(const struct result_uses *uses, const struct threshold *limit,
@@ -212,6 +230,7 @@ static bool misses_too(const struct result_uses *uses, const struct threshold *l
     if (uses->keeps_worst && limit->kind == THRESHOLD_AT_MOST)
         no_worse.kind = THRESHOLD_MAX_RISE;
     if (!threshold_is_relative(no_worse.kind)) return may_miss(limit, other);
+    if (uses->keeps_worst) return has_value_as_bad(&no_worse, &other->measurement.metrics, one);
     return judge(&no_worse, one, &other->measurement.metrics) == THRESHOLD_MET;
 }
 

@@ -77,7 +77,8 @@ enum tally_err test_set_stops_overlap(const struct entries *entries, const char 
     if (err == TALLY_OK) err = content_get(entries, key, &content);
     for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK; i++)
         if (test_set_is_stopped_by(&content.findings.items[i]))
-            err = test_set_stops_attach(entries, key, content.findings.items[i].index);
+            err =
+                test_set_stops_attach(entries, key, finding_since(&content.findings.items[i]));
     return err;
 }
 
@@ -151,8 +152,9 @@ static enum tally_err watch_key(const struct entries *entries, const char *path,
 
     for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK; i++)
         if (test_set_is_stopped_by(&content.findings.items[i]))
-            err = add_stop(entries->arena, stops,
-                           (struct test_set_stop){content.findings.items[i].index, *key});
+            err = add_stop(
+                entries->arena, stops,
+                (struct test_set_stop){finding_since(&content.findings.items[i]), *key});
     return err == TALLY_OK ? watchers_add(entries, key, path) : err;
 }
 
