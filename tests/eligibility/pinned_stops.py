@@ -82,6 +82,15 @@ def an_old_quarantine_is_not_replaced(script: Script) -> None:
     script.expect(ORIGINAL, "")
 
 
+def only_a_wider_quarantine_is_added(script: Script) -> None:
+    """This is the rule below feature level 9."""
+    begin(script)
+    script.administer("role grant", "principal/ann", word="reviewer", other="model/a")
+    script.do("quarantine", A1, ("ann",))
+    script.do("quarantine", A1)
+    deny(script, "quarantine", A1, ("ann",))
+
+
 def an_emergency_replaces_no_ordinary_quarantine(script: Script) -> None:
     begin(script)
     script.approve(A1, environment="qa")
@@ -193,6 +202,7 @@ PINNED_STOPS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (9, Policy(), a_replacement_keeps_the_wider_authority),
     (9, Policy(), a_released_quarantine_is_not_replaced),
     (8, Policy(), an_old_quarantine_is_not_replaced),
+    (8, Policy(), only_a_wider_quarantine_is_added),
     (9, Policy(), an_emergency_replaces_no_ordinary_quarantine),
     (9, Policy(), a_pass_between_a_quarantine_and_its_replacement),
     (9, Policy(), an_override_leaves_a_further_revocation),
