@@ -63,9 +63,8 @@ func (d *draft) retiresForHarm() bool {
 // quarantineOf returns the quarantine that stops what the event revokes.
 func quarantineOf(revocation *tallypb.Event) *tallypb.Event {
 	if base := revocation.GetBaseModelStatus(); base != nil {
-		const quarantined tallypb.BaseStatus = 4
 		return &tallypb.Event{Subject: revocation.Subject, Payload: &tallypb.Event_BaseModelStatus{
-			BaseModelStatus: &tallypb.BaseModelStatus{ManifestRoot: base.ManifestRoot, Status: quarantined},
+			BaseModelStatus: &tallypb.BaseModelStatus{ManifestRoot: base.ManifestRoot, Status: tallypb.BaseStatus_BASE_STATUS_QUARANTINED},
 		}}
 	}
 	revoked := revocation.GetVersionRevoked()

@@ -111,9 +111,9 @@ func TestStopsAreRecorded(t *testing.T) {
 		}
 		again, denial := bob.Revoke(ctx, revocation)
 		wantError(t, denial, ErrDenied)
-		wantNote(t, again.Notes, "already in quarantine")
+		wantNote(t, again.Notes, "in quarantine now") // the first one is older than this revocation
 		recorded := need(carol.Revoke(ctx, revocation, Cosign(awaited(t, err))))
-		f.wantRecords(t, recorded.Event.Subject, 3)
+		f.wantRecords(t, recorded.Event.Subject, 4)
 	})
 
 	t.Run("a retirement for safety includes the conversions", func(t *testing.T) {

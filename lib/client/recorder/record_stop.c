@@ -53,9 +53,10 @@ static void describe(const struct companions *companions, struct tally_diag *dia
     if (earlier.text[0] != '\0') text_put(&text, "; %s", earlier.text);
 }
 
+/* *ret_failure is the error of the first companion that failed, which `diag` describes. */
 static enum tally_err record_companions(struct tally_service *service, const char *event,
                                         const struct tally_recorded *recorded,
-                                        struct tally_diag *diag)
+                                        enum tally_err *ret_failure, struct tally_diag *diag)
 {
     const struct draft_fill fill = {.ledger_id = &service->ledger_id,
                                     .signers = service->signers,
@@ -86,6 +87,7 @@ static enum tally_err record_companions(struct tally_service *service, const cha
 
     pthread_mutex_unlock(&service->reader_lock);
     describe(&companions, diag);
+    *ret_failure = companions.err;
     return err;
 }
 
@@ -111,8 +113,13 @@ enum tally_err tally_service_record(struct tally_service *service, const char *e
     *ret_recorded = recorded;
     const bool is_decided = err == TALLY_OK || err == TALLY_E_DENIED || err == TALLY_E_QUORUM;
 
-    if (is_decided && may_have_companions(event) &&
-        record_companions(service, event, recorded, diag) != TALLY_OK)
+    if (!is_decided || !may_have_companions(event)) return err;
+    enum tally_err failure = TALLY_OK;
+    const enum tally_err search = record_companions(service, event, recorded, &failure, diag);
+
+    if (search != TALLY_OK) {
         tally_diag_set(diag, "warning: the companions of this stop may be missing; repeat it");
-    return err;
+        failure = search;
+    }
+    return err != TALLY_OK ? err : failure;
 }

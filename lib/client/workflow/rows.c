@@ -32,7 +32,7 @@
 #define RELATED_INCIDENT TEXT_OPTION("incident", "INCIDENT", "the related incident")
 
 #define RELEASE_TEXT                                                                           \
-    "A release ends one quarantine. Each signer is shown its actor and its cause, and the "    \
+    "A release ends one quarantine. The command line shows its actor and its cause, and the "  \
     "quarantines that remain. If several are open, the command lists them and records "        \
     "nothing; give the hash of one as --quarantine. On the command line, a comma-separated "   \
     "list of hashes records a release for each."

@@ -161,9 +161,10 @@ def test_a_revocation_without_its_second_signer_quarantines(people, tmp_path):  
         people.approver.command("revoke", **options)
     assert people.approver.check(folder, **PRODUCTION).reason == "quarantined"
     before = events(people.approver)
-    with pytest.raises(tally_ledger.errors.DeniedError, match="is already in quarantine"):
+    # The first quarantine is older than this revocation, so its release may already be drafted.
+    with pytest.raises(tally_ledger.errors.DeniedError, match="is in quarantine now"):
         people.approver.command("revoke", **options)
-    assert events(people.approver) == before
+    assert len(events(people.approver)) == len(before) + 1
 
 
 @pytest.mark.parametrize("way", ["command", "record", "service"])

@@ -435,7 +435,11 @@ def quarantine_and_revoke(person):
     person.step("quarantined", "in quarantine now", "tally release scorer/1")
     check(reason_of("v1") == "quarantined", "the quarantine has no effect")
 
-    start_finding(person, "revoke", 1)  # it needs no second quarantine
+    start_finding(person, "revoke", 1)  # a new revocation has its own quarantine
+    person.step("confirm", "first sign a quarantine")
+    person.click("#sign")
+    person.step("quarantined", "in quarantine now")
+    person.click("#continue")
     person.step("second-signer")
     options = person.browser.ask("[...document.getElementById('second-signer').options].map((one) => one.text)")
     offered = [text.split(",")[0] for text in options[1:]]
@@ -444,7 +448,7 @@ def quarantine_and_revoke(person):
     person.click("#continue")
     person.step("confirm", "You, officer, revoke scorer 1 permanently")
     person.click("#sign")
-    person.step("pass-on", "still needs the signature of validator", "It is on their overview", "already in quarantine")
+    person.step("pass-on", "still needs the signature of validator", "It is on their overview", "in quarantine now")
     person.save("[data-action=save-comment]", "comment.txt")
     person.save("[data-action=save-salt]", "comment.txt.salt")
     link = person.browser.ask("document.getElementById('cosign-link').value")

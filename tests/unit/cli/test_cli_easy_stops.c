@@ -141,7 +141,7 @@ START_TEST(a_revocation_without_its_second_signer_records_the_quarantine)
     if (attempts[_i].stops) cli_must_say("tally release m/1");
     if (strstr(attempts[_i].options, "json") != NULL) cli_must_print("\"companions\"");
     team_answer("a", attempts[_i].stops ? "quarantined" : "yes");
-    if (!attempts[_i].stops || strstr(attempts[_i].options, "record-denial") != NULL) return;
+    if (attempts[_i].status != TALLY_E_SIGNERS) return; /* only a waiting one keeps its time */
     const uint64_t before = records();
 
     ck_assert_int_eq(cli_run("%s %s", revoke, attempts[_i].options), attempts[_i].status);
@@ -176,6 +176,23 @@ START_TEST(a_repeated_revocation_replaces_a_released_quarantine)
     team_do("ria+rob", "release m/1 --report=report");
     team_answer("a", "yes");
     ck_assert_int_eq(cli_run("%s", revoke), TALLY_E_SIGNERS);
+    team_answer("a", "quarantined");
+}
+END_TEST
+
+START_TEST(a_release_that_was_drafted_before_a_revocation_leaves_its_quarantine)
+{
+    static const char release[] =
+        "release m/1 --report=report --key=ria --with=rob.pub --cluster=u --out=release";
+
+    cli_run_write_text("report", "It is harmless.");
+    team_do("ria", "quarantine m/1 --cause=safety");
+    ck_assert_int_eq(cli_run("%s", release), TALLY_E_SIGNERS);
+    ck_assert_int_eq(cli_run("revoke m/1 --cause=safety --key=ria --cluster=u %s",
+                             _i == 0 ? "--with=rob.pub" : ""),
+                     _i == 0 ? TALLY_E_SIGNERS : TALLY_E_DENIED);
+    ck_assert_int_eq(cli_run("sign --key=rob release.pending"), 0);
+    cli_run("append release.pending --cluster=u");
     team_answer("a", "quarantined");
 }
 END_TEST
@@ -318,6 +335,44 @@ START_TEST(a_retirement_reaches_past_a_version_that_has_ended)
 }
 END_TEST
 
+START_TEST(an_overtaken_retirement_includes_the_conversions_below_level_8)
+{
+    open_at(7);
+    add_conversions();
+    ck_assert_int_eq(cli_run("retire m/1 --cause=safety --key=ann --cluster=u --draft"), 0);
+    cli_run_write_text("retirement.json", cli_run_out);
+    team_do("ann", "retire m/1 --cause=age");
+    ck_assert_msg(cli_run("append retirement.json --key=ann --cluster=u --out=r") ==
+                      TALLY_E_DENIED,
+                  "%s", cli_run_err);
+    team_answer("tiny", "retired");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_waiting_retirement_says_that_it_leaves_the_conversions)
+{
+    static const char retire[] =
+        "retire m/1 --cause=safety --key=ann --with=rob.pub --cluster=u --out=r";
+    static const char warning[] = "does not include its conversion model/m/version/tiny";
+
+    add_conversions();
+    ck_assert_int_eq(cli_run("%s --dry-run", retire), 0);
+    cli_must_say(warning);
+    ck_assert_int_eq(cli_run("%s", retire), TALLY_E_SIGNERS);
+    cli_must_say(warning);
+    team_answer("tiny", "yes");
+    ck_assert_int_eq(cli_run("sign --key=rob r.pending"), 0);
+    if (_i == 1) {
+        ck_assert_int_eq(cli_run("append r.pending --key=rob --cluster=u --out=sent"), 0);
+        cli_must_say("tally retire m/tiny");
+    }
+    cli_run("%s", retire);
+    team_answer("a", "retired");
+    team_answer("tiny", "retired");
+}
+END_TEST
+
 START_TEST(the_front_page_of_the_help_lists_the_quarantine)
 {
     ck_assert_int_eq(cli_run("help"), 0);
@@ -340,6 +395,9 @@ int main(void)
     tcase_add_test(all, a_retirement_for_a_harmful_cause_includes_the_conversions);
     tcase_add_test(all, a_retirement_reaches_only_the_models_of_its_signer);
     tcase_add_test(all, a_retirement_reaches_past_a_version_that_has_ended);
+    tcase_add_loop_test(all, a_waiting_retirement_says_that_it_leaves_the_conversions, 0, 2);
+    tcase_add_loop_test(
+        all, a_release_that_was_drafted_before_a_revocation_leaves_its_quarantine, 0, 2);
     tcase_add_test(all, somebody_who_may_not_quarantine_is_told_whom_to_ask);
     tcase_add_test(all, a_revocation_that_fails_for_another_reason_suggests_nothing);
     tcase_add_loop_test(all, a_declaration_without_its_second_signer_names_the_suspension, 0,
@@ -353,6 +411,7 @@ int main(void)
     tcase_add_loop_test(quiet, the_quarantine_leaves_the_waiting_revocation_valid, 0, 2);
     tcase_add_test(quiet, a_signed_revocation_is_not_made_stale_below_level_8);
     tcase_add_loop_test(quiet, a_revocation_of_a_base_quarantines_it_from_level_9_on, 0, 2);
+    tcase_add_test(quiet, an_overtaken_retirement_includes_the_conversions_below_level_8);
     tcase_set_timeout(quiet, 60);
     suite_add_tcase(suite, quiet);
     return check_main(suite);

@@ -11,6 +11,7 @@
 #include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
+#include "support/ledger/policy_run.h"
 
 #define ADMINS     " --key=admin --with=everyone"
 #define REQUEST    "request m/1 --environment=production --key=ann"
@@ -286,6 +287,28 @@ START_TEST(a_repeated_rollback_for_safety_succeeds_only_while_it_stops)
 }
 END_TEST
 
+START_TEST(a_rollback_from_before_level_9_stands_for_no_stop)
+{
+    static const char line[] =
+        "deploy rollback --endpoint=e --from=m/2 --cause=safety --key=ops --ack=committed";
+
+    team_open(8);
+    team_adapter("a", 1, "");
+    team_adapter("b", 2, "");
+    team_register("m/1", "a", "");
+    team_register("m/2", "b", "");
+    team_approve("m/1");
+    team_approve("m/2");
+    team_deploy("m/1", "a");
+    team_deploy("m/2", "b");
+    records(line);
+    expect(0, line);
+    policy_run_upgrade(&ledger_cluster.run, 9);
+    expect(TALLY_E_CONFLICT, line);
+    team_close();
+}
+END_TEST
+
 START_TEST(a_stop_that_faults_names_another_way)
 {
     ledger_cluster.refuse = TALLY_E_FAULT;
@@ -320,5 +343,10 @@ int main(void)
                         2);
     tcase_add_test(cases, a_stop_that_faults_names_another_way);
     suite_add_tcase(suite, cases);
+    TCase *upgraded = tcase_create("upgraded");
+
+    tcase_set_timeout(upgraded, 60);
+    tcase_add_test(upgraded, a_rollback_from_before_level_9_stands_for_no_stop);
+    suite_add_tcase(suite, upgraded);
     return check_main(suite);
 }

@@ -70,7 +70,27 @@ static bool lacks_signer(const struct submit *submit, const struct tally_signer 
     return false;
 }
 
-static void take(struct submit *submit, const struct tally_outcome *outcome, bool keeps_head)
+/* No companion is retired before its source, and a cosigner cannot sign for the actor. */
+static void warn_of_deferral(struct submit *submit)
+{
+    for (uint32_t i = 0; i < submit->companions.count; i++) {
+        struct companion *companion = &submit->companions.items[i];
+
+        if (companion->state != COMPANION_READY) continue;
+        const char *text = arena_printf(
+            submit->arena,
+            "warning: this retirement waits for a signature, so it does not include its "
+            "conversion %s; after the last signature, its first signer must run the command "
+            "again",
+            companion->subject);
+
+        companion->text = text != nullptr ? text : "warning: a conversion is not included";
+    }
+}
+
+/* `may_wait`: the event is a retirement that the ledger has neither recorded nor would deny. */
+static void take(struct submit *submit, const struct tally_outcome *outcome, bool keeps_head,
+                 bool may_wait)
 {
     struct tally_signer signers[LIMIT_EVENT_SIGNERS] = {submit->key.signer};
     uint32_t count = submit->has_key ? 1 : 0;
@@ -83,17 +103,23 @@ static void take(struct submit *submit, const struct tally_outcome *outcome, boo
             signers[count] = submit->signers[i].key.signer;
             signers[count++].name = submit->signers[i].key.name;
         }
+    const bool is_waiting = lacks_signer(submit, signers, count);
+    const bool is_deferred = may_wait && is_waiting;
+
+    /* The search for conversions must not delay a retirement that is about to be sent. */
+    if (may_wait && !is_waiting && !submit->options.dry_run) return;
     const struct companions_query query = {.cluster = cluster_of(submit->client),
                                            .stop = &submit->pending.event,
                                            .outcome = outcome,
-                                           .is_waiting = lacks_signer(submit, signers, count),
+                                           .is_waiting = is_waiting,
                                            .keeps_head = keeps_head,
-                                           .records = !submit->options.dry_run,
+                                           .records = !submit->options.dry_run && !is_deferred,
                                            .signers = signers,
                                            .signers_count = count};
     const enum tally_err err = companions_take(&query, submit->arena, &submit->companions);
 
     if (err != TALLY_OK) submit->companions.err = output_fail(submit->output, err, nullptr);
+    if (is_deferred) warn_of_deferral(submit);
     verify_all(submit);
 }
 
@@ -117,10 +143,9 @@ void companion_stops_before(struct submit *submit, const struct tally_outcome *f
     const struct event *stop = &submit->pending.event;
     const bool is_new = submit->run != nullptr && !submit->has_pending;
     const bool is_denied = foreseen != nullptr && !foreseen->allowed;
+    const bool is_recorded = foreseen != nullptr && foreseen->repeated;
 
-    /* The search for conversions must not delay the retirement. */
-    if (event_retires(stop) && !is_denied && !submit->options.dry_run) return;
-    take(submit, foreseen, !is_new);
+    take(submit, foreseen, !is_new, event_retires(stop) && !is_denied && !is_recorded);
     if (!is_new || stop->type != EVENT_VERSION_REVOKED || submit->companions.count == 0 ||
         submit->companions.items[0].index == 0)
         return;
@@ -129,10 +154,21 @@ void companion_stops_before(struct submit *submit, const struct tally_outcome *f
     if (err != TALLY_OK) (void)output_fail(submit->output, err, nullptr);
 }
 
+static bool has_recorded(const struct companions *companions)
+{
+    for (uint32_t i = 0; i < companions->count; i++)
+        if (companions->items[i].index != 0) return true;
+    return false;
+}
+
 void companion_stops_after(struct submit *submit, const struct tally_outcome *outcome)
 {
+    const bool retires = event_retires(&submit->pending.event);
+
     /* Another signer may have sent the event, which then lacks no signature. */
-    if (!outcome->allowed || event_retires(&submit->pending.event)) take(submit, outcome, true);
+    if (retires && !has_recorded(&submit->companions))
+        submit->companions = (struct companions){};
+    if (!outcome->allowed || retires) take(submit, outcome, true, false);
 }
 
 json_t *companion_stops_json(const struct submit *submit, json_t *object)

@@ -80,6 +80,8 @@ enum tally_err find_now(struct workflow_run *run);
 /* The kind of an override, from --for and --entirely; and the finding that it names. */
 enum tally_err take_override(struct workflow_run *run);
 enum tally_err find_objection(struct workflow_run *run);
+/* The record with which the ledger reached a feature level, or UINT64_MAX. */
+enum tally_err find_level_start(struct workflow_run *run, uint32_t level, uint64_t *ret_index);
 /* Does an event of the history end this finding entirely? Compromised keys are not detected. */
 bool find_has_ended(const struct history *history, const struct event *finding);
 /* A withdrawal or a quarantine in the history of one data set that has not ended, or NULL. */

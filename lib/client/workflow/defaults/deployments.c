@@ -483,18 +483,22 @@ static const struct history_event *rollback_from(struct workflow_run *run)
     return workflow_allows(run, "to_root", last->event.deployment.to_root.bytes) ? last : NULL;
 }
 
-/* A rollback for safety or fairness also stops its artifact. One with another cause, or whose
- * stop may have ended, therefore cannot stand for it. */
+/* A rollback for safety or fairness also stops its artifact. One with another cause, from
+ * before that feature, or whose stop may have ended, therefore cannot stand for it. */
 static bool lacks_wanted_stop(struct workflow_run *run, const struct history_event *done)
 {
     const char *cause = out_text_in(run->payload, "cause");
     uint32_t level = 0;
+    uint64_t stops_from = 0;
 
     if (!text_ends(cause, "_SAFETY") && !text_ends(cause, "_FAIRNESS")) return false;
     if (cluster_level(run->cluster, &level, NULL) == TALLY_OK &&
         !level_has(level, FEATURE_STOPPING_ROLLBACKS))
         return false;
     return !event_rolls_back_for_harm(&done->event) ||
+           find_level_start(run, FEATURE_LEVEL(FEATURE_STOPPING_ROLLBACKS), &stops_from) !=
+               TALLY_OK ||
+           done->index < stops_from ||
            stop_find_undoing(run->cluster, &done->event, done->index, true, NULL) != TALLY_OK;
 }
 
@@ -514,8 +518,8 @@ static enum tally_err take_recorded(struct workflow_run *run, const struct histo
         return context_failf(
             run->context, TALLY_E_CONFLICT,
             "nothing was stopped now: record %llu has rolled the version back at "
-            "%s, but for another cause, or its stop may have ended; stop the "
-            "version with 'tally quarantine'",
+            "%s, but for another cause or before feature level 9, or its stop may have ended; "
+            "stop the version with 'tally quarantine'",
             (unsigned long long)done->index, run->subject);
     if (!context_flag(run->context, "once"))
         return context_failf(run->context, TALLY_E_NOT_FOUND,

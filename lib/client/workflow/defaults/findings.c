@@ -223,9 +223,7 @@ static bool ends_rejection(const struct history *history, const struct history_e
     return false;
 }
 
-/* The record with which the ledger reached a feature level, or UINT64_MAX. */
-static enum tally_err find_level_start(struct workflow_run *run, uint32_t level,
-                                       uint64_t *ret_index)
+enum tally_err find_level_start(struct workflow_run *run, uint32_t level, uint64_t *ret_index)
 {
     static const enum event_type types[] = {EVENT_LEDGER_GENESIS, EVENT_LEDGER_UPGRADED,
                                             EVENT_LEDGER_RECOVERED, 0};

@@ -238,6 +238,16 @@ static bool is_same_quarantine(void *context, const struct history_event *item)
            text_same(earlier->actor, wanted->actor);
 }
 
+/* The release of a quarantine that is older than the revocation may already be drafted, and
+ * would end the revocation's only stop. A cosigner cannot record a newer one. */
+static bool is_recent_enough(const struct escort *escort, const struct event *quarantine)
+{
+    const struct companions_query *query = escort->query;
+
+    return quarantine->claimed_time_ms >= query->stop->claimed_time_ms ||
+           (query->records && escort->signers_count == 0);
+}
+
 /* In doubt, the quarantine is recorded again. */
 static bool own_quarantine_stands(const struct escort *escort, const struct event *quarantine)
 {
@@ -248,7 +258,7 @@ static bool own_quarantine_stands(const struct escort *escort, const struct even
     const struct history_event *own = nullptr;
 
     return search_first(cluster, &search, escort->arena, &own, nullptr) == TALLY_OK &&
-           own != nullptr &&
+           own != nullptr && is_recent_enough(escort, &own->event) &&
            stop_find_undoing(cluster, &own->event, own->index, false, nullptr) == TALLY_OK;
 }
 
@@ -384,11 +394,14 @@ static enum tally_err take_quarantine(const struct escort *escort)
 
 /* ---- the conversions of a retired version ---- */
 
-/* A version that has ended before may have left its conversions running. */
+/* A version that has ended before may have left its conversions running. Below feature level 8,
+ * that end has also moved the head that the retirement names. */
 static bool retires_conversions(const struct tally_outcome *outcome)
 {
+    const size_t explained = fails(outcome, "head_mismatch") ? 2 : 1;
+
     return outcome->allowed ||
-           (outcome->failed_rules_count == 1 && fails(outcome, "subject_ended"));
+           (outcome->failed_rules_count == explained && fails(outcome, "subject_ended"));
 }
 
 static enum tally_err try_retirement(const struct escort *escort, struct companion *companion,

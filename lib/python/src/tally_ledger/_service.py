@@ -193,6 +193,8 @@ class Service:
         if found[0] == ffi.NULL:
             raise error(code, text(diag.text))
         try:
+            if code != found[0].err:  # a companion of the event has failed
+                raise error(code, text(diag.text))
             return outcome(found[0], self.trust)
         finally:
             lib.tally_recorded_free(found[0])
