@@ -210,7 +210,8 @@ def a_shell_lists_and_signs(client):
     tally(command, says="is already record")
     tally(f"{sign} --key=bob --withdraw", CONFLICT, "cannot be withdrawn")
     Path("paper").write_text("It was a mistake.", encoding="utf-8")
-    record("override --subject=model/scorer/version/2 --file=paper --key=bob --with=carol")
+    override = f"override --subject=model/scorer/version/2 --event={entry['event_hash']}"
+    record(f"{override} --file=paper --key=bob --with=carol")
     tally(command, CONFLICT, "may have been undone")
 
 
