@@ -12,6 +12,7 @@
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
 #include "gate/check/gate.h"
@@ -141,6 +142,7 @@ static bool find_stop_of_base(const struct cache *cache, uint64_t yes_size,
 
     if (base.check.manifest_root == NULL) return false;
     *ret_no = last_answer_assess(&(struct cache){cache->gate, &base});
+    if (text_same(ret_no->reason, "rolled_back")) return false; /* it spares derived models */
     return (ret_no->code == TALLY_E_REVOKED || ret_no->code == TALLY_E_BLOCKED) &&
            ret_no->size > yes_size;
 }

@@ -43,8 +43,10 @@ static bool overrules(const struct tally_answer *no, const struct gate_result *c
     if (no == NULL) return false;
     if (cached == NULL) return no->check.answer == TALLY_E_REVOKED;
     const struct tally_check_result *before = &cached->answer.check;
+    const bool is_same = no->check.answer == before->answer &&
+                         cache_scope_of(no) == cache_scope_of(&cached->answer);
 
-    if (no->check.size <= before->size || no->check.answer == before->answer) return false;
+    if (no->check.size <= before->size || is_same) return false;
     return before->answer == TALLY_OK || before->answer == TALLY_E_ABSENT ||
            cache_scope_of(no) == CACHE_EVERYWHERE;
 }
