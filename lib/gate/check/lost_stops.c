@@ -5,7 +5,6 @@
  * was recorded again and ended between two checks therefore usually remains lost. */
 #include "gate/check/lost_stops.h"
 
-#include <inttypes.h>
 #include <string.h>
 
 #include "base/count.h"
@@ -132,10 +131,13 @@ static const char *endpoint_of(const struct gate_result *result)
 
 /* ---- remembering ---- */
 
-/* A stop that was first seen in an earlier history, or without a proof, takes the new place. */
+/* A stop that was first seen in an earlier history, or without a proof, takes the new place. A
+ * lost one stays if a new one with the same index has another cause or a smaller reach. */
 static bool merge(struct seen_stop *stored, const struct seen_stop *stop)
 {
     if (!stop->proven || (stored->proven && stop->since_ms <= stored->since_ms)) return false;
+    if (stored->cause != 0 && stored->cause != stop->cause) return false;
+    if (stored->proven && stop->only_at_endpoint && !stored->only_at_endpoint) return false;
     *stored = *stop;
     return true;
 }
@@ -166,50 +168,61 @@ static struct seen_stop stop_of(const struct review *review)
     return stop;
 }
 
-/* Returns the content that has the finding of this record, or NULL. */
-static const struct content *content_with(const struct review *review, uint64_t record)
+/* Returns the finding of this record, or NULL if the proof's main entries lack it. */
+static const struct finding *finding_of(const struct review *review, uint64_t record)
 {
-    for (uint32_t i = 0; i < review->contents.count; i++)
-        if (findings_at(&review->contents.items[i].findings, record) != NULL)
-            return &review->contents.items[i];
-    return NULL;
+    const struct finding *finding = NULL;
+
+    for (uint32_t i = 0; i < review->contents.count && finding == NULL; i++)
+        finding = findings_at(&review->contents.items[i].findings, record);
+    return finding;
+}
+
+static bool is_only_at_endpoint(const struct finding *finding, const char *version)
+{
+    return finding->kind == FINDING_STOPPING_ROLLBACK &&
+           !authority_covers(&finding->authority, version);
+}
+
+/* Stores a stop with what its finding adds, which may be NULL. */
+static enum tally_err remember_one(const struct review *review, struct seen_stop stop,
+                                   const struct finding *finding, struct tally_diag *diag)
+{
+    if (finding != NULL) {
+        stop.record = finding_since(finding);
+        stop.only_at_endpoint = is_only_at_endpoint(finding, stop.version);
+        stop.cause = finding->kind == FINDING_QUARANTINE ? finding->detail : 0;
+        inert_hold(stop.label, sizeof stop.label, finding->label);
+    }
+    return stop_store_put(review->cache, &stop, merge, diag);
 }
 
 /* A no names one cause. Further quarantines of its subject stand behind it, and a recovery can
- * keep the first and lose the others. */
-static enum tally_err remember_findings(const struct review *review, struct seen_stop stop,
-                                        const struct content *content, struct tally_diag *diag)
-{
-    const struct finding *cause = findings_at(&content->findings, stop.record);
-
-    for (uint32_t i = 0; i < content->findings.count; i++) {
-        const struct finding *finding = &content->findings.items[i];
-        const bool stands_behind =
-            finding->kind == FINDING_QUARANTINE && cause->kind == finding->kind &&
-            finding->endings_count == 0 && strcmp(finding->subject, cause->subject) == 0;
-        struct seen_stop each = stop;
-
-        if (finding != cause && !stands_behind) continue;
-        each.record = finding_since(finding);
-        each.only_at_endpoint = finding->kind == FINDING_STOPPING_ROLLBACK &&
-                                !authority_covers(&finding->authority, stop.version);
-        inert_hold(each.label, sizeof each.label, finding->label);
-        if (finding != cause)
-            tally_diag_set(&each.why, "%.200s has a further quarantine", finding->subject);
-        TRY(stop_store_put(review->cache, &each, merge, diag));
-    }
-    return TALLY_OK;
-}
-
+ * keep the first and lose the others. Each is stored even if the cache fails. */
 static enum tally_err remember(struct review *review, struct tally_diag *diag)
 {
-    const struct seen_stop stop = stop_of(review);
+    struct seen_stop stop = stop_of(review);
 
     TRY(read_contents(review));
-    const struct content *content = content_with(review, stop.record);
+    enum tally_err err = remember_one(review, stop, finding_of(review, stop.record), diag);
 
-    return content == NULL ? stop_store_put(review->cache, &stop, merge, diag)
-                           : remember_findings(review, stop, content, diag);
+    if (kind_of(&stop)->finding != FINDING_QUARANTINE) return err;
+    tally_diag_set(&stop.why, "%.200s has a further quarantine", stop.subject);
+    for (uint32_t i = 0; i < review->contents.count; i++) {
+        const struct findings *findings = &review->contents.items[i].findings;
+
+        for (uint32_t k = 0; k < findings->count; k++) {
+            const struct finding *finding = &findings->items[k];
+
+            if (finding->kind != FINDING_QUARANTINE || finding->index == stop.record ||
+                finding->endings_count > 0 || strcmp(finding->subject, stop.subject) != 0)
+                continue;
+            const enum tally_err stored = remember_one(review, stop, finding, diag);
+
+            if (err == TALLY_OK) err = stored;
+        }
+    }
+    return err;
 }
 
 bool lost_stops_hear(const struct tally_gate *gate, const struct tally_question *question,
@@ -297,6 +310,15 @@ static bool is_same_test(const struct seen_stop *failure, const char *suite)
     return failure->record == 0 || strcmp(failure->label, suite) == 0;
 }
 
+/* Does a finding of the stop's kind have its cause, and at least its reach? */
+static bool is_as_strong(const struct finding *finding, const struct seen_stop *stop)
+{
+    if (finding->kind != FINDING_QUARANTINE)
+        return stop->only_at_endpoint || !is_only_at_endpoint(finding, stop->version);
+    if (stop->cause != 0 && finding->detail != stop->cause) return false;
+    return finding->label[0] == '\0' || strcmp(finding->label, stop->label) == 0;
+}
+
 /* A revocation can take the place of a quarantine or a failure. */
 static bool repeats(const struct finding *finding, const struct seen_stop *stop)
 {
@@ -304,23 +326,28 @@ static bool repeats(const struct finding *finding, const struct seen_stop *stop)
 
     if (strcmp(finding->subject, stop->subject) != 0) return false;
     if (finding->kind != kind) return finding->kind == FINDING_REVOCATION;
+    if (!is_as_strong(finding, stop)) return false;
     if (kind_of(stop)->reach == REACH_APPROVAL)
         return strcmp(text_last_segment(finding->label), stop->environment) == 0;
-    if (kind == FINDING_FAILURE) return is_same_test(stop, finding->label);
-    return finding->label[0] == '\0' || strcmp(finding->label, stop->label) == 0;
+    return kind != FINDING_FAILURE || is_same_test(stop, finding->label);
 }
 
-/* Is the answer itself the lost stop, with a new record? */
+/* Is the answer itself the lost stop, with a new record? An answer gives neither the cause of a
+ * quarantine nor the reach of a rollback, so only a finding can show those. */
 static bool answers_with(const struct review *review, const struct seen_stop *stop,
                          uint64_t kept)
 {
+    const enum finding_kind kind = kind_of(stop)->finding;
     const struct seen_stop now = stop_of(review);
+    const struct finding *finding = finding_of(review, now.record);
 
+    if (stop->cause != 0) return false;
     if (!is_stop(&review->result->answer) || strcmp(now.reason, stop->reason) != 0)
         return false;
     if (!hash_equal(&now.root, &stop->root)) return false;
     if (!hash_is_zero(&stop->input) && !hash_equal(&now.input, &stop->input)) return false;
-    if (kind_of(stop)->finding == FINDING_FAILURE && !is_same_test(stop, now.label))
+    if (kind == FINDING_FAILURE && !is_same_test(stop, now.label)) return false;
+    if (finding == NULL ? kind == FINDING_STOPPING_ROLLBACK : !is_as_strong(finding, stop))
         return false;
     return !knows_record(stop) || !knows_record(&now) || now.record >= kept;
 }
@@ -364,29 +391,48 @@ static bool is_later(const struct review *review, const struct seen_stop *stop, 
 
 /* ---- applying ---- */
 
+/* Returns the words that follow the stop's reason in a message. */
+static const char *cause_words(const struct seen_stop *stop)
+{
+    /* QuarantineCause of event.proto. */
+    static const char *const words[] = {"",
+                                        " for safety",
+                                        " for security",
+                                        " for privacy",
+                                        " for licence",
+                                        " for quality",
+                                        " for integrity",
+                                        " for fairness"};
+
+    return stop->cause < COUNT(words) ? words[stop->cause] : "";
+}
+
 static enum tally_err refuse(const struct review *review, const struct seen_stop *stop)
 {
     struct gate_result *result = review->result;
     struct arena *arena = result->arena;
     const char *subject = stop->subject[0] != '\0' ? stop->subject : stop->version;
     const char *reason = arena_strdup(arena, stop->reason);
+    char prefix[SEEN_STOP_PREFIX_SIZE];
+    struct tally_diag unverified;
+    struct tally_cause cause;
+
+    seen_stop_prefix(stop, prefix);
     const char *deletion =
         review->cache == NULL
             ? ""
-            : arena_printf(arena, "delete %s/" STOP_STORE_FOLDER "/%" PRIu64 "-* and ",
-                           review->cache, stop->record);
-    struct tally_diag unverified;
-    struct tally_cause cause;
+            : arena_printf(arena, "delete %s/" STOP_STORE_FOLDER "/*/%s* and ", review->cache,
+                           prefix);
 
     if (reason == NULL || deletion == NULL) return TALLY_E_NO_MEMORY;
     TRY(cause_copy(arena, CAUSE(CAUSE_LOST_STOP, 0, .subject = subject), &cause));
     result->answer.check.why =
         arena_printf(arena,
-                     "a recovery %s a stop that this gate has seen (%s: %s); record it again, "
-                     "or %srestart the gate to clear it",
+                     "a recovery %s a stop that this gate has seen (%s%s: %s); record it "
+                     "again, or %srestart the gate to clear it",
                      knows_record(stop) ? "lost" : "may have lost",
                      text_same(reason, "not_approved") ? CAUSE_APPROVAL_WITHDRAWN : reason,
-                     subject, deletion);
+                     cause_words(stop), subject, deletion);
     tally_diag_set(&unverified, "before the recovery, the answer was: %.200s", stop->why.text);
     gate_result_overrule(result, stop->code, reason, cause, unverified.text);
     return result->answer.check.why == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
@@ -407,6 +453,25 @@ static bool settle(const struct review *review, const struct seen_stop *stop)
     return false;
 }
 
+/* Finds the stops that concern the question's root, or an input of the answer. */
+static enum tally_err find_stops(const struct review *review, struct arena *arena,
+                                 struct seen_stops *ret_stops)
+{
+    const struct tally_answer *answer = &review->result->answer;
+    struct hashes roots = {.count = 0};
+    struct tally_hash root;
+
+    memcpy(root.bytes, review->result->question.check.manifest_root, sizeof root.bytes);
+    TRY(ARENA_APPEND(arena, roots.items, roots.count, root));
+    for (size_t i = 0; i < answer->inputs_count; i++) {
+        memcpy(root.bytes, answer->inputs[i].manifest_root, sizeof root.bytes);
+        TRY(ARENA_APPEND(arena, roots.items, roots.count, root));
+    }
+    const struct stop_filter filter = {roots.items, roots.count, concerns, review};
+
+    return stop_store_find(review->cache, filter, arena, ret_stops);
+}
+
 /* The ledger's own stop remains the answer, because its proof must reach the cache. */
 static enum tally_err review_stops(struct review *review)
 {
@@ -415,7 +480,7 @@ static enum tally_err review_stops(struct review *review)
     struct seen_stops stops;
 
     SCOPED_ARENA(arena, NULL);
-    TRY(stop_store_find(review->cache, (struct stop_filter){concerns, review}, arena, &stops));
+    TRY(find_stops(review, arena, &stops));
     if (stops.count > 0) TRY(read_contents(review));
     for (uint32_t i = 0; i < stops.count; i++) {
         const struct seen_stop *stop = &stops.items[i];

@@ -10,26 +10,48 @@
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 
-void seen_stop_name(const struct seen_stop *stop, char to[SEEN_STOP_NAME_SIZE])
+static void hash_text(struct hash_state *state, const char *text)
 {
-    const char *const texts[] = {stop->version, stop->environment, stop->endpoint, stop->reason,
-                                 stop->with_digests ? "digests" : ""};
+    hash_update(state, text, strlen(text) + 1);
+}
+
+void seen_stop_prefix(const struct seen_stop *stop, char to[SEEN_STOP_PREFIX_SIZE])
+{
     struct hash_state state;
     struct tally_hash hash;
 
     hash_begin(&state);
     hash_update(&state, &stop->ledger_id, sizeof stop->ledger_id);
-    hash_update(&state, &stop->root, sizeof stop->root);
-    for (size_t i = 0; i < COUNT(texts); i++)
-        hash_update(&state, texts[i], strlen(texts[i]) + 1);
+    hash_text(&state, stop->subject);
+    if (stop->record == 0) { /* only the answer tells it from another stop */
+        hash_update(&state, &stop->root, sizeof stop->root);
+        hash_text(&state, stop->environment);
+        hash_text(&state, stop->reason);
+    }
     hash_finish(&state, &hash);
-    (void)snprintf(to, SEEN_STOP_NAME_SIZE, "%" PRIu64 "-%.32s", stop->record,
+    (void)snprintf(to, SEEN_STOP_PREFIX_SIZE, "%" PRIu64 "-%.16s-", stop->record,
                    OUT_HEX(hash.bytes));
+}
+
+void seen_stop_name(const struct seen_stop *stop, char to[SEEN_STOP_NAME_SIZE])
+{
+    const char *const texts[] = {stop->version, stop->environment, stop->endpoint, stop->reason,
+                                 stop->with_digests ? "digests" : ""};
+    char prefix[SEEN_STOP_PREFIX_SIZE];
+    struct hash_state state;
+    struct tally_hash hash;
+
+    hash_begin(&state);
+    hash_update(&state, &stop->root, sizeof stop->root);
+    for (size_t i = 0; i < COUNT(texts); i++) hash_text(&state, texts[i]);
+    hash_finish(&state, &hash);
+    seen_stop_prefix(stop, prefix);
+    (void)snprintf(to, SEEN_STOP_NAME_SIZE, "%s%.32s", prefix, OUT_HEX(hash.bytes));
 }
 
 json_t *seen_stop_to_json(const struct seen_stop *stop)
 {
-    return json_pack("{ss ss ss ss ss ss sb si ss ss ss ss sI sb sI sI sb}", "ledger_id",
+    return json_pack("{ss ss ss ss ss ss sb si ss ss ss ss sI sb sI sI sb si}", "ledger_id",
                      OUT_HEX(stop->ledger_id.bytes), "root", OUT_HEX(stop->root.bytes), "input",
                      OUT_HEX(stop->input.bytes), "version", stop->version, "environment",
                      stop->environment, "endpoint", stop->endpoint, "with_digests",
@@ -37,7 +59,7 @@ json_t *seen_stop_to_json(const struct seen_stop *stop)
                      "subject", stop->subject, "label", stop->label, "why", stop->why.text,
                      "record", (json_int_t)stop->record, "proven", stop->proven, "since_ms",
                      (json_int_t)stop->since_ms, "size", (json_int_t)stop->size,
-                     "only_at_endpoint", stop->only_at_endpoint);
+                     "only_at_endpoint", stop->only_at_endpoint, "cause", (int)stop->cause);
 }
 
 bool seen_stop_from_json(const json_t *json, struct seen_stop *ret_stop)
@@ -50,6 +72,7 @@ bool seen_stop_from_json(const json_t *json, struct seen_stop *ret_stop)
                              .code = (enum tally_err)code,
                              .record = (uint64_t)out_number_in(json, "record"),
                              .only_at_endpoint = out_true_in(json, "only_at_endpoint"),
+                             .cause = (uint8_t)out_number_in(json, "cause"),
                              .proven = out_true_in(json, "proven"),
                              .since_ms = (uint64_t)out_number_in(json, "since_ms"),
                              .size = (uint64_t)out_number_in(json, "size")};

@@ -12,7 +12,11 @@
 
 struct json_t;
 
-enum { SEEN_STOP_NAME_SIZE = 64, SEEN_STOP_TEXT_SIZE = LIMIT_SUBJECT_SIZE + 1 };
+enum {
+    SEEN_STOP_PREFIX_SIZE = 40,
+    SEEN_STOP_NAME_SIZE = SEEN_STOP_PREFIX_SIZE + 32,
+    SEEN_STOP_TEXT_SIZE = LIMIT_SUBJECT_SIZE + 1,
+};
 
 struct seen_stop {
     /* The question. `input` is the root of the input that is stopped, or zero. */
@@ -27,7 +31,8 @@ struct seen_stop {
     char label[SEEN_STOP_TEXT_SIZE]; /* as in struct finding */
     struct tally_diag why;
     bool only_at_endpoint; /* it is a rollback that spares the other endpoints */
-    uint64_t record;       /* 0 if it is unknown */
+    uint8_t cause;   /* of a quarantine: QuarantineCause; 0 if it is unknown or has none */
+    uint64_t record; /* 0 if it is unknown */
 
     /* The place of the answer in the ledger's history. Without a proof, `since_ms` is when the
      * gate got the answer; otherwise it is the time of the newest recovery, or 0. */
@@ -35,8 +40,10 @@ struct seen_stop {
     uint64_t since_ms, size;
 };
 
-/* Two values have the same name if they are about the same question and record. The name
- * begins with the record and a hyphen, and is safe as the name of a file. */
+/* Two values have the same prefix if they are about the same stop, whatever their questions. */
+void seen_stop_prefix(const struct seen_stop *stop, char to[SEEN_STOP_PREFIX_SIZE]);
+/* Two values have the same name if they are about the same stop and question. The name begins
+ * with the prefix, and is safe as the name of a file. */
 void seen_stop_name(const struct seen_stop *stop, char to[SEEN_STOP_NAME_SIZE]);
 
 /* Returns a new reference, or NULL without memory. Caches store this form. */

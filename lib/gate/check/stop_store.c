@@ -5,29 +5,50 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/queue.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/os/file.h"
 #include "base/scoped.h"
 #include "base/text/json_tree.h"
+#include "base/text/out_values.h"
+#include "crypto/hash.h"
 #include "gate/check/cache.h"
 
 enum {
     MEMORY_STOPS_MAX = 16384, /* a server's callers choose its questions */
+    BUCKETS = 4096,
     FILE_SIZE_MAX = 16384,
 };
+
+/* Where a stop is filed. */
+struct place {
+    struct tally_hash root;
+    char name[SEEN_STOP_NAME_SIZE];
+};
+
+static struct place place_of(const struct seen_stop *stop, const struct tally_hash *root)
+{
+    struct place place = {.root = *root};
+
+    seen_stop_name(stop, place.name);
+    return place;
+}
 
 /* ---- the memory ---- */
 
 struct held {
-    struct held *next; /* an older one */
-    char name[SEEN_STOP_NAME_SIZE];
+    LIST_ENTRY(held) in_bucket;
+    TAILQ_ENTRY(held) by_age;
+    struct place place;
     struct seen_stop stop;
 };
 
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the list */
-static struct held *newest;
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the three below */
+static LIST_HEAD(bucket, held) buckets[BUCKETS];
+static TAILQ_HEAD(, held) oldest_first = TAILQ_HEAD_INITIALIZER(oldest_first);
+static size_t held_count;
 
 static void take_lock(void)
 {
@@ -52,56 +73,91 @@ static void lock_memory(void)
     take_lock();
 }
 
-/* Returns the link to the stop of this name, or else the end of the list. */
-static struct held **find_link(const char *name)
+static struct bucket *bucket_of(const struct tally_hash *root)
 {
-    struct held **link = &newest;
-
-    while (*link != NULL && strcmp((*link)->name, name) != 0) link = &(*link)->next;
-    return link;
+    return &buckets[(root->bytes[0] << 8 | root->bytes[1]) % BUCKETS];
 }
 
-static void drop(struct held **link)
+/* Returns NULL if the place is empty. */
+static struct held *find_held(const struct place *place)
 {
-    struct held *held = *link;
+    for (struct held *held = LIST_FIRST(bucket_of(&place->root)); held != NULL;
+         held = LIST_NEXT(held, in_bucket))
+        if (hash_equal(&held->place.root, &place->root) &&
+            strcmp(held->place.name, place->name) == 0)
+            return held;
+    return NULL;
+}
 
+static void drop(struct held *held)
+{
     if (held == NULL) return;
-    *link = held->next;
+    LIST_REMOVE(held, in_bucket);
+    TAILQ_REMOVE(&oldest_first, held, by_age);
+    held_count--;
     free(held);
 }
 
 /* In a full memory, the oldest stop makes way. */
-static enum tally_err hold(const char *name, const struct seen_stop *stop)
+static enum tally_err hold(const struct place *place, const struct seen_stop *stop)
 {
-    struct held *held = malloc(sizeof *held), **link = &newest;
+    struct held *held = malloc(sizeof *held);
 
     if (held == NULL) return TALLY_E_NO_MEMORY;
-    *held = (struct held){.next = newest, .stop = *stop};
-    (void)snprintf(held->name, sizeof held->name, "%s", name);
-    newest = held;
-    for (size_t i = 0; i < MEMORY_STOPS_MAX && *link != NULL; i++) link = &(*link)->next;
-    drop(link);
+    *held = (struct held){.place = *place, .stop = *stop};
+    LIST_INSERT_HEAD(bucket_of(&place->root), held, in_bucket);
+    TAILQ_INSERT_TAIL(&oldest_first, held, by_age);
+    if (++held_count > MEMORY_STOPS_MAX) drop(TAILQ_FIRST(&oldest_first));
     return TALLY_OK;
+}
+
+static enum tally_err put_in_memory(struct place place, const struct seen_stop *stop,
+                                    stop_merge *merge)
+{
+    enum tally_err err = TALLY_OK;
+
+    lock_memory();
+    struct held *held = find_held(&place);
+
+    if (held == NULL)
+        err = hold(&place, stop);
+    else
+        (void)merge(&held->stop, stop);
+    release_lock();
+    return err;
+}
+
+static enum tally_err find_in_memory(const struct tally_hash *root, struct stop_filter filter,
+                                     struct arena *arena, struct seen_stops *stops)
+{
+    enum tally_err err = TALLY_OK;
+
+    lock_memory();
+    for (const struct held *held = LIST_FIRST(bucket_of(root)); held != NULL && err == TALLY_OK;
+         held = LIST_NEXT(held, in_bucket))
+        if (hash_equal(&held->place.root, root) && filter.accepts(filter.context, &held->stop))
+            err = ARENA_APPEND(arena, stops->items, stops->count, held->stop);
+    release_lock();
+    return err;
 }
 
 /* ---- the files ---- */
 
-/* An empty name gives the folder. */
-static void name_path(const char *cache, const char *name, char to[DISK_PATH_MAX])
+/* An empty name gives the folder of the root. */
+static void name_path(const char *cache, const struct tally_hash *root, const char *name,
+                      char to[DISK_PATH_MAX])
 {
-    (void)snprintf(to, DISK_PATH_MAX, "%.*s/" STOP_STORE_FOLDER "/%.*s", CACHE_PATH_MAX, cache,
-                   SEEN_STOP_NAME_SIZE, name);
+    (void)snprintf(to, DISK_PATH_MAX, "%.*s/" STOP_STORE_FOLDER "/%.64s%s%.*s", CACHE_PATH_MAX,
+                   cache, OUT_HEX(root->bytes), name[0] == '\0' ? "" : "/", SEEN_STOP_NAME_SIZE,
+                   name);
 }
 
 /* Errors: TALLY_E_NO_MEMORY, and TALLY_E_NOT_FOUND for any file that has no stop. */
-static enum tally_err read_file(const char *cache, const char *name, struct seen_stop *ret_stop)
+static enum tally_err read_file(const char *path, struct seen_stop *ret_stop)
 {
     SCOPED(scoped_free) uint8_t *data = NULL;
     json_auto_t *json = NULL;
-    char path[DISK_PATH_MAX];
     size_t size = 0;
-
-    name_path(cache, name, path);
     enum tally_err err = file_read(path, FILE_SIZE_MAX, &data, &size, NULL);
 
     if (err == TALLY_OK) err = json_tree_parse(bytes_of(data, size), &json, NULL);
@@ -109,36 +165,54 @@ static enum tally_err read_file(const char *cache, const char *name, struct seen
     return seen_stop_from_json(json, ret_stop) ? TALLY_OK : TALLY_E_NOT_FOUND;
 }
 
-static enum tally_err write_file(const char *cache, const char *name,
-                                 const struct seen_stop *stop, struct tally_diag *diag)
+/* Writing the file reports a failure. A folder is never removed, so it cannot vanish first. */
+static void make_folders(const char *cache, const struct tally_hash *root)
 {
-    json_auto_t *json = seen_stop_to_json(stop);
-    SCOPED(scoped_free) char *text = json_tree_text(json, JSON_INDENT(2));
     char path[DISK_PATH_MAX];
 
-    if (text == NULL) return TALLY_E_NO_MEMORY;
-    name_path(cache, "", path);
-    path[strlen(path) - 1] = '\0';
-    (void)mkdir(cache, 0755); /* writing the file reports a failure */
+    (void)mkdir(cache, 0755);
+    (void)snprintf(path, sizeof path, "%.*s/" STOP_STORE_FOLDER, CACHE_PATH_MAX, cache);
     if (mkdir(path, 0755) == 0) (void)!file_sync_directory(path, NULL);
-    name_path(cache, name, path);
+    name_path(cache, root, "", path);
+    if (mkdir(path, 0755) == 0) (void)!file_sync_directory(path, NULL);
+}
+
+static enum tally_err put_in_file(const char *cache, struct place place,
+                                  const struct seen_stop *stop, stop_merge *merge,
+                                  struct tally_diag *diag)
+{
+    char path[DISK_PATH_MAX];
+    struct seen_stop stored;
+
+    name_path(cache, &place.root, place.name, path);
+    if (read_file(path, &stored) != TALLY_OK)
+        stored = *stop;
+    else if (!merge(&stored, stop))
+        return TALLY_OK;
+    json_auto_t *json = seen_stop_to_json(&stored);
+    SCOPED(scoped_free) char *text = json_tree_text(json, JSON_INDENT(2));
+
+    if (text == NULL) return TALLY_E_NO_MEMORY;
+    make_folders(cache, &place.root);
     return file_write(path, text_bytes(text), 0644, diag);
 }
 
-static enum tally_err find_files(const char *cache, struct stop_filter filter,
-                                 struct arena *arena, struct seen_stops *stops)
+static enum tally_err find_in_files(const char *cache, const struct tally_hash *root,
+                                    struct stop_filter filter, struct arena *arena,
+                                    struct seen_stops *stops)
 {
     char path[DISK_PATH_MAX];
     enum tally_err err = TALLY_OK;
     struct seen_stop stop;
 
-    name_path(cache, "", path);
+    name_path(cache, root, "", path);
     DIR *folder = opendir(path);
 
     if (folder == NULL) return TALLY_OK;
     for (const struct dirent *entry; err == TALLY_OK && (entry = readdir(folder)) != NULL;) {
         if (entry->d_name[0] == '.' || file_is_temporary(entry->d_name)) continue;
-        err = read_file(cache, entry->d_name, &stop);
+        name_path(cache, root, entry->d_name, path);
+        err = read_file(path, &stop);
         if (err == TALLY_OK && filter.accepts(filter.context, &stop))
             err = ARENA_APPEND(arena, stops->items, stops->count, stop);
         if (err == TALLY_E_NOT_FOUND) err = TALLY_OK;
@@ -152,50 +226,49 @@ static enum tally_err find_files(const char *cache, struct stop_filter filter,
 enum tally_err stop_store_find(const char *cache, struct stop_filter filter,
                                struct arena *arena, struct seen_stops *ret_stops)
 {
-    enum tally_err err = TALLY_OK;
-
     *ret_stops = (struct seen_stops){.count = 0};
-    lock_memory();
-    for (const struct held *held = newest; held != NULL && err == TALLY_OK; held = held->next)
-        if (filter.accepts(filter.context, &held->stop))
-            err = ARENA_APPEND(arena, ret_stops->items, ret_stops->count, held->stop);
-    release_lock();
-    return err != TALLY_OK || cache == NULL ? err : find_files(cache, filter, arena, ret_stops);
+    for (size_t i = 0; i < filter.roots_count; i++) {
+        TRY(find_in_memory(&filter.roots[i], filter, arena, ret_stops));
+        if (cache != NULL)
+            TRY(find_in_files(cache, &filter.roots[i], filter, arena, ret_stops));
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err put_at(const char *cache, struct place place,
+                             const struct seen_stop *stop, stop_merge *merge,
+                             struct tally_diag *diag)
+{
+    const enum tally_err err = put_in_memory(place, stop, merge);
+
+    if (cache != NULL) TRY(put_in_file(cache, place, stop, merge, diag));
+    return err;
 }
 
 enum tally_err stop_store_put(const char *cache, const struct seen_stop *stop,
                               stop_merge *merge, struct tally_diag *diag)
 {
-    char name[SEEN_STOP_NAME_SIZE];
-    enum tally_err err = TALLY_OK;
-    struct seen_stop stored;
+    const enum tally_err err = put_at(cache, place_of(stop, &stop->root), stop, merge, diag);
 
-    seen_stop_name(stop, name);
-    lock_memory();
-    struct held *held = *find_link(name);
-
-    if (held == NULL)
-        err = hold(name, stop);
-    else
-        (void)merge(&held->stop, stop);
-    release_lock();
-    if (cache == NULL) return err;
-    if (read_file(cache, name, &stored) != TALLY_OK)
-        TRY(write_file(cache, name, stop, diag));
-    else if (merge(&stored, stop))
-        TRY(write_file(cache, name, &stored, diag));
+    if (!hash_is_zero(&stop->input))
+        TRY(put_at(cache, place_of(stop, &stop->input), stop, merge, diag));
     return err;
+}
+
+static void remove_at(const char *cache, struct place place)
+{
+    char path[DISK_PATH_MAX];
+
+    lock_memory();
+    drop(find_held(&place));
+    release_lock();
+    if (cache == NULL) return;
+    name_path(cache, &place.root, place.name, path);
+    (void)unlink(path);
 }
 
 void stop_store_remove(const char *cache, const struct seen_stop *stop)
 {
-    char name[SEEN_STOP_NAME_SIZE], path[DISK_PATH_MAX];
-
-    seen_stop_name(stop, name);
-    lock_memory();
-    drop(find_link(name));
-    release_lock();
-    if (cache == NULL) return;
-    name_path(cache, name, path);
-    (void)unlink(path);
+    remove_at(cache, place_of(stop, &stop->root));
+    if (!hash_is_zero(&stop->input)) remove_at(cache, place_of(stop, &stop->input));
 }

@@ -1,8 +1,10 @@
 /* stop_store - Keeps the stops that the gates of this process have seen (seen_stop.h), in
  * memory and in their caches.
  *
- * A cache has the file stops/NAME for each. A file is replaced atomically, so processes need no
- * lock, and one that cannot be read is skipped. In every function, `cache` may be NULL.
+ * A stop is filed under the root of its question, and under that of the stopped input, so a
+ * search reads only the stops of its own roots. A cache has the files stops/ROOT/NAME. A file is
+ * replaced atomically, so processes need no lock, and one that cannot be read is skipped. In
+ * every function, `cache` may be NULL.
  *
  * The WebAssembly module leaves this store to its host (tools/verifier/host_memory.c).
  * Thread-safe. A forked process inherits the memory. */
@@ -19,14 +21,17 @@ struct seen_stops {
     struct seen_stop *items;
 };
 
-/* Selects stops. It must not call this module. */
+/* Selects among the stops that are filed under `roots`. `accepts` must refuse any other stop,
+ * and must not call this module. */
 struct stop_filter {
+    const struct tally_hash *roots;
+    size_t roots_count;
     bool (*accepts)(const void *context, const struct seen_stop *stop);
     const void *context;
 };
 
-/* Copies the selected stops into the arena. One that is both in memory and in the cache appears
- * twice. Errors: TALLY_E_NO_MEMORY. */
+/* Copies the selected stops into the arena. A stop appears once for each place that
+ * has it. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err stop_store_find(const char *cache, struct stop_filter filter,
                                                struct arena *arena,
                                                struct seen_stops *ret_stops);

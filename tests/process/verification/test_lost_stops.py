@@ -7,6 +7,7 @@ then twice more. Checks with a cache, a supervisor and a gateway outlive the rec
 
 import contextlib
 import glob
+import itertools
 import json
 import os
 import re
@@ -28,7 +29,7 @@ NOT_APPROVED, BLOCKED, WITHDRAWN, FAILED = 20, 22, 27, 28
 MAX_AGE = "--max-age=1h"
 CACHE = "--cache=cache", MAX_AGE
 TWO = "--with=keys/peer"
-RELEASE = f"--report=report {TWO}"
+RELEASE = f"--report=review {TWO}"
 TEST = "--category=quality --suite=s --tests=report --report=report --result="
 
 # For each version: its status, and who stops and ends it with which command.
@@ -39,7 +40,7 @@ STOPS = {
     "trained": (
         WITHDRAWN,
         "author dataset quarantine data --cause=privacy",
-        "author dataset release data --report=report --with=keys/approver,keys/peer",
+        "author dataset release data --report=review --with=keys/approver,keys/peer",
     ),
 }
 FINAL = {
@@ -47,11 +48,13 @@ FINAL = {
     "retired": (NOT_APPROVED, "author retire {} --cause=age"),
     "derived": (BLOCKED, "author base status other --status=revoked --with=keys/approver,keys/peer"),
 }
+REVIEWS = itertools.count()
 LICENCE = "peer quarantine {} --cause=licence"
 QUARANTINE, END_QUARANTINE = STOPS["quarantined"][1:]
 
 
 def do(command: str, name: str) -> None:
+    Path("review").write_text(f"review {next(REVIEWS)}")  # each release needs a report of its own
     record(*command.format(f"assistant/{name}").split(" ", 1))
 
 
@@ -104,6 +107,23 @@ def await_log(name: str, text: str) -> None:
     until(lambda: text in Path(f"{name}.log").read_text(), f"the gate of {name} logs '{text}'")
 
 
+def knows_stop_since_recovery(cache: str) -> bool:
+    """Return whether a gate has verified a stop of a recovered ledger. It first forgets the one that this repeats."""
+    for file in Path(cache).glob("stops/*/*"):
+        with contextlib.suppress(FileNotFoundError, json.JSONDecodeError):  # the gate is replacing the file
+            stop = json.loads(file.read_text())
+            if stop["proven"] and stop["since_ms"] > 0:
+                return True
+    return False
+
+
+def delete_advised(why: str) -> None:
+    files = glob.glob(re.findall(r"delete (\S+)", why)[0])
+    check(files, "the advice names no file")
+    for file in files:
+        os.unlink(file)
+
+
 def ask_gateway(address: str, name: str) -> tuple[Outcome, str]:
     client = Client(address)
     client.send("POST", "/v1/check", {"environment": "production", "version": f"assistant/{name}"})
@@ -127,6 +147,9 @@ def approve_all() -> None:
         "late",
         "again",
         "old",
+        "older",
+        "both",
+        "wide",
         "twice",
         "live",
         "watched",
@@ -160,8 +183,14 @@ def stop_before_the_loss() -> None:
         expect(BLOCKED, name)
     do(END_QUARANTINE, "ended")
     expect(VERIFIED, "ended")
-    do(QUARANTINE, "old")
-    expect(BLOCKED, "old", cache="old-cache")
+    record("deployer", "deploy rollback --endpoint=side --cause=safety")
+    expect(BLOCKED, "wide")
+    for command in LICENCE, QUARANTINE:
+        do(command, "both")
+    expect(BLOCKED, "both")
+    for name in "old", "older":
+        do(QUARANTINE, name)
+        expect(BLOCKED, name, cache="old-cache")
     make_old(Path("old-cache"))
     # The watch ends at a no without a proof, and nothing asks again.
     with supervisor("watched", *CACHE) as process:
@@ -221,11 +250,32 @@ def another_stop_is_no_substitute() -> None:
     expect(VERIFIED, "twice")
 
 
+def another_cause_is_no_substitute() -> None:
+    do(LICENCE, "both")
+    expect(BLOCKED, "both")
+    do(END_QUARANTINE, "both")
+    check("quarantined for safety" in expect_lost(BLOCKED, "both"), "the message does not name the cause")
+    do(QUARANTINE, "both")
+    expect(BLOCKED, "both")
+    do(END_QUARANTINE, "both")
+    expect(VERIFIED, "both")
+
+
+def a_smaller_reach_is_no_substitute() -> None:
+    record("peer", "deploy rollback --endpoint=side --cause=safety")
+    world.expect(BLOCKED, "--endpoint=side", *CACHE, "wide")
+    expect_lost(BLOCKED, "wide")
+
+
+def the_operator_clears_one_old_stop() -> None:
+    """The stops of an old cache have no record that tells them apart."""
+    delete_advised(expect_lost(BLOCKED, "older", cache="old-cache"))
+    expect(VERIFIED, "older", cache="old-cache")
+    expect_lost(BLOCKED, "old", cache="old-cache")
+
+
 def the_operator_clears_one_stop() -> None:
-    files = glob.glob(re.findall(r"delete (\S+)", expect_lost(NOT_APPROVED, "retired"))[0])
-    check(files, "the advice names no file")
-    for file in files:
-        os.unlink(file)
+    delete_advised(expect_lost(NOT_APPROVED, "retired"))
     expect(VERIFIED, "retired")
     expect_lost(REVOKED, "revoked")
 
@@ -257,12 +307,14 @@ def main(cluster: Cluster) -> None:
     approve_all()
     do(QUARANTINE, "kept")
     do(LICENCE, "twice")
-    for name in "good", "live":
-        do("deployer deploy start {} --endpoint=chat", name)
-        record("deployer", f"deploy activate chat --root={name}")
+    record("admin", "endpoint register --endpoint=side --environment=production --kind=online")
+    record("admin", "role grant --principal=peer --role=deployer --scope=endpoint/side --with=keys/second")
+    for endpoint, name in ("chat", "good"), ("chat", "live"), ("side", "good"), ("side", "wide"):
+        do(f"deployer deploy start {{}} --endpoint={endpoint}", name)
+        record("deployer", f"deploy activate {endpoint} --root={name}")
     good("tally", "check", PRODUCTION, "good")  # waits for the checkpoint
     snapshot = histories.export()
-    with supervisor("waiting", "--wait"), serve("--anonymous=gate") as gateway:
+    with supervisor("waiting", "--wait", "--cache=waiting-cache", MAX_AGE), serve("--anonymous=gate") as gateway:
         stop_before_the_loss()
         do(QUARANTINE, "waiting")
         await_log("waiting", "quarantine")
@@ -272,15 +324,17 @@ def main(cluster: Cluster) -> None:
         await_log("waiting", "a recovery lost")
         until(lambda: ask_gateway(gateway, "waiting") == (BLOCKED, "lost_stop"), "the gateway keeps the stop")
         check(starts("waiting") == 1, "the supervisor has started a stopped model")
-        logged = len(Path("waiting.log").read_text())
         do(QUARANTINE, "waiting")
         until(lambda: ask_gateway(gateway, "waiting") == (BLOCKED, "quarantined"), "the gateway sees the new stop")
-        until(lambda: "is in quarantine" in Path("waiting.log").read_text()[logged:], "the supervisor sees the new stop")
+        until(lambda: knows_stop_since_recovery("waiting-cache"), "the supervisor sees the new stop")
         do(END_QUARANTINE, "waiting")
         until(lambda: starts("waiting") > 1, "the supervisor follows the ledger again")
         check(ask_gateway(gateway, "waiting") == (VERIFIED, ""), "the gateway does not follow the ledger again")
+    the_operator_clears_one_old_stop()
     the_ledger_counts_again()
     another_stop_is_no_substitute()
+    another_cause_is_no_substitute()
+    a_smaller_reach_is_no_substitute()
     the_operator_clears_one_stop()
     further_recoveries(histories, snapshot)
     an_outage_changes_nothing(cluster)
