@@ -36,7 +36,10 @@ func cutStopReport(stdout []byte) (rest []byte, report stopReport, err error) {
 	return stdout[:start], report, err
 }
 
-const stopCounters = 1 << 15
+const (
+	stopCounters = 1 << 15
+	maxSeenStops = 16384 // a server's callers choose its questions
+)
 
 // A stopMemory holds, for each key, the number of records that a proof must cover. It takes
 // 256 KiB from the first stop on. Each quarter of a key selects one counter, and nothing is
@@ -46,6 +49,7 @@ type stopMemory struct {
 	recoveredMS uint64
 	sizes       *[stopCounters]uint64
 	seen        map[string]*json.RawMessage // as in a stopReport; a recovery does not clear them
+	seenOrder   []string                    // the keys of seen, oldest first
 }
 
 func counters(key uint64) [4]uint64 {
@@ -68,6 +72,7 @@ func (m *stopMemory) add(stops []mark) {
 	}
 }
 
+// updateSeen applies the changes of a run. In a full memory, the oldest stop makes way.
 func (m *stopMemory) updateSeen(changes map[string]*json.RawMessage) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -77,9 +82,17 @@ func (m *stopMemory) updateSeen(changes map[string]*json.RawMessage) {
 	for name, stop := range changes {
 		if stop == nil {
 			delete(m.seen, name)
-		} else {
-			m.seen[name] = stop
+			m.seenOrder = slices.DeleteFunc(m.seenOrder, func(other string) bool { return other == name })
+			continue
 		}
+		if m.seen[name] == nil {
+			m.seenOrder = append(m.seenOrder, name)
+		}
+		m.seen[name] = stop
+	}
+	for len(m.seenOrder) > maxSeenStops {
+		delete(m.seen, m.seenOrder[0])
+		m.seenOrder = m.seenOrder[1:]
 	}
 }
 
