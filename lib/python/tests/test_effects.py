@@ -8,6 +8,8 @@ from test_eligibility import PRODUCTION, approved_version, people  # noqa: F401
 import tally_ledger
 from tally_ledger import DryRun, Effects, _ledger, aio
 from tally_ledger._effects import refusals
+from tally_ledger._signers import Signers
+from tally_ledger._tally import ffi
 
 pytestmark = pytest.mark.usefixtures("adapter")
 
@@ -180,3 +182,28 @@ def test_a_retirement_for_safety_includes_the_conversions(people, tmp_path, way)
     else:  # the service's method is tally_service_record() of the C library
         (author if way == "record" else author._service()).record(author.draft("retire", **options))
     assert author.check(version=f"{model}/small", **PRODUCTION).reason == "retired"
+
+
+def test_the_service_reports_a_failed_retirement_of_a_conversion(people, cluster, tmp_path):  # noqa: F811
+    folder = approved_version(people, "half-ended", tmp_path)
+    weights = folder / "adapter_model.safetensors"
+    weights.write_bytes(weights.read_bytes()[:-1] + b"?")
+    people.author.register(folder, model="half-ended", version="small", quantises="half-ended/1")
+    retirement = people.author.draft("retire", version="half-ended/1", cause="safety")
+    file = Signers([cluster.key("author")])
+    signer, signed = file.array[0], []
+
+    def sign_once(message):
+        if signed:
+            raise ConnectionError("the key service is away")
+        signed.append(signature := ffi.new("uint8_t[64]"))
+        assert signer.sign(signer.context, message, len(message), signature, ffi.NULL) == 0
+        return bytes(signature)
+
+    key = tally_ledger.Signer("author", bytes(ffi.buffer(signer.public_key, 32)), sign_once)
+    with (
+        tally_ledger.connect(key=key, timeout=3) as ledger,
+        pytest.raises(tally_ledger.errors.TallyError, match="half-ended/small is a conversion"),
+    ):
+        ledger._service().record(retirement)
+    assert people.author.check(version="half-ended/1", **PRODUCTION).reason == "retired"
