@@ -2,9 +2,9 @@
  * memory and in their caches.
  *
  * A stop is filed under the root of its question, and under that of the stopped input, so a
- * search reads only the stops of its own roots. A cache has the files stops/ROOT/NAME. A file is
- * replaced atomically, so processes need no lock, and one that cannot be read is skipped. In
- * every function, `cache` may be NULL.
+ * search reads only the stops of its own roots. A cache has the files stops/ROOT/NAME. A file
+ * is replaced atomically, so processes need no lock, and one that cannot be read is skipped.
+ * In every function, `cache` may be NULL.
  *
  * The WebAssembly module leaves this store to its host (tools/verifier/host_memory.c).
  * Thread-safe. A forked process inherits the memory. */
