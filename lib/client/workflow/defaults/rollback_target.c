@@ -255,7 +255,7 @@ enum tally_err find_rollback_target(struct workflow_run *run, const struct tally
             run->context, TALLY_E_NOT_FOUND,
             "cannot find a rollback target: %s was live at %s before%s; name the "
             "target with --to=MODEL/VERSION, or end the live version with 'tally deploy "
-            "retire'",
+            "retire'; if it is harmful, stop it with 'tally quarantine'",
             rollback.same_model ? "no suitable version of this model" : "nothing", run->subject,
             rollback.met_stopped       ? ", except for what was rolled back in its environment"
             : rollback.met_rolled_back ? ", except for what was rolled back there"

@@ -333,11 +333,9 @@ static const char *quarantine_text(const struct companion *companion, const char
     const char *name = arena_strdup(arena, SHORT(companion->subject));
     const char *release = arena_printf(
         arena,
-        "if you abandon the revocation, two people end the quarantine with 'tally %s %s "
-        "%s=FILE --with=KEY'",
-        of_base ? "base status" : "release",
-        of_base ? text_last_segment(companion->subject) : SHORT(companion->subject),
-        of_base ? "--status=released --advisory" : "--report");
+        "if you abandon the revocation, two people end the quarantine with 'tally release %s "
+        "--report=FILE --with=KEY'",
+        of_base ? companion->subject : SHORT(companion->subject));
     const char *remedy =
         of_base ? arena_printf(arena,
                                "'tally quarantine' can stop each version that 'tally report "
