@@ -80,7 +80,9 @@ def for_sandbox(steps: list[Step]) -> list[Step]:
     changed = []
     for step in steps:
         command = re.sub(r"(--with=\w+)\.pub", r"\1", step.command)
-        if not command.startswith(("scp ", "tally sign ")):
+        if (command, step.status) == ("wait $!", 22):  # no quarantine precedes a revocation that has both signatures
+            changed.append(replace(step, status=21))
+        elif not command.startswith(("scp ", "tally sign ")):
             changed.append(step if command == step.command else replace(step, command=command, status=0))
     return changed
 
