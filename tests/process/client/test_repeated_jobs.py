@@ -223,39 +223,40 @@ def check_live(endpoint: str, number: int) -> None:
 
 
 def a_rollback_is_not_undone() -> None:
+    """After a rollback for safety or fairness, the ledger itself would refuse the version."""
     deploy("two", 1, 2)
-    tally("deploy rollback two --cause=safety")
-    check("--from=m/1" in records_nothing("deploy rollback two --cause=safety", 1).err, "no remedy")
-    for line in ("--cause=quality", "--cause=safety --from=m/1"):
+    tally("deploy rollback two --cause=health")
+    check("--from=m/1" in records_nothing("deploy rollback two --cause=health", 1).err, "no remedy")
+    for line in ("--cause=quality", "--cause=health --from=m/1"):
         said = records_nothing(f"deploy rollback two {line}", 7).err
         check("--to=" in said and "deploy retire" in said, said)
-    records_nothing("deploy rollback two --cause=safety --to=m/1")
+    records_nothing("deploy rollback two --cause=health --to=m/1")
     check_live("two", 1)
     tally("deploy rollback two --cause=quality --to=m/2")
     check_live("two", 2)
-    records_nothing("deploy rollback two --cause=safety --from=m/3", 7)
+    records_nothing("deploy rollback two --cause=health --from=m/3", 7)
 
     deploy("three", 1, 2, 3)
-    tally("deploy rollback three --cause=safety")
-    records_nothing("deploy rollback three --cause=safety", 1)
-    records_nothing("deploy rollback three --cause=safety --from=m/3 --to=m/1", 7)
+    tally("deploy rollback three --cause=health")
+    records_nothing("deploy rollback three --cause=health", 1)
+    records_nothing("deploy rollback three --cause=health --from=m/3 --to=m/1", 7)
     check_live("three", 2)
-    tally("deploy rollback three --cause=safety --from=m/2")
-    records_nothing("deploy rollback three --cause=safety --from=m/3")
+    tally("deploy rollback three --cause=health --from=m/2")
+    records_nothing("deploy rollback three --cause=health --from=m/3")
     check_live("three", 1)
 
-    deploy("three", 3, 2)  # a repeated job has deployed the unsafe version again
+    deploy("three", 3, 2)  # a repeated job has deployed the faulty version again
     tally("deploy rollback three --cause=quality")
     check_live("three", 1)
 
     deploy("often", 1, 2)
-    said = tally("deploy rollback often --cause=safety").err
+    said = tally("deploy rollback often --cause=health").err
     check("were searched" not in said, said)
     for _ in range(16):  # these rollbacks to m/2 hide the one from it
         deploy("often", 3)
         tally("deploy rollback often --cause=quality --to=m/2")
     deploy("often", 3)
-    said = tally("deploy rollback often --cause=safety").err
+    said = tally("deploy rollback often --cause=health").err
     check("may have been rolled back at endpoint/often" in said, said)
 
 
@@ -263,10 +264,10 @@ def concurrent_rollbacks_share_a_record(sidecar: Sidecar) -> None:
     deploy("race", 1, 2)
     for way in (by_command, by_c, sidecar.once):
         deploy("race", 3)  # an earlier rollback must not pass for the one that is needed now
-        race([way], "deploy rollback", {"endpoint": "race", "from": "m/3", "cause": "safety"})
+        race([way], "deploy rollback", {"endpoint": "race", "from": "m/3", "cause": "health"})
         check_live("race", 2)
     deploy("race", 3)
-    line = ("tally", "deploy", "rollback", "race", "--cause=safety", "--key=keys/author")
+    line = ("tally", "deploy", "rollback", "race", "--cause=health", "--key=keys/author")
     with ThreadPoolExecutor(4) as pool:
         check(0 in set(pool.map(lambda _: run(*line).status, range(4))), "no rollback was recorded")
     check_live("race", 2)

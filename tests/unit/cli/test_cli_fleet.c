@@ -11,7 +11,7 @@
 
 #define AS        cli_fleet_as
 #define REQUEST   "request --environment=production --version="
-#define ROLL_BACK "deploy rollback --endpoint=e --cause=safety "
+#define ROLL_BACK "deploy rollback --endpoint=e --cause=quality "
 #define MONITOR                                                                                \
     "monitor --endpoint=e --kind=drift --outcome=breach --from=-1d "                           \
     "--report=report "
