@@ -1,5 +1,6 @@
 /* Each companion is an event of its own, with the stop's actor and cause. Its dry run decides
- * whether it is sent, so this file need not know the policy. As for every stop, a failed dry run does not hold it back. */
+ * whether it is sent, so this file need not know the policy. As for every stop, a failed dry
+ * run does not hold it back. */
 #include "client/workflow/forms/companions.h"
 
 #include <ctype.h>
