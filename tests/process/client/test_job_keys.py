@@ -185,8 +185,8 @@ def refusals(jobs: JobLedger) -> None:
     before, stored = jobs.records(), set(jobs.documents.rglob("*"))
     with mock.patch.dict(jobs.github.claims, event_name="pull_request"):
         says(jobs.tally(NOTE, status=ACCESS), "tally annotate: the signer refused (check 'trigger')")
-    revoke = "revoke scorer/4 --cause=safety --record-denial --out=refused"
-    says(jobs.tally(revoke, status=ACCESS), "tally revoke: the signer refused (check 'event_type')", "version.revoked")
+    retire = "retire scorer/4 --cause=age --record-denial --out=refused"
+    says(jobs.tally(retire, status=ACCESS), "tally retire: the signer refused (check 'event_type')", "version.retired")
     check(not list(Path().glob("refused*")), "a refused event left a file")
     asked = len(jobs.github.tokens)
     says(jobs.tally(f"{NOTE} --key=http://signer.invalid", status=INVALID), "plain HTTP")
