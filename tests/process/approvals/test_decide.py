@@ -575,6 +575,7 @@ def a_signature_at_the_same_time_is_not_lost(person):
 
 
 def a_dropped_decision_stays_on_the_overview(person):
+    person.close()  # this makes the console remember its last signer
     person.browser.ask("localStorage.setItem('tally.me', 'alice')")
     line = "principal register --key=alice --principal=lapse --kind=human"
     tally(line, "--with=bob.pub", "--out=lapse", status=25)
