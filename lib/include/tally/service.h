@@ -241,7 +241,8 @@ tally_service_post_batch(struct tally_service *service, const struct tally_batch
  * pointer to NULL. After TALLY_E_TIMEOUT, an event in the outbox is still sent.
  *
  * The function then records the event's companions, as tally_companions_record() does, and
- * describes them in `diag`, also after TALLY_OK. Each has the same time limit as the event.
+ * describes them in `diag`, also after TALLY_OK. If one fails, it returns that error instead of
+ * TALLY_OK. Each has the same time limit as the event.
  *
  * After a timeout the event may have been recorded. A retry is idempotent only if the JSON
  * contains the event's id and time; otherwise it can record the event twice. */

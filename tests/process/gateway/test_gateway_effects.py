@@ -19,6 +19,10 @@ from support import check, good
 
 NONE = {"known": True, "complete": True, "total": 0, "refused": 0, "items": []}
 UNKNOWN = {"known": False, "complete": False, "total": None, "refused": None, "items": None}
+SIGNER = """#!/bin/sh
+[ "$1" = sign ] || exec openssl pkey -in own.pem -pubout
+! rm fail-once 2>/dev/null && cat >signed && exec openssl pkeyutl -sign -rawin -inkey own.pem -in signed
+"""
 
 
 def new_id():
@@ -144,6 +148,26 @@ def companions(client):
         check(companion["state"] == "recorded", companion)
 
 
+def a_failed_companion_fails_the_request(bearer):
+    """The key service of a second sidecar fails to sign the retirement of a conversion."""
+    serve_version(6)
+    serve_version(7, inputs="--quantises=scorer/6")
+    record("role grant --key=alice --with=bob --principal=own --role=author")
+    Path("bin").mkdir()
+    Path("bin/tally-signer-test").write_text(SIGNER)
+    Path("bin/tally-signer-test").chmod(0o700)
+    os.environ["PATH"] += f":{Path('bin').resolve()}"
+    good("tally", "keygen", "--name=own", "--out=own", "--signer=test", "--uri=key")
+    with serve("--tokens=tokens", "--key=own", "--state=second-state") as address:
+        client = Client(address, bearer)
+        body = {"event_id": new_id(), "options": {"version": "scorer/6", "cause": "safety"}}
+        Path("fail-once").touch()
+        problem = client.ask("/v1/commands/retire", body, 504).json()
+        check("scorer/7" in problem["detail"], problem)
+        [companion] = client.ask("/v1/commands/retire", body).json()["companions"]
+        check(companion["state"] == "recorded", companion)
+
+
 def main():
     with sandbox():
         for number, endpoint in enumerate(("north", "south", "east", "west"), 1):
@@ -155,6 +179,7 @@ def main():
             commands(Client(address, full))
             drafts_and_batches(Client(address, full))
             companions(Client(address, full))
+        a_failed_companion_fails_the_request(full)
 
 
 main()

@@ -289,6 +289,17 @@ static void add_outcome(struct sending *sending, uint32_t n)
         ALLOCATED(json_object_update_new(sending->members, outcome) == 0);
 }
 
+/* A caller that gets a success would not send the request again, which completes the stop. */
+static enum tally_err require_companions(struct sending *sending)
+{
+    JSON_EACH (json_object_get(sending->members, "companions"), each)
+        if (out_is(each, "state", "failed"))
+            return call_fail(sending->call, TALLY_E_TIMEOUT,
+                             "the event is recorded, but send the same request again: %s",
+                             out_text_in(each, "text"));
+    return TALLY_OK;
+}
+
 /* Responds after the last event has ended. */
 static void *conclude(void *context)
 {
@@ -315,6 +326,8 @@ static void *conclude(void *context)
         tally_recorded_free(recorded);
     }
     (void)json_object_set(sending->members, "failed_rules", sending->denial);
+    if (sending->err == TALLY_OK && sending->denial == NULL)
+        sending->err = require_companions(sending);
     if (sending->err == TALLY_OK)
         sending->err = sending->denial != NULL
                            ? writer_deny(sending->call, true, sending->members)
