@@ -2,7 +2,6 @@
 
 Most histories run at levels 6 and 7, because level 7 stores the same facts in other entries."""
 
-import json
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -235,13 +234,11 @@ def long_lineage(ledger: Ledger) -> Iterator[Case]:
 
 def stops(ledger: Ledger) -> Iterator[Case]:
     ledger.approve("quarantined-again")
-    root = good(*tally("adapter", "root", "--json", "quarantined-again")).json()["manifest_root"]
-    quarantine = {"manifest_root": root, "cause": "QUARANTINE_CAUSE_SAFETY"}
-    event = {"subject": "model/quarantined-again/version/1", "version_quarantined": quarantine}
-    Path("quarantine.json").write_text(json.dumps(event), encoding="utf-8")
-    for _ in range(2):  # `tally quarantine` would recognise its own record
-        ledger.by("reviewer", "append quarantine.json")
-    yield ledger.answer("quarantined-again", "quarantined", "A reviewer quarantined the version twice.")
+    for _ in range(2):
+        ledger.by("reviewer", "quarantine --version=quarantined-again/1 --cause=safety")
+    again = ledger.answer("quarantined-again", "quarantined", "A reviewer quarantined the version twice.")
+    yield again
+    yield from altered_entries(again, "status-9")
 
     ledger.base("doubtful-base")
     ledger.approve("base-quarantined", base="doubtful-base")
@@ -263,8 +260,17 @@ def rollbacks(ledger: Ledger) -> Iterator[Case]:
     yield ledger.answer("rolled-back", "rolled_back", "A deployer of all endpoints rolled the version back for safety.")
     roll_back("scoped", "owner")
     description = "The deployer of one endpoint rolled the version back there for safety."
-    yield ledger.answer("rolled-back-here", "rolled_back", description, "scoped", {"endpoint": "east"})
-    yield ledger.warning("rolled-back-elsewhere", "rolled_back", description, "scoped")
+    here = ledger.answer("rolled-back-here", "rolled_back", description, "scoped", {"endpoint": "east"})
+    yield here
+    yield from altered_entries(here, "status-9-rollback")
+    elsewhere = ledger.warning("rolled-back-elsewhere", "rolled_back", description, "scoped")
+    yield elsewhere
+    yield elsewhere.but(
+        "status-9-rollback-evaded",
+        "other-question",
+        "The question names the rollback's endpoint, but the proof is for the environment.",
+        question=here.question,
+    )
 
 
 def cases(ledger: Ledger, level: int) -> Iterator[Case]:
