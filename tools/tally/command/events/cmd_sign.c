@@ -739,10 +739,10 @@ static const struct cli_exit exits[] = {
     {TALLY_E_CONFLICT,
      "another signer changed the file, or signed at the same time; or the event is recorded, "
      "and cannot be dropped or is a stop that may have been undone"},
-    {TALLY_E_ACCESS, "the server refuses you, or you may not withdraw or decline the event"},
     {TALLY_E_MISMATCH, "the server sent another event or comment than the one that was signed"},
     {TALLY_E_DENIED, "with --dry-run or HASH: the event would be denied, or was denied"},
     {TALLY_E_SIGNERS, "the key is not one of the event's required signers"},
+    {TALLY_E_ACCESS, "the server refuses you, or you may not withdraw or decline the event"},
 };
 const struct cli_command command_sign = {
     .name = "sign",
