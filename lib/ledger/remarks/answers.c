@@ -153,8 +153,23 @@ static void tell_cost(struct remarks *remarks)
                     (unsigned)percent, rule_info(RULE_ANSWER_LIMIT)->remedy);
 }
 
-/* Whoever rolls back for safety or fairness expects the artifact to stop everywhere. */
-static enum tally_err tell_not_stopped(struct remarks *remarks)
+static enum tally_err tell_newly_stopped(struct remarks *remarks)
+{
+    struct tally_check_result before;
+
+    TRY(find_answer(remarks, &remarks->before, &remarks->event->deployment.manifest_root, NULL,
+                    remarks->facts->environment, &before));
+    if (before.answer == TALLY_OK)
+        remarks_add(remarks,
+                    "the rollback stops %s everywhere in %s until it is approved there again, "
+                    "but not its conversions; to stop those too, run 'tally quarantine "
+                    "--version=%s'",
+                    before.version, before.environment, before.version);
+    return TALLY_OK;
+}
+
+/* Whoever rolls back for safety or fairness may expect more to stop than does, or less. */
+static enum tally_err tell_reach(struct remarks *remarks)
 {
     const struct event *event = remarks->event;
     const struct facts *facts = remarks->facts;
@@ -163,6 +178,7 @@ static enum tally_err tell_not_stopped(struct remarks *remarks)
     if (!event_rolls_back_for_harm(event)) return TALLY_OK;
     TRY(find_answer(remarks, &remarks->after, &event->deployment.manifest_root, NULL,
                     facts->environment, &check));
+    if (check.answer == TALLY_E_BLOCKED) return tell_newly_stopped(remarks);
     if (check.answer != TALLY_OK) return TALLY_OK;
     if (level_has(facts->governance.level, FEATURE_STOPPING_ROLLBACKS))
         remarks_add(remarks,
@@ -208,7 +224,7 @@ enum tally_err remarks_of_start(struct remarks *remarks)
             "%s may not run in %.*s, so servers that check it will refuse to load it: %s",
             version, (int)environment.size, (const char *)environment.data, check.why);
     return event->type == EVENT_DEPLOYMENT_ACTIVATED ? tell_dropped(remarks, version)
-                                                     : tell_not_stopped(remarks);
+                                                     : tell_reach(remarks);
 }
 
 /* ---- stopping a hosted application ---- */

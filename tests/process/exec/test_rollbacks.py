@@ -53,6 +53,7 @@ def a_global_deployer_stops_the_environment() -> None:
         until(lambda: process.poll() is not None, "the gate of the other endpoint ends")
         check(process.returncode == BLOCKED, f"the gate ended with {process.returncode}")
     check("endpoint/batch" in said, f"the rollback does not name the other endpoint:\n{said}")
+    check("everywhere in live" in said and "not its conversions" in said, f"the rollback omits its reach:\n{said}")
     answers("--environment=live", "unsafe", "rolled_back")
     answers("--endpoint=chat", "good", "")
     for words in "deploy start --endpoint=chat", "promote --environment=live":  # the votes are older
