@@ -109,7 +109,7 @@ export function personSummary(subject, rows) {
   const last = rows.find(({ type }) => type === 'principal.suspended' || type === 'principal.reinstated');
   const suspended = last?.type === 'principal.suspended';
   const trial = { command: 'principal-suspend', options: { principal: subject, cause: 'misuse' }, stop: true };
-  const actions = !suspended && actionButton('suspend', 'Suspend', () => suspend(subject), 'danger', trial);
+  const actions = actionButton('suspend', 'Suspend', () => suspend(subject), 'danger', trial);
   return [
     pageHeader(person(subject), { subtitle: 'Principal', badges: suspended && badge('danger', 'Suspended'), actions }),
     card({ title: 'What they did', id: 'actions' }, actionsOf(subject)),
