@@ -133,7 +133,7 @@ def open_and_contain(person):
     act(person, "[data-action=update-incident]", 'the severity "low"', status="contained", severity="low")
     person.visit(PAGE, ".page-header a.mark.proven")
     person.wait("#data-sets td .mark.proven, #data-sets td .mark.checking")
-    check(not person.browser.ask("document.querySelectorAll('td [data-action=quarantine-data]').length"), "it repeats")
+    person.wait("td [data-action=quarantine-data]")  # a further quarantine can have another cause
     record("incident update --key=bob --incident=inc-2026-0042 --severity=serious --status=contained")  # unseen
     kept = '"contained" and the severity "serious"'
     sign(person, "[data-action=attach-report]", "attach a report", kept, report="cause")

@@ -88,6 +88,7 @@ CASES = {
     "on-suspect": Case("data_quarantined", serving="alias"),
     "on-withdrawn": Case("data_withdrawn"),
     "failed": Case("evaluation_failed", serving="alias"),
+    "recalled": Case("rolled_back", serving="alias"),
     "retired": Case("retired"),
     "orphan": Case("", "approval_withdrawn weights_retired", question="--base=retired orphan"),
     "expired": Case("approval_expired", model="brief"),
@@ -333,8 +334,9 @@ def record_operations() -> None:
         root = ask(name)["manifest_root"]
         by("deployer", f"observe --endpoint={endpoint} --root={root} --method=files --replica={replica}")
     deploy("adapter", "spare", "")
-    deploy("returned", "spare", "")
-    by("deployer", "deploy rollback --endpoint=spare --cause=safety")
+    for name, cause in ("recalled", "safety"), ("returned", "quality"):
+        deploy(name, "spare", "")
+        by("deployer", f"deploy rollback --endpoint=spare --cause={cause}")
     by("deployer", "deploy start --endpoint=mail --version=zoo/chat")
     by("bob", "ask --version=zoo/waiting --comment='Why this provider?'")
     by("author", "answer --version=zoo/waiting --comment='It is nearer.'")

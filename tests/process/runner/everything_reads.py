@@ -61,7 +61,7 @@ COMMANDS = [
     Read("recipe show", "--recipe=automatic", "customer-* principal/bob principal/carol accuracy"),
     Read("delegation list", "", "principal/trainer principal/author active"),
     Read("cluster status", "", "n2 demo"),
-    Read("cluster upgrade", "--dry-run", "8"),
+    Read("cluster upgrade", "--dry-run", "9"),
     Read("documents get", "--out={form}.document {hash}"),
     Read("documents check", "", "intact"),
     Read("export", "{form}.log", "{form}.log"),

@@ -110,7 +110,7 @@ STOPS = [
     # ---- deployments
     stop("deploy fail", "deployment.failed", "deployer", "--endpoint=mail --cause=safety",
          gone("chat", "rollout", "endpoint/mail")),
-    stop("deploy rollback", "deployment.rolled_back", "deployer", "--endpoint=spare --to=zoo/returned --cause=safety",
+    stop("deploy rollback", "deployment.rolled_back", "deployer", "--endpoint=spare --to=zoo/returned --cause=health",
          gone("adapter", "live", "endpoint/spare")),
     stop("deploy retire", "deployment.retired", "deployer", "--endpoint=fleet --version=zoo/breach",
          gone("breach", "live", "endpoint/fleet")),
