@@ -345,12 +345,12 @@ def mismatch(reader: Reader, cluster: Cluster) -> None:
 
 
 def rolled_back(reader: Reader, cluster: Cluster) -> None:
-    """A version that was rolled back for discrimination is still approved, and must not look like it."""
+    """A version that was rolled back for its quality is still approved, and must not look like it."""
     tally = recorder(cluster)
     release_router(cluster, 2)
     roots = {name: re.search("[0-9a-f]{64}", good("tally", "adapter", "root", cluster.path(name)).out)[0].encode() for name in ("router2", "v1")}
     tally("approver", "incident", "open", "--incident=bias", "--severity=serious", "--kind=discrimination", "--about=model/router/version/2")
-    tally("deployer", "deploy", "rollback", "--endpoint=south", "--cause=safety")
+    tally("deployer", "deploy", "rollback", "--endpoint=south", "--cause=quality")
     tally("approver", "incident", "open", "--incident=outage", "--severity=low", "--kind=outage")
     tally("approver", "incident", "close", "--incident=outage", "--resolution=fixed", "--report=base/weights")
     reader.open("")

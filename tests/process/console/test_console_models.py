@@ -160,7 +160,7 @@ def inventory(pages):
     pages.settle(*facts)
     check("1 open incident" in pages.texts("[data-model=scorer-b].flagged-warning .badge"), "an incident has no flag")
     states = pages.texts(".entry .state > .badge")
-    check(states == ["Approved", "Approved \u00b7 rolled back", "Approved"], f"states: {states}")
+    check(states == ["Rolled back", "Approved", "Approved"], f"states: {states}")
     with browser.spoilt("/v1/inventory", lambda body: body.replace(b'"may_run":true', b'"may_run":false')):
         pages.open("inventory/show=serving")
         check(pages.texts(".entry tr.danger .badge") == ["Must not run"], "a no that serves does not stand out")
@@ -241,7 +241,7 @@ def used_by(pages):
     browser = pages.browser
     pages.open("subject/dataset%2Fold", f"{OLD_VERSIONS + 6} versions use this, and 1 is serving", "Live at north")
     check(pages.texts("#used-by tbody th a")[0] == "scorer 2", "the serving version is not the first")
-    check("Approved \u00b7 rolled back" in pages.texts("#used-by .badge.warning"), "a rollback is not shown")
+    check("Rolled back" in pages.texts("#used-by .badge.danger"), "a rollback is not shown")
     check(pages.texts("#lineage .cut") and pages.texts(".lineage a.in-use[href$='version%2F2']"), "the graph")
     check("scorer 2 was trained on old" in pages.texts(".relations li"), "the graph has no text")
     with pages.failing("v1/impact", "E_QUORUM", "no node answers"):
@@ -262,7 +262,7 @@ def versions(pages):
     expected = {
         1: "Approved \u00b7 past incident",
         2: "Approved",
-        3: "Approved \u00b7 rolled back",
+        3: "Rolled back",
         4: "Rejected",
         5: "Not approved",
         6: "Quarantined",

@@ -127,7 +127,7 @@ STOPS = {
                     probe="deploy activate --endpoint={s} --root={s} --dry-run", looks_up=True),
     "service": Stop("deploy retire", "--endpoint={s}", deployed("{s}"), SERVES,
                     probe="status --json", shows='version/{s}"', looks_up=True),
-    "rollback": Stop("deploy rollback", "--endpoint={s} --cause=safety", deployed("{s}-bad"),
+    "rollback": Stop("deploy rollback", "--endpoint={s} --cause=health", deployed("{s}-bad"),
                      lines(SERVES, deployed("{s}"), registered("{s}-bad"), promoted("{s}-bad", "production")),
                      probe="status --json", shows='version/{s}-bad"', looks_up=True),
     "breach": Stop("monitor", REPORT + "breach", f"monitor {REPORT}within", lines(SERVES, deployed("{s}")),
