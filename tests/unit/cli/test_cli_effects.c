@@ -186,6 +186,7 @@ static const struct step steps[] = {
     {"everyone", "deploy activate --endpoint=e --root=two", true},
     {"evaluator", "evaluate --version=m/1" RESULT "failed", true},
     {"everyone", "deploy rollback --endpoint=e --cause=safety", true},
+    {"everyone", "override --subject=endpoint/e --file=report --with=admin", false},
     {"evaluator", "evaluate retract --version=m/1 --suite=s --cause=contamination", true},
     {"approver", "quarantine --version=m/3 --cause=safety", true},
     {"everyone", "release --version=m/3 --report=report --with=approver", true},
@@ -261,18 +262,23 @@ END_TEST
 
 START_TEST(every_signer_sees_the_effects)
 {
+    /* The first signer's command records a quarantine. */
+    static const char later[] =
+        "changes    endpoint/e  model/m/version/1  environment/production\n"
+        "           before: no: this artifact is in quarantine";
+
     open_ledger(LEVEL_NEWEST);
     cli_as("approver", TALLY_E_SIGNERS, REVOKE " --with=author.pub --out=r");
     cli_must_print(revoked);
     cli_serving_ask(0, "sign r.pending --dry-run");
-    cli_must_print(revoked);
+    cli_must_print(later);
     cli_serving_ask(TALLY_E_SIGNERS, "append r.pending --out=r");
     cli_as("author", 0, "sign r.pending");
-    cli_must_print(revoked);
+    cli_must_print(later);
     ck_assert_int_eq(cli_run("sign r.pending --key=author"), 0);
     cli_must_print("effects    unknown: ");
     cli_serving_ask(0, "append r.pending --out=r");
-    cli_must_print(revoked);
+    cli_must_print(later);
 }
 END_TEST
 
