@@ -248,7 +248,7 @@ START_TEST(a_retry_neither_confirms_a_reversed_rollback_nor_rolls_back_twice)
         if (*at >= 'a')
             team_deploy(*at == 'a' ? "m/1" : "m/2", *at == 'a' ? "a" : "b");
         else
-            team_do("ops", "deploy rollback --endpoint=e --cause=safety --to=m/%c", *at);
+            team_do("ops", "deploy rollback --endpoint=e --cause=health --to=m/%c", *at);
     ck_assert_int_eq(cli_run("%s", line), retries[_i].status);
     if (retries[_i].status == TALLY_OK) {
         ck_assert_ptr_nonnull(strstr(cli_run_out, "already recorded"));
