@@ -137,7 +137,7 @@ static void setup_story(void)
     replacement = record("deploy activate --endpoint=e --root=a2");
     cli_fleet_wait(10);
     (void)record("incident open --incident=i --severity=low --kind=harm --about=" A2);
-    (void)record("deploy rollback --endpoint=e --cause=safety --incident=i");
+    (void)record("deploy rollback --endpoint=e --cause=quality --incident=i");
     (void)record("observe --endpoint=e --root=a1 --method=files");
     cli_fleet_wait(10);
     retirement = record("deploy retire --endpoint=e");
@@ -156,7 +156,7 @@ START_TEST(a_version_answers_the_four_questions)
     says("Based on\nquality, suite holdout, recorded as measured: auc\xc2\xa0"
          "0.91");
     says("the files of " A1 " restored by a rollback\n2023-12-06 22:13:20\n2023-12-16");
-    says("taking " A2 " out of service (cause: safety) and restoring the files of " A1);
+    says("taking " A2 " out of service (cause: quality) and restoring the files of " A1);
     says("not judged, because the approval compared it with nothing");
     omits("Unproven");
     omits("0.92"); /* the successor's deployment does not bring its other records */
@@ -166,7 +166,7 @@ END_TEST
 START_TEST(a_rollback_gives_its_cause)
 {
     make("pack", "--version=a/2");
-    says(A2 "\n2023-11-26 22:13:20\n2023-12-06 22:13:20\nrolled back (cause: safety)");
+    says(A2 "\n2023-11-26 22:13:20\n2023-12-06 22:13:20\nrolled back (cause: quality)");
     says("This version may run in production. An incident is open.");
     says("That record cites incident/i.");
     says("activated " A2 " at endpoint/e, as deployment d-a2, replacing " A1 ".");
@@ -355,7 +355,7 @@ START_TEST(a_long_history_stays_out)
     }
     make("pack", "--version=a/2");
     says("until 2023-12-06 22:13:20. Unproven at other times");
-    says("2023-12-06 22:13:20\nrolled back (cause: safety)");
+    says("2023-12-06 22:13:20\nrolled back (cause: quality)");
     omits("d100");
 }
 END_TEST
