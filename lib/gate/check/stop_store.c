@@ -47,7 +47,7 @@ struct held {
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the three below */
 static LIST_HEAD(bucket, held) buckets[BUCKETS];
-static TAILQ_HEAD(, held) oldest_first = TAILQ_HEAD_INITIALIZER(oldest_first);
+static TAILQ_HEAD(ages, held) oldest_first = TAILQ_HEAD_INITIALIZER(oldest_first);
 static size_t held_count;
 
 static void take_lock(void)

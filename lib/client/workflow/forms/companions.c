@@ -431,10 +431,10 @@ static enum tally_err try_retirement(const struct escort *escort, struct compani
     return fail(diag, TALLY_E_DENIED, "these signers may not retire it");
 }
 
-static const char *retirement_text(const struct companion *companion, const char *why,
-                                   struct arena *arena)
+static const char *retirement_text(const struct companion *companion, const struct form *form,
+                                   const char *why, struct arena *arena)
 {
-    const char *name = SHORT(companion->subject), *source = SHORT(companion->sources[0]);
+    const char *name = SHORT(form->subject), *source = SHORT(form->source->subject);
 
     if (companion->state == COMPANION_READY)
         return arena_printf(arena,
@@ -454,7 +454,8 @@ static const char *retirement_text(const struct companion *companion, const char
         companion->cause);
 }
 
-static enum tally_err take_conversion(const struct escort *escort, struct companion companion)
+static enum tally_err take_conversion(const struct escort *escort, const struct form *form,
+                                      struct companion companion)
 {
     struct tally_diag diag = {""};
     enum tally_err err = TALLY_E_CONFLICT;
@@ -463,7 +464,7 @@ static enum tally_err take_conversion(const struct escort *escort, struct compan
         err = try_retirement(escort, &companion, &diag);
     settle(escort, &companion, err, &diag);
     if (companion.state == COMPANION_IN_FORCE) return TALLY_OK;
-    return add(escort, companion, retirement_text(&companion, diag.text, escort->arena));
+    return add(escort, companion, retirement_text(&companion, form, diag.text, escort->arena));
 }
 
 static enum tally_err add_failed_search(const struct escort *escort, enum tally_err err,
@@ -510,7 +511,7 @@ static enum tally_err take_conversions(const struct escort *escort)
         for (const struct form *at = form; at != retired; at = at->source)
             TRY(ARENA_APPEND(escort->arena, companion.sources, companion.sources_count,
                              at->source->subject));
-        TRY(take_conversion(escort, companion));
+        TRY(take_conversion(escort, form, companion));
     }
     return TALLY_OK;
 }
@@ -587,7 +588,7 @@ enum tally_err tally_companions_record(struct tally_client *client, const void *
                                        struct tally_diag *diag)
 {
     struct event stop;
-    struct companions companions;
+    struct companions companions = {};
     uint32_t present = 0;
 
     TRY(sign_batch_check(signers, signers_count, diag));

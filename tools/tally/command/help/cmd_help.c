@@ -106,8 +106,8 @@ static void print_adverse(FILE *out)
     static const char *const effects[] = {
         [ADVERSE_STOPS] = "The answer is no",
         [ADVERSE_STOPS_LATER] = "The answer is no after the deadline",
-        [ADVERSE_STOPS_THERE] = "The answer is no at its endpoint, or in its environment if "
-                                "its signers had that authority; elsewhere a warning",
+        [ADVERSE_STOPS_THERE] = ("The answer is no at its endpoint, or in its environment if "
+                                 "its signers had that authority; elsewhere a warning"),
         [ADVERSE_WARNS] = "A warning",
         [ADVERSE_WARNS_OTHERS] = "A warning for its copies and applications",
         [ADVERSE_WARNS_APPLICATIONS] = "A warning for its applications"};
