@@ -27,7 +27,7 @@ from support import SOURCE, check, good, until
 
 INDEX = Path(SOURCE, "docs/README.md").resolve()
 SETUP = INDEX.parent / "operations/setup.md"
-SKIPPED, REVOKED, NO_ACCESS, USAGE = 77, 21, 32, 64
+SKIPPED, QUARANTINED, NO_ACCESS, USAGE = 77, 22, 32, 64
 SETUP_COMMANDS_MAX, FIRST_MODEL_COMMANDS_MAX, SECRETS_MAX = 41, 7, 12
 FIRST_MODEL, SNAPSHOT = "Approve your first model", "Back up the ledger"
 NODES = {"n1": "10.0.0.1", "n2": "10.0.1.1", "n3": "10.0.2.1"}
@@ -209,8 +209,8 @@ def is_running(command: str) -> bool:
 def follow_guides(shells: dict[str, Shell], guides: list[Step]) -> None:
     [server] = [re.search(r" -- (.*) 2>", step.command)[1] for step in guides if step.command.startswith("tally exec")]
     [review] = [step for step in guides if step.command.startswith("tally pending helpdesk/")]
-    [revocation] = [step for step in guides if step.command.startswith("tally sign") and step.prompt == "carol"]
-    check(any(step.program == "wait" and step.status == REVOKED for step in guides), "no guide shows the stop")
+    [revocation] = [step for step in guides if step.command.startswith("tally revoke")]
+    check(any(step.program == "wait" and step.status == QUARANTINED for step in guides), "no guide shows the stop")
     for step in guides:
         if step is revocation:
             check(is_running(server), "the model server is not running before the revocation")

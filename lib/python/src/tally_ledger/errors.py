@@ -239,7 +239,7 @@ class RevokedError(RefusedError):
 
 
 class BlockedError(RefusedError):
-    """The artifact is quarantined or rolled back, its base or a source version is quarantined, or an input is revoked."""
+    """The artifact is quarantined or rolled back, or an input is quarantined or revoked."""
 
     code = 22
     remedy = "stop serving the artifact or roll back; `tally report live` lists where it runs"
