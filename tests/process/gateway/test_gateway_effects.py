@@ -143,7 +143,7 @@ def companions(client):
     body = {"event_id": new_id(), "options": {"version": "scorer/5", "cause": "safety"}}
     [tried] = client.ask("/v1/dry-runs/commands/revoke", body).json()["companions"]
     check((tried["type"], tried["state"]) == ("version.quarantined", "ready"), tried)
-    for _ in range(2):  # a denied revocation is drafted anew, and so is its quarantine
+    for _ in range(2):  # a denied revocation is drafted again, and so is its quarantine
         [companion] = client.ask("/v1/commands/revoke", body, 422).json()["companions"]
         check(companion["state"] == "recorded", companion)
 
