@@ -60,6 +60,8 @@ struct reach {
     uint64_t left_ms; /* when a node was last left for a cause other than distance, or 0 */
     uint64_t approached_ms; /* when reach_approach() last changed the node, or 0 */
     uint64_t stay_ms;       /* the pause of reach_approach() after `left_ms` */
+    uint64_t opened_ms;     /* when reach_open() was called */
+    uint64_t remeasured_ms; /* when remeasure_others() last dialled, or 0 */
     atomic_bool interrupted;
     struct server_link *server; /* NULL unless the only node is a server */
     struct server_link_failure failure;
@@ -241,6 +243,7 @@ enum tally_err reach_open(const char *urls, const char *ca_file,
     clock_condition_init(&reach->changed);
     reach->number = 1;
     reach->stay_ms = STAY_MS_MIN;
+    reach->opened_ms = clock_monotonic_ms();
     const enum tally_err err = server_is_address(urls)
                                    ? open_server(reach, urls, certificate, diag)
                                    : open_nodes(reach, urls, ca_file, certificate, diag);
@@ -374,9 +377,9 @@ bool reach_renew(struct reach *reach)
     return true;
 }
 
-void reach_redial(struct reach *reach)
+static void redial(struct node *node)
 {
-    struct node *node = &reach->nodes[reach->wanted];
+    struct reach *reach = node->reach;
 
     if (node->dialer == NULL) return;
     pthread_mutex_lock(&reach->lock);
@@ -384,6 +387,11 @@ void reach_redial(struct reach *reach)
     node->connected = false; /* the link closes asynchronously */
     pthread_mutex_unlock(&reach->lock);
     dialer_again(node->dialer);
+}
+
+void reach_redial(struct reach *reach)
+{
+    redial(&reach->nodes[reach->wanted]);
 }
 
 void reach_next(struct reach *reach)
@@ -674,6 +682,19 @@ static struct node *nearest_named(struct reach *reach)
     return nearest;
 }
 
+/* A node can seem distant only because of the load during its handshake. The pause between two
+ * measurements doubles until a node fails, so they cost few handshakes. */
+static void remeasure_others(struct reach *reach, uint64_t now_ms)
+{
+    const uint64_t first_ms = max_u64(reach->opened_ms, reach->left_ms);
+    const uint64_t last_ms = max_u64(first_ms, reach->remeasured_ms);
+
+    if (now_ms < last_ms + max_u64(STAY_MS_MIN, last_ms - first_ms)) return;
+    reach->remeasured_ms = now_ms;
+    for (size_t i = 0; i < reach->named; i++)
+        if (i != reach->wanted && is_connected(&reach->nodes[i])) redial(&reach->nodes[i]);
+}
+
 bool reach_approach(struct reach *reach)
 {
     struct node *selected = &reach->nodes[reach->wanted];
@@ -688,8 +709,10 @@ bool reach_approach(struct reach *reach)
     struct node *nearest = nearest_named(reach);
 
     if (nearest == NULL ||
-        round_trip_ms(nearest) + max_u64(NEARER_MS, selected_ms / 3) > selected_ms)
+        round_trip_ms(nearest) + max_u64(NEARER_MS, selected_ms / 3) > selected_ms) {
+        remeasure_others(reach, now_ms);
         return false;
+    }
     reach->wanted = (size_t)(nearest - reach->nodes);
     if (reach->approached_ms == 0 || now_ms > reach->approached_ms + 2 * STAY_MS_MAX)
         reach->stay_ms = STAY_MS_MIN;

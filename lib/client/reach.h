@@ -66,9 +66,9 @@ bool reach_renew(struct reach *reach);
 void reach_redial(struct reach *reach);
 void reach_next(struct reach *reach); /* selects the next node */
 /* Selects a named node that is connected and clearly nearer than the selected one, and returns
- * whether there is one. If the selected node is distant, it dials the others in the background.
- * It does nothing for a while after reach_next() or reach_want(), so that a faulty node is not
- * tried too often. */
+ * whether there is one. If the selected node is distant, it dials the others in the background,
+ * and repeats that less and less often. It does nothing for a while after reach_next() or
+ * reach_want(), so that a faulty node is not tried too often. */
 bool reach_approach(struct reach *reach);
 /* Selects the node with this URL, adding it if it is new. Returns false if it is already
  * selected, if dialling it has not succeeded, or if the URL cannot be used with the others. A

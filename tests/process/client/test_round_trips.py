@@ -23,6 +23,7 @@ from support import check, good, run, until
 
 LOG, LOGGED, SIZE = 3, 6, 3  # fields of Request, Response and LogResponse
 NOT_LEADER, BUSY = 8, 9  # error codes
+HANDSHAKE = 3  # round trips of TCP, TLS and the greeting
 STOPPED, ANCESTORS, REQUESTS = 4, 6, 3
 
 
@@ -96,7 +97,7 @@ def a_near_node_is_used() -> None:
     """The relays lead to one node. A gateway is the long-lived client, and it asks a node for each request."""
     url = os.environ["TALLY_CLUSTER"]
     host, port = url.split("//")[1].split(":")
-    with Relay(round_trip_ms=60) as far, Relay(round_trip_ms=0) as near:
+    with Relay(round_trip_ms=60) as far, Relay(round_trip_ms=120) as near:
         near_url = near.add_node(url)
         with serve("--anonymous=full", f"--cluster={far.add_node(url)},{near_url}") as address:
             client = Client(address)
@@ -106,6 +107,9 @@ def a_near_node_is_used() -> None:
                 client.ask("/v1/live")
                 return counts[0].sends > 0 and counts[1].sends == 0
 
+            # The near node's first handshake is slow, as on an overloaded machine.
+            until(lambda: client.ask("/v1/live") and near.counts.round_trips >= HANDSHAKE, "the near node is dialled")
+            near.round_trip_s = 0
             until(lambda: is_served_by(near, far), "the near node is used, although it is listed last")
             near.close()
             until(lambda: is_served_by(far, near), "the far node is used during the outage")
