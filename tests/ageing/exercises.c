@@ -4,7 +4,9 @@
 #include "ageing/organisation.h"
 #include "base/count.h"
 
-enum { REPETITIONS = 8 };
+/* A proof also varies a little with the size of the log, but by less than one finding for each
+ * repetition. */
+enum { REPETITIONS = 8, VARIATION_BYTES = 256 };
 
 /* Verify the answer for the live version. NULL stands for a yes. */
 static void expect(const struct model *model, const char *reason)
@@ -37,11 +39,8 @@ static void release(const struct input *version, const struct recorded *stop)
                   version->root, stop->hash, digest("an exercise"));
 }
 
-/* A proof also varies a little with the size of the log, but by less than one finding for each
- * repetition. */
 static void quarantine_twice(struct model *model)
 {
-    enum { VARIATION_BYTES = 256 };
     const struct input *version = &model->live->input;
     const struct recorded first = quarantine(version, &staff[REVIEWERS], "LICENCE");
     struct recorded second = quarantine(version, &staff[REVIEWERS + 1], "SAFETY");
@@ -74,16 +73,29 @@ static void quarantine_base(struct model *model)
         base->root, stop.hash);
 }
 
+static struct recorded revoke_base(const struct input *base, size_t actor)
+{
+    const struct actor pair[] = {staff[actor], staff[REVIEWERS + 1]};
+
+    return record_by_two("base_model.status", pair, base->subject,
+                         "{'status': 'BASE_STATUS_REVOKED', 'manifest_root': '%s'}",
+                         base->root);
+}
+
 static void revoke_base_twice(struct model *model)
 {
     const struct input *base = &model->base;
-    struct recorded revocations[2];
 
     if (model_is_hosted(model)) return;
-    for (size_t i = 0; i < COUNT(revocations); i++)
-        revocations[i] = record_by_two(
-            "base_model.status", &staff[REVIEWERS], base->subject,
-            "{'status': 'BASE_STATUS_REVOKED', 'manifest_root': '%s'}", base->root);
+    const struct recorded first = revoke_base(base, REVIEWERS);
+    struct recorded revocations[] = {first, revoke_base(base, STEWARD)};
+
+    model->live->stopped = "input_revoked";
+    const size_t bytes = oracle_proof_bytes(model);
+
+    for (unsigned i = 0; i < REPETITIONS; i++) revocations[1] = revoke_base(base, STEWARD);
+    if (oracle_proof_bytes(model) > bytes + VARIATION_BYTES)
+        fault("a repeated revocation makes a proof grow", base->subject);
     for (size_t i = 0; i < COUNT(revocations); i++) {
         expect(model, "input_revoked");
         override(base->subject, &revocations[i]);

@@ -52,9 +52,15 @@ class StopGenerator(Generator):
             else:
                 self.do("dataset quarantine", data.name, by=("gus",))
 
-    def revoke_twice(self) -> None:
-        name = self.approved()[0].name
-        for each in filter(None, [self.do("revoke", name, count=2) for _ in range(2)]):
+    def revoke_repeatedly(self) -> None:
+        """Revoke a version or its base several times, mostly with one actor, and override some of these revocations."""
+        version = self.approved()[0]
+        command, name, words = self.pick(
+            (("revoke", version.name, ("safety", "safety", "age")), ("base status", version.named[0].name, ("revoked",)))
+        )
+        first = self.signers(command, name, 2)
+        signers = [first if self.chance(0.7) else self.signers(command, name, 2) for _ in range(3)]
+        for each in filter(None, [self.do(command, name, by=by, word=self.pick(words)) for by in signers]):
             if self.chance(0.7):
                 self.do("set aside", name, count=2, target=each, word="plain")
 
@@ -146,6 +152,6 @@ class StopGenerator(Generator):
     def weights(self) -> dict[Callable[[], object], float]:
         return {action: weight / 2 for action, weight in super().weights().items()} | {
             self.roll_back: 14, self.override_rollback: 2, self.stop_repeatedly: 6, self.quarantine_base: 3,
-            self.pass_between_quarantines: 2, self.revoke_twice: 1, self.suspend_twice: 1,
+            self.pass_between_quarantines: 2, self.revoke_repeatedly: 2, self.suspend_twice: 1,
             self.change_deployment: 5, self.point_alias: 4, self.emergency: 1.5,
         }  # fmt: skip

@@ -117,15 +117,39 @@ def a_pass_between_a_quarantine_and_its_replacement(script: Script) -> None:
 
 
 def an_override_leaves_a_further_revocation(script: Script) -> None:
+    """Another actor or another cause makes a finding of its own."""
     begin(script)
-    first, second = (script.do("base status", "base/b1", REVIEWERS, word="revoked") for _ in range(2))
+    first, second = (script.do("base status", "base/b1", by, word="revoked") for by in (REVIEWERS, REVIEWERS[::-1]))
     for each in (first, second):
         script.expect(ORIGINAL, "input_revoked")
         script.do("set aside", "base/b1", REVIEWERS, word="plain", target=each)
     script.expect(ORIGINAL, "")
-    first, second = (script.do("revoke", A1, REVIEWERS) for _ in range(2))
-    script.do("set aside", A1, REVIEWERS, word="plain", target=first)
+    first, second = (script.do("revoke", A1, REVIEWERS, word=cause) for cause in ("safety", "age"))
+    script.do("set aside", A1, REVIEWERS, word="plain", target=second)
     script.expect(ORIGINAL, "revoked")
+    script.do("set aside", A1, REVIEWERS, word="plain", target=first)
+
+
+def a_replaced_revocation_cannot_be_overridden(script: Script) -> None:
+    begin(script)
+    for command, subject, word, reason in (
+        ("base status", "base/b1", "revoked", "input_revoked"),
+        ("revoke", A1, "safety", "revoked"),
+    ):
+        first, second = (script.do(command, subject, REVIEWERS, word=word) for _ in range(2))
+        deny(script, "set aside", subject, REVIEWERS, word="plain", target=first)
+        script.expect(ORIGINAL, reason)
+        script.do("set aside", subject, REVIEWERS, word="plain", target=second)
+
+
+def an_old_revocation_is_not_replaced(script: Script) -> None:
+    begin(script)
+    old = script.do("base status", "base/b1", REVIEWERS, word="revoked")
+    script.generator.upgrade(9)
+    for each in (script.do("base status", "base/b1", REVIEWERS, word="revoked"), old):
+        script.expect(ORIGINAL, "input_revoked")
+        script.do("set aside", "base/b1", REVIEWERS, word="plain", target=each)
+    script.expect(ORIGINAL, "")
 
 
 def a_reinstatement_names_the_newest_suspension(script: Script) -> None:
@@ -206,6 +230,8 @@ PINNED_STOPS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (9, Policy(), an_emergency_replaces_no_ordinary_quarantine),
     (9, Policy(), a_pass_between_a_quarantine_and_its_replacement),
     (9, Policy(), an_override_leaves_a_further_revocation),
+    (9, Policy(), a_replaced_revocation_cannot_be_overridden),
+    (8, Policy(), an_old_revocation_is_not_replaced),
     (9, Policy(), a_reinstatement_names_the_newest_suspension),
     (9, Policy(), two_people_release_a_base),
     *((level, Policy(), only_removals_may_be_overtaken) for level in (8, 9)),

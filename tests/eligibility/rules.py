@@ -168,15 +168,16 @@ class Rules(Approvals):
         earlier = self.holding(step.subject, "quarantine")
         return not any(each.binds_in(environment) and self.repeats(step, each) for each in earlier)
 
-    def replace_quarantine(self, new: Record) -> None:
-        """Let a quarantine take the place of the one that it repeats ("Further stops" in eligibility.md)."""
+    def replace_stop(self, new: Record) -> None:
+        """Let a quarantine or a revocation replace the one that it repeats ("Further stops" in eligibility.md)."""
 
         def series(record: Record) -> tuple[str, ...]:
             environment = record.emergency.step.environment if record.emergency else ""
-            return record.step.command, record.step.subject, record.step.by[0], record.step.cause, environment
+            step = record.step
+            return finding_of(step), step.subject, step.by[0], step.cause, step.word, environment
 
         for old in [each for each in self.findings if each is not new and series(each) == series(new)]:
-            if self.reach("a quarantine replaces another", old.level > 8 and not old.endings):
+            if self.reach(f"a {finding_of(new.step)} replaces another", old.level > 8 and not old.endings):
                 self.findings.remove(old)
                 new.replaced = old
 
@@ -381,8 +382,8 @@ class Rules(Approvals):
             self.judge_report(record)
         elif step.command == "withdraw":
             self.withdraw(record)
-        elif finding_of(step) == "quarantine":
-            self.replace_quarantine(record)
+        elif finding_of(step) in ("quarantine", "revocation"):
+            self.replace_stop(record)
         elif step.command.startswith("alias"):
             for each in self.at(step.subject, "alias"):
                 if each.environment == step.environment:

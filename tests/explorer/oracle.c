@@ -456,7 +456,8 @@ static uint64_t deadline(const struct scan *scan, const struct yes *yes, int wit
 static bool repeats(const struct step *step, const struct step *earlier)
 {
     return earlier < step && earlier->level >= FURTHER_STOPS_LEVEL &&
-           (is_quarantine(step) || step->kind == STEP_ROLL_BACK) &&
+           (is_quarantine(step) || step->kind == STEP_REVOKE ||
+            step->kind == STEP_REVOKE_BASE || step->kind == STEP_ROLL_BACK) &&
            step->kind == earlier->kind && step->subject == earlier->subject &&
            step->version == earlier->version && step->restored == earlier->restored &&
            step->actor == earlier->actor && step->cause == earlier->cause &&

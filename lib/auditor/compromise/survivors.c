@@ -200,17 +200,18 @@ static const struct tally_hash *ended_event(const struct survivors_scan *scan,
     return text_same(field, EVENT_OVERRIDE) ? &corrected->event_hash : NULL;
 }
 
-/* Returns the slot of the event, or NULL. A quarantine replaces its actor's last one with the
- * same cause, unless different emergencies limit them. */
+/* Returns the slot of the event, or NULL. A quarantine or a revocation replaces its actor's
+ * last one with the same cause, unless different emergencies limit them. */
 static const char *slot_of(const struct survivors_scan *scan, const struct fate *fate)
 {
     const struct event *event = &scan->item->event;
     const struct event_ref *emergency =
         event->type == EVENT_VERSION_QUARANTINED ? event_ref(event, REL_CAUSED_BY) : NULL;
 
-    if (!event_quarantines(event) || !level_has(level_then(scan), FEATURE_FURTHER_STOPS))
+    if (!event_is_replaceable(event) || !level_has(level_then(scan), FEATURE_FURTHER_STOPS))
         return fate->slot;
-    return region_printf(scan->scratch, "quarantine %s %u %s", event->actor,
+    return region_printf(scan->scratch, "%s %s %u %s",
+                         event_revokes(event) ? "revocation" : "quarantine", event->actor,
                          (unsigned)event->bytes_changed.cause,
                          emergency == NULL ? "" : OUT_HEX(emergency->event_hash.bytes));
 }

@@ -83,5 +83,7 @@ enum tally_err releases_remove_undone(struct cluster cluster, struct arena *aren
     if (release != NULL) TRY(remove_undone(cluster, *release, arena, history, diag));
     const struct event *further = nth_event(history, event_quarantines, 1);
 
+    if (further != NULL) TRY(remove_undone(cluster, *further, arena, history, diag));
+    further = nth_event(history, event_revokes, 1);
     return further == NULL ? TALLY_OK : remove_undone(cluster, *further, arena, history, diag);
 }

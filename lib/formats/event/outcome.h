@@ -32,6 +32,19 @@ static inline bool event_quarantines(const struct event *event)
            event_sets_base_status(event, STATUS_QUARANTINED);
 }
 
+/* Does it revoke a version or a base? */
+static inline bool event_revokes(const struct event *event)
+{
+    return event->type == EVENT_VERSION_REVOKED ||
+           event_sets_base_status(event, STATUS_REVOKED);
+}
+
+/* From feature level 9 on, a repetition of such a stop replaces it. */
+static inline bool event_is_replaceable(const struct event *event)
+{
+    return event_quarantines(event) || event_revokes(event);
+}
+
 /* Does it end the quarantine `bytes_changed.quarantine`? */
 static inline bool event_releases(const struct event *event)
 {

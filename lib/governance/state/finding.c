@@ -198,7 +198,7 @@ void findings_remove(struct findings *findings, uint32_t position)
 
 /* ---- encoding ---- */
 
-/* In the detail of a failure it means `yields`, and in that of a quarantine `first_index`. */
+/* In the detail of a failure it means `yields`, and in others `first_index`. */
 enum { DETAIL_FLAG = 0x80 };
 
 static bool has_root(const struct finding *finding)
@@ -213,11 +213,12 @@ static void code_finding(struct codec *codec, struct finding *finding)
     const bool has_flag = finding->yields || finding->first_index != 0;
     const uint64_t detail =
         value_number(codec, finding->detail | (has_flag ? DETAIL_FLAG : 0), 1);
-    const bool replaces = kind == FINDING_QUARANTINE && (detail & DETAIL_FLAG) != 0;
 
     value_check(codec, kind != 0 && kind <= FINDING_KIND_LAST);
+    if (codec->reads) finding->kind = (enum finding_kind)kind;
+    const bool replaces = finding_is_replaceable(finding) && (detail & DETAIL_FLAG) != 0;
+
     if (codec->reads) {
-        finding->kind = (enum finding_kind)kind;
         finding->yields = kind == FINDING_FAILURE && (detail & DETAIL_FLAG) != 0;
         finding->detail =
             (uint8_t)(finding->yields || replaces ? detail - DETAIL_FLAG : detail);

@@ -45,7 +45,7 @@ void value_authority(struct codec *codec, struct authority *authority);
 
 /* The values are stored. eligibility/adverse.h has the effect and the reach of each kind. */
 enum finding_kind {
-    FINDING_REVOCATION = 1,
+    FINDING_REVOCATION = 1, /* from feature level 9 on, detail: EndCause or BaseStatus */
     /* label: the environment to which an emergency limits it, or "". From feature level 9 on,
      * detail: QuarantineCause. */
     FINDING_QUARANTINE,
@@ -88,7 +88,7 @@ struct finding {
     uint8_t detail;
     bool personal;        /* never stored: it replaces only findings of the same actor */
     uint64_t index;       /* of its record */
-    uint64_t first_index; /* QUARANTINE: the first record that it has replaced; or 0 */
+    uint64_t first_index; /* the first record that it has replaced, or 0 */
     const char *subject, *actor, *label;
     struct tally_hash root;        /* FAILURE, BREACH and a rollback: the artifact */
     struct tally_hash restored;    /* STOPPING_ROLLBACK: the artifact that is live again */
@@ -105,6 +105,11 @@ struct finding {
 static inline uint64_t finding_since(const struct finding *finding)
 {
     return finding->first_index != 0 ? finding->first_index : finding->index;
+}
+/* Only these kinds can have a `first_index`. */
+static inline bool finding_is_replaceable(const struct finding *finding)
+{
+    return finding->kind == FINDING_REVOCATION || finding->kind == FINDING_QUARANTINE;
 }
 static inline bool finding_is_rollback(const struct finding *finding)
 {

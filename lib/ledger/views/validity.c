@@ -36,12 +36,13 @@ static bool can_be_undone(uint32_t type)
 {
     return type == EVENT_VERSION_QUARANTINED || type == EVENT_DATASET_QUARANTINED ||
            type == EVENT_VERSION_RELEASED || type == EVENT_DATASET_RELEASED ||
-           type == EVENT_BASE_MODEL_STATUS || type == EVENT_ATTESTATION_ATTACHED;
+           type == EVENT_VERSION_REVOKED || type == EVENT_BASE_MODEL_STATUS ||
+           type == EVENT_ATTESTATION_ATTACHED;
 }
 
-/* An ended quarantine keeps its finding, but a replaced one does not. */
-static enum tally_err quarantine_is_replaced(const struct entries *entries, const char *subject,
-                                             uint64_t index, bool *ret_replaced)
+/* An ended stop keeps its finding, but a replaced one does not. */
+static enum tally_err stop_is_replaced(const struct entries *entries, const char *subject,
+                                       uint64_t index, bool *ret_replaced)
 {
     struct registration registration;
     struct content content;
@@ -86,8 +87,8 @@ enum tally_err record_is_undone(const struct entries *entries, const struct even
     if (err != TALLY_OK) return err;
     if (event->type == EVENT_ATTESTATION_ATTACHED)
         return attestation_is_undone(&inquiry, event, index, ret_undone);
-    if (event_quarantines(event))
-        return quarantine_is_replaced(entries, event->subject, index, ret_undone);
+    if (event_is_replaceable(event))
+        return stop_is_replaced(entries, event->subject, index, ret_undone);
     if (!event_releases(event)) return TALLY_OK;
     /* This is the test of inquiry_ended(). Below feature level 4, a release always counts. */
     if (!level_has(inquiry.governance.level, FEATURE_COMPROMISE_UNDOES_RELEASES))
@@ -207,7 +208,7 @@ enum tally_err ledger_validity(struct store *store, struct arena *arena,
     if (!deadline_is_set_by((enum event_type)query->type) && !can_be_undone(query->type))
         return fail(diag, TALLY_E_INVALID,
                     "events of type %u have no validity; ask for a type that sets a deadline, "
-                    "or for a quarantine, a release or an attestation",
+                    "or for a quarantine, a revocation, a release or an attestation",
                     (unsigned)query->type);
     enum tally_err err = arena_open(0, &reading.records.scratch);
 

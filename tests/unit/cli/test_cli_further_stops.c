@@ -146,6 +146,21 @@ START_TEST(a_repeated_release_does_not_end_a_new_quarantine)
 }
 END_TEST
 
+/* ---- revocations ---- */
+
+START_TEST(a_repeated_revocation_needs_one_override)
+{
+    for (int night = 0; night < 3; night++)
+        team_do("ria+rob", "base status b --status=revoked");
+    team_answer("a", "input_revoked");
+    team_do("ria+rob", "override --subject=base/b --file=report");
+    team_answer("a", "yes");
+    cli_as("ria", TALLY_E_NOT_FOUND, "override --subject=base/b --file=report --with=rob");
+    for (int night = 0; night < 3; night++) team_do("ria+rob", "revoke m/1 --cause=safety");
+    team_do("ria+rob", "override --subject=model/m/version/1 --file=report");
+}
+END_TEST
+
 /* ---- bases ---- */
 
 START_TEST(a_base_has_its_own_phrases_and_needs_two_people)
@@ -273,6 +288,7 @@ int main(void)
     tcase_add_loop_test(all, a_replaced_quarantine_is_not_open, 0, COUNT(subjects));
     tcase_add_loop_test(all, a_repeated_release_does_not_end_a_new_quarantine, 0,
                         COUNT(subjects));
+    tcase_add_test(all, a_repeated_revocation_needs_one_override);
     tcase_add_test(all, a_base_has_its_own_phrases_and_needs_two_people);
     tcase_add_test(all, a_model_may_be_named_base);
     tcase_add_test(all, a_reinstatement_shows_every_cause);

@@ -32,7 +32,7 @@ struct known_stop {
     const struct pack_record *target;   /* the approval or the result that it takes away */
     struct records endings;             /* its releases, retractions and overrides */
     uint64_t grace_ms;                  /* of a withdrawal of data */
-    const struct known_stop *successor; /* the quarantine that has replaced it, or NULL */
+    const struct known_stop *successor; /* the stop that has replaced it, or NULL */
     const struct pack_runner *visitor;  /* the last runner that it was examined for */
 };
 
@@ -79,7 +79,7 @@ struct search {
     MAP_OF(struct twins) twins;    /* by twins_key() */
     MAP_OF(bool) missing;          /* by record */
     struct known_stops compromises, rollbacks;
-    MAP_OF(struct known_stop *) quarantines; /* the newest, by series_key() */
+    MAP_OF(struct known_stop *) series; /* the newest, by series_key() */
     struct known_policy *policies;
     uint32_t policies_count;
     uint64_t authors_since; /* see pack_authors_add_run() */
@@ -214,12 +214,9 @@ static enum pack_stop_kind kind_of(const struct search *search,
     const struct event *event = &record->item->event;
 
     if (event_quarantines(event)) return STOP_QUARANTINE;
+    if (event_revokes(event)) return STOP_REVOCATION;
     if (event_rolls_back_for_harm(event)) return STOP_ROLLBACK;
     switch (event->type) {
-    case EVENT_VERSION_REVOKED:
-        return STOP_REVOCATION;
-    case EVENT_BASE_MODEL_STATUS:
-        return event->bytes_changed.status == STATUS_REVOKED ? STOP_REVOCATION : STOP_KINDS;
     case EVENT_DATASET_CONSENT_WITHDRAWN:
         return STOP_DATA_WITHDRAWAL;
     case EVENT_EVALUATION_RECORDED:
@@ -289,22 +286,23 @@ static void learn_approval(struct search *search, const struct pack_record *reco
     twins->has_several |= !text_same(twins->first, event->subject);
 }
 
-/* Names the subject, the actor, the cause and the environment of an emergency. */
-static const char *series_key(const struct search *search, const struct event *quarantine)
+/* Names the kind, the subject, the actor, the cause and the environment of an emergency. */
+static const char *series_key(const struct search *search, const struct pack_stop *stop)
 {
-    const struct pack_record *cause = referred(search, quarantine, REL_CAUSED_BY);
+    const struct event *event = &stop->record->item->event;
+    const struct pack_record *cause = referred(search, event, REL_CAUSED_BY);
     const bool is_limited = cause != NULL && cause->item->event.type == EVENT_BREAKGLASS_OPENED;
 
-    return region_printf(search->region, "%s %s %u %s", quarantine->subject, quarantine->actor,
-                         (unsigned)quarantine->bytes_changed.cause,
+    return region_printf(search->region, "%d %s %s %u %s", (int)stop->kind, event->subject,
+                         event->actor, (unsigned)event->bytes_changed.cause,
                          is_limited ? cause->item->event.environment : "");
 }
 
 /* See "Further stops" in docs/spec/eligibility.md. */
-static void learn_quarantine(struct search *search, struct known_stop *known)
+static void learn_series(struct search *search, struct known_stop *known)
 {
-    const char *key = series_key(search, &known->stop.record->item->event);
-    struct known_stop **newest = REGION_MAP_PUT(search->region, &search->quarantines, key);
+    const char *key = series_key(search, &known->stop);
+    struct known_stop **newest = REGION_MAP_PUT(search->region, &search->series, key);
 
     if (*newest != NULL && (*newest)->endings.count == 0) (*newest)->successor = known;
     *newest = known;
@@ -328,8 +326,8 @@ static void learn_stop(struct search *search, const struct pack_record *record,
         known->stop.from_ms = max_u64(time_of(record), event->bytes_changed.effective_ms);
         known->grace_ms = grace_of(search, record->item->record.event.decision.policy_version);
     }
-    if (kind == STOP_QUARANTINE && record->index > search->level_9_since)
-        learn_quarantine(search, known);
+    if (event_is_replaceable(event) && record->index > search->level_9_since)
+        learn_series(search, known);
     if (kind == STOP_ROLLBACK)
         add_stop(search, &search->rollbacks, known);
     else
@@ -698,7 +696,7 @@ static bool surely_binds(const struct search *search, const struct known_stop *k
             text_same(cause->item->event.environment, search->runner->environment));
 }
 
-/* A replaced quarantine lasts as long as the one that has replaced it. */
+/* A replaced stop lasts as long as the one that has replaced it. */
 static const struct known_stop *last_of_series(const struct known_stop *known)
 {
     while (known->successor != NULL) known = known->successor;

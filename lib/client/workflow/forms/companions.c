@@ -45,14 +45,9 @@ struct escort {
     struct companions *found;
 };
 
-static bool is_revocation(const struct event *stop)
-{
-    return stop->type == EVENT_VERSION_REVOKED || event_sets_base_status(stop, STATUS_REVOKED);
-}
-
 bool companions_are_possible(const struct event *stop)
 {
-    return is_revocation(stop) || event_retires(stop);
+    return event_revokes(stop) || event_retires(stop);
 }
 
 static bool fails(const struct tally_outcome *outcome, const char *rule)
@@ -78,7 +73,7 @@ static const struct event_signer *required_signer(const struct event *stop,
 /* A quarantine must not depend on a cosigner, who may be the reason for the denial. */
 static bool signs_companion(const struct event *stop, const struct event_signer *signer)
 {
-    return signer != nullptr && (!is_revocation(stop) || signer->meaning == MEANING_AUTHOR ||
+    return signer != nullptr && (!event_revokes(stop) || signer->meaning == MEANING_AUTHOR ||
                                  signer->meaning == MEANING_RESPONSIBILITY);
 }
 
@@ -540,7 +535,7 @@ enum tally_err companions_take(const struct companions_query *query, struct aren
                                               ? query->outcome
                                               : foresee(query->cluster, stop, arena, &diag);
 
-    if (is_revocation(stop))
+    if (event_revokes(stop))
         return needs_quarantine(query, outcome) ? take_quarantine(&escort) : TALLY_OK;
     if (query->records && escort.signers_count == 0) return TALLY_OK; /* a cosigner's call */
     if (outcome == nullptr) return add_failed_search(&escort, TALLY_E_IO, &diag);

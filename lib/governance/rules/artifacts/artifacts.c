@@ -277,16 +277,10 @@ const struct tally_hash *artifacts_asserted(const struct event *event)
     }
 }
 
-bool artifacts_revokes(const struct event *event)
-{
-    return event->type == EVENT_VERSION_REVOKED ||
-           event_sets_base_status(event, STATUS_REVOKED);
-}
-
 /* Policies have no rule for the release of a base, whose event type one person may record. */
 bool artifacts_need_two(const struct event *event)
 {
-    return artifacts_revokes(event) || event_sets_base_status(event, STATUS_RELEASED);
+    return event_revokes(event) || event_sets_base_status(event, STATUS_RELEASED);
 }
 
 /* A status assertion must be consistent with the artifact's current status. */

@@ -34,8 +34,6 @@ struct decide_assertion {
 const struct tally_hash *artifacts_used(const struct event *event);
 /* The manifest root whose status the event asserts, or NULL. */
 const struct tally_hash *artifacts_asserted(const struct event *event);
-/* Does the event revoke a version or a base? */
-bool artifacts_revokes(const struct event *event);
 /* Does it need PERSONS_TO_REVOKE people under any policy? */
 bool artifacts_need_two(const struct event *event);
 

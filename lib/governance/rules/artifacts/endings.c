@@ -9,6 +9,7 @@
 
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
+#include "formats/event/outcome.h"
 #include "governance/eligibility/adverse.h"
 #include "governance/eligibility/inquiry.h"
 #include "governance/rules/artifacts/data_classes.h"
@@ -123,7 +124,7 @@ static enum tally_err gather_status(struct search *search, const struct event *e
         err = inquiry_ended(&search->inquiry, finding, ENDING_ENTIRELY, "", &ended);
         if (ended) continue;
         if (finding->kind == FINDING_REVOCATION &&
-            !(artifacts_revokes(event) && stops_more(facts, finding)))
+            !(event_revokes(event) && stops_more(facts, finding)))
             assertion->revoked = true;
         if (finding->kind != FINDING_QUARANTINE || err != TALLY_OK) continue;
         if (finding == named) assertion->ends_it = true;

@@ -126,8 +126,16 @@ static bool is_personal(const struct finding *finding, uint32_t level)
     /* Only the rejecter's vote ends a rejection, so another person's must not replace it. */
     if (finding->kind == FINDING_REJECTION)
         return level_has(level, FEATURE_REJECTIONS_END_BY_VOTE);
-    if (finding->kind == FINDING_QUARANTINE) return level_has(level, FEATURE_FURTHER_STOPS);
+    if (finding_is_replaceable(finding)) return level_has(level, FEATURE_FURTHER_STOPS);
     return finding->kind == FINDING_FAILURE || finding->kind == FINDING_ASSESSMENT;
+}
+
+/* It is never 0, so nothing replaces a finding from an earlier feature level. */
+static uint8_t cause_of_series(const struct event *stop)
+{
+    const bool has_cause = !event_sets_base_status(stop, STATUS_REVOKED);
+
+    return (uint8_t)(has_cause ? stop->bytes_changed.cause : stop->bytes_changed.status);
 }
 
 /* The finding that an event records against its subject; its kind is 0 if there is none. */
@@ -151,9 +159,9 @@ static struct finding finding_of(const struct event *event, const struct facts *
         finding.kind = FINDING_RETIREMENT;
         finding.detail = (uint8_t)event->bytes_changed.cause;
     }
-    if (finding.kind == FINDING_QUARANTINE &&
+    if (finding_is_replaceable(&finding) &&
         level_has(facts->governance.level, FEATURE_FURTHER_STOPS))
-        finding.detail = (uint8_t)event->bytes_changed.cause;
+        finding.detail = cause_of_series(event);
     finding.personal = is_personal(&finding, facts->governance.level);
     return finding;
 }
@@ -166,11 +174,10 @@ bool findings_same_series(const struct finding *older, const struct finding *new
     if (strcmp(older->subject, newer->subject) != 0) return false;
     if (newer->kind == FINDING_ADVISORY || newer->kind == FINDING_DEPRECATION) return status;
     if (older->kind != newer->kind) return false;
-    /* Each revocation and withdrawal is kept, and so is each quarantine below feature level
-     * 9. */
+    /* Each withdrawal is kept, and below feature level 9 each revocation and quarantine. */
     if (newer->kind < FINDING_FAILURE && !newer->personal) return false;
     /* An ending can turn out not to count, or can leave the finding in force for others. */
-    if (newer->kind == FINDING_QUARANTINE && older->endings_count > 0) return false;
+    if (finding_is_replaceable(newer) && older->endings_count > 0) return false;
     if (newer->kind == FINDING_STOPPING_ROLLBACK && !rollbacks_replaces(older, newer))
         return false;
     /* The label of a breach only describes the missed threshold. */
@@ -280,10 +287,10 @@ static enum tally_err attach_to_root(struct facts *facts, const struct finding *
     return err == TALLY_OK ? attach_finding(facts, &keys, finding, adds) : err;
 }
 
-/* A quarantine takes over the beginning and the authority of the one that it replaces, so it
- * stops everything that the other did. */
-static enum tally_err continue_quarantine(const struct event *event, const struct facts *facts,
-                                          struct finding *quarantine)
+/* A stop takes over the beginning and the authority of the one that it replaces, so it stops
+ * everything that the other did. */
+static enum tally_err continue_stop(const struct event *event, const struct facts *facts,
+                                    struct finding *stop)
 {
     struct findings findings;
 
@@ -291,10 +298,9 @@ static enum tally_err continue_quarantine(const struct event *event, const struc
     for (uint32_t i = 0; i < findings.count; i++) {
         const struct finding *older = &findings.items[i];
 
-        if (!findings_same_series(older, quarantine)) continue;
-        quarantine->first_index = finding_since(older);
-        return authority_widen(facts->entries->arena, &quarantine->authority,
-                               &older->authority);
+        if (!findings_same_series(older, stop)) continue;
+        stop->first_index = finding_since(older);
+        return authority_widen(facts->entries->arena, &stop->authority, &older->authority);
     }
     return TALLY_OK;
 }
@@ -322,8 +328,8 @@ static enum tally_err add_finding(const struct event *event, struct facts *facts
     if (environment.size > 0)
         finding->label = (const char *)arena_copy(facts->entries->arena, environment).data;
     if (finding->label == NULL) return TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK && finding->kind == FINDING_QUARANTINE)
-        err = continue_quarantine(event, facts, finding);
+    if (err == TALLY_OK && finding_is_replaceable(finding))
+        err = continue_stop(event, facts, finding);
     return err == TALLY_OK ? attach_finding(facts, &keys, finding, true) : err;
 }
 
