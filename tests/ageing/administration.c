@@ -29,8 +29,8 @@ static const char *policy_yaml(void)
     struct bytes installed;
 
     must(arena_open(0, &arena));
-    must(disk_read("tools/policies/pipeline.yaml", LIMIT_CONFIG_FILE_SIZE, arena, &installed,
-                   &last_diag));
+    must(disk_read("tools/policies/level7/pipeline.yaml", LIMIT_CONFIG_FILE_SIZE, arena,
+                   &installed, &last_diag));
     const char *yaml =
         text("%.*s"
              "  - id: 4000\n"

@@ -282,6 +282,7 @@ static void run_types(struct bench *bench, uint32_t level)
     const struct bytes policy =
         policy_run_file(&holder, level < 4   ? "tools/policies/level3/default.yaml"
                                  : level < 5 ? "tools/policies/level4/default.yaml"
+                                 : level < 8 ? "tools/policies/level7/default.yaml"
                                              : "tools/policies/default.yaml");
     double us[2][KINDS]; /* of apply: without the policy, and with it */
 

@@ -8,7 +8,7 @@ trap 'rm -rf "$work"' EXIT
 cmake --install "$TALLY_BUILD_DIR" --prefix "$work/usr" >"$work/log" 2>&1 || { cat "$work/log"; exit 1; }
 
 for path in bin/tally sbin/tallyd share/tally/policies/{default,small,pipeline}.{yaml,cases.yaml,persons.yaml} \
-    share/tally/policies/level{3,4}/{default,small}.yaml; do
+    share/tally/policies/level{3,4,7}/{default,small}.yaml; do
   case $path in                                # a program that this tree does not build yet is not asked for
     bin/tally) [ -e "$TALLY_SOURCE_DIR/tools/tally/main.c" ] || continue ;;
     sbin/tallyd) [ -e "$TALLY_SOURCE_DIR/node/main.c" ] || continue ;;

@@ -119,7 +119,10 @@ cases:
      failed: [work_recorded_by_author]}
   - {case: "register: a suspended author", from: register, tier: low, actor: gone, expect: denied,
      failed: [work_recorded_by_author]}
-  - {case: "register: a pipeline with the author role", from: register, tier: low, actor: pipeline, expect: allowed}
+  - {case: "register: a pipeline with the author role", from: register, tier: low, actor: pipeline,
+     fields: [{name: authors, number: 1}], expect: allowed}
+  - {case: "a service names no author", from: register, tier: low, actor: pipeline,
+     fields: [{name: authors, number: 0}], expect: denied, failed: [services_name_authors]}
   - {case: "register: a tier that is not known counts as high", from: register, unknown: [tier], base: unpinned,
      expect: denied, failed: [high_tier_inputs_pinned]}
 

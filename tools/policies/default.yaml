@@ -8,7 +8,7 @@
 # An event that no rule permits is denied, apart from those that the ledger decides without a policy, such as
 # delegation.revoked. Recorded denials refer to a rule by its id, so never reuse an id.
 #
-# This is the variant from feature level 5 on. The folders level3 and level4 have those for lower levels.
+# This is the variant from feature level 8 on. The folders level3, level4 and level7 have those for lower levels.
 name: default
 roles:
   - admin        # manages people, keys, roles and the policy
@@ -121,6 +121,13 @@ rules:
     tiers: [medium, high]              # matches the higher of the old and the new tier
     clauses:
       - approvals: {role: [reviewer, approver], count: 1, exclude: [requester], meaning: [review, approve]}
+  # The ledger does not know who started a job, so that person could otherwise approve the job's version.
+  - id: 1305
+    require: services_name_authors
+    events: [run.started, version.registered]
+    actors: [service, robot]
+    clauses:
+      - field: {name: authors, at_least: 1}
 
   # ---- evaluation and approval ---------------------------------------------------------------
   - id: 1400

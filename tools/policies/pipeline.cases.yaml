@@ -81,7 +81,10 @@ cases:
   - {case: "two people revoke", from: revoke, approvals: [{by: ada, meaning: author}, {by: bo}], expect: allowed}
   - {case: "one person revokes", from: revoke, approvals: [{by: ada, meaning: author}], expect: denied,
      failed: [undone_by_two]}
-  - {case: "the service registers", from: production, event: version.registered, expect: allowed}
+  - {case: "the service registers", from: production, event: version.registered, fields: [{name: authors, number: 1}],
+     expect: allowed}
+  - {case: "a service names no author", from: production, event: version.registered,
+     fields: [{name: authors, number: 0}], expect: denied, failed: [services_name_authors]}
   - {case: "the service evaluates", from: production, event: evaluation.recorded, expect: allowed}
   - {case: "the service deploys", from: production, event: deployment.started, subject: endpoint/lora, expect: allowed}
   - {case: "an emergency is reviewed", event: breakglass.reviewed, subject: incident/seven, actor: cem, expect: allowed}

@@ -127,7 +127,9 @@ cases:
   - {case: "revoked by one", from: revoke, approvals: [{by: ada, meaning: author}], expect: denied, failed: [undone_by_two]}
   - {case: "a key is rotated by its owner", event: key.rotated, subject: principal/bo, actor: bo, expect: allowed}
   - {case: "a pipeline registers a version", event: version.registered, subject: model/scorer/version/8, tier: low,
-     kind: adapter, actor: pipeline, expect: allowed}
+     kind: adapter, actor: pipeline, fields: [{name: authors, number: 1}], expect: allowed}
+  - {case: "a service names no author", event: run.started, subject: model/scorer/run/8, tier: low, actor: pipeline,
+     fields: [{name: authors, number: 0}], expect: denied, failed: [services_name_authors]}
   - {case: "a test is recorded", event: evaluation.recorded, subject: model/scorer/version/7, tier: low, kind: adapter,
      actor: ada, expect: allowed}
   - {case: "an emergency is reviewed", event: breakglass.reviewed, subject: incident/seven, actor: cem, expect: allowed}

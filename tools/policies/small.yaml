@@ -5,7 +5,7 @@
 #
 # To adapt it, copy it and give the copy another name. Recorded denials refer to a rule by its id, so never reuse an id.
 #
-# This is the variant from feature level 5 on. The folders level3 and level4 have those for lower levels.
+# This is the variant from feature level 8 on. The folders level3, level4 and level7 have those for lower levels.
 name: small
 roles:
   - admin        # manages people, keys, roles and the policy
@@ -75,6 +75,13 @@ rules:
     tiers: [medium, high]                 # matches the higher of the old and the new tier
     clauses:
       - approvals: {role: [approver], count: 1, exclude: [requester], meaning: [review, approve]}
+  # The ledger does not know who started a job, so that person could otherwise approve the job's version.
+  - id: 2205
+    require: services_name_authors
+    events: [run.started, version.registered]
+    actors: [service, robot]
+    clauses:
+      - field: {name: authors, at_least: 1}
 
   # ---- promotion to staging and production ----------------------------------------------------
   - id: 2300

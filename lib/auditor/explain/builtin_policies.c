@@ -33,6 +33,15 @@ static const uint8_t small_level4[] = {
 static const uint8_t pipeline_level4[] = {
 #embed "../../../tools/policies/level4/pipeline.yaml"
 };
+static const uint8_t default_level7[] = {
+#embed "../../../tools/policies/level7/default.yaml"
+};
+static const uint8_t small_level7[] = {
+#embed "../../../tools/policies/level7/small.yaml"
+};
+static const uint8_t pipeline_level7[] = {
+#embed "../../../tools/policies/level7/pipeline.yaml"
+};
 
 static const struct builtin_policy {
     const char *name;
@@ -48,6 +57,9 @@ static const struct builtin_policy {
     {"default", 4, default_level4, sizeof default_level4},
     {"small", 4, small_level4, sizeof small_level4},
     {"pipeline", 4, pipeline_level4, sizeof pipeline_level4},
+    {"default", 7, default_level7, sizeof default_level7},
+    {"small", 7, small_level7, sizeof small_level7},
+    {"pipeline", 7, pipeline_level7, sizeof pipeline_level7},
 };
 
 /* The digests of earlier released variants, as 'tally policy compile' prints them. */
@@ -57,9 +69,12 @@ static const struct {
     {"default", "fb4dee7c85eb8ed9d47655eadf451e0b771b2a4c07364f3f2639a7e52d8b1db9"},
     {"default", "858fd474dd82760bf10c527e2ec7568dff89764b31bf8070c808c9e9883f0afd"},
     {"default", "4268d8ef6044dd085bcf994ba88a69f9b206563dbf7d843177b45ac16f4c1d0c"},
+    {"default", "79933b6bf744c58ac3858550eb7d9251d6b8ab5e0021cba1174e8f67baacb9e8"},
     {"small", "a2386f87e2e593f77d05d27d2ea7ee4c47701fd022fc88f69a727a006860657a"},
     {"small", "84cf56a7898c179ad225551ce1bceb0049997830014beeb29012fcd81973b8ed"},
+    {"small", "c9bac9f45fe099806eacd5c588499a5c3aaba92a6ff706019f5ffebf2d397f79"},
     {"pipeline", "b64606dc671405add2fcdffb00acd661cfe14cf8b6b8e47f1d43d9f258a1e3b0"},
+    {"pipeline", "01db3ddbcfb30b31d7c23962ceca59009d257db4a8e3348afbc16e177454e815"},
 };
 
 struct bytes builtin_policy_text(const char *name, uint32_t level)

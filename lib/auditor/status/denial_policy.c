@@ -139,8 +139,7 @@ static const char *remedy(const struct denial_account *account,
         return "use a base and data sets that meet the requirement, and name them when you "
                "register the version";
     case POLICY_CLAUSE_FIELD:
-        if (text_same(clause->field.name, "authors"))
-            return "name the further authors with --authors=NAME,...";
+        if (policy_asks_authors(clause)) return POLICY_AUTHORS_REMEDY;
         return region_printf(account->region, "give an accepted value for %s",
                              clause->field.name);
     case POLICY_CLAUSE_DELAY:

@@ -67,6 +67,16 @@ static const char *built_in_facts(const struct denial_account *account)
     return all;
 }
 
+/* The lack of an author is worded as a remedy, which the clause has too. */
+static bool is_remedy(const struct denial_account *account, const struct tally_why_part *part)
+{
+    const struct policy_rule *rule = policy_rule_of(&account->policy, part->rule);
+
+    return text_same(part->kind, WHY_LACK) && rule != NULL &&
+           part->clause < rule->clauses_count &&
+           policy_asks_authors(&rule->clauses[part->clause]);
+}
+
 /* Adds a part about the policy, unless a reason states its fact already. */
 static void add_part(struct denial_account *account, const struct tally_why_part *part)
 {
@@ -75,7 +85,7 @@ static void add_part(struct denial_account *account, const struct tally_why_part
         denial_add(account, part->text, NULL);
         return;
     }
-    if (text_same(part->kind, WHY_PERMIT)) return;
+    if (text_same(part->kind, WHY_PERMIT) || is_remedy(account, part)) return;
     if (text_same(part->kind, WHY_CLASS_APPLIES) && account->has_told_class) return;
     denial_add(account, text_same(part->kind, WHY_LACK) ? part->detail : part->text, NULL);
 }

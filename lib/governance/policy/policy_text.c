@@ -342,6 +342,12 @@ static void put_field(struct text *text, const struct policy_field_need *clause)
         text_put(text, "%s %s", i == 0 ? "" : ",", clause->texts[i]);
 }
 
+bool policy_asks_authors(const struct policy_clause *clause)
+{
+    return clause->type == POLICY_CLAUSE_FIELD && clause->field.op == POLICY_OP_AT_LEAST &&
+           strcmp(clause->field.name, "authors") == 0;
+}
+
 static bool excludes_untraced(const struct policy_clause *clause)
 {
     return clause->state.negated && (clause->state.states >> POLICY_STATE_UNTRACED & 1) != 0;

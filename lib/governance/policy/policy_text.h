@@ -20,6 +20,12 @@ const char *policy_text_clause_exact(const struct policy *policy,
 /* Explain why a clause does not hold: "1 of 2 found". Returns `to`. */
 const char *policy_text_lack(const struct policy_clause *clause, const struct policy_view *view,
                              const struct policy_miss *miss, char to[POLICY_TEXT_SIZE]);
+/* Does the clause require that an event names authors? POLICY_AUTHORS_REMEDY then says what to
+ * do, in words that fit the command, the libraries and the HTTP API. */
+bool policy_asks_authors(const struct policy_clause *clause);
+#define POLICY_AUTHORS_REMEDY                                                                  \
+    "add --authors=PRINCIPAL (the option 'authors' in a program) with the person who started " \
+    "the job or, for a scheduled job, the person who is responsible for the service"
 /* Does policy_text_lack() state only a threshold that a result does not meet? */
 bool policy_lack_is_threshold(const struct policy_clause *clause,
                               const struct policy_view *view, const struct policy_miss *miss);

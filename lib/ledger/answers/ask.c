@@ -136,6 +136,8 @@ static void add_causes(struct why *why, const struct decide_governed *governed)
         if (rule->effect == POLICY_EFFECT_PERMIT)
             add_of_rule(why, WHY_PERMIT, rule, miss->clause, " would permit it with ",
                         policy_text_clause(governed->policy, clause, lack));
+        if (policy_asks_authors(clause) && miss->lack == POLICY_LACK_FIELD)
+            add_of_rule(why, WHY_LACK, rule, miss->clause, ": ", POLICY_AUTHORS_REMEDY);
         if (has_cause(clause, governed->view, miss))
             add_of_rule(why, WHY_LACK, rule, miss->clause, ": ",
                         policy_text_lack(clause, governed->view, miss, lack));

@@ -119,6 +119,7 @@ def ship(ledger, folder, number, accuracy):
         trained_on=[name],
         method="lora",
         hyper_parameters=folder / "config.yaml",
+        authors=["author"],
     )
     adapter = write_adapter(folder / name / "adapter", number)
     ledger.command("run complete", run=run, output_root=adapter, flop="1e6")
@@ -155,6 +156,10 @@ def test_a_service_ships_adapters_by_a_recipe(tmp_path, capsys, caplog):
                 assert denial.value.rules == ("recipe_results",)
                 assert denial.value.receipt is not None
             seconds = time.monotonic() - began
+
+            unnamed = write_adapter(tmp_path / "unnamed", ADAPTERS)
+            with pytest.raises(tally_ledger.DeniedError, match="add --authors=PRINCIPAL"):
+                ledger.register(unnamed, model="customer-0", version="2", base="base/tiny")
 
             assert "per cent" not in caplog.text
             test = {"category": "quality", "suite": "holdout", "tests": tmp_path / "holdout.jsonl"}

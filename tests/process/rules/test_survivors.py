@@ -101,7 +101,7 @@ ada principal suspend --principal=hal --cause=departure
 eve+ada principal reinstate --principal=hal
 eve principal suspend --principal=hal --cause=departure
 eve delegation grant --principal=ci --scope=model --events=version.registered --expires=9d
-! ci register m/delegated --base=llama --kind=full @
+! ci register m/delegated --base=llama --kind=full --authors=eve @
 !! eve base register --base=planted @
 !! eve dataset register --dataset=planted @
 !! eve dataset register --dataset=exam @

@@ -286,7 +286,8 @@ def register(name: str) -> None:
     line = f"register --model={model} --version={name} {inputs} {name}"
     if "--run" in inputs:
         run_ = f"--run={model}/{name}"
-        by("trainer", f"run start {run_} {ON_SOUND} --code=trainer --method=lora --hyper-parameters=note.txt")
+        settings = "--method=lora --hyper-parameters=note.txt --authors=author"
+        by("trainer", f"run start {run_} {ON_SOUND} --code=trainer {settings}")
         by("trainer", f"run complete {run_} --output-root={name} --flop=2e15")
         by("trainer", line)
     elif name in ("forged", "misstated", "undigested", "bare"):

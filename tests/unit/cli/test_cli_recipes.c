@@ -3,6 +3,7 @@
  * otherwise ends with an automatic approval, and the ledger is replayed afterwards. */
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -67,7 +68,10 @@ static void open_level(uint32_t level)
     ledger_cluster.run.chain.time_ms = clock_wall_ms();
     team_do("admin", "environment register --environment=production --kind=production");
     team_do("admin", "environment register --environment=asia --kind=production");
-    team_do(ADMINS, "policy publish --policy=pipeline");
+    /* This variant suits every level, and lets the service name no author. */
+    team_do(ADMINS,
+            "policy publish --policy=pipeline --file=%s/tools/policies/level7/pipeline.yaml",
+            getenv("TALLY_SOURCE_DIR"));
     add_principal("ann", "human", person);
     add_principal("bo", "human", person);
     add_principal("cem", "human", person);

@@ -1,6 +1,6 @@
 /* Goal: every ledger gets, and is advised, the variant of a built-in policy that its feature
  * level can apply. Method: the built-in variants are compiled for each level, and commands run
- * against a ledger in memory that is upgraded from level 2 to level 5. */
+ * against a ledger in memory that is upgraded from level 2 to level 8. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -116,6 +116,22 @@ START_TEST(advised_at_level_5)
 }
 END_TEST
 
+START_TEST(advised_at_level_8)
+{
+    static const char *const names[] = {"default", "small", "pipeline"};
+
+    for (uint32_t level = 3; level < 8; level++) policy_run_upgrade(&ledger_cluster.run, level);
+    publish(names[_i], "", 0);
+    ck_assert(!status_advises());
+    policy_run_upgrade(&ledger_cluster.run, 8);
+    ck_assert(status_advises());
+    cli_must_say("  services_name_authors is new\n");
+    ck_assert_ptr_null(strstr(cli_run_err, "changed"));
+    publish(names[_i], "", 0);
+    ck_assert(!status_advises());
+}
+END_TEST
+
 /* The first released variant lacks the rule about inputs, which every level can apply. */
 START_TEST(advised_within_a_level)
 {
@@ -165,6 +181,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(all, a_variant_for_each_level, 0, (int)COUNT(installed));
     tcase_add_loop_test(all, advised_after_the_upgrade, 0, (int)COUNT(installed));
     tcase_add_loop_test(all, advised_at_level_5, 0, 3);
+    tcase_add_loop_test(all, advised_at_level_8, 0, 3);
     tcase_add_test(all, advised_within_a_level);
     tcase_add_test(all, a_file_above_the_level);
     suite_add_tcase(suite, all);

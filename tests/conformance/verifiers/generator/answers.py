@@ -13,7 +13,7 @@ from level_5 import write_folder
 from level_6 import PUBLIC, promote, register_data
 from support import SOURCE, check, good
 
-DEFAULT = Path(SOURCE, "tools/policies/default.yaml").read_text(encoding="utf-8")
+DEFAULT = Path(SOURCE, "tools/policies/level7/default.yaml").read_text(encoding="utf-8")
 THRESHOLD = "{kind: quality, suite: holdout, min_samples: 100, metrics: [{name: acc, at_least: 0.8}]}"
 POLICY = DEFAULT.replace("{kind: quality, max_age: 90d, test_data: not_training}", THRESHOLD)
 WITHOUT_VOTES = POLICY.replace("approvals: {role: [approver], count: 1, exclude: [author]}", "base_ok: if_any")
