@@ -1,6 +1,8 @@
 package tally
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -53,5 +55,22 @@ func TestNamedAuthorsReachTheLedger(t *testing.T) {
 	need(f.alice.Register(ctx, registration))
 	if shown := f.Run(t, "show", "scorer/1", "--json"); !strings.Contains(shown, `"named_by": "principal/alice"`) {
 		t.Errorf("the version has no named author: %s", shown)
+	}
+}
+
+func TestTheTrainerStaysAnAuthor(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	registration := f.adapter("scorer/1")
+	settings := filepath.Join(registration.Dir, "adapter_config.json")
+	f.Run(t, "run", "start", "scorer/r", "--key=bob", "--base=tiny-llama", "--method=lora", "--hyper-parameters="+settings)
+	f.Run(t, "run", "complete", "scorer/r", "--key=bob", "--output-root="+registration.Dir, "--flop=1e9")
+	if err := os.WriteFile(filepath.Join(registration.Dir, "CARD.md"), []byte("# Model card"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		result := need(f.alice.Register(ctx, registration, Once()))
+		if got := result.Event.GetVersionRegistered().Authors; !slices.Equal(got, []string{"principal/bob"}) {
+			t.Errorf("the authors are %v", got)
+		}
 	}
 }

@@ -135,7 +135,7 @@ func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) er
 		refusal := denial("the event would be denied, and was not recorded", expected.FailedRules)
 		refusal.HTTPStatus = http.StatusOK
 		return refusal
-	case d.objection.Refusal != "" && d.heedsObjection && d.cosigns == nil && !isUrgent:
+	case d.lacksAuthors(), d.objection.Refusal != "" && d.heedsObjection && d.cosigns == nil && !isUrgent:
 		return errObjection
 	case d.confirm == nil || d.dryRun:
 	case !isUrgent:
@@ -177,7 +177,7 @@ func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRec
 		return
 	}
 	d.note(response.Warnings...)
-	if response.Refusal != "" {
+	if response.Refusal != "" || len(response.Authors) > 0 {
 		d.objection = response.objection
 	}
 }

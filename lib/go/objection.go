@@ -1,6 +1,7 @@
 package tally
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -15,22 +16,36 @@ import (
 type objection struct {
 	Refusal     string
 	MetricNames []string `json:"metric_names"` // of an evaluation, in the policy's case
+	Authors     []string // of a version that lacks some authors of its weights
 }
 
 const maxMetrics = 256 // in one event
 
 var errObjection = errors.New("the server objects to the event")
 
+// lacksAuthors reports whether the server has found authors that a typed registration must add.
+func (d *draft) lacksAuthors() bool {
+	return d.heedsObjection && d.cosigns == nil && len(d.objection.Authors) > 0
+}
+
 // vet is preview for the writer's own event. It refuses an event to which the server objects,
 // unless the policy's spelling of its metrics can make it a stop. The event then gets that spelling.
+// A version gets the authors of its weights.
 func (w *Writer) vet(ctx context.Context, d *draft, event *tallypb.Event) error {
 	d.objection = objection{}
 	earlier := slices.Clone(d.notes)
 	err := w.preview(ctx, d, d.withCommitments(event))
+	if version := event.GetVersionRegistered(); version != nil && d.lacksAuthors() {
+		// A false response cannot remove the caller's names, and a further name permits nothing.
+		version.Authors = slices.Compact(slices.Sorted(slices.Values(slices.Concat(version.Authors, d.objection.Authors))))
+		d.notes, d.warned, d.objection = earlier, false, objection{}
+		d.notef("with the authors of its weights, the version names %s", strings.Join(version.Authors, ", "))
+		err = w.preview(ctx, d, d.withCommitments(event))
+	}
 	if !errors.Is(err, errObjection) {
 		return err
 	}
-	refusal := errorf(ErrInvalid, "%s", d.objection.Refusal)
+	refusal := errorf(ErrInvalid, "%s", cmp.Or(d.objection.Refusal, "the server keeps naming further authors"))
 	added := respell(event.GetEvaluationRecorded(), d.objection.MetricNames)
 	if len(added) == 0 {
 		return refusal

@@ -96,7 +96,7 @@ static enum tally_err tell_of_version(struct workflow_run *run,
                              query->config_file != NULL ? query->config_file
                                                         : "the configuration",
                              out_text_in(config, "base_name"));
-    const enum tally_err err = links_take(run);
+    const enum tally_err err = links_take(run, ret_refusal);
 
     return err == TALLY_OK ? same_weights_tell(run, ret_refusal) : err;
 }
@@ -157,6 +157,8 @@ enum tally_err warnings_tell(struct workflow_run *run, const struct warnings_que
     run->row = &row;
     if (err == TALLY_OK && type == EVENT_VERSION_REGISTERED)
         err = tell_of_version(run, query, &ret_objection->refusal);
+    if (json_array_size(json_object_get(run->payload, "authors")) > query->event->authors.count)
+        ret_objection->authors = json_object_get(run->payload, "authors");
     if (err == TALLY_OK && type == EVENT_EVALUATION_RECORDED)
         err = tell_of_spelling(run, query->event, ret_objection);
     if (err == TALLY_OK && type == EVENT_DATASET_REGISTERED && !query->is_recorded)

@@ -15,11 +15,12 @@ struct warnings_query {
     bool is_recorded;                   /* the ledger has allowed the event */
 };
 
-/* What a command would not record as it is. Both members live in the run's arena. */
+/* What a command would not record as it is. The members live as long as the run. */
 struct warnings_objection {
     const char *refusal; /* why; NULL if there is no objection */
     /* With a refusal of an evaluation: its metrics in order, with the policy's case. */
     struct group_values respelled;
+    struct json_t *authors; /* all that a version must name, if it lacks some; or NULL */
 };
 
 /* Report the warnings as notes. `run` has only a remote context, a cluster, an arena and a

@@ -58,6 +58,24 @@ def test_an_outage_delays_a_version_with_its_result_and_its_stop(
             ledger.record(result)
 
 
+def test_a_copy_without_the_authors_of_its_weights_is_held_back(
+    cluster: Cluster, nowhere: str, tmp_path: Path
+) -> None:
+    own = {"key": cluster.key("author"), "outbox": tmp_path / "outbox"}
+    files = {"model": "copied", "base": "tiny-llama", "root": digest("copied")}
+    with tally_ledger.connect(**own) as ledger:
+        ledger.command("model create", model="copied", owner="author", risk_tier="low")
+        ledger.register(**files, version="1", authors=["deployer"])
+    with tally_ledger.connect(nowhere, **own, timeout=0.3) as ledger:
+        ledger.post(ledger.draft("register", **files, version="2"))
+    with tally_ledger.connect(**own) as ledger:
+        until(lambda: not ledger.waiting().events, "the outbox is sent")
+        [denial] = ledger.denials()
+        assert "the authors of its weights (deployer)" in denial["why"]
+        again = ledger.register(**files, version="2").record["event"]["event"]
+        assert again["version_registered"]["authors"] == ["principal/deployer"]
+
+
 def test_a_denial_is_kept_until_it_is_seen(
     cluster: Cluster, nowhere: str, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:

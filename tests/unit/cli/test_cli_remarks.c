@@ -680,7 +680,7 @@ START_TEST(a_voter_has_completed_the_run)
         "run start --run=m/r --method=lora --hyper-parameters=report --base=b --trained-on=d");
     team_do("val", "run complete --run=m/r --output-root=a --flop=1e9");
     team_do("ann", "register --model=m --version=1 --base=base/b a --dry-run");
-    cli_must_say("does not get the authors, code or settings of model/m/run/r");
+    cli_must_say("the authors of these weights (val) may be able to vote");
     team_register("m/1", "a", "--run=r");
     silent("ann", REQUEST);
     remarked("val", "approve --version=m/1", remark);

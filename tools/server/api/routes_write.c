@@ -211,8 +211,9 @@ static json_t *warnings_json(const struct write_draft *draft, const struct event
         companions_are_possible(event)
             ? take_companions(draft->call, event, NULL, names_them ? draft->notes : NULL)
             : NULL;
-    json_t *response = json_pack("{s:O, s:s*, s:O*}", "warnings", draft->notes, "refusal",
-                                 objection->refusal, "companions", companions);
+    json_t *response =
+        json_pack("{s:O, s:s*, s:O*, s:O*}", "warnings", draft->notes, "refusal",
+                  objection->refusal, "authors", objection->authors, "companions", companions);
 
     if (objection->respelled.count == 0) return response;
     json_t *names = json_array();
@@ -573,6 +574,10 @@ SCHEMA(warnings_schema, "EventWarnings", "The warnings for an event. They are un
             "Why a command would not record the event as it is: the hashes disprove an input, "
             "or a metric lacks the policy's spelling. Record a stop nevertheless.",
             MAYBE),
+       TEXT("authors",
+            "If a version lacks some authors of its weights: all the authors that a command "
+            "would name. Put them into the event's `authors`.",
+            .list = true, MAYBE),
        TEXT("metric_names",
             "With the `refusal` of an evaluation: the name of each metric, in the policy's "
             "case if only the case differs.",

@@ -17,6 +17,7 @@
 #include "base/text/text.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/register/carried.h"
+#include "client/workflow/register/kept_authors.h"
 #include "client/workflow/register/origins.h"
 #include "client/workflow/register/run_output.h"
 #include "client/workflow/register/same_weights.h"
@@ -31,10 +32,11 @@ struct link {
     const char *origin; /* the subject of a run or a version; NULL: there is no link */
     struct event_ref refs[LIMIT_REPEATED];
     uint32_t refs_count;
-    const char *lost_base; /* the run's base, if the version has another; or NULL */
-    bool is_exact;         /* the folder is exactly the run's output */
-    bool is_likely;        /* no hashes prove it */
-    bool is_unsafe;        /* it could change another version, or lower a data class */
+    const struct event *started; /* of the run that add_sources() has read; or NULL */
+    const char *lost_base;       /* the run's base, if the version has another; or NULL */
+    bool is_exact;               /* the folder is exactly the run's output */
+    bool is_likely;              /* no hashes prove it */
+    bool is_unsafe;              /* it could change another version, or lower a data class */
 };
 
 struct linker {
@@ -42,11 +44,15 @@ struct linker {
     struct event version;      /* without the link */
     const struct event *prior; /* the event that must be built again, or NULL */
     struct origins origins;
-    bool has_source;       /* the version names one, perhaps through its run */
-    bool has_run;          /* hashes show which run made it */
-    bool has_copies;       /* another version has its weights, even if that one is retracted */
-    struct history copies; /* those that are not retracted, the oldest first */
+    bool has_source;        /* the version names one, perhaps through its run */
+    bool has_run;           /* hashes show which run made it */
+    bool has_copies;        /* another version has its weights, even if that one is retracted */
+    struct history copies;  /* those that are not retracted, the oldest first */
+    struct event oldest;    /* of all copies, if there is one */
+    struct history outputs; /* the completions of any model's runs that have made the weights */
+    const struct event *started; /* of the run that the version names; or NULL */
     struct link link;
+    bool is_declared;              /* the event has got the link */
     struct tally_hash output;      /* of the run that --run names, if the folder differs */
     struct run_output_match match; /* of the folder with that output */
     const char *advice; /* the option that a warning has suggested for a source, or NULL */
@@ -126,9 +132,9 @@ static enum tally_err add_sources(const struct linker *linker, const struct even
     if (err != TALLY_OK || version->version_registered.run[0] == '\0') return err;
     of_model.version = version;
     err = origins_run_named(&of_model, version->version_registered.run, &started);
-    return err != TALLY_OK || started == NULL
-               ? err
-               : add_run_inputs(linker, &started->event, false, link);
+    if (err != TALLY_OK || started == NULL) return err;
+    link->started = &started->event;
+    return add_run_inputs(linker, &started->event, false, link);
 }
 
 /* Make the link that declares the inputs of a run in place of the run. */
@@ -157,6 +163,7 @@ static enum tally_err find_copies(struct linker *linker)
     const enum tally_err err = origins_copies(&linker->origins, &linker->copies);
 
     linker->has_copies = linker->copies.count > 0;
+    if (linker->has_copies) linker->oldest = linker->copies.events[0].event;
     return err == TALLY_OK ? origins_drop_retracted(&linker->origins, &linker->copies) : err;
 }
 
@@ -198,7 +205,7 @@ static enum tally_err link_named_run(struct linker *linker)
         const struct event *completed = &outputs.events[i].event;
         const char *found = text_last_segment(completed->subject);
 
-        if (is_attempt_of(found, name) &&
+        if (is_of_model(linker, completed) && is_attempt_of(found, name) &&
             !hash_equal(&completed->run_completed.output_root, &run->manifest.root))
             return take_over(linker, found);
     }
@@ -230,15 +237,18 @@ static bool inherits_link(const struct linker *linker, const struct tally_hash *
 static enum tally_err link_unnamed_run(struct linker *linker)
 {
     struct link *link = &linker->link;
-    struct history outputs;
-    enum tally_err err = origins_outputs(&linker->origins, &linker->run->manifest, &outputs);
+    const struct tally_hash *output = NULL;
+    enum tally_err err =
+        origins_outputs(&linker->origins, &linker->run->manifest, &linker->outputs);
 
-    if (err != TALLY_OK || outputs.count == 0) return err;
-    const struct tally_hash *output =
-        &outputs.events[outputs.count - 1].event.run_completed.output_root;
+    for (uint32_t i = 0; i < linker->outputs.count && err == TALLY_OK; i++) {
+        const struct event *completed = &linker->outputs.events[i].event;
 
-    for (uint32_t i = 0; i < outputs.count && err == TALLY_OK; i++)
-        err = take_over(linker, text_last_segment(outputs.events[i].event.subject));
+        if (!is_of_model(linker, completed)) continue;
+        output = &completed->run_completed.output_root;
+        err = take_over(linker, text_last_segment(completed->subject));
+    }
+    if (output == NULL) return err;
     linker->has_run = true;
     link->is_unsafe = linker->has_copies;
     link->is_exact = hash_equal(output, &linker->run->manifest.root);
@@ -401,6 +411,32 @@ bool links_sources_change_others(struct workflow_run *run, const struct tally_ha
     return may_change_others(&linker);
 }
 
+/* ---- the authors of the weights ---------------------------------------------------------- */
+
+/* `run` is the subject of a further run that has made the weights, or NULL. */
+static struct weights_past past_of(const struct linker *linker, const char *run)
+{
+    return (struct weights_past){.origins = &linker->origins,
+                                 .prior = linker->prior,
+                                 .started = linker->started,
+                                 .run = run,
+                                 .outputs = linker->outputs,
+                                 .copies = linker->copies,
+                                 .oldest = linker->oldest};
+}
+
+/* The link's run counts if hashes prove it, or if a person has confirmed it. */
+static enum tally_err take_authors(const struct linker *linker, const char **ret_refusal)
+{
+    const struct link *link = &linker->link;
+    const bool has_run = link->origin != NULL && linker->started == NULL &&
+                         event_subject_kind(link->origin, NULL) == SUBJECT_RUN &&
+                         (!link->is_likely || linker->is_declared);
+    const struct weights_past past = past_of(linker, has_run ? link->origin : NULL);
+
+    return kept_authors_take(linker->run, &past, ret_refusal);
+}
+
 /* ---- telling the author ------------------------------------------------------------------ */
 
 /* Begin an option with a value, as its reader would write it. */
@@ -440,6 +476,20 @@ static bool is_left_to_caller(const struct linker *linker)
     return linker->origins.is_remote && !linker->link.is_likely && !linker->link.is_unsafe;
 }
 
+/* A registration that only repeats the inputs of a likely run would lose its authors. */
+static void put_authors(const struct linker *linker, struct text *text)
+{
+    const struct weights_past past = {.origins = &linker->origins, .run = linker->link.origin};
+    const struct event_subjects *given = &linker->version.authors;
+    const char *missing = "";
+
+    if (kept_authors_find(&past, &missing) != TALLY_OK || missing[0] == '\0') return;
+    put_name(linker, "authors", text);
+    for (uint32_t i = 0; i < given->count; i++)
+        text_put(text, "%s,", text_last_segment(given->items[i]));
+    text_put(text, "%s", missing);
+}
+
 /* Write the options with which an author would declare the link. */
 static void write_options(const struct linker *linker, char to[WORDS_SIZE])
 {
@@ -462,6 +512,7 @@ static void write_options(const struct linker *linker, char to[WORDS_SIZE])
         }
         put_option(linker, REL_TRAINED_ON, "trained-on", &text);
         put_option(linker, REL_MERGES, "merges", &text);
+        if (link->is_likely) put_authors(linker, &text);
     }
 }
 
@@ -490,12 +541,6 @@ static void tell_declared(const struct linker *linker)
             context,
             "the weights are those of %s, so the version declares the same sources: %s",
             link->origin, inputs + strlen("--merges="));
-    if (event_subject_kind(link->origin, NULL) == SUBJECT_RUN)
-        context_note(context,
-                     "the version does not get the authors, code or settings of %s, so those "
-                     "authors can vote for it; "
-                     "to keep them, first register the run's exact output with --run",
-                     link->origin);
     if (link->lost_base != NULL)
         context_note(context,
                      "warning: the run started from %s, so findings about that base reach the "
@@ -625,17 +670,18 @@ static enum tally_err decide(struct linker *linker)
         return TALLY_OK;
     }
     tell_declared(linker);
+    linker->is_declared = true;
     return declare(linker->run, link);
 }
 
 /* Build the event of an earlier attempt again. */
-static enum tally_err repeat(const struct linker *linker)
+static enum tally_err repeat(struct linker *linker)
 {
     const struct link *link = &linker->link;
-    const bool was_declared =
-        has_refs_of(linker->prior, link) && linker->prior->version_registered.run[0] == '\0';
 
-    return was_declared ? declare(linker->run, link) : TALLY_OK;
+    linker->is_declared =
+        has_refs_of(linker->prior, link) && linker->prior->version_registered.run[0] == '\0';
+    return linker->is_declared ? declare(linker->run, link) : TALLY_OK;
 }
 
 /* Read run->event. Returns false if it is invalid, which the caller of the workflow reports. */
@@ -651,6 +697,7 @@ static bool read_version(struct linker *linker)
         return false;
     linker->has_source =
         add_sources(linker, &linker->version, &named) == TALLY_OK && named.refs_count > 0;
+    linker->started = named.started;
     return true;
 }
 
@@ -667,18 +714,36 @@ static bool search(struct linker *linker)
     return err == TALLY_OK && linker->link.origin != NULL;
 }
 
-enum tally_err links_take(struct workflow_run *run)
+static bool begin(struct workflow_run *run, struct linker *linker)
 {
-    struct linker linker = {.run = run,
-                            .prior = run->earlier != NULL ? run->before : NULL,
-                            .origins = {.cluster = run->cluster,
-                                        .arena = run->arena,
-                                        .diag = &run->diag,
-                                        .version = &linker.version}};
+    *linker = (struct linker){.run = run,
+                              .prior = run->earlier != NULL ? run->before : NULL,
+                              .origins = {.cluster = run->cluster,
+                                          .arena = run->arena,
+                                          .diag = &run->diag,
+                                          .version = &linker->version,
+                                          .is_remote = remote_is_confined(run->context)}};
+    return read_version(linker);
+}
+
+enum tally_err links_take_hosted(struct workflow_run *run)
+{
+    struct linker linker;
+
+    if (!workflow_has(run, "run") || !begin(run, &linker) || linker.started == NULL ||
+        linker.started->authors.count == 0)
+        return TALLY_OK;
+    const enum tally_err err = find_checked(run, find_prior(&linker));
+
+    return err == TALLY_OK ? take_authors(&linker, NULL) : err;
+}
+
+enum tally_err links_take(struct workflow_run *run, const char **ret_refusal)
+{
+    struct linker linker;
     enum tally_err err = TALLY_OK;
 
-    if (!read_version(&linker)) return TALLY_OK;
-    linker.origins.is_remote = remote_is_confined(run->context);
+    if (!begin(run, &linker)) return TALLY_OK;
     bool has_link = search(&linker);
     const bool is_new = linker.prior == NULL || linker.origins.is_remote;
     /* A subfolder may prove the source that would otherwise be a guess. */
@@ -699,8 +764,22 @@ enum tally_err links_take(struct workflow_run *run)
     if (err == TALLY_OK && linker.version.version_registered.kind != KIND_ADAPTER)
         (void)read_version(&linker);
     if (err == TALLY_OK) warn_if_untraced(&linker);
+    if (err == TALLY_OK) err = take_authors(&linker, ret_refusal);
     run->diag.text[0] = '\0';
     return err;
+}
+
+static enum tally_err find_lost_authors(const struct linker *linker, const char **ret_refusal)
+{
+    const struct weights_past past = past_of(linker, NULL);
+    const char *missing = "";
+    const enum tally_err err = kept_authors_find(&past, &missing);
+
+    if (err != TALLY_OK || missing[0] == '\0') return err;
+    *ret_refusal = arena_printf(
+        linker->run->arena,
+        "it does not name the authors of its weights (%s); register it again", missing);
+    return *ret_refusal == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 enum tally_err links_find(struct workflow_run *run, const struct event *version,
@@ -719,11 +798,14 @@ enum tally_err links_find(struct workflow_run *run, const struct event *version,
     if (err != TALLY_OK || linker.prior != NULL) return err;
     err = add_sources(&linker, version, &named);
     linker.has_source = named.refs_count > 0;
+    linker.started = named.started;
     if (err == TALLY_OK) err = find_link(&linker);
     if (err == TALLY_OK) *ret_origin = linker.link.origin;
     if (err == TALLY_OK && *ret_origin == NULL)
         err = carried_find(run, &linker.origins, ret_origin);
     if (err == TALLY_OK && *ret_origin == NULL)
         err = same_weights_disprove(&linker.origins, ret_refusal);
+    if (err == TALLY_OK && *ret_origin == NULL && *ret_refusal == NULL)
+        err = find_lost_authors(&linker, ret_refusal);
     return err;
 }

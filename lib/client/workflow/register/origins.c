@@ -160,28 +160,36 @@ enum tally_err origins_outputs(const struct origins *origins,
 {
     struct roots roots = {.count = 0};
     struct event_terms terms = {0};
-    const struct history_search filter = {
-        .terms = &terms, .accept = has_output_among, .context = &roots};
+    const struct history_search search = {.types = SEARCH_TYPES(EVENT_RUN_COMPLETED),
+                                          .terms = &terms,
+                                          .to = origins->before,
+                                          .accept = has_output_among,
+                                          .context = &roots};
+    struct history newest = {0};
+    char model[LIMIT_SUBJECT_SIZE + 1];
     enum tally_err err = list_roots(folder, origins->arena, &roots);
 
     *ret_completed = (struct history){0};
     for (uint32_t i = 0; i < roots.count; i++)
         event_terms_add(&terms, origins->arena, term_of_digest(&roots.items[i]));
     if (err != TALLY_OK || terms.out_of_memory) return TALLY_E_NO_MEMORY;
-    err = search_model(origins, EVENT_RUN_COMPLETED, filter, FOUND_MAX, ret_completed);
-    if (err != TALLY_OK || ret_completed->count > 0 || origins->is_remote) return err;
+    err = search_add(origins->cluster, &search, FOUND_MAX, origins->arena, ret_completed, NULL,
+                     origins->diag);
+    if (err != TALLY_OK || origins->is_remote) return err;
+    (void)find_model(origins->version->subject, model);
+    for (uint32_t i = 0; i < ret_completed->count; i++)
+        if (text_is_below(ret_completed->events[i].event.subject, model)) return TALLY_OK;
     err = search_model(origins, EVENT_RUN_COMPLETED, (struct history_search){0}, FOUND_MAX,
-                       ret_completed);
-    uint32_t kept = 0;
-
-    for (uint32_t i = 0; err == TALLY_OK && i < ret_completed->count; i++) {
-        const struct event *completed = &ret_completed->events[i].event;
+                       &newest);
+    for (uint32_t i = 0; err == TALLY_OK && i < newest.count; i++) {
+        const struct event *completed = &newest.events[i].event;
         const struct run_output_match match = run_output_compare(
             completed->subject, &completed->run_completed.output_root, folder, origins->arena);
 
-        if (match.is_same) ret_completed->events[kept++] = ret_completed->events[i];
+        if (match.is_same)
+            err = ARENA_APPEND(origins->arena, ret_completed->events, ret_completed->count,
+                               newest.events[i]);
     }
-    ret_completed->count = kept;
     return err;
 }
 

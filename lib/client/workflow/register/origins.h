@@ -24,9 +24,9 @@ struct origins {
 TALLY_NODISCARD enum tally_err origins_run_named(const struct origins *origins, const char *run,
                                                  const struct history_event **ret_started);
 
-/* Find the completions of the model's runs whose output is the version's folder, or that folder
- * without a few files that hold no weights, such as a model card. If there is none, find those
- * among the newest whose local file list has the folder's weights. */
+/* Find the completions of any model's runs whose output is the version's folder, or that folder
+ * without a few files that hold no weights, such as a model card. If the version's model has
+ * none, add those among its newest whose local file list has the folder's weights. */
 TALLY_NODISCARD enum tally_err origins_outputs(const struct origins *origins,
                                                const struct tally_manifest *folder,
                                                struct history *ret_completed);

@@ -904,8 +904,9 @@ static enum tally_err make_hosted(struct workflow_run *run, const char *base, en
         (source != KIND_UNKNOWN || context_text(run->context, "kind") != NULL))
         err = choose_kind(run, &view, source, &kind);
     if (err == TALLY_OK) err = set_refs(run, base, NULL);
-    if (err != TALLY_OK) return err;
-    return set_payload(run, base, &adapter, kind == KIND_UNKNOWN ? KIND_FULL : kind);
+    if (err == TALLY_OK)
+        err = set_payload(run, base, &adapter, kind == KIND_UNKNOWN ? KIND_FULL : kind);
+    return err == TALLY_OK ? links_take_hosted(run) : err;
 }
 
 static enum tally_err make_prompts(struct workflow_run *run)
@@ -950,7 +951,7 @@ enum tally_err register_make(struct workflow_run *run)
     if (err == TALLY_OK && run->context->remote == NULL) run_output_tell_checkpoints(run);
     if (err == TALLY_OK) err = set_refs(run, base, NULL);
     if (err == TALLY_OK) err = set_payload(run, base, &adapter, kind);
-    return err == TALLY_OK ? links_take(run) : err;
+    return err == TALLY_OK ? links_take(run, NULL) : err;
 }
 
 /* These texts describe the HTTP API. 'tally register' reads a folder, and has its own. */
