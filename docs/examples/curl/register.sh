@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# register.sh MODEL VERSION BASE DIR: register an adapter through a sidecar (docs/guides/gateway.md).
+# register.sh MODEL VERSION BASE DIR [AUTHOR]: register an adapter through a sidecar (docs/guides/gateway.md).
+# A service names as AUTHOR the person who started its job, or who is responsible for it.
 # It reads TALLY_GATEWAY (a URL) and TALLY_TOKEN from the environment, and needs curl, jq and tally.
 set -euo pipefail
 shopt -s inherit_errexit
-[ $# = 4 ] || { echo "usage: register.sh MODEL VERSION BASE DIR" >&2; exit 64; }
+[ $# = 4 ] || [ $# = 5 ] || { echo "usage: register.sh MODEL VERSION BASE DIR [AUTHOR]" >&2; exit 64; }
 model=$1 version=$2 base=$3 dir=$4
 name=$model-$version
 
@@ -17,7 +18,8 @@ fi
 # 2. Read and check the folder as `tally register` does, because the gateway cannot see the files.
 tally adapter root --describe=version -- "$dir" |
     jq --arg id "$(cat "$name.id")" --arg model "$model" --arg version "$version" --arg base "$base" \
-        '{event_id: $id, options: {$model, $version, $base}, artifact}' >"$name.request"
+        --arg authors "${5:-}" '{event_id: $id, artifact,
+            options: ({$model, $version, $base} + if $authors == "" then {} else {$authors} end)}' >"$name.request"
 
 # 3. Send the request. curl repeats it after status 503 or 504, and fails unless the event was allowed.
 # The token goes through a pipe, because other users can read a command line.

@@ -19,8 +19,9 @@ interface Description {
 }
 
 async function main(args: string[]): Promise<void> {
-  assert(args.length === 6, 'usage: register KEY_FILE ACTOR MODEL VERSION BASE DIR');
-  const [keyFile, actor, model, version, base, dir] = args;
+  assert([6, 7].includes(args.length), 'usage: register KEY_FILE ACTOR MODEL VERSION BASE DIR [AUTHOR]');
+  // A service names as AUTHOR the person who started its job, or who is responsible for it.
+  const [keyFile, actor, model, version, base, dir, author] = args;
   const trust = new Trust(process.env.TALLY_TRUST ?? '');
   const seed = /^seed (\w{64})/m.exec(readFileSync(keyFile, 'utf8'))?.[1];
   assert(seed, `${keyFile} is not an unencrypted Ed25519 key file`);
@@ -37,7 +38,7 @@ async function main(args: string[]): Promise<void> {
     const draft = await post<{ event: string; expected: { verdict: string; why: string } }>('/v1/drafts', {
       command: 'register',
       actor,
-      options: { model, version, base },
+      options: { model, version, base, authors: author },
       artifact: folder.artifact,
       accept: ['uninspected'],
       signers: [{ public_key: publicKey.toString('hex') }],
@@ -50,11 +51,14 @@ async function main(args: string[]): Promise<void> {
 
   // 2. Encode the intent and compare the bytes, which also refuses unknown fields. Three values
   // come from the draft: the id, the time, and a hash that the ledger checks against the base.
-  const { eventId, claimedTimeMs, refs, commitments } = fromBinary(EventSchema, event);
+  const { eventId, claimedTimeMs, refs, commitments, payload: drafted } = fromBinary(EventSchema, event);
   assert(!fresh || Math.abs(Date.now() - Number(claimedTimeMs)) < 300_000, "the draft's time differs from this machine's clock");
   const { artifacts, payload } = fromBinary(EventSchema, base64(folder.event));
   assert(payload.case === 'versionRegistered');
   payload.value.baseModel = `base/${base}`;
+  // The gateway also adds the authors of known weights. A named author only loses permissions.
+  payload.value.authors = drafted.case === 'versionRegistered' ? drafted.value.authors : [];
+  assert(!author || payload.value.authors.includes(`principal/${author}`), 'the draft differs from the intent');
   const intent = create(EventSchema, {
     schema: 1,
     ledgerId: trust.ledgerId,

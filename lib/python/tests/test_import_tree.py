@@ -225,6 +225,13 @@ def test_a_row_is_what_the_library_loads(site):
     assert all(map(site.has_root_of, whole))
 
 
+def test_an_import_names_authors(site):
+    site.unpack("adapter")
+    assert site.run("--apply", "--authors=deployer") == {"adapter": "recorded"}
+    shown = good("tally", "show", site.rows["adapter"]["version"], "--json").out
+    assert "principal/deployer" in shown
+
+
 def test_a_person_divides_folders(site):
     site.unpack("languages", "styles", "trained")
     site.run()

@@ -243,6 +243,18 @@ def test_a_delegated_server_needs_no_key_of_a_person(server, source, ledger, ser
     }
 
 
+def test_a_delegated_server_names_the_user(server, source, ledger, service, monkeypatch):
+    name, key = service
+    monkeypatch.setenv("TALLY_KEY", str(key))
+    monkeypatch.setenv("TALLY_DELEGATED", "true")
+    monkeypatch.setattr("tally_ledger.mlflow.caller", lambda: "deployer")
+    terms = {"scope": "model", "events": "train", "expires": "9d"}
+    ledger.command("delegation grant", principal=name, **terms)
+    server.store.create_registered_model(name, [RegisteredModelTag("tally.base", "tiny-llama")])
+    assert server.store.create_model_version(name, source.uri, source.run).status == "READY"
+    assert "principal/deployer" in recorded(f"model/{name}")[-1]["version_registered"]["authors"]
+
+
 def test_a_refused_alias_is_a_403_with_the_reason(server, source, cluster):
     add_model(server, source, "gated")
     with pytest.raises(MlflowException, match="not approved for the environment") as refused:
@@ -696,7 +708,7 @@ def test_a_tag_names_authors(server, source):
     client.create_model_version(name, source.uri, source.run, {"tally.authors": "approver, admin"})
     client.copy_model_version(f"models:/{name}/1", name)
     named = [event["version_registered"]["authors"] for event in recorded(f"model/{name}")[1:]]
-    assert named == [["principal/admin", "principal/approver"]] * 2
+    assert named == [["principal/admin", "principal/approver", "principal/author"]] * 2
     with pytest.raises(MlflowException, match="because the ledger records"):
         client.set_model_version_tag(name, "1", "tally.authors", "admin")
     with pytest.raises(MlflowException, match="author_unknown"):

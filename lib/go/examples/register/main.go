@@ -1,9 +1,10 @@
 // Register makes sure that a folder is registered as a version, and checks whether it may run in
 // production. It exits with status 0 only for a verified yes, and can be run again at any time.
 //
-//	register PRINCIPAL MODEL/VERSION BASE DIR
+//	register PRINCIPAL MODEL/VERSION BASE DIR [AUTHOR...]
 //
-// It reads TALLY_GATEWAY (a URL), TALLY_TOKEN, TALLY_TRUST and TALLY_KEY from the environment.
+// A service names as AUTHOR the person who started its job, or who is responsible for it.
+// The program reads TALLY_GATEWAY (a URL), TALLY_TOKEN, TALLY_TRUST and TALLY_KEY from the environment.
 package main
 
 import (
@@ -17,10 +18,10 @@ import (
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) != 5 {
-		log.Fatal("usage: register PRINCIPAL MODEL/VERSION BASE DIR")
+	if len(os.Args) < 5 {
+		log.Fatal("usage: register PRINCIPAL MODEL/VERSION BASE DIR [AUTHOR...]")
 	}
-	version := tally.Registration{Version: os.Args[2], Base: os.Args[3], Dir: os.Args[4]}
+	version := tally.Registration{Version: os.Args[2], Base: os.Args[3], Dir: os.Args[4], Authors: os.Args[5:]}
 	if err := run(context.Background(), os.Args[1], version); err != nil {
 		log.Fatal(err)
 	}

@@ -68,7 +68,7 @@ def _parser() -> argparse.ArgumentParser:
     add("--risk-tier", choices=TIERS)
     add("--excel", action="store_true")
     add("--live", type=_pairs, default={}, metavar="NAME=ENVIRONMENT[,...]")
-    for name in ("owner", "withhold", "cluster"):
+    for name in ("owner", "authors", "withhold", "cluster"):
         add("--" + name)
     for name in ("base", "key", *_ACCESS):
         add("--" + name.replace("_", "-"), type=os.path.expanduser)
@@ -224,8 +224,8 @@ def _report_json(
     print(json.dumps(answer | {"skipped": list(map(dataclasses.asdict, skipped))}, indent=2))
 
 
-def _apply(review: Review, withhold: str | None) -> None:
-    recorder = Recorder(review, withhold)
+def _apply(review: Review, withhold: str | None, authors: str | None) -> None:
+    recorder = Recorder(review, withhold, authors)
     recorder.rehearse()
     if review.having("incomplete"):
         _say("nothing was recorded, because the plan is incomplete")
@@ -270,7 +270,7 @@ def _import(options: argparse.Namespace, progress: _Progress) -> int:
         plan.save()  # so that a repeated run uses the same names
         try:
             if options.apply:
-                _apply(review, options.withhold)
+                _apply(review, options.withhold, options.authors)
             unapproved, not_live = review.unapproved(), drift.not_live(review)
             drift.note_ignored_cells(review)
         finally:

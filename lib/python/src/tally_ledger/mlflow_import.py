@@ -22,7 +22,7 @@ from sqlalchemy.exc import SQLAlchemyError
 
 from ._command import run_process
 from ._folder import manifest_root
-from ._mlflow.events import DEFAULT_TIER, NO_BASE, named_base, version_options
+from ._mlflow.events import DEFAULT_TIER, NO_BASE, named_authors, named_base, version_options
 from ._mlflow.files import BACKEND, DESTINATION
 from ._mlflow.gate import PROMPT_SOURCES, Unavailable
 from ._mlflow.names import stages
@@ -40,12 +40,16 @@ Item = tuple[str, str, int, str]  # the kind, the model, the version, and an ali
 
 
 class _Import(Outbox):
-    def __init__(self, store_uri: str, tier: str | None) -> None:
+    def __init__(self, store_uri: str, tier: str | None, authors: str | None) -> None:
         super().__init__(store_uri)
+        self._authors = named_authors(authors)
         self._stated = {TIER_TAG: tier} if tier else {}
 
     def _tags(self, version: Any) -> dict[str, str]:
         return self._stated | super()._tags(version)
+
+    def _starters(self, ledger: Ledger, person: str | None) -> set[str]:
+        return self._authors | super()._starters(ledger, person)
 
     def retraction(self, ledger: Ledger, item: Item) -> int:
         """Return the index of the record that retracted an item's version, or 0."""
@@ -141,6 +145,7 @@ def _parser() -> argparse.ArgumentParser:
     add("--model", action="append", default=[], help="import only this model; may be repeated")
     tiers = ("low", "medium", "high")
     add("--risk-tier", choices=tiers, help=f"the tier of new models without the tag {TIER_TAG}")
+    add("--authors", metavar="PRINCIPAL[,...]", help="further authors of every new version")
     add("--dry-run", action="store_true", help="check the files and bases, and write nothing")
     add("--json", action="store_true", help="print one JSON object for each item")
     return parser
@@ -154,7 +159,7 @@ def _import(options: argparse.Namespace) -> Counter[str]:
     os.environ[BACKEND] = options.backend_store_uri or database
     if options.artifacts_destination:
         os.environ[DESTINATION] = options.artifacts_destination
-    registry = _Import(database, options.risk_tier)
+    registry = _Import(database, options.risk_tier, options.authors)
     if not options.dry_run:
         registry._create_tables()
     items = registry.items(options.model)

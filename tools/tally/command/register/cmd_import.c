@@ -45,6 +45,8 @@ static const struct cli_option options[] = {
     OPTION_TEXT("risk-tier", "WORD", "the same for the risk tier: low, medium or high"),
     OPTION_TEXT("base", "BASE", "the base of every version whose files name none"),
     OPTION_TEXT("live", "NAME=ENVIRONMENT[,...]", "the environments of aliases and stages"),
+    OPTION_TEXT("authors", "PRINCIPAL[,...]",
+                "further authors of every new version, which a service's key needs"),
     OPTION_TEXT("withhold", "PATTERN[,...]", "files to keep out of the document store"),
     OPTION_FLAG("excel", "write the plan in the form that Excel opens correctly in any locale"),
     OPTION_TEXT("key", "FILE", "key of the author, for --apply", .variable = "TALLY_KEY"),

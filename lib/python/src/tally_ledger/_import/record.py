@@ -31,8 +31,8 @@ TEXT_MAX = 1024  # bytes in a text of an event
 class Recorder:
     """Records bases, models and versions. The ledger alone holds the progress."""
 
-    def __init__(self, review: Review, withhold: str | None) -> None:
-        self._review, self._withhold = review, withhold
+    def __init__(self, review: Review, withhold: str | None, authors: str | None) -> None:
+        self._review, self._withhold, self._authors = review, withhold, authors
         self._ledger, self._known = review.ledger, review.known
 
     def rehearse(self) -> None:
@@ -141,6 +141,7 @@ class Recorder:
                 version=row.subject.rpartition("/")[2],
                 source=found.origin if sources.is_url(row.source) else None,
                 withhold=self._withhold,
+                authors=self._authors,
                 **choice.register_options(found.folder, base, row.take),
             )
         if not self._is_as_planned(row, root_of(event)):

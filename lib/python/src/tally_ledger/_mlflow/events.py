@@ -7,7 +7,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from .._present import subject
-from ..errors import DeniedError, InvalidError, NotFoundError, StaleError
+from .._tally import lib
+from ..errors import DeniedError, InvalidError, MalformedError, NotFoundError, StaleError
 from .tags import AUTHORS_TAG, BASE_TAG, TAKEN, TIER_TAG
 
 if TYPE_CHECKING:
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
 NO_BASE = "base/none"
 NO_BASE_ROOT = hashlib.sha256(b"tally: no base model").hexdigest()  # no folder has this root
 DEFAULT_TIER = "low"
+NAMES_LEVEL = 8  # the feature level from which an event can name authors
 # MLflow's flavours whose models have no base unless a tag names one.
 STANDALONE = {"catboost", "lightgbm", "onnx", "prophet", "sklearn", "statsmodels", "xgboost"}
 
@@ -84,12 +86,30 @@ def named_authors(value: str | None) -> set[str]:
     return {"principal/" + name.removeprefix("principal/") for name in names if name}
 
 
+def user_as_author(ledger: Ledger, user: str | None) -> set[str]:
+    """Return the principal of the MLflow user, if there is one and the ledger can name it."""
+    if not user or ledger._ask(lambda it: it.feature_level, lib.tally_client_status) < NAMES_LEVEL:
+        return set()
+    principal = f"principal/{ledger.signers[1] if len(ledger.signers) > 1 else user}"
+    try:
+        ledger._ask(bool, lib.tally_client_subject, principal.encode())
+    except (InvalidError, MalformedError, NotFoundError):
+        return set()
+    return {principal}
+
+
 def draft_version(
-    ledger: Ledger, folder: str, model: str, version: Any, tags: dict[str, str]
+    ledger: Ledger, folder: str, model: str, version: Any, tags: dict[str, str], starters: set[str]
 ) -> dict[str, Any]:
-    """Build a version's event, and record its model and the placeholder base if necessary."""
+    """Build a version's event, and record its model and the placeholder base if necessary.
+
+    The `starters` are further authors, unless somebody else has registered the version already.
+    """
     options = version_options(folder, named_base(ledger, model, version.version, tags))
-    options["authors"] = sorted(named_authors(tags.get(AUTHORS_TAG))) or None
+    authors = named_authors(tags.get(AUTHORS_TAG))
+    if starters and not registered(ledger, f"model/{model}/version/{version.version}"):
+        authors |= starters
+    options["authors"] = sorted(authors) or None
     about = {"name": version.name, "risk_tier": tags.get(TIER_TAG, DEFAULT_TIER)}
     creation = ledger.draft("model create", model=model, owner=ledger.signers[-1], **about)
     if options["base"] == NO_BASE:

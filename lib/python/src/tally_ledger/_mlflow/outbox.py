@@ -46,13 +46,13 @@ from ..errors import (
     StaleError,
     TallyError,
 )
-from .events import behalf, draft_version, recorded_as, root_of
+from .events import authors_of, behalf, draft_version, recorded_as, root_of, user_as_author
 from .files import Files
 from .gate import HOW_TO_REGISTER, Gate, IneligibleError, Refused, Unavailable, only_ban
 from .memory import Memory
 from .names import environments, model_segment, segment, stages
 from .tables import CHANGES, MODELS, TABLES
-from .tags import ERROR_TAG, RECORD_TAG
+from .tags import AUTHORS_TAG, ERROR_TAG, RECORD_TAG
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -410,6 +410,10 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
                     return None
                 if "subject_exists" in denial.rules and change.command in REGISTRATIONS:
                     return recorded_as(ledger, event, self._next_number(change.name))
+                is_unnamed = change.command in REGISTRATIONS and not authors_of(event)
+                if is_unnamed and "policy_rule" in denial.rules:
+                    how = f"in MLflow, the version's tag {AUTHORS_TAG} names its authors"
+                    raise DeniedError(denial.why, how, denial.rules, denial.receipt) from None
                 if denial.rules != ("head_mismatch",):
                     raise
                 if not attempts.go_on(denial):
@@ -432,7 +436,7 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
 
     def _draft(self, ledger: Ledger, change: Row[Any]) -> dict[str, Any] | None:
         if change.command in REGISTRATIONS:
-            event = self._draft_version(ledger, change.name, change.version)
+            event = self._draft_version(ledger, change.name, change.version, change.person)
             if change.command == "register":  # the ledger would record it, and it would be READY
                 title = f"version {change.version} of {change.name}"
                 self._gate.refuse_banned(title, None, root_of(event))
@@ -479,15 +483,22 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
             return None  # in the ledger, the alias already has this artifact, or none
         return behalf(ledger, event)
 
-    def _draft_version(self, ledger: Ledger, name: str, number: int) -> dict[str, Any]:
+    def _starters(self, ledger: Ledger, person: str | None) -> set[str]:
+        """Return the principals whom a new version names in addition to those of its tag."""
+        return user_as_author(ledger, person)
+
+    def _draft_version(
+        self, ledger: Ledger, name: str, number: int, person: str | None
+    ) -> dict[str, Any]:
         version = self._version(name, number)
         tags = self._tags(version)
         uri = self.get_model_version_download_uri(name, number)
         listing = self._files.listing(uri)
         if (model := self._model_name(ledger, name)) != self._subject(name):
             self._write(update(MODELS).where(MODELS.c.name == name).values(subject=model))
+        starters = self._starters(ledger, person)
         with self._files.folder(uri) as folder:
-            event = draft_version(ledger, folder, model, version, tags)
+            event = draft_version(ledger, folder, model, version, tags, starters)
         self._files.remember(uri, listing, root_of(event))
         return event
 

@@ -19,6 +19,7 @@ import java.security.spec.EdECPrivateKeySpec;
 import java.security.spec.NamedParameterSpec;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -38,8 +39,15 @@ public final class Register {
   private Register() {}
 
   public static void main(String[] args) throws Exception {
-    Trust.require(args.length == 6, "usage: register KEY_FILE ACTOR MODEL VERSION BASE DIR");
+    Trust.require(args.length == 6 || args.length == 7,
+        "usage: register KEY_FILE ACTOR MODEL VERSION BASE DIR [AUTHOR]");
     String keyFile = args[0], actor = args[1], model = args[2], version = args[3], base = args[4];
+    // A service names as AUTHOR the person who started its job, or who is responsible for it.
+    String author = args.length == 7 ? args[6] : null;
+    var options = new HashMap<>(Map.of("model", model, "version", version, "base", base));
+    if (author != null) {
+      options.put("authors", author);
+    }
     var trust = new Trust(Path.of(System.getenv("TALLY_TRUST")));
     var seed = Pattern.compile("(?m)^seed (\\w{64})").matcher(Files.readString(Path.of(keyFile)));
     Trust.require(seed.find(), keyFile + " is not an unencrypted Ed25519 key file");
@@ -56,7 +64,7 @@ public final class Register {
     byte[] event;
     if (fresh) {
       JsonObject response = post("/v1/drafts", Map.of("command", "register", "actor", actor,
-          "options", Map.of("model", model, "version", version, "base", base),
+          "options", options,
           "artifact", artifact, "accept", List.of("uninspected"),
           "signers", List.of(Map.of("public_key", HEX.formatHex(publicKey)))));
       JsonObject expected = response.getAsJsonObject("expected");
@@ -82,7 +90,10 @@ public final class Register {
         .addRequiredSigners(RequiredSigner.newBuilder().setMeaning(Meaning.MEANING_AUTHOR)
             .setKeyId(ByteString.copyFrom(Bytes.sha256("tally/key/v1\0".getBytes(UTF_8), publicKey))))
         .addRefs(Ref.newBuilder().setRel(Rel.REL_BASE).setEventHash(draft.getRefs(0).getEventHash()));
-    intent.getVersionRegisteredBuilder().setBaseModel("base/" + base);
+    // The gateway also adds the authors of known weights. A named author only loses permissions.
+    List<String> authors = draft.getVersionRegistered().getAuthorsList();
+    Trust.require(author == null || authors.contains("principal/" + author), "the draft differs from the intent");
+    intent.getVersionRegisteredBuilder().setBaseModel("base/" + base).addAllAuthors(authors);
     if (draft.getCommitmentsCount() > 0) { // a gateway without a document store commits to no documents
       commit(artifact, intent);
     }
