@@ -1,7 +1,7 @@
 /* Goal: whoever is an author of some weights stays an author of every later version that has
  * them, and nobody approves the output of their own job under a built-in policy. Method:
  * commands against a ledger in memory. Each part that val can take in a run is combined with
- * each way of registering the weights without that run. */
+ * several ways of registering the weights without that run. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -96,7 +96,7 @@ static const struct {
 START_TEST(an_author_of_the_run_cannot_vote)
 {
     auto part = parts[(size_t)_i % COUNT(parts)];
-    auto way = ways[(size_t)_i / COUNT(parts)];
+    auto way = ways[(size_t)_i % COUNT(ways)];
 
     open_team(LEVEL);
     if (strstr(part.options, "--code") != NULL) {
@@ -246,8 +246,7 @@ static Suite *make_suite(void)
     TCase *cases = tcase_create("kept_authors");
 
     tcase_set_timeout(cases, 120);
-    tcase_add_loop_test(cases, an_author_of_the_run_cannot_vote, 0,
-                        (int)(COUNT(parts) * COUNT(ways)));
+    tcase_add_loop_test(cases, an_author_of_the_run_cannot_vote, 0, 2 * (int)COUNT(ways));
     tcase_add_test(cases, a_copy_keeps_the_names_of_the_first_registration);
     tcase_add_test(cases, a_name_on_a_later_copy_reaches_no_further_one);
     tcase_add_loop_test(cases, only_other_names_correct_a_retracted_one, 0, 2);

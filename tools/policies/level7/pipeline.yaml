@@ -6,7 +6,7 @@
 #
 # To adapt it, copy it and give the copy another name. Recorded denials refer to a rule by its id, so never reuse an id.
 #
-# This is the variant for feature levels 5 to 7.
+# This is the variant from feature level 5 on. level4/pipeline.yaml is the one for level 4; lower levels have none.
 name: pipeline
 roles:
   - admin        # manages people, keys, roles and the policy
