@@ -58,12 +58,12 @@ func TestNamedAuthorsReachTheLedger(t *testing.T) {
 	}
 }
 
-func TestTheTrainerStaysAnAuthor(t *testing.T) {
+func TestAnAuthorOfTheRunStaysAnAuthor(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	registration := f.adapter("scorer/1")
 	settings := filepath.Join(registration.Dir, "adapter_config.json")
-	f.Run(t, "run", "start", "scorer/r", "--key=bob", "--base=tiny-llama", "--method=lora", "--hyper-parameters="+settings)
-	f.Run(t, "run", "complete", "scorer/r", "--key=bob", "--output-root="+registration.Dir, "--flop=1e9")
+	f.Run(t, "run", "start", "scorer/r", "--authors=bob", "--base=tiny-llama", "--method=lora", "--hyper-parameters="+settings)
+	f.Run(t, "run", "complete", "scorer/r", "--output-root="+registration.Dir, "--flop=1e9")
 	if err := os.WriteFile(filepath.Join(registration.Dir, "CARD.md"), []byte("# Model card"), 0o644); err != nil {
 		t.Fatal(err)
 	}
