@@ -13,12 +13,15 @@
 #include "base/text/inert.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/feature.h"
 #include "formats/note/trust_history.h"
 #include "formats/receipt/receipt.h"
 #include "gate/check/known_stops.h"
 #include "gate/check/layers.h"
 #include "gate/check/stop_store.h"
 #include "governance/eligibility/cause.h"
+#include "governance/eligibility/verdict.h"
+#include "governance/proof/status_members.h"
 #include "governance/state/content.h"
 
 /* ---- the kinds of stop ---- */
@@ -32,6 +35,7 @@ enum stop_reach {
 
 struct stop_kind {
     const char *reason;
+    enum tally_err code;
     enum stop_reach reach;
     enum finding_kind finding; /* 0 if a proof has none for this stop */
     bool ends_with_approval;   /* a later approval is not stopped */
@@ -41,22 +45,26 @@ struct stop_kind {
 static const struct stop_kind *kind_of(const struct seen_stop *stop)
 {
     static const struct stop_kind kinds[] = {
-        {"revoked", REACH_DERIVED, .finding = FINDING_REVOCATION},
-        {"input_revoked", REACH_DERIVED, .finding = FINDING_REVOCATION},
-        {"quarantined", REACH_DERIVED, .finding = FINDING_QUARANTINE},
-        {"input_quarantined", REACH_DERIVED, .finding = FINDING_QUARANTINE},
-        {"data_quarantined", REACH_DERIVED, .finding = FINDING_QUARANTINE},
-        {"data_withdrawn", REACH_DERIVED, .finding = FINDING_WITHDRAWAL},
-        {"evaluation_failed", REACH_ARTIFACT, .finding = FINDING_FAILURE},
-        {"retired", .reach = REACH_VERSION},
-        {"model_archived", .reach = REACH_APPROVAL},
-        {"not_approved", REACH_APPROVAL, .finding = FINDING_APPROVAL_WITHDRAWN},
-        {"rolled_back", REACH_APPROVAL, FINDING_STOPPING_ROLLBACK, .ends_with_approval = true},
-        {"key_compromised", REACH_APPROVAL, .ends_with_approval = true, .hides_record = true},
-        {"evidence_retracted", REACH_APPROVAL, .ends_with_approval = true,
+        {"revoked", TALLY_E_REVOKED, REACH_DERIVED, .finding = FINDING_REVOCATION},
+        {"input_revoked", TALLY_E_BLOCKED, REACH_DERIVED, .finding = FINDING_REVOCATION},
+        {"quarantined", TALLY_E_BLOCKED, REACH_DERIVED, .finding = FINDING_QUARANTINE},
+        {"input_quarantined", TALLY_E_BLOCKED, REACH_DERIVED, .finding = FINDING_QUARANTINE},
+        {"data_quarantined", TALLY_E_WITHDRAWN, REACH_DERIVED, .finding = FINDING_QUARANTINE},
+        {"data_withdrawn", TALLY_E_WITHDRAWN, REACH_DERIVED, .finding = FINDING_WITHDRAWAL},
+        {"evaluation_failed", TALLY_E_FAILED, REACH_ARTIFACT, .finding = FINDING_FAILURE},
+        {"retired", TALLY_E_NOT_APPROVED, .reach = REACH_VERSION},
+        {"model_archived", TALLY_E_NOT_APPROVED, .reach = REACH_APPROVAL},
+        {"not_approved", TALLY_E_NOT_APPROVED, REACH_APPROVAL,
+         .finding = FINDING_APPROVAL_WITHDRAWN},
+        {"rolled_back", TALLY_E_BLOCKED, REACH_APPROVAL, FINDING_STOPPING_ROLLBACK,
+         .ends_with_approval = true},
+        {"key_compromised", TALLY_E_IN_DOUBT, REACH_APPROVAL, .ends_with_approval = true,
+         .hides_record = true},
+        {"evidence_retracted", TALLY_E_FAILED, REACH_APPROVAL, .ends_with_approval = true,
          .hides_record = true},
     };
-    static const struct stop_kind other = {"", REACH_APPROVAL, .ends_with_approval = true};
+    static const struct stop_kind other = {"", .reach = REACH_APPROVAL,
+                                           .ends_with_approval = true};
 
     for (size_t i = 0; i < COUNT(kinds); i++)
         if (strcmp(kinds[i].reason, stop->reason) == 0) return &kinds[i];
@@ -89,7 +97,10 @@ struct review {
     struct gate_result *result;
     const struct trust_chain *chain; /* that of the proof, or else of the trust file */
     struct trust_chain *opened;      /* the latter, or NULL */
-    struct proven_contents contents; /* empty without a proof */
+    struct findings findings;        /* of the proof, in any order */
+    struct seen_stops standing;      /* the stops that the answer shows */
+    bool shows_all;                  /* no other stop stands, except through weight digests */
+    bool skips_digests;              /* the version has a no without them */
 };
 
 static void review_close(struct review *review)
@@ -110,13 +121,6 @@ static enum tally_err review_open(const struct tally_gate *gate, struct gate_res
     return TALLY_OK;
 }
 
-/* Most answers concern no stop, so the contents are read only on demand. */
-static enum tally_err read_contents(struct review *review)
-{
-    if (review->result->status == NULL || review->contents.count > 0) return TALLY_OK;
-    return known_stops_contents(review->result, &review->contents);
-}
-
 static bool is_root(const struct tally_hash *hash, const uint8_t *root)
 {
     return memcmp(hash->bytes, root, sizeof hash->bytes) == 0;
@@ -131,25 +135,22 @@ static const char *endpoint_of(const struct gate_result *result)
 
 /* ---- remembering ---- */
 
-/* A stop that was first seen in an earlier history, or without a proof, takes the new place. A
- * lost one stays if a new one with the same index has another cause or a smaller reach. */
+/* A stop that was first seen in an earlier history, or without a proof, takes the new place. */
 static bool merge(struct seen_stop *stored, const struct seen_stop *stop)
 {
     if (!stop->proven || (stored->proven && stop->since_ms <= stored->since_ms)) return false;
-    if (stored->cause != 0 && stored->cause != stop->cause) return false;
-    if (stored->proven && stop->only_at_endpoint && !stored->only_at_endpoint) return false;
     *stored = *stop;
     return true;
 }
 
-static struct seen_stop stop_of(const struct review *review)
+/* Returns the stop that this reason and cause make for the question of the answer. */
+static struct seen_stop stop_of(const struct review *review, const char *reason,
+                                struct tally_cause cause, const char *why)
 {
     const struct gate_result *no = review->result;
     const struct tally_answer *answer = &no->answer;
     struct seen_stop stop = {.ledger_id = trust_chain_now(review->chain)->ledger_id,
-                             .with_digests = no->question.weights_count > 0,
-                             .code = answer->check.answer,
-                             .record = min_u64(answer->cause.record, INT64_MAX),
+                             .record = min_u64(cause.record, INT64_MAX),
                              .proven = no->status != NULL,
                              .size = min_u64(answer->check.size, INT64_MAX)};
 
@@ -158,71 +159,160 @@ static struct seen_stop stop_of(const struct review *review)
     inert_hold(stop.version, sizeof stop.version, answer->check.version);
     inert_hold(stop.environment, sizeof stop.environment, answer->check.environment);
     inert_hold(stop.endpoint, sizeof stop.endpoint, endpoint_of(no));
-    inert_hold(stop.reason, sizeof stop.reason, answer->reason);
-    inert_hold(stop.subject, sizeof stop.subject, answer->cause.subject);
-    inert_hold(stop.label, sizeof stop.label, answer->cause.suite);
-    inert_hold(stop.why.text, sizeof stop.why.text, answer->check.why);
+    inert_hold(stop.reason, sizeof stop.reason, reason);
+    inert_hold(stop.subject, sizeof stop.subject, cause.subject == NULL ? "" : cause.subject);
+    inert_hold(stop.label, sizeof stop.label, cause.suite == NULL ? "" : cause.suite);
+    inert_hold(stop.why.text, sizeof stop.why.text, why);
+    stop.code = kind_of(&stop)->code;
     for (size_t i = 0; i < answer->inputs_count; i++)
         if (strcmp(answer->inputs[i].subject, stop.subject) == 0)
             memcpy(stop.input.bytes, answer->inputs[i].manifest_root, sizeof stop.input.bytes);
     return stop;
 }
 
-/* Returns the finding of this record, or NULL if the proof's main entries lack it. */
-static const struct finding *finding_of(const struct review *review, uint64_t record)
+static struct seen_stop stop_of_answer(const struct review *review)
 {
-    const struct finding *finding = NULL;
+    const struct tally_answer *answer = &review->result->answer;
+    struct seen_stop stop = stop_of(review, answer->reason, answer->cause, answer->check.why);
 
-    for (uint32_t i = 0; i < review->contents.count && finding == NULL; i++)
-        finding = findings_at(&review->contents.items[i].findings, record);
-    return finding;
+    stop.code = answer->check.answer;
+    stop.with_digests = review->result->question.weights_count > 0;
+    return stop;
 }
 
-static bool is_only_at_endpoint(const struct finding *finding, const char *version)
+/* Returns the stop with what its finding adds, which may be NULL. */
+static struct seen_stop with_finding(struct seen_stop stop, const struct finding *finding)
 {
-    return finding->kind == FINDING_STOPPING_ROLLBACK &&
-           !authority_covers(&finding->authority, version);
+    if (finding == NULL) return stop;
+    stop.record = finding_since(finding);
+    stop.only_at_endpoint = finding->kind == FINDING_STOPPING_ROLLBACK &&
+                            !authority_covers(&finding->authority, stop.version);
+    stop.cause = finding_is_replaceable(finding) ? finding->detail : 0;
+    inert_hold(stop.label, sizeof stop.label, finding->label);
+    return stop;
 }
 
-/* Stores a stop with what its finding adds, which may be NULL. */
-static enum tally_err remember_one(const struct review *review, struct seen_stop stop,
-                                   const struct finding *finding, struct tally_diag *diag)
+static enum tally_err add_standing(struct review *review, struct seen_stop stop)
 {
-    if (finding != NULL) {
-        stop.record = finding_since(finding);
-        stop.only_at_endpoint = is_only_at_endpoint(finding, stop.version);
-        stop.cause = finding->kind == FINDING_QUARANTINE ? finding->detail : 0;
-        inert_hold(stop.label, sizeof stop.label, finding->label);
+    return ARENA_APPEND(review->result->arena, review->standing.items, review->standing.count,
+                        stop);
+}
+
+/* A finding that is not binding can be the cause of a no where the version has no approval,
+ * but it must not stop the version where it has one. */
+static bool concern_stops(const struct verdict *verdict, uint32_t position, uint64_t time_ms)
+{
+    const struct concern *concern = &verdict->concerns.items[position];
+
+    if (!concern->binding || concern->reason == REASON_NONE) return false;
+    if (verdict->version == NULL) return concern->reason <= REASON_INPUT_QUARANTINED;
+    if (concern->reason != REASON_DATA_WITHDRAWN) return true;
+    if (!verdict->stage.approved) return concern_in_effect(concern, time_ms);
+    return verdict->deadlines_ms[position] != 0 && verdict->deadlines_ms[position] <= time_ms;
+}
+
+/* Judges the answer's version again. Any other artifact, such as a base, has only concerns. */
+static enum tally_err find_verdict(const struct gate_result *result, struct inquiry *inquiry,
+                                   struct verdict *ret_verdict)
+{
+    const struct tally_check_result *answer = &result->answer.check;
+    struct tally_hash root;
+    struct content content;
+
+    if (answer->version[0] != '\0')
+        return verdict_find(inquiry, answer->version, text_bytes(answer->environment),
+                            ret_verdict);
+    memcpy(root.bytes, result->question.check.manifest_root, sizeof root.bytes);
+    TRY(content_get_current(inquiry->entries, &root, &content));
+    if (content.first[0] == '\0') return TALLY_E_NOT_FOUND;
+    *ret_verdict = (struct verdict){.version = NULL};
+    return concerns_find(inquiry, content.first, NULL, &ret_verdict->concerns);
+}
+
+/* A no names one cause, but its proof has every reason of the verdict. */
+static enum tally_err read_verdict(struct review *review)
+{
+    static const enum reason without_concern[] = {
+        REASON_RETIRED, REASON_NOT_APPROVED, REASON_KEY_COMPROMISED, REASON_EVIDENCE_RETRACTED,
+        REASON_MODEL_ARCHIVED};
+    const struct gate_result *result = review->result;
+    const struct entries entries = status_proven_entries(result->status, NULL);
+    struct findings *findings = &review->findings;
+    struct inquiry inquiry;
+    struct verdict verdict;
+
+    TRY(inquiry_open(&entries, result->status->time_ms, &inquiry));
+    if (!inquiry_has(&inquiry, FEATURE_FINDING_AUTHORITY)) return TALLY_E_LEVEL;
+    inquiry.endpoint = result->question.check.endpoint;
+    TRY(find_verdict(result, &inquiry, &verdict));
+    for (uint32_t i = 0; i < verdict.concerns.count; i++) {
+        const struct concern *concern = &verdict.concerns.items[i];
+        const char *reason = reason_word(concern->reason);
+
+        if (!concern_stops(&verdict, i, inquiry.time_ms)) continue;
+        const struct seen_stop stop =
+            stop_of(review, reason, concern_cause(concern, reason),
+                    concern_text(&inquiry, &verdict.concerns, concern));
+
+        TRY(add_standing(review, with_finding(stop, concern->finding)));
+        TRY(ARENA_APPEND(result->arena, findings->items, findings->count, *concern->finding));
     }
-    return stop_store_put(review->cache, &stop, merge, diag);
+    for (size_t i = 0; i < COUNT(without_concern); i++) {
+        const enum reason reason = without_concern[i];
+        const bool was_withdrawn = !verdict.stage.approved && verdict.terms.changed_index != 0;
+
+        if ((verdict.reasons & UINT32_C(1) << reason) == 0) continue;
+        if (reason == REASON_NOT_APPROVED && !was_withdrawn) continue;
+        TRY(add_standing(review,
+                         stop_of(review, reason_word(reason), verdict_cause(&verdict, reason),
+                                 verdict_text(&inquiry, &verdict, reason))));
+    }
+    review->shows_all = true;
+    review->skips_digests = verdict.reasons != 0;
+    return TALLY_OK;
 }
 
-/* A no names one cause. Further quarantines of its subject stand behind it, and a recovery can
- * keep the first and lose the others. Each is stored even if the cache fails. */
-static enum tally_err remember(struct review *review, struct tally_diag *diag)
+/* Reads the findings in the proof's main entries, of which some may have ended. */
+static enum tally_err read_findings(struct review *review)
 {
-    struct seen_stop stop = stop_of(review);
+    struct findings *to = &review->findings;
+    struct proven_contents contents;
 
-    TRY(read_contents(review));
-    enum tally_err err = remember_one(review, stop, finding_of(review, stop.record), diag);
+    if (review->result->status == NULL) return TALLY_OK;
+    TRY(known_stops_contents(review->result, &contents));
+    for (uint32_t i = 0; i < contents.count; i++)
+        for (uint32_t k = 0; k < contents.items[i].findings.count; k++)
+            TRY(ARENA_APPEND(review->result->arena, to->items, to->count,
+                             contents.items[i].findings.items[k]));
+    return TALLY_OK;
+}
 
-    if (kind_of(&stop)->finding != FINDING_QUARANTINE) return err;
-    tally_diag_set(&stop.why, "%.200s has a further quarantine", stop.subject);
-    for (uint32_t i = 0; i < review->contents.count; i++) {
-        const struct findings *findings = &review->contents.items[i].findings;
+/* Lists the stops of the answer. If no verdict explains it, only its cause is known. */
+static enum tally_err read_standing(struct review *review)
+{
+    const struct gate_result *result = review->result;
+    const bool stops = is_stop(&result->answer);
 
-        for (uint32_t k = 0; k < findings->count; k++) {
-            const struct finding *finding = &findings->items[k];
+    review->shows_all = !stops;
+    TRY(read_findings(review));
+    if (result->status != NULL && !gate_is_yes(result) &&
+        read_verdict(review) == TALLY_E_NO_MEMORY)
+        return TALLY_E_NO_MEMORY;
+    if (!stops || review->skips_digests) return TALLY_OK;
+    const struct seen_stop stop = stop_of_answer(review);
 
-            if (finding->kind != FINDING_QUARANTINE || finding->index == stop.record ||
-                finding->endings_count > 0 || strcmp(finding->subject, stop.subject) != 0)
-                continue;
-            const enum tally_err stored = remember_one(review, stop, finding, diag);
+    return add_standing(review,
+                        with_finding(stop, findings_at(&review->findings, stop.record)));
+}
 
-            if (err == TALLY_OK) err = stored;
-        }
-    }
-    return err;
+/* The memory gets each stop, even if the cache fails. */
+static void remember(const struct review *review)
+{
+    struct tally_diag *warning = &review->result->warning;
+
+    for (uint32_t i = 0; i < review->standing.count; i++)
+        (void)!stop_store_put(review->cache, &review->standing.items[i], merge,
+                              warning->text[0] == '\0' ? warning : NULL);
 }
 
 bool lost_stops_hear(const struct tally_gate *gate, const struct tally_question *question,
@@ -234,7 +324,7 @@ bool lost_stops_hear(const struct tally_gate *gate, const struct tally_question 
     heard.question.check.manifest_root = answer->check.manifest_root;
     if (gate->trust == NULL || !is_stop(answer)) return false;
     if (review_open(gate, &heard, &review) != TALLY_OK) return false;
-    *ret_stop = stop_of(&review);
+    *ret_stop = stop_of_answer(&review);
     return true;
 }
 
@@ -304,52 +394,38 @@ static uint64_t records_kept(const struct review *review, const struct seen_stop
     return min_u64(kept.records, index_of(stop));
 }
 
-/* The suite is unknown if an earlier release saw the failure. */
-static bool is_same_test(const struct seen_stop *failure, const char *suite)
+/* Does a stop of the same kind have the cause of the lost one, and at least its reach? The
+ * suite is unknown if an earlier release saw the failure. */
+static bool is_as_strong(const struct seen_stop *now, const struct seen_stop *lost)
 {
-    return failure->record == 0 || strcmp(failure->label, suite) == 0;
+    const enum finding_kind kind = kind_of(lost)->finding;
+    const bool has_label = strcmp(now->label, lost->label) == 0;
+
+    if (lost->cause != 0 && now->cause != lost->cause) return false;
+    if (kind == FINDING_FAILURE) return has_label || lost->record == 0;
+    if (kind == FINDING_QUARANTINE) return has_label || now->label[0] == '\0';
+    return lost->only_at_endpoint || !now->only_at_endpoint;
 }
 
-/* Does a finding of the stop's kind have its cause, and at least its reach? */
-static bool is_as_strong(const struct finding *finding, const struct seen_stop *stop)
+static bool finding_repeats(const struct finding *finding, const struct seen_stop *lost)
 {
-    if (finding->kind != FINDING_QUARANTINE)
-        return stop->only_at_endpoint || !is_only_at_endpoint(finding, stop->version);
-    if (stop->cause != 0 && finding->detail != stop->cause) return false;
-    return finding->label[0] == '\0' || strcmp(finding->label, stop->label) == 0;
-}
+    const struct stop_kind *kind = kind_of(lost);
 
-/* A revocation can take the place of a quarantine or a failure. */
-static bool repeats(const struct finding *finding, const struct seen_stop *stop)
-{
-    const enum finding_kind kind = kind_of(stop)->finding;
-
-    if (strcmp(finding->subject, stop->subject) != 0) return false;
-    if (finding->kind != kind) return finding->kind == FINDING_REVOCATION;
-    if (!is_as_strong(finding, stop)) return false;
-    if (kind_of(stop)->reach == REACH_APPROVAL)
-        return strcmp(text_last_segment(finding->label), stop->environment) == 0;
-    return kind != FINDING_FAILURE || is_same_test(stop, finding->label);
-}
-
-/* Is the answer itself the lost stop, with a new record? An answer gives neither the cause of a
- * quarantine nor the reach of a rollback, so only a finding can show those. */
-static bool answers_with(const struct review *review, const struct seen_stop *stop,
-                         uint64_t kept)
-{
-    const enum finding_kind kind = kind_of(stop)->finding;
-    const struct seen_stop now = stop_of(review);
-    const struct finding *finding = finding_of(review, now.record);
-
-    if (stop->cause != 0) return false;
-    if (!is_stop(&review->result->answer) || strcmp(now.reason, stop->reason) != 0)
+    if (finding->kind != kind->finding || strcmp(finding->subject, lost->subject) != 0)
         return false;
-    if (!hash_equal(&now.root, &stop->root)) return false;
-    if (!hash_is_zero(&stop->input) && !hash_equal(&now.input, &stop->input)) return false;
-    if (kind == FINDING_FAILURE && !is_same_test(stop, now.label)) return false;
-    if (finding == NULL ? kind == FINDING_STOPPING_ROLLBACK : !is_as_strong(finding, stop))
-        return false;
-    return !knows_record(stop) || !knows_record(&now) || now.record >= kept;
+    const struct seen_stop now = with_finding(*lost, finding);
+
+    return is_as_strong(&now, lost) &&
+           (kind->reach != REACH_APPROVAL ||
+            strcmp(text_last_segment(finding->label), lost->environment) == 0);
+}
+
+/* Some kinds have no finding, and a stop that an earlier release saw may have no subject. */
+static bool stop_repeats(const struct seen_stop *now, const struct seen_stop *lost)
+{
+    if (kind_of(lost)->reach == REACH_DERIVED && lost->record != 0) return false;
+    return strcmp(now->reason, lost->reason) == 0 && hash_equal(&now->root, &lost->root) &&
+           is_as_strong(now, lost);
 }
 
 static bool is_recorded_again(const struct review *review, const struct seen_stop *stop,
@@ -358,20 +434,34 @@ static bool is_recorded_again(const struct review *review, const struct seen_sto
     const struct gate_result *result = review->result;
 
     if (!result->public.verified) return false;
-    if (answers_with(review, stop, kept)) return true;
-    if (kind_of(stop)->ends_with_approval && gate_is_yes(result) &&
-        result->answer.check.index >= kept)
-        return true;
-    for (uint32_t i = 0; i < review->contents.count; i++) {
-        const struct content *content = &review->contents.items[i];
+    for (uint32_t i = 0; i < review->findings.count; i++) {
+        const struct finding *finding = &review->findings.items[i];
 
-        for (uint32_t k = 0; k < content->findings.count; k++) {
-            const struct finding *finding = &content->findings.items[k];
-
-            if (finding->index >= kept && repeats(finding, stop)) return true;
-        }
+        if (finding->index >= kept && finding_repeats(finding, stop)) return true;
     }
-    return false;
+    for (uint32_t i = 0; i < review->standing.count; i++) {
+        const struct seen_stop *now = &review->standing.items[i];
+
+        if ((!knows_record(stop) || index_of(now) >= kept) && stop_repeats(now, stop))
+            return true;
+    }
+    return kind_of(stop)->ends_with_approval && gate_is_yes(result) &&
+           result->answer.check.index >= kept;
+}
+
+/* Does the answer show that a stop has ended, or give a proven one in its place? */
+static bool is_superseded(const struct review *review, const struct seen_stop *stop)
+{
+    char name[SEEN_STOP_NAME_SIZE], other[SEEN_STOP_NAME_SIZE];
+
+    if (!review->shows_all || !answers_question_of(review->result, stop)) return false;
+    if (stop->proven && stop->with_digests && review->skips_digests) return false;
+    seen_stop_name(stop, name);
+    for (uint32_t i = 0; i < review->standing.count; i++) {
+        seen_stop_name(&review->standing.items[i], other);
+        if (strcmp(name, other) == 0) return false;
+    }
+    return true;
 }
 
 /* Does the answer reflect a later state than the stop did? A node chooses the size of an
@@ -385,7 +475,7 @@ static bool is_later(const struct review *review, const struct seen_stop *stop, 
     if (stop->proven)
         return trust_chain_recovered_ms(review->chain) == stop->since_ms &&
                result->answer.check.size > stop->size;
-    return result->answer.check.size > stop->size ||
+    return result->answer.check.size >= stop->size ||
            result->status->time_ms > stop->since_ms + STATUS_FUTURE_MS;
 }
 
@@ -394,8 +484,10 @@ static bool is_later(const struct review *review, const struct seen_stop *stop, 
 /* Returns the words that follow the stop's reason in a message. */
 static const char *cause_words(const struct seen_stop *stop)
 {
-    /* QuarantineCause of event.proto. */
+    /* EndCause of event.proto. QuarantineCause lacks two of them. */
     static const char *const words[] = {"",
+                                        " as replaced",
+                                        " for age",
                                         " for safety",
                                         " for security",
                                         " for privacy",
@@ -403,8 +495,12 @@ static const char *cause_words(const struct seen_stop *stop)
                                         " for quality",
                                         " for integrity",
                                         " for fairness"};
+    const bool is_quarantine = kind_of(stop)->finding == FINDING_QUARANTINE;
+    const size_t cause = stop->cause + (is_quarantine ? 2U : 0U);
 
-    return stop->cause < COUNT(words) ? words[stop->cause] : "";
+    /* The revocation of a base has no cause. */
+    if (stop->cause == 0 || (!is_quarantine && text_begins(stop->subject, "base/"))) return "";
+    return cause < COUNT(words) ? words[cause] : "";
 }
 
 static enum tally_err refuse(const struct review *review, const struct seen_stop *stop)
@@ -447,23 +543,25 @@ static bool settle(const struct review *review, const struct seen_stop *stop)
 
     if (was_lost && !is_recorded_again(review, stop, kept)) return true;
     const bool is_replaced =
-        is_stop(&result->answer) ? was_lost : answers_question_of(result, stop);
+        (was_lost && is_stop(&result->answer)) || is_superseded(review, stop);
 
     if (is_replaced && is_later(review, stop, kept)) stop_store_remove(review->cache, stop);
     return false;
 }
 
-/* Finds the stops that concern the question's root, or an input of the answer. */
+/* Finds the stops that concern the question's root, or an input of the answer. Those of other
+ * questions matter only if a recovery can have lost them. */
 static enum tally_err find_stops(const struct review *review, struct arena *arena,
                                  struct seen_stops *ret_stops)
 {
     const struct tally_answer *answer = &review->result->answer;
+    const bool is_recovered = trust_chain_recovered_ms(review->chain) != 0;
     struct hashes roots = {.count = 0};
     struct tally_hash root;
 
     memcpy(root.bytes, review->result->question.check.manifest_root, sizeof root.bytes);
     TRY(ARENA_APPEND(arena, roots.items, roots.count, root));
-    for (size_t i = 0; i < answer->inputs_count; i++) {
+    for (size_t i = 0; is_recovered && i < answer->inputs_count; i++) {
         memcpy(root.bytes, answer->inputs[i].manifest_root, sizeof root.bytes);
         TRY(ARENA_APPEND(arena, roots.items, roots.count, root));
     }
@@ -481,7 +579,7 @@ static enum tally_err review_stops(struct review *review)
 
     SCOPED_ARENA(arena, NULL);
     TRY(find_stops(review, arena, &stops));
-    if (stops.count > 0) TRY(read_contents(review));
+    if (stops.count > 0 || !gate_is_yes(result)) TRY(read_standing(review));
     for (uint32_t i = 0; i < stops.count; i++) {
         const struct seen_stop *stop = &stops.items[i];
 
@@ -501,7 +599,6 @@ enum tally_err lost_stops_apply(const struct tally_gate *gate, struct gate_resul
 
     if (err != TALLY_OK) return stops ? TALLY_OK : err;
     err = review_stops(&review);
-    if (!stops) return err;
-    (void)!remember(&review, result->warning.text[0] == '\0' ? &result->warning : NULL);
-    return TALLY_OK;
+    remember(&review);
+    return stops ? TALLY_OK : err;
 }

@@ -1,9 +1,11 @@
 /* lost_stops - Keeps a stop in force at a gate although a recovery of the ledger has lost it.
  *
- * Invariant: once a gate has seen a stop, no answer of a recovered ledger lets anything run
- * that the stop concerns, unless the recovery kept the stop or the ledger has recorded it
- * again. An acknowledgement of the recovery changes nothing. A stop is remembered even without
- * a proof, because a watch ends before it gets one. Thread-safe. */
+ * Invariant: a gate keeps every binding stop that stood in its latest verified answer to a
+ * question, whichever was the cause of the no. No answer of a recovered ledger lets anything
+ * run that such a stop concerns, unless the recovery kept the stop, or the ledger has recorded
+ * one of the same kind, subject and cause again. An acknowledgement of the recovery changes
+ * nothing. The cause of a no is kept even without a proof, because a watch ends before it gets
+ * one. Thread-safe. */
 #ifndef GATE_LOST_STOPS_H
 #define GATE_LOST_STOPS_H
 
@@ -13,7 +15,7 @@
 /* The functions use only the trust file and the cache of `gate`, and do nothing without a trust
  * file. They take the answer to one question, before files or another identity count. */
 
-/* Remembers a stop, and forgets those that the answer shows to have ended. Any other answer
+/* Remembers the answer's stops, and forgets those that have ended. An answer that is no stop
  * becomes a no with the cause "lost_stop" if a lost stop concerns it. Errors:
  * TALLY_E_NO_MEMORY, but never for a stop. A failure to store one sets the result's warning. */
 TALLY_NODISCARD enum tally_err lost_stops_apply(const struct tally_gate *gate,

@@ -36,13 +36,16 @@ void seen_stop_prefix(const struct seen_stop *stop, char to[SEEN_STOP_PREFIX_SIZ
 void seen_stop_name(const struct seen_stop *stop, char to[SEEN_STOP_NAME_SIZE])
 {
     const char *const texts[] = {stop->version, stop->environment, stop->endpoint, stop->reason,
-                                 stop->with_digests ? "digests" : ""};
+                                 stop->label};
+    /* After a recovery, another stop of the subject can have the same index. */
+    const uint8_t facts[] = {stop->with_digests, stop->cause, stop->only_at_endpoint};
     char prefix[SEEN_STOP_PREFIX_SIZE];
     struct hash_state state;
     struct tally_hash hash;
 
     hash_begin(&state);
     hash_update(&state, &stop->root, sizeof stop->root);
+    hash_update(&state, facts, sizeof facts);
     for (size_t i = 0; i < COUNT(texts); i++) hash_text(&state, texts[i]);
     hash_finish(&state, &hash);
     seen_stop_prefix(stop, prefix);

@@ -23,7 +23,7 @@ struct seen_stop {
     struct tally_hash ledger_id, root, input;
     char version[SEEN_STOP_TEXT_SIZE];
     char environment[SEEN_STOP_TEXT_SIZE], endpoint[SEEN_STOP_TEXT_SIZE];
-    bool with_digests; /* it had weight digests */
+    bool with_digests; /* it had weight digests, on which the stop may depend */
 
     /* The answer, and its cause. */
     enum tally_err code;
@@ -31,8 +31,8 @@ struct seen_stop {
     char label[SEEN_STOP_TEXT_SIZE]; /* as in struct finding */
     struct tally_diag why;
     bool only_at_endpoint; /* it is a rollback that spares the other endpoints */
-    uint8_t cause;   /* of a quarantine: QuarantineCause; 0 if it is unknown or has none */
-    uint64_t record; /* 0 if it is unknown */
+    uint8_t cause;         /* the detail of a quarantine or a revocation; 0 if it is unknown */
+    uint64_t record;       /* 0 if it is unknown */
 
     /* The place of the answer in the ledger's history. Without a proof, `since_ms` is when the
      * gate got the answer; otherwise it is the time of the newest recovery, or 0. */

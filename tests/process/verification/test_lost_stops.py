@@ -51,6 +51,11 @@ FINAL = {
 REVIEWS = itertools.count()
 LICENCE = "peer quarantine {} --cause=licence"
 QUARANTINE, END_QUARANTINE = STOPS["quarantined"][1:]
+REVOKE_BASE = "author base status %s --status=revoked --with=keys/approver,keys/peer"
+OVERRIDE_BASE = f"approver override --subject=base/%s --file=review {TWO}"
+FAIL, PASS = STOPS["failed"][1:]
+# For each stop that a kept quarantine hides: its status, and its command.
+HIDDEN = {f"hidden-{name}": STOPS[name][:2] for name in ("failed", "withdrawn")} | {"hidden-retired": FINAL["retired"]}
 
 
 def do(command: str, name: str) -> None:
@@ -138,6 +143,9 @@ def approve_all() -> None:
     record("author", "base register --base=other " + digest("other"))
     record("author", "dataset register data " + digest("data"))
     inputs = {"derived": "--base=other", "sibling": "--base=other", "trained": "--base=tiny --trained-on=data"}
+    for name in "repeated", "outranked":
+        record("author", f"base register --base={name} {digest(name)}")
+        inputs[name] = f"--base={name}"
     for name in (
         *STOPS,
         *FINAL,
@@ -154,6 +162,12 @@ def approve_all() -> None:
         "live",
         "watched",
         "waiting",
+        *HIDDEN,
+        "buried",
+        "passed",
+        "outranked",
+        "repeated",
+        "copied",
     ):
         world.folder(name)
         record("author", f"register assistant/{name} {inputs.get(name, '--base=tiny')} --any-files {name}")
@@ -198,9 +212,66 @@ def stop_before_the_loss() -> None:
         check(process.wait(timeout=60) == BLOCKED, "the watch did not end")
 
 
+def hide_stops_before_the_loss() -> None:
+    """Each of these versions already has a stop that the recovery keeps."""
+    for name, (_, stop) in HIDDEN.items():
+        do(stop, name)
+        expect(BLOCKED, name)
+    do(QUARANTINE, "buried")
+    for suite in range(8):  # newer findings move the quarantine out of the proof's main entries
+        do(FAIL.replace("--suite=s", f"--suite=s{suite}"), "buried")
+    expect(BLOCKED, "buried")
+    do(QUARANTINE, "passed")
+    expect(BLOCKED, "passed")
+    do(END_QUARANTINE, "passed")
+    expect(FAILED, "passed")
+    do(REVOKE_BASE % "repeated", "")
+    expect(BLOCKED, "repeated")
+    record("author", "quarantine base/outranked --cause=safety")
+    expect(BLOCKED, "outranked")
+    record("deployer", "quarantine rival/copy --cause=safety")  # it only blocks new approvals of "copied"
+    world.expect(BLOCKED, "--environment=trial", *CACHE, "copied")
+
+
+def a_hidden_stop_is_kept() -> None:
+    for name, (status, stop) in HIDDEN.items():
+        do(END_QUARANTINE, name)
+        expect_lost(status, name)
+        do(stop, name)
+        expect(status, name)
+
+
+def an_older_finding_is_kept() -> None:
+    do(END_QUARANTINE, "buried")
+    for suite, command in itertools.product(range(8), (FAIL, PASS)):
+        do(command.replace("--suite=s", f"--suite=s{suite}"), "buried")
+    check("quarantined for safety" in expect_lost(BLOCKED, "buried"), "the message does not name the cause")
+
+
+def a_stop_that_ended_behind_another_is_forgotten() -> None:
+    do(PASS, "passed")
+    expect(VERIFIED, "passed")
+
+
+def a_replaced_revocation_is_not_lost() -> None:
+    do(OVERRIDE_BASE % "repeated", "")
+    expect(VERIFIED, "repeated")
+
+
+def a_revocation_is_no_substitute() -> None:
+    do(REVOKE_BASE % "outranked", "")
+    expect(BLOCKED, "outranked")
+    do(OVERRIDE_BASE % "outranked", "")
+    expect_lost(BLOCKED, "outranked")
+
+
+def a_stop_that_was_not_binding_stops_nothing() -> None:
+    expect(VERIFIED, "copied")
+
+
 def only_lost_stops_remain() -> None:
     check("unacknowledged_recovery" in expect(VERIFIED, "good").text, "the recovery is not reported")
-    expect_lost(REVOKED, "revoked", "--strict")
+    check("revoked for safety" in expect_lost(REVOKED, "revoked", "--strict"), "the message does not name the cause")
     record("admin", "cluster acknowledge --ledger=demo")
     for name, (status, *_) in (STOPS | FINAL).items():
         expect_lost(status, name)
@@ -306,7 +377,15 @@ def main(cluster: Cluster) -> None:
     histories = Histories(cluster)
     approve_all()
     do(QUARANTINE, "kept")
-    do(LICENCE, "twice")
+    for name in "twice", "buried", *HIDDEN:
+        do(LICENCE, name)
+    do(FAIL, "passed")
+    do(REVOKE_BASE % "repeated", "")
+    record("admin", "environment register --environment=trial --kind=staging --with=keys/second")
+    world.folder("copy", seed="copied")
+    record("author", "model create --model=rival --owner=author --risk-tier=low")
+    record("author", "register rival/copy --base=tiny --any-files copy")
+    record("admin", "role grant --principal=deployer --role=approver --scope=model/rival --with=keys/second")
     record("admin", "endpoint register --endpoint=side --environment=production --kind=online")
     record("admin", "role grant --principal=peer --role=deployer --scope=endpoint/side --with=keys/second")
     for endpoint, name in ("chat", "good"), ("chat", "live"), ("side", "good"), ("side", "wide"):
@@ -316,6 +395,7 @@ def main(cluster: Cluster) -> None:
     snapshot = histories.export()
     with supervisor("waiting", "--wait", "--cache=waiting-cache", MAX_AGE), serve("--anonymous=gate") as gateway:
         stop_before_the_loss()
+        hide_stops_before_the_loss()
         do(QUARANTINE, "waiting")
         await_log("waiting", "quarantine")
         check(ask_gateway(gateway, "waiting") == (BLOCKED, "quarantined"), "the gateway misses the stop")
@@ -335,6 +415,12 @@ def main(cluster: Cluster) -> None:
     another_stop_is_no_substitute()
     another_cause_is_no_substitute()
     a_smaller_reach_is_no_substitute()
+    a_hidden_stop_is_kept()
+    an_older_finding_is_kept()
+    a_stop_that_ended_behind_another_is_forgotten()
+    a_replaced_revocation_is_not_lost()
+    a_revocation_is_no_substitute()
+    a_stop_that_was_not_binding_stops_nothing()
     the_operator_clears_one_stop()
     further_recoveries(histories, snapshot)
     an_outage_changes_nothing(cluster)
