@@ -55,9 +55,9 @@ class StopGenerator(Generator):
     def revoke_repeatedly(self) -> None:
         """Revoke a version or its base several times, mostly with one actor, and override some of these revocations."""
         version = self.approved()[0]
-        command, name, words = self.pick(
-            (("revoke", version.name, ("safety", "safety", "age")), ("base status", version.named[0].name, ("revoked",)))
-        )
+        of_version = "revoke", version.name, ("safety", "safety", "age")
+        of_base = "base status", version.named[0].name, ("revoked",)
+        command, name, words = self.pick((of_version, of_base))
         first = self.signers(command, name, 2)
         signers = [first if self.chance(0.7) else self.signers(command, name, 2) for _ in range(3)]
         for each in filter(None, [self.do(command, name, by=by, word=self.pick(words)) for by in signers]):

@@ -163,7 +163,9 @@ static struct seen_stop stop_of(const struct review *review, const char *reason,
     inert_hold(stop.subject, sizeof stop.subject, cause.subject == NULL ? "" : cause.subject);
     inert_hold(stop.label, sizeof stop.label, cause.suite == NULL ? "" : cause.suite);
     inert_hold(stop.why.text, sizeof stop.why.text, why);
-    stop.code = kind_of(&stop)->code;
+    const struct stop_kind *kind = kind_of(&stop);
+
+    stop.code = kind->code;
     for (size_t i = 0; i < answer->inputs_count; i++)
         if (strcmp(answer->inputs[i].subject, stop.subject) == 0)
             memcpy(stop.input.bytes, answer->inputs[i].manifest_root, sizeof stop.input.bytes);
@@ -238,7 +240,7 @@ static enum tally_err read_verdict(struct review *review)
     const struct gate_result *result = review->result;
     const struct entries entries = status_proven_entries(result->status, NULL);
     struct findings *findings = &review->findings;
-    struct inquiry inquiry;
+    struct inquiry inquiry = {};
     struct verdict verdict;
 
     TRY(inquiry_open(&entries, result->status->time_ms, &inquiry));
