@@ -45,7 +45,8 @@ const levelAuthors = 8 // the feature level from which a registration can name a
 // Register records a version, with the facts that "tally register" reads from its files. It sends
 // the model card, the small text files and the lists of files and tensors to the server's
 // document store, so that approvers can read them. If the weights of other versions disprove an
-// input, the error matches [ErrInvalid].
+// input, the error matches [ErrInvalid]. If an adapter has values that are not finite, it matches
+// [ErrMalformed].
 func (w *Writer) Register(ctx context.Context, r Registration, opts ...WriteOption) (Result, error) {
 	subject, err := versionSubject(r.Version)
 	if err != nil {
@@ -60,6 +61,9 @@ func (w *Writer) Register(ctx context.Context, r Registration, opts ...WriteOpti
 	}
 	d, described, err := w.describe(ctx, r.Dir, append(r.options(), from.options...))
 	if err != nil {
+		return Result{}, err
+	}
+	if err := d.checkValues(r.Dir, described.Artifact.Inspection.AdapterFile); err != nil {
 		return Result{}, err
 	}
 	authors, err := r.namedAuthors(described.level)
@@ -97,8 +101,9 @@ type description struct {
 	Artifact struct {
 		Files      json.RawMessage
 		Inspection struct {
-			ConfigFile string `json:"config_file"`
-			Documents  []struct {
+			AdapterFile string `json:"adapter_file"`
+			ConfigFile  string `json:"config_file"`
+			Documents   []struct {
 				Kind    string
 				Content []byte
 			}

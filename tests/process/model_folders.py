@@ -34,6 +34,12 @@ def tensors(*names: str, **metadata: str) -> bytes:
     return safetensors({name: ("F32", [2, 2], 1) for name in names}, **metadata)
 
 
+def lora_with(dtype: str, a: int, b: int) -> Files:
+    """An adapter whose two matrices each repeat a byte."""
+    matrices = {"q.lora_A.weight": (dtype, [2, 2], a), "q.lora_B.weight": (dtype, [2, 2], b)}
+    return LORA | {"adapter_model.safetensors": safetensors(matrices)}
+
+
 def torch_file(data: bytes) -> bytes:
     archive = io.BytesIO()
     with zipfile.ZipFile(archive, "w") as file:
@@ -94,6 +100,9 @@ FOLDERS = {
     "any-files": Folder(PROMPT, options={"any-files": True}),
     "prompts": Folder(PROMPT | {"cache.dat": PICKLE}, pickle=True, options={"prompts-for": "scorer/lora.command"}),
     "hosted": Folder(PROMPT | {"cache.dat": PICKLE}, "full", pickle=True, options={"hosted": "openai:gpt-4-0613"}),
+    "untrained": Folder(lora_with("F32", 1, 0)),
+    "not-a-number": Folder(lora_with("F32", 1, 0xFF), status=MALFORMED),
+    "not-finite-below": Folder(below("peft", lora_with("F16", 0x7C, 1)), status=MALFORMED),
     "no-weights": Folder(PROMPT, status=INVALID),
     "missing-shard": Folder(INDEX, status=INVALID),
     "two-kinds": Folder(WHOLE | LORA, status=INVALID),

@@ -8,8 +8,13 @@ from pathlib import Path
 from review_diff import safetensors
 
 
+def finite(seed: str, size: int) -> bytes:
+    """Bytes that depend on the seed, and form no NaN or infinity of the type F32."""
+    return bytes(byte & 0xFE for byte in hashlib.shake_128(seed.encode()).digest(size))
+
+
 def tensors(name: str, seed: str) -> bytes:
-    values = hashlib.sha256(seed.encode()).digest()[:4]
+    values = finite(seed, 4)
     return safetensors({f"{i}.{name}": ("F32", [2, 2], value) for i, value in enumerate(values)})
 
 

@@ -51,7 +51,7 @@ enum tally_err registration_describe(struct cli *cli, char **words)
         return cli_usage(cli, "--level must be a feature level, such as 6");
     const enum tally_err err = text_same(context_text(&context, "describe"), "dataset")
                                    ? description_of_data(&context, cli->arena, &description)
-                                   : description_make(&context, cli->arena, &description);
+                                   : description_make(&context, NULL, cli->arena, &description);
 
     return err == TALLY_OK ? out_json(cli->output, description) : err;
 }

@@ -19,7 +19,9 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
+#include "client/workflow/register/idle_adapter.h"
 #include "client/workflow/register/known_weights.h"
+#include "client/workflow/register/unmerged.h"
 #include "crypto/hash.h"
 #include "output/out.h"
 #include "program/allocated.h"
@@ -428,6 +430,50 @@ static json_t *warning_of_known(const struct known_weights *known)
                         holder);
 }
 
+/* Appends a clause to the phrase of `weights`. Known weights are not called new. */
+static void qualify(json_t *weights, const char *joint, const char *clause)
+{
+    const bool is_known =
+        json_object_get(weights, "known") != NULL && out_is(weights, "state", "added");
+    json_t *qualifier =
+        json_sprintf("%s; %s%s", out_text_in(weights, "qualifier"), joint, clause);
+
+    out_put(weights, "text",
+            json_sprintf("%s%s",
+                         is_known ? "known weights" : phrase_of(out_text_in(weights, "state")),
+                         json_string_value(allocated(qualifier))));
+    out_put(weights, "qualifier", qualifier);
+}
+
+static enum tally_err add_unmerged(const struct origins *origins,
+                                   const struct version_side *side, json_t *weights)
+{
+    struct unmerged found;
+    const enum tally_err err = unmerged_find(origins, &side->manifest, &side->tensors, &found);
+
+    if (err != TALLY_OK || found.holder == NULL) return err;
+    out_put(weights, "known",
+            json_pack("{s:s, s:o}", "subject", found.holder, "warning",
+                      json_string(found.warning)));
+    qualify(weights, "they include those of ", found.holder);
+    return TALLY_OK;
+}
+
+/* Says in `weights` that an adapter changes nothing. Saved modules may be all that is trained,
+ * so they prevent the warning. */
+static enum tally_err add_idle(struct records records, const struct version_side *side,
+                               json_t *weights)
+{
+    struct idle_adapter idle;
+    const enum tally_err err = idle_adapter_find(&side->tensors, records.arena, &idle);
+
+    if (err != TALLY_OK || idle.text == NULL) return err;
+    if (!idle.has_modules) out_set_text(weights, "idle", idle.text);
+    qualify(weights, "",
+            idle.has_modules ? idle.text : "the adapter's matrices change nothing");
+    return TALLY_OK;
+}
+
 /* Says in `weights` whose weights the version has, if they were registered before it. */
 static enum tally_err add_known(struct records records, const struct comparison *comparison,
                                 json_t *weights)
@@ -440,23 +486,18 @@ static enum tally_err add_known(struct records records, const struct comparison 
     struct known_weights known;
     const enum tally_err err = known_weights_find(&origins, &known);
 
-    if (err != TALLY_OK || known.holder == NULL) return err;
+    if (err != TALLY_OK) return err;
+    if (known.holder == NULL)
+        return add_unmerged(&origins, &comparison->pair.sides[SIDE_TO], weights);
     const char *holder = known.holder->event.subject;
 
     out_put(weights, "known",
             json_pack("{s:s, s:o*}", "subject", holder, "warning", warning_of_known(&known)));
     if (out_is(weights, "state", "same") && !text_begins(holder, "base/")) return TALLY_OK;
-    json_t *qualifier =
-        json_sprintf("%s; they are %sthose of %s", out_text_in(weights, "qualifier"),
-                     known.converted != NULL ? "converted from " : "", holder);
-
-    out_put(weights, "text",
-            json_sprintf("%s%s",
-                         out_is(weights, "state", "added")
-                             ? "known weights"
-                             : phrase_of(out_text_in(weights, "state")),
-                         json_string_value(allocated(qualifier))));
-    out_put(weights, "qualifier", qualifier);
+    qualify(weights,
+            known.converted != NULL ? "they are converted from those of "
+                                    : "they are those of ",
+            holder);
     return TALLY_OK;
 }
 
@@ -573,6 +614,7 @@ enum tally_err diff_read(struct records records, const struct diff_query *query,
         err = diff == NULL ? TALLY_E_NO_MEMORY : diff_add_inputs(records, query, diff);
     }
     if (err == TALLY_OK) err = add_known(records, &own, json_object_get(diff, "weights"));
+    if (err == TALLY_OK) err = add_idle(records, to, json_object_get(diff, "weights"));
     if (err == TALLY_OK) err = diff_add_training(records, query, diff);
     json_decref(runs_on);
     close_comparison(&own);

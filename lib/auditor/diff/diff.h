@@ -48,9 +48,11 @@
  *       It is that of a tensor file, and only the author's statement. If a version's only
  *       tensor file has a new path, `compared_with` is the old one.
  *   weights  {state: "same" | "different" | "added" | "none" | "unknown", text, qualifier,
- *             tensors?, known?: {subject, warning?}}
+ *             tensors?, known?: {subject, warning?}, idle?}
  *       `known` names an earlier subject with these weights (register/known_weights.h). `text`
  *       then has "known weights" for "new weights". An import has no `warning`.
+ *       That subject may have only the weights that a server loads (register/unmerged.h).
+ *       `idle` is the warning that an adapter changes nothing (register/idle_adapter.h).
  *       `text` is a phrase for people that begins with "same weights", "different weights",
  *       "new weights", "no weights" or "cannot tell". Always show it, because it can qualify
  *       the state. `qualifier` is the rest of `text` after those words, and may be empty.

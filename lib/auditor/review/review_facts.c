@@ -179,13 +179,14 @@ static enum tally_err warn_of_base(const struct review_work *work,
     return TALLY_OK;
 }
 
-static void warn_of_known_weights(const struct review_work *work,
-                                  struct review_request *request)
+static void warn_of_weights(const struct review_work *work, struct review_request *request)
 {
-    const json_t *known = json_object_get(json_object_get(request->diff, "weights"), "known");
-    const char *text = out_text_or_null(known, "warning");
+    const json_t *weights = json_object_get(request->diff, "weights");
+    const char *known = out_text_or_null(json_object_get(weights, "known"), "warning");
+    const char *idle = out_text_or_null(weights, "idle");
 
-    if (text != NULL) warn(work, request, "known_weights", region_strdup(work->region, text));
+    if (known != NULL) warn(work, request, "known_weights", region_strdup(work->region, known));
+    if (idle != NULL) warn(work, request, "idle_adapter", region_strdup(work->region, idle));
 }
 
 /* Returns the version whose prompts run in the environment now, or NULL. */
@@ -255,7 +256,7 @@ enum tally_err review_add_facts(const struct review_work *work, struct review_re
 
     for (size_t i = 0; i < COUNT(steps) && err == TALLY_OK; i++)
         err = cluster_tolerate(work->records.cluster, steps[i](work, request));
-    if (err == TALLY_OK) warn_of_known_weights(work, request);
+    if (err == TALLY_OK) warn_of_weights(work, request);
     if (err == TALLY_OK) warn_of_misses(work, request);
     return err;
 }

@@ -43,6 +43,7 @@
 #include "client/workflow/register/register.h"
 #include "client/workflow/register/run_output.h"
 #include "client/workflow/register/same_weights.h"
+#include "client/workflow/register/untuned.h"
 #include "client/workflow/remote.h"
 #include "client/workflow/result_file.h"
 #include "client/workflow/workflow_documents.h"
@@ -909,6 +910,7 @@ static enum tally_err make_event(struct workflow_run *run)
         if (err == TALLY_OK) err = register_make(run);
         if (err == TALLY_OK) err = once_find(run);
         if (err == TALLY_OK) keep_recorded_flag(run);
+        if (err == TALLY_OK) err = untuned_check_values(run);
         if (err == TALLY_OK) err = same_weights_tell(run, NULL);
         return err == TALLY_OK ? workflow_screen_staged(run) : err;
     }

@@ -44,7 +44,7 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_model_check_files(const char *dir
                                                                  struct tally_diag *diag);
 
 /* Checks the files of `directory` as `tally register` does with the options --kind and
- * --any-files. `kind` may be NULL. It hashes no large file.
+ * --any-files. `kind` may be NULL. It hashes no large file, but reads an adapter's values.
  *
  * Errors: those of tally_model_check_files(). TALLY_E_INVALID also means that the files are not
  * one model of that kind. */

@@ -2,7 +2,6 @@
 """Goal: --conversions handles a version with exactly its conversions, each as its own decision, and a stop names
 exactly the forms that it leaves running. Method: models in several formats in a sandbox."""
 
-import hashlib
 import json
 import os
 import re
@@ -14,6 +13,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from model_formats import gguf, ollama
+from model_formats import finite
 from support import BIN, at_terminal, check, good, run
 
 TALLY = Path(BIN, "tally")
@@ -40,7 +40,7 @@ def files(name, form):
     folder.mkdir(parents=True)
     tensor = "lm_head.weight" if form == "whole" else "q.lora_A.weight"
     header = json.dumps({tensor: {"dtype": "F32", "shape": [4, 4], "data_offsets": [0, 64]}}).encode().ljust(128)
-    weights = struct.pack("<Q", len(header)) + header + hashlib.sha512(name.encode()).digest()
+    weights = struct.pack("<Q", len(header)) + header + finite(name, 64)
     (folder / ("model.safetensors" if form == "whole" else "adapter_model.safetensors")).write_bytes(weights)
     if form == "whole":
         (folder / "config.json").write_text('{"model_type": "llama"}')

@@ -142,7 +142,7 @@ def by_go(requests: Requests) -> Outcomes:
         name: {
             "Version": f"{options['model']}/{options['version']}",
             "Dir": name,
-            "Base": "tiny",
+            "Base": options.get("base"),
             "Kind": kinds.index(options.get("kind", "")),
             "AnyFiles": "any-files" in options,
             "Merges": options.get("merges", "").split(),
@@ -159,6 +159,7 @@ MISTAKES = {  # words of the command's warning
     "wrong-base": "looks like a different model",
     "taken": "has the weights of model/other",
     "1-merged": "a conversion of model/own",
+    "unmerged": "top-level weights are identical",
 }
 
 
@@ -175,7 +176,12 @@ def prepare_mistakes(way: str) -> Requests:
     config = text(peft_type="LORA", r=2, base_model_name_or_path="meta-llama/Llama-3.1-8B")
     write("wrong-base", {"adapter_config.json": config})
     write("1-merged", WHOLE, "model.safetensors")
-    return {f"{name}@{way}": {"model": f"own.{way}", "version": name, "base": "tiny"} for name in MISTAKES}
+    export = write("unmerged", WHOLE, "model.safetensors")
+    good("tally", "base", "register", "--key=" + KEY, f"--base=whole.{way}", export)
+    Folder({"lora/adapter_model.safetensors": tensors(f"lora.{way:_<8}")}).write(Path(export))
+    requests = {f"{name}@{way}": {"model": f"own.{way}", "version": name, "base": "tiny"} for name in MISTAKES}
+    requests[export]["base"] = f"whole.{way}"
+    return requests
 
 
 def register_all(way: str) -> Outcomes:

@@ -39,7 +39,8 @@ def write_adapter(folder: Path, fill: int) -> Path:
     header = json.dumps(tensors).encode().ljust(256)
     folder.mkdir()
     (folder / "adapter_config.json").write_text(json.dumps(config))
-    (folder / "adapter_model.safetensors").write_bytes(struct.pack("<Q", len(header)) + header + bytes([fill]) * 1024)
+    values = bytes([fill + 1]) * 1024  # an adapter of zeros would cause a warning
+    (folder / "adapter_model.safetensors").write_bytes(struct.pack("<Q", len(header)) + header + values)
     return folder
 
 

@@ -157,8 +157,8 @@ const VERBATIM = new Set(['hosted', 'movable_identifier', 'stopped_prompts', 'ot
 
 /** @param {string} type @param {string} text */
 function warningText(type, text) {
-  // It names a subject, whose underscores must stay too.
-  if (type === 'known_weights') return h.bdi(inert(plainProse(text)));
+  // These name a subject or a file, whose underscores must stay too.
+  if (type === 'known_weights' || type === 'idle_adapter') return h.bdi(inert(plainProse(text)));
   return VERBATIM.has(type) ? h.bdi(inert(text)) : said(inert(text));
 }
 

@@ -86,6 +86,7 @@ SCHEMA(weights, "DiffWeights", "How the weights differ.",
        TEXT("text", "The same for people, with any qualification."),
        TEXT("qualifier", "The end of `text` that qualifies the state. It can be empty.", MAYBE),
        PART("known", &known, "It is present if the weights were registered before.", MAYBE),
+       TEXT("idle", "The warning for approvers that the adapter changes nothing.", MAYBE),
        PART("tensors", &tensors, "The tensors, unless the state is same or none.", MAYBE));
 SCHEMA(hosted, "DiffHosted", "The identifiers of hosted models.",
        TEXT("state", "This is same or different."), TEXT("from", "The old identifier.", MAYBE),

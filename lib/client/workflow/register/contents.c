@@ -171,7 +171,13 @@ static bool match_digest(const struct member *members, size_t count,
     for (uint32_t k = 0; weights.count > 0 && k < artifact->digests_count; k++) {
         if (!hash_equal(&artifact->digests[k], &weights.digests[0])) continue;
         matched[k] = true;
-        for (size_t i = 0; i < count; i++) members[i].file->matches_digest = true;
+        for (size_t i = 0; i < count; i++) {
+            struct content_tensor_file *file = members[i].file;
+
+            if (!file->matches_digest || k < artifact->primary_count)
+                file->digest = artifact->digests[k];
+            file->matches_digest = true;
+        }
     }
     return true;
 }
@@ -241,7 +247,8 @@ struct contents {
     const struct event *event;
     const struct event_artifact *artifact; /* or NULL */
     const struct documents *store;
-    const struct erasure_index *erasures;
+    const struct erasure_index *erasures; /* NULL: the documents are `staged` */
+    const struct workflow_staged *staged;
     struct arena *arena;
     struct event_documents named;
     struct part list, card, texts, tensors;
@@ -280,6 +287,16 @@ enum tally_err contents_open(const struct event *registered, const struct docume
     return TALLY_OK;
 }
 
+enum tally_err contents_open_staged(const struct event *registration,
+                                    const struct workflow_staged *staged,
+                                    struct contents **ret_contents)
+{
+    const enum tally_err err = contents_open(registration, NULL, NULL, ret_contents);
+
+    if (err == TALLY_OK) (*ret_contents)->staged = staged;
+    return err;
+}
+
 void contents_close(struct contents *contents)
 {
     if (contents == NULL) return;
@@ -293,12 +310,27 @@ void contents_close(struct contents *contents)
 
 /* ---- documents --------------------------------------------------------------------------- */
 
+static enum content_state copy_staged(const struct workflow_staged *staged,
+                                      const struct document_id *id,
+                                      struct document *ret_document)
+{
+    while (staged != NULL && !hash_equal(&staged->document.id.hash, &id->hash))
+        staged = staged->next;
+    if (staged == NULL || staged->document.data == NULL) return CONTENT_MISSING;
+    const struct bytes content = bytes_of(staged->document.data, (size_t)staged->document.size);
+
+    return document_of(content, NULL, ret_document, NULL) == TALLY_OK ? CONTENT_PRESENT
+                                                                      : CONTENT_UNREADABLE;
+}
+
 static enum content_state fetch_document(const struct contents *contents, const char *kind,
                                          struct document *ret_document)
 {
     const struct event_document *named = event_document(&contents->named, kind);
 
     if (named == NULL || contents->artifact == NULL) return CONTENT_NOT_STORED;
+    if (contents->erasures == NULL)
+        return copy_staged(contents->staged, &named->id, ret_document);
     if (erasure_index_find(contents->erasures, &contents->event->hash, &named->id.hash, NULL))
         return CONTENT_ERASED;
     if (contents->store == NULL) return CONTENT_MISSING;

@@ -49,6 +49,10 @@ TALLY_NODISCARD enum tally_err contents_open(const struct event *registered,
                                              const struct documents *store,
                                              const struct erasure_index *erasures,
                                              struct contents **ret_contents);
+/* The same for a registration that is being built, whose documents are only `staged`. */
+TALLY_NODISCARD enum tally_err contents_open_staged(const struct event *registration,
+                                                    const struct workflow_staged *staged,
+                                                    struct contents **ret_contents);
 void contents_close(struct contents *contents); /* NULL is accepted */
 
 /* Gets all files of the artifact, in the byte order of their paths. The list hashes to the
@@ -83,6 +87,7 @@ struct content_tensor_file {
     /* True: the tensors hash to a weight digest of the event, which the registrant has stated
      * too, and which anyone who has the files can recompute. False: they are only stated. */
     bool matches_digest;
+    struct tally_hash digest; /* that digest, preferably a primary one; or zeros */
     size_t count;
     const struct content_tensor *tensors; /* those with elements, in the order of their names */
     /* The header's metadata, which is always only stated: an object with a member for each key,

@@ -240,8 +240,8 @@ enum tally_err description_of_data(const struct command_context *context, struct
 
 /* ---- models and prompts ------------------------------------------------------------------ */
 
-enum tally_err description_make(const struct command_context *context, struct arena *arena,
-                                json_t **ret_description)
+enum tally_err description_make(const struct command_context *context, description_check *check,
+                                struct arena *arena, json_t **ret_description)
 {
     const char *what = context_text(context, "describe");
     const bool is_version = text_same(what, "version"), is_base = text_same(what, "base");
@@ -259,6 +259,10 @@ enum tally_err description_make(const struct command_context *context, struct ar
     json_t *result = json_object();
     enum tally_err err = inspect(&description);
 
+    if (err == TALLY_OK && is_version && check != NULL) {
+        err = check(context->directory, &description.run.manifest, &description.run.diag);
+        if (err != TALLY_OK) (void)context_fail(context, err, &description.run.diag);
+    }
     if (err == TALLY_OK)
         err = workflow_put(&description.run, result, "artifact", artifact_json(&description));
     /* The artifact of prompts depends on the model that they are for. */

@@ -13,13 +13,18 @@
 
 struct json_t;
 
+/* A further check of a version's files, which the WebAssembly module does not contain. */
+typedef enum tally_err description_check(const char *directory,
+                                         const struct tally_manifest *manifest,
+                                         struct tally_diag *diag);
+
 /* Describe context->directory. The option "describe" is version, base or prompts. "level" is
  * the ledger's feature level, by default the newest. "kind", "merges", "quantises",
  * "any-files", "withhold" and "store-anyway" are those of `tally register`. The caller releases
  * the result. Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those of
- * workflow_folder() and register_check_version(). */
+ * workflow_folder(), register_check_version() and `check`, which may be NULL. */
 TALLY_NODISCARD enum tally_err description_make(const struct command_context *context,
-                                                struct arena *arena,
+                                                description_check *check, struct arena *arena,
                                                 struct json_t **ret_description);
 
 /* The same for a data set, whose only option is "level". docs/reference/wasm.md defines the

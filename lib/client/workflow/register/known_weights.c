@@ -238,6 +238,18 @@ static enum tally_err find_holder(struct inquiry *inquiry,
     return err;
 }
 
+enum tally_err known_weights_find_part(const struct origins *origins,
+                                       const struct tally_hash *digests, uint32_t count,
+                                       const struct history_event **ret_holder)
+{
+    struct inquiry inquiry = {origins, *event_own_artifact(origins->version)};
+
+    inquiry.weights.digests = digests;
+    inquiry.weights.primary_count = inquiry.weights.digests_count = count;
+    *ret_holder = NULL;
+    return find_holder(&inquiry, ret_holder);
+}
+
 /* Return the only source of a whole model that names no training of its own, or NULL. */
 static const struct event_ref *converted_source(const struct event *event)
 {

@@ -25,6 +25,12 @@ TALLY_NODISCARD enum tally_err known_weights_find(const struct origins *origins,
 TALLY_NODISCARD enum tally_err known_weights_find_converted(const struct origins *origins,
                                                             struct known_weights *known);
 
+/* Find the holder of some of the version's primary digests. *ret_holder is NULL without one. */
+TALLY_NODISCARD enum tally_err known_weights_find_part(const struct origins *origins,
+                                                       const struct tally_hash *digests,
+                                                       uint32_t count,
+                                                       const struct history_event **ret_holder);
+
 /* A claim that the hashes disprove: the weights are those of `holder`, not made by `input`. */
 struct false_input {
     const char *input; /* a version, a run or a data set; NULL: there is no such claim */

@@ -4,6 +4,7 @@
 
 #include <sys/stat.h>
 
+#include "artifact/adapter_values.h"
 #include "artifact/leftovers.h"
 #include "artifact/manifest.h"
 #include "artifact/weights/classify.h"
@@ -79,6 +80,7 @@ enum tally_err tally_model_check_version(const char *directory, const char *kind
 
     if (err == TALLY_OK) err = arena_open(0, &run.arena);
     if (err == TALLY_OK) err = register_check_version(&run);
+    if (err == TALLY_OK) err = adapter_values_check(directory, &run.manifest, diag);
     arena_close(run.arena);
     tally_manifest_free(&run.manifest);
     return err;

@@ -9,6 +9,7 @@
 #include "client/workflow/register/known_weights.h"
 #include "client/workflow/register/prompts.h"
 #include "client/workflow/register/register.h"
+#include "client/workflow/register/untuned.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
 
@@ -285,6 +286,23 @@ static enum tally_err judge_with_run(struct owners *owners, struct origins origi
     return known_weights_judge(&origins, &known, &owners->claim);
 }
 
+static enum tally_err find_copies(struct owners *owners, const struct origins *origins)
+{
+    struct workflow_run *run = owners->run;
+    const struct event *event = origins->version;
+    enum tally_err err = find_own(owners, event);
+
+    if (err == TALLY_OK) err = find_owners(owners);
+    if (err != TALLY_OK) return err;
+    if (!owners->has_copy) return known_weights_find_converted(origins, &owners->known);
+    err = known_weights_find(origins, &owners->known);
+    /* After an edit of the folder, the event names the run's inputs in place of the run. */
+    if (err == TALLY_OK && run->row == &workflow_register &&
+        event->version_registered.run[0] == '\0' && context_text(run->context, "run") != NULL)
+        return judge_with_run(owners, *origins);
+    return err == TALLY_OK ? known_weights_judge(origins, &owners->known, &owners->claim) : err;
+}
+
 static enum tally_err search(struct owners *owners)
 {
     struct workflow_run *run = owners->run;
@@ -301,18 +319,11 @@ static enum tally_err search(struct owners *owners)
     owners->artifact = event_own_artifact(event);
     const struct origins origins = {
         .cluster = run->cluster, .arena = owners->arena, .diag = &run->diag, .version = event};
-    enum tally_err err = find_own(owners, event);
+    const enum tally_err err = find_copies(owners, &origins);
+    const enum tally_err told =
+        untuned_tell(run, &origins, err == TALLY_OK && owners->known.holder == NULL);
 
-    if (err == TALLY_OK) err = find_owners(owners);
-    if (err != TALLY_OK) return err;
-    if (!owners->has_copy) return known_weights_find_converted(&origins, &owners->known);
-    err = known_weights_find(&origins, &owners->known);
-    /* After an edit of the folder, the event names the run's inputs in place of the run. */
-    if (err == TALLY_OK && run->row == &workflow_register &&
-        event->version_registered.run[0] == '\0' && context_text(run->context, "run") != NULL)
-        return judge_with_run(owners, origins);
-    return err == TALLY_OK ? known_weights_judge(&origins, &owners->known, &owners->claim)
-                           : err;
+    return err == TALLY_OK ? told : err;
 }
 
 enum tally_err same_weights_tell(struct workflow_run *run, const char **ret_refusal)

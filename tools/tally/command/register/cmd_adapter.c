@@ -4,6 +4,7 @@
 #include <tally/manifest.h>
 
 #include "artifact/adapter.h"
+#include "artifact/adapter_values.h"
 #include "artifact/kind.h"
 #include "artifact/manifest.h"
 #include "artifact/weights.h"
@@ -111,7 +112,8 @@ static enum tally_err print_description(struct cli *cli)
 
     if (cli_flag(cli, "with-leftovers"))
         return cli_usage(cli, "a registration ignores leftovers; omit --with-leftovers");
-    const enum tally_err err = description_make(&cli->context, cli->arena, &description);
+    const enum tally_err err =
+        description_make(&cli->context, adapter_values_check, cli->arena, &description);
 
     return err == TALLY_OK ? out_json(cli->output, description) : err;
 }
