@@ -12,8 +12,7 @@ import tempfile
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from model_formats import gguf, ollama
-from model_formats import finite
+from model_formats import finite, gguf, ollama
 from support import BIN, at_terminal, check, good, run
 
 TALLY = Path(BIN, "tally")

@@ -351,8 +351,8 @@ def loaded_weights_stay_the_folders_own() -> None:
         if file == "base-at-the-top":
             shutil.copy("llama/model.safetensors", folder)
         is_copy = file == "base-at-the-top"
-        says = "" if is_copy else f"also stops model/parts/version/{number}"
-        register(f"parts/{number}-all --base=llama {folder}", set(), says, warns=not is_copy)
+        says = "top-level weights are identical" if is_copy else f"also stops model/parts/version/{number}"
+        register(f"parts/{number}-all --base=llama {folder}", set(), says, warns=True)
         by("bo", f"revoke parts/{number}-all --cause=safety --with=keys/cem")
         check(not may_run(f"parts/{number}", part), file)
 
