@@ -7,104 +7,11 @@
  * name that its group had there. */
 #include <string.h>
 
+#include "artifact/results/attribute_columns.h"
 #include "artifact/results/free_text.h"
 #include "artifact/results/reader.h"
 #include "base/limits.h"
 #include "base/text/text.h"
-
-enum { NO_COLUMN = -1 };
-
-static const char attribute_titles[] =
-    "attribute attribute_name attr sensitive_attribute sensitive_attr sensitive_feature "
-    "protected_attribute protected_attr protected_class protected_feature characteristic "
-    "sensitive_column sensitive_col sensitive_variable protected_column protected_variable "
-    "demographic group_type group_by group_column group_col group_feature group_attribute "
-    "group_variable grouping subgroup_type slice_type slice_column slice_feature slice_by "
-    "segment_type merkmal";
-/* Such a column names attributes only if one of its cells occurs with several groups. */
-static const char possible_titles[] =
-    FEATURE_TITLES " dimension axis factor field category group slice";
-static const char group_titles[] = "group slice subgroup gruppe";
-static const char other_group_titles[] =
-    "attribute_value attr_value group_value group_name feature_value slice_value "
-    "sensitive_value sensitive_group protected_group subgroup_value segment_value level "
-    "segment category";
-
-struct columns {
-    int attribute, group; /* without `group`, each row is about a whole attribute or feature */
-};
-
-/* Returns the first column but `other` with one of the titles. A space counts as "_". */
-static int column_of(const struct table *table, const char *titles, int other)
-{
-    for (int column = 0; column < (int)table->rows[0].count; column++) {
-        char title[32];
-
-        if (column == other || strlen(table->rows[0].cells[column]) >= sizeof title) continue;
-        memcpy(title, table->rows[0].cells[column], strlen(table->rows[0].cells[column]) + 1);
-        for (char *c = title; *c != '\0'; c++)
-            if (*c == ' ' || *c == '-') *c = '_';
-        if (reader_word_in(titles, title)) return column;
-    }
-    return NO_COLUMN;
-}
-
-static bool has_fractions(const struct table *table, int column)
-{
-    for (uint32_t row = 1; row < table->count; row++) {
-        const char *cell = table->rows[row].cells[column];
-        uint64_t whole = 0;
-
-        if (cell[strspn(cell, "0123456789.,%eE+-")] == '\0' && strpbrk(cell, ".,%") != NULL &&
-            !plain_whole_number(cell, &whole))
-            return true;
-    }
-    return false;
-}
-
-/* In "feature,category,psi", the category only describes the feature. */
-static bool has_several_groups(const struct table *table, struct columns columns)
-{
-    for (uint32_t row = 2; row < table->count; row++) {
-        const char **above = table->rows[row - 1].cells, **cells = table->rows[row].cells;
-
-        if (strcmp(above[columns.attribute], cells[columns.attribute]) == 0 &&
-            strcmp(above[columns.group], cells[columns.group]) != 0)
-            return true;
-    }
-    return false;
-}
-
-static int find_group(const struct table *table, int attribute)
-{
-    int column = column_of(table, group_titles, attribute);
-
-    if (column != NO_COLUMN) return column;
-    column = column_of(table, other_group_titles, attribute);
-    if (column == NO_COLUMN &&
-        column_of(table, METRIC_TITLES " name key", NO_COLUMN) == NO_COLUMN)
-        column = column_of(table, "value", attribute);
-    return column != NO_COLUMN && has_fractions(table, column) ? NO_COLUMN : column;
-}
-
-static struct columns find_columns(const struct table *table)
-{
-    const int certain = column_of(table, attribute_titles, NO_COLUMN);
-    struct columns columns = {
-        certain != NO_COLUMN ? certain : column_of(table, possible_titles, NO_COLUMN),
-        NO_COLUMN};
-
-    if (columns.attribute == NO_COLUMN) return columns;
-    columns.group = find_group(table, columns.attribute);
-    if (columns.group != NO_COLUMN &&
-        (certain != NO_COLUMN || has_several_groups(table, columns)))
-        return columns;
-    if (column_of(table, group_titles, NO_COLUMN) != NO_COLUMN)
-        return (struct columns){NO_COLUMN, NO_COLUMN};
-    return (struct columns){certain != NO_COLUMN ? certain
-                                                 : column_of(table, FEATURE_TITLES, NO_COLUMN),
-                            NO_COLUMN};
-}
 
 /* Other bytes than printable ASCII are recorded as three characters. */
 static bool fits_event(const char *group)
@@ -137,7 +44,7 @@ static const char *join(struct reader *reader, const char *attribute, const char
 
 /* Returns a copy of a row's cells with `group` in place of its two columns. */
 static const char **merge(struct reader *reader, const char **cells, uint32_t count,
-                          struct columns columns, const char *group)
+                          struct attribute_columns columns, const char *group)
 {
     const char **merged = reader_zalloc(reader, count, sizeof *merged);
     uint32_t to = 0;
@@ -155,7 +62,7 @@ struct rewritten {
 };
 
 static struct rewritten rewrite(struct reader *reader, const struct table *table,
-                                struct columns columns)
+                                struct attribute_columns columns)
 {
     const bool is_pair = columns.group != NO_COLUMN;
     const int labels = is_pair ? columns.group : columns.attribute;
@@ -170,7 +77,10 @@ static struct rewritten rewrite(struct reader *reader, const struct table *table
         const char *group = row == 0 ? "group" : join(reader, attribute, label);
 
         if (group == NULL) return (struct rewritten){.unnamed_line = copy.line};
-        if (row > 0 && !reader_word_in(group_titles, title) &&
+        /* The record of a failure must not call either label an attribute. */
+        if (columns.is_ambiguous && row > 0 && group != label)
+            group = reader_text(reader, "%s/%s", attribute, label);
+        if (row > 0 && !attribute_columns_declares_groups(title) &&
             free_text_in_guessed_label(title, label) &&
             free_text_in_guessed_label(attribute, label))
             to.text_column = title;
@@ -222,22 +132,45 @@ static bool is_unreadable(struct reader *as_written)
     return as_written->err != TALLY_OK;
 }
 
+/* Reads a table in which a row lacks a label or has too long a one, so that no group gets its
+ * attribute. That is right only if there is one attribute. */
+static void read_unnamed(struct reader *reader, const struct table *table, const char *suite,
+                         int attribute, uint32_t line)
+{
+    struct results *results = reader->results;
+    const char *cause =
+        reader_text(reader,
+                    "the groups cannot be named after their attributes, because "
+                    "row %u lacks a label or has too long a one; fill merged "
+                    "cells, and write each label as text",
+                    line);
+
+    if (attribute_columns_distinct(reader, table, attribute) < 2) {
+        reader_note(reader, "%s", cause);
+    } else if (!results->is_ambiguous) {
+        results->doubt = cause;
+        results->is_ambiguous = true;
+    }
+    table_read(reader, table, suite);
+}
+
 void attributes_read(struct reader *reader, const struct table *written, const char *suite)
 {
     const struct table plain = thousands_remove(reader, written), *table = &plain;
-    const struct columns columns = find_columns(table);
-    const bool applies = !reader->omits_attributes && columns.attribute != NO_COLUMN;
+    const struct attribute_columns columns = attribute_columns_find(reader, table);
+    const bool applies = columns.group != NO_COLUMN ||
+                         (columns.attribute != NO_COLUMN && !reader->omits_attributes);
     const struct rewritten merged =
         applies ? rewrite(reader, table, columns) : (struct rewritten){0};
 
     if (reader->err != TALLY_OK) return;
+    reader->results->doubt = columns.doubt;
+    reader->results->is_ambiguous = columns.is_ambiguous;
     if (merged.table.count == 0) {
-        if (merged.unnamed_line != 0 && columns.group != NO_COLUMN)
-            reader_note(reader,
-                        "the groups are not named after their attributes, because row %u "
-                        "lacks a label or has too long a one; fill merged cells",
-                        merged.unnamed_line);
-        table_read(reader, table, suite);
+        if (columns.group != NO_COLUMN)
+            read_unnamed(reader, table, suite, columns.attribute, merged.unnamed_line);
+        else
+            table_read(reader, table, suite);
         return;
     }
     struct results former = *reader->results, joined = former;
@@ -248,8 +181,9 @@ void attributes_read(struct reader *reader, const struct table *written, const c
     as_merged.lists_features = columns.group == NO_COLUMN;
     table_read(&as_written, table, suite);
     table_read(&as_merged, &merged.table, suite);
-    const bool renames = columns.group != NO_COLUMN && as_written.err == TALLY_OK &&
-                         as_merged.err == TALLY_OK && differ_only_in_groups(&former, &joined);
+    const bool renames = columns.group != NO_COLUMN && !reader->omits_attributes &&
+                         as_written.err == TALLY_OK && as_merged.err == TALLY_OK &&
+                         differ_only_in_groups(&former, &joined);
 
     for (uint32_t i = 0; i < joined.tasks_count; i++)
         joined.tasks[i].text_column = merged.text_column;
@@ -257,6 +191,10 @@ void attributes_read(struct reader *reader, const struct table *written, const c
     joined.needs_attributes = is_unreadable(&as_written);
     if (!renames && (!joined.needs_attributes ||
                      (as_merged.err != TALLY_OK && columns.group == NO_COLUMN))) {
+        if (columns.group != NO_COLUMN && columns.doubt == NULL &&
+            attribute_columns_distinct(reader, table, columns.attribute) > 1)
+            reader->results->doubt =
+                "the groups are not named after their attributes; " TABLE_ATTRIBUTES_ADVICE;
         table_read(reader, table, suite);
         return;
     }

@@ -153,6 +153,14 @@ void reader_fail(struct reader *reader, enum tally_err err, const char *format, 
     (void)printable(reader->results->why);
 }
 
+const char *reader_remark(struct reader *reader, const char *text)
+{
+    char copy[RESULTS_WHY_SIZE];
+
+    (void)snprintf(copy, sizeof copy, "%s", text);
+    return reader_text(reader, "%s", printable(copy));
+}
+
 void reader_note(struct reader *reader, const char *format, ...)
 {
     struct results *results = reader->results;
@@ -276,7 +284,8 @@ static void finish_task(struct reader *reader, struct results_task *task)
                         reader->select != NULL
                             ? "select each name once"
                             : "keep one, or tell them apart in a column named 'group', in "
-                              "which 'overall', 'all' and an empty cell mean the same");
+                              "which 'overall', 'all' and an empty cell mean the "
+                              "same; " TABLE_ATTRIBUTES_ADVICE);
     }
     task->digest_weak = hash_is_zero(&task->digest);
     if (task->digest_weak) hash_finish(&names, &task->digest);

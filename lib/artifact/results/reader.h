@@ -45,6 +45,8 @@ void *reader_zalloc(struct reader *reader, size_t count, size_t size);
 /* Format a string in the arena. It is cut at 1,023 bytes, which no name may have. */
 const char *reader_text(struct reader *reader, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Return a copy of `text` in printable ASCII, for a message that the caller gives. */
+const char *reader_remark(struct reader *reader, const char *text);
 /* Return whether `text` is one of the space-separated `words`, ignoring case. */
 bool reader_word_in(const char *words, const char *text);
 /* Find or add a task. The pointer is valid until the next call; NULL after an error. */
@@ -156,7 +158,6 @@ bool plain_has_form(struct elements document);
 /* Return why the members of a document show an incomplete run, or NULL. */
 const char *plain_why_incomplete(struct reader *reader, struct elements document);
 
-bool plain_is_count(const char *name);   /* of samples */
 bool plain_is_setting(const char *name); /* of the run, such as the seed */
 /* Parse a whole number from 0 on, which may be written as "12.0". */
 bool plain_whole_number(const char *written, uint64_t *ret_number);
@@ -190,6 +191,11 @@ void plain_add_members(struct reader *reader, const char *suite, struct elements
 const char *selector_name(struct reader *reader, const char **at);
 
 /* ---- tables ---------------------------------------------------------------------------- */
+
+/* It follows any advice to name a column "group", which alone could hide the attributes. */
+#define TABLE_ATTRIBUTES_ADVICE                                                                \
+    "if a column has names of attributes, such as sex or disabled, give it the title "         \
+    "'attribute', and give the column of their groups the title 'group'"
 
 /* Add the metrics of a long or wide table. Rows without a suite go to the task `suite`. */
 void table_read(struct reader *reader, const struct table *table, const char *suite);

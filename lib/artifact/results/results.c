@@ -201,6 +201,8 @@ static enum tally_err read_path(struct reader reader, const char *select_name)
         meant |= read_file(&reader, fd, (uint64_t)info.st_size);
     if (fd >= 0) (void)close(fd);
     reader_finish(&reader);
+    if (reader.err == TALLY_E_INVALID && ret_results->is_ambiguous)
+        (void)snprintf(ret_results->why, sizeof ret_results->why, "%s", ret_results->doubt);
     if (ret_results->has_other_encoding && !reader.allows_gaps) {
         meant |= reader.err == TALLY_OK;
         refuse_encoding(&reader);

@@ -80,8 +80,12 @@ struct results {
     bool names_adapters;        /* the tool would have named an adapter, had it loaded one */
     const char *choice;         /* why only one of the tasks is about the version, or NULL */
     bool certain;          /* it is a tool's file, or has "metrics", or "metric" and "value" */
-    bool needs_attributes; /* results_read_without_attributes() cannot read the file */
+    bool needs_attributes; /* release 0.6.0 could not read the file */
     bool was_unreadable;   /* release 0.7.0 refused its total or its thousands separators */
+    /* Why groups of different attributes may not be told apart, and the remedy; or NULL. They
+     * must then not be compared. */
+    const char *doubt;
+    bool is_ambiguous;       /* the doubt is so strong that only a failure may be recorded */
     bool has_other_encoding; /* it is not UTF-8 text; also set after an error */
     struct results_task *tasks;
     uint32_t tasks_count;          /* at least 1, unless the format is RESULTS_OTHER */
@@ -109,8 +113,9 @@ TALLY_NODISCARD enum tally_err results_read_selected(const char *path, const cha
                                                      const char *select_name,
                                                      struct arena *arena,
                                                      struct results *ret_results);
-/* The same, but a column of attributes does not become a part of the groups' names. The
- * server's drafts need that, because a retry with --once must equal the recorded event. */
+/* The same, but a column of attributes becomes a part of the groups' names only if the rows
+ * need it to differ. The server's drafts need that, because a retry with --once must equal the
+ * recorded event. */
 TALLY_NODISCARD enum tally_err results_read_without_attributes(const char *path,
                                                                const char *select,
                                                                const char *select_name,
@@ -124,6 +129,8 @@ TALLY_NODISCARD enum tally_err results_read_with_gaps(const char *path, const ch
                                                       bool omits_attributes,
                                                       struct arena *arena,
                                                       struct results *ret_results);
+/* Return whether a metric of this name is a number of samples. */
+bool plain_is_count(const char *name);
 /* Keep those metrics of one task, with all their groups, that `select` names. Does nothing if
  * it is NULL or has been applied. Errors, with `why`: TALLY_E_INVALID, TALLY_E_TOO_LARGE. */
 TALLY_NODISCARD enum tally_err results_narrow(struct results *results, uint32_t index,

@@ -534,8 +534,11 @@ static int find_column(const struct layout *layout, const char *names)
         if (!reader_word_in(names, header->cells[i])) continue;
         if (found != NO_COLUMN)
             reader_fail(layout->reader, TALLY_E_INVALID,
-                        "the columns '%s' and '%s' have the same meaning; remove one",
-                        header->cells[found], header->cells[i]);
+                        "the columns '%s' and '%s' have the same meaning; %s",
+                        header->cells[found], header->cells[i],
+                        names == group_titles ? TABLE_ATTRIBUTES_ADVICE
+                            "; otherwise name each column after its attribute"
+                                              : "remove one");
         found = (int)i;
     }
     return found;
@@ -724,7 +727,8 @@ static void find_wide_roles(struct layout *layout)
 
     if (!rows_differ(layout, layout->width))
         reader_fail(layout->reader, TALLY_E_INVALID,
-                    "several rows have the same label, or none; keep one row for each group, "
+                    "several rows have the same label, or none; " TABLE_ATTRIBUTES_ADVICE
+                    ". Otherwise keep one row for each group, "
                     "and fill merged cells. If the numbers in %s%.60s%s are labels, name that "
                     "column 'group'",
                     numbers == NULL ? "a column" : "'", numbers == NULL ? "" : numbers,
@@ -734,7 +738,8 @@ static void find_wide_roles(struct layout *layout)
                     "the whole numbers in the column '%.60s' are read as a metric; if they are "
                     "labels of groups, write them as text",
                     numbers);
-    note_spare_labels(layout);
+    /* Without a column of attributes, their groups would be compared. */
+    if (layout->reader->results->doubt == NULL) note_spare_labels(layout);
 }
 
 static void explain_ignored(struct layout *layout, int column)

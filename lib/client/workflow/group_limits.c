@@ -248,9 +248,11 @@ static enum tally_err judge(const struct work *work, bool *ret_misses)
                 (struct metric){value->metric.name, value->former_group, value->metric.value};
     }
     for (uint32_t i = 0; i < work->count; i++)
-        *ret_misses |= work->items[i].may_apply &&
-                       thresholds_judge(&(struct thresholds){1, &work->items[i].threshold},
-                                        &known, NULL, NULL) == THRESHOLD_MISSED;
+        *ret_misses |=
+            work->items[i].may_apply &&
+            (!values->is_ambiguous || work->items[i].threshold.kind != THRESHOLD_MAX_GAP) &&
+            thresholds_judge(&(struct thresholds){1, &work->items[i].threshold}, &known, NULL,
+                             NULL) == THRESHOLD_MISSED;
     return TALLY_OK;
 }
 

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "artifact/results/labels.h"
+#include "artifact/results/results.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/text/text.h"
@@ -98,7 +100,8 @@ static void group_attribute(const char *group, char to[NAME_SIZE])
     const char *equals = strchr(group, '=');
 
     to[0] = '\0';
-    if (equals == NULL || !is_title(group, equals)) return;
+    while (equals != NULL && !is_title(group, equals)) equals = strchr(equals + 1, '=');
+    if (equals == NULL) return;
     text_put(&text, "%.*s", (int)(equals - group), group);
     for (const char *next; (next = strchr(equals + 1, '=')) != NULL; equals = next) {
         const char *comma = memrchr(equals, ',', (size_t)(next - equals));
@@ -247,15 +250,65 @@ static enum tally_err refuse(const struct group_values *values, const struct req
 
 struct member {
     char attribute[NAME_SIZE];
+    const char *group;
     struct decimal value;
 };
 
 static int compare_members(const void *first, const void *second)
 {
     const struct member *a = first, *b = second;
-    const int order = strcmp(a->attribute, b->attribute);
+    const int order = strcasecmp(a->attribute, b->attribute);
 
     return order != 0 ? order : metric_number_compare(a->value, b->value);
+}
+
+/* Returns the number of samples of a group, or 0 if it is unknown. */
+static uint64_t samples_of(const struct group_values *values, const char *group)
+{
+    char number[METRIC_NUMBER_SIZE];
+
+    for (uint32_t i = 0; i < values->count; i++) {
+        const struct metric *metric = &values->items[i].metric;
+
+        if (strcmp(metric->group, group) == 0 && plain_is_count(metric->name))
+            return strtoull(metric_number_print(metric->value, number), NULL, 10);
+    }
+    return 0;
+}
+
+/* The groups of each further attribute count all samples once more. */
+static bool counts_samples_again(const struct group_values *values,
+                                 const struct member *members, uint32_t count)
+{
+    const uint64_t total = samples_of(values, "");
+    uint64_t sum = 0;
+
+    for (uint32_t i = 0; total > 0 && i < count; i++)
+        sum += samples_of(values, members[i].group);
+    return count >= 4 && sum > total && sum % total == 0;
+}
+
+/* Returns why the groups under one attribute's name cannot be compared, or NULL. */
+static const char *why_incomparable(const struct group_values *values,
+                                    const struct member *members, uint32_t count)
+{
+    const char *attribute = members[0].attribute;
+    const size_t skipped = attribute[0] == '\0' ? 0 : strlen(attribute) + 1;
+    const bool is_intersection = strchr(attribute, ',') != NULL;
+    struct labels labels = {};
+
+    if (count == 1)
+        return "has a group with no other to compare it with; add the other groups of its "
+               "attribute, and spell the attribute the same in each row";
+    for (uint32_t i = 0; !is_intersection && i < count; i++)
+        labels_add(&labels, members[i].group + skipped);
+    if (!is_intersection && labels_are_misnamed(&labels, attribute))
+        return "is a group, and not an attribute; name each group after its own attribute, as "
+               "in disabled=yes or sex=female,age=old";
+    if (labels_are_mixed(&labels, attribute) || counts_samples_again(values, members, count))
+        return "seems to have the groups of several attributes; name each group after its own, "
+               "as in sex=female and age=old, in a column 'group'";
+    return NULL;
 }
 
 /* Adds the gap or the ratio of each attribute, and the worst of them as the overall value.
@@ -272,17 +325,17 @@ static enum tally_err add_comparisons(struct group_values *values,
     for (uint32_t first = 0, end = 0; err == TALLY_OK && first < count; first = end) {
         const char *attribute = members[first].attribute;
 
-        while (end < count && strcmp(members[end].attribute, attribute) == 0) end++;
+        while (end < count && strcasecmp(members[end].attribute, attribute) == 0) end++;
         const struct decimal low = members[first].value, high = members[end - 1].value;
+        const char *cause = why_incomparable(values, members + first, end - first);
 
-        if (end - first == 1 || (!is_gap && (low.value < 0 || high.value == 0))) {
+        if (cause == NULL && !is_gap && (low.value < 0 || high.value == 0))
+            cause = "has a negative value or only zeros; derive the gap instead";
+        if (cause != NULL) {
             if (values->is_partial) continue;
             values->count = before;
             return refuse(values, request, attribute[0] == '\0' ? request->metric : attribute,
-                          end - first == 1
-                              ? "has a group with no other to compare it with; add the other "
-                                "groups of its attribute, or remove the row"
-                              : "has a negative value or only zeros; derive the gap instead");
+                          cause);
         }
         const struct decimal value = is_gap ? gap_of(low, high) : ratio_of(low, high);
 
@@ -306,6 +359,7 @@ static enum tally_err compare_groups(struct group_values *values, const struct r
         if (!is_measured(&values->items[i], request->metric) || metric->group[0] == '\0')
             continue;
         group_attribute(metric->group, members[filled].attribute);
+        members[filled].group = metric->group;
         members[filled++].value = metric->value;
     }
     qsort(members, count, sizeof *members, compare_members);
@@ -337,6 +391,10 @@ static enum tally_err derive(struct group_values *values, const char *name)
         return refuse(values, &request, lacking,
                       "lacks the metric, and could be the worst group; add its value, or name "
                       "the metrics with --select if this one does not apply there");
+    if (request.statistic >= STATISTIC_GAP && values->doubt != NULL)
+        return context_failf(values->context, values->is_failure ? TALLY_OK : TALLY_E_INVALID,
+                             "%s: cannot derive %s, because %s", values->path, name,
+                             values->doubt);
     if (request.statistic >= STATISTIC_GAP)
         return compare_groups(values, &request, range.count);
     const uint32_t extreme = request.statistic == STATISTIC_MIN ? range.low : range.high;

@@ -3,6 +3,7 @@
  *
  * A statistic is an ordinary metric with the name METRIC/STATISTIC. It is derived only if every
  * group has a value, and it is rounded only towards the worse side: a gap up, and a ratio down.
+ * Groups that seem to be of different attributes are not compared, however they are named.
  * Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY. One thread. */
 #ifndef WORKFLOW_GROUP_VALUES_H
 #define WORKFLOW_GROUP_VALUES_H
@@ -27,9 +28,11 @@ struct group_values {
     const struct command_context *context;
     const char *path; /* of the file, for messages */
     struct arena *arena;
-    bool is_failure;  /* a statistic that cannot be derived is then left out, with a note */
-    bool is_selected; /* the user has named the metrics */
-    bool is_partial;  /* statistics cover the groups that have values; they are not recorded */
+    bool is_failure;   /* a statistic that cannot be derived is then left out, with a note */
+    bool is_selected;  /* the user has named the metrics */
+    bool is_partial;   /* statistics cover the groups that have values; they are not recorded */
+    const char *doubt; /* as in struct results */
+    bool is_ambiguous; /* likewise */
     struct group_value *items;
     uint32_t count;
 };

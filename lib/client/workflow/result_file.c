@@ -331,8 +331,10 @@ static bool misses_threshold(struct report *copy)
     const enum prediction prediction = err == TALLY_OK ? predict(copy) : PREDICTION_NONE;
 
     if (prediction == PREDICTION_GOOD) return false;
-    /* To the ledger, a report that lacks a value is a breach, whatever its other values are. */
-    if (prediction == PREDICTION_BAD && !(file->is_monitoring && file->omits_faults))
+    /* To the ledger, a report that lacks a value is a breach, whatever its other values are.
+     * Its max_gap also compares groups whose attributes are in doubt. */
+    if (prediction == PREDICTION_BAD && !(file->is_monitoring && file->omits_faults) &&
+        !file->results.is_ambiguous)
         return true;
     const struct group_limits limits = result_limits_find(copy->run, file);
 

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "artifact/results/free_text.h"
+#include "base/scoped.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/command_context.h"
@@ -356,6 +357,9 @@ static enum tally_err select_task(struct result_values *values)
         (void)result_name_encode(values->task->incomplete, why);
         context_note(values->context, "%s is not a complete result: %s", values->path, why);
     }
+    if (results->is_ambiguous)
+        TRY(context_failf(values->context, fails(values) ? TALLY_OK : TALLY_E_INVALID, "%s: %s",
+                          values->path, results->doubt));
     err = results_narrow(results, index, values->select, values->arena);
     if (err == TALLY_OK) return err;
     return context_failf(values->context, err, "%s: %s", values->path, results->why);
@@ -659,6 +663,8 @@ enum tally_err result_values_metrics(struct result_values *values, json_t **ret_
     struct group_values read = {.context = values->context,
                                 .path = values->path,
                                 .arena = values->arena,
+                                .doubt = values->results.doubt,
+                                .is_ambiguous = values->results.is_ambiguous,
                                 .is_selected = values->select != NULL &&
                                                strcmp(values->select, ".") != 0 &&
                                                !values->results.is_selected};
