@@ -364,9 +364,10 @@ static void warn_of_kept(const struct sweep *sweep)
         if (names[0] != '\0' && documents_has(sweep->store, &entry->id) && kept++ < KEPT_SHOWN)
             context_note(context,
                          "warning: %s stays in the store, because record %llu names it too; to "
-                         "erase it there, run: tally erase request --subject=%s --target=%s",
+                         "erase it there, run: tally erase request --subject=%s --target=%s "
+                         "--commitments=%s",
                          names, (unsigned long long)entry->index, entry->subject,
-                         OUT_HEX(entry->event.bytes));
+                         OUT_HEX(entry->event.bytes), OUT_HEX(entry->id.hash.bytes));
     }
     if (kept > KEPT_SHOWN)
         context_note(context, "warning: %zu further documents keep erased content",

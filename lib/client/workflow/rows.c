@@ -851,16 +851,14 @@ static const struct workflow rows[] = {
              "erase execute "
              "--subject={subject} --method=destroyed",
      .summary = "request the destruction of data that is kept off the ledger",
-     .text = "The request covers the commitments of one event of the subject, such as the "
-             "files of --commit. From feature level 4 on, it can also cover a document that "
-             "the event names by its digest, and does so if the event has no commitments. To "
-             "choose the documents, list the files or their hashes with --commitments.",
+     .text = "A request covers documents of one event of the subject. If several events have "
+             "documents, the command lists them and records nothing. Select the event with "
+             "--target, or list the files or their hashes with --commitments. A document that "
+             "the event names by its digest can be erased from feature level 4 on.",
      .example = "--subject=dataset/loans-2025 --ground=consent-withdrawn --due=30d"},
     {.name = "erase execute",
      .type = EVENT_ERASURE_EXECUTED,
      .filled = "request commitments",
-     .answers_field = "request",
-     .answers = EVENT_ERASURE_REQUESTED,
      .find = find_requested,
      .summary = "record that the data of an erasure request was destroyed",
      .text =

@@ -117,11 +117,11 @@ def erasure_and_snapshots():
     before = set(files())
     write("people")
     annotate("b", "--file=people --commit=people --out=people.proof")
-    annotate("b", "--file=card")  # an event with a commitment is the preferred target
+    annotate("b", "--file=card")  # it is not erased
     check(Path("people.salt").exists() and len(files()) == len(before) + 3, "--commit")
     tally("snapshot save snapshot --with-documents", says="0 missing")
     shutil.copytree("snapshot", "old")
-    request("b")
+    request("b", "--commitments=people")
     tally("hold place --key=keys/auditor --hold=1 --scope=model/b --authority=court --order=card")
     execute("b", status=DENIED, says="held")
     check(len(files()) == len(before) + 3, "a denied erasure deleted something")

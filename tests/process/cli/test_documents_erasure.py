@@ -20,7 +20,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import Client, sandbox, serve, token
 from support import Result, check, good, run
 
-IO, SEED = 11, 7
+INVALID, NOT_FOUND, IO, SEED = 1, 7, 11, 7
 ADDRESS = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3)) + ":7700"
 GROUND = "--ground=no-purpose --due=1d"
 WAYS = ("folder", "server", "purge folder", "purge server", "purge hash", "access", "interrupted")
@@ -161,16 +161,62 @@ def a_named_copy_stays(client: Client) -> None:
     check(sha256(card) in stored(), "a document that an event names")
 
 
-def a_request_names_the_registration_that_it_omits(client: Client) -> None:
+def offered(line: str, option: str) -> list[str]:
+    """Return the choices of a command that must be refused."""
+    return re.findall(f"--{option}=[0-9a-f]{{64}}", tally(line, INVALID).err)
+
+
+def is_stored(text: str) -> bool:
+    return any(text.encode() in path.read_bytes() for path in stored().values())
+
+
+def a_request_does_not_guess_the_event(client: Client) -> None:
     subject = "model/scorer/version/both"
-    register(client, "both", {"README.md": b"Another card.", "withheld.txt": b"neither"})
-    tally(f"annotate --subject={subject} --kind=minutes --file=card --commit=card")
-    line = f"erase request --subject={subject} {GROUND} --draft"
-    default = tally(line, says="not the documents of the registration")
-    [option] = [word for word in default.err.split() if word.startswith("--target=")]
-    chosen = tally(f"{line} {option}")
-    check(option[-64:] in chosen.out and option[-64:] not in default.out, "the target is the same")
-    check("registration" not in chosen.err + tally(f"{line} --commitments=card").err, "a needless warning")
+    register(client, "both", {"prompt.txt": b"Answer as Erika.", "withheld.txt": b"neither"})
+    Path("review").write_text("Minutes of the review")
+    tally(f"annotate --subject={subject} --kind=minutes --file=review --commit=review")
+    line = f"erase request --subject={subject} {GROUND}"
+    registration, _ = offered(line, "target")
+    options = {"subject": subject, "ground": "no-purpose", "due": "1d"}
+    body = {"options": options, "event_id": "019b7a3e-5c00-7d41-8a55-000000000145"}
+    client.ask("/v1/commands/erase-request", body, status=400)
+    tally(f"{line} {registration}")
+    execute(subject, "documents")
+    check(not is_stored("Erika") and is_stored("Minutes of the review"), "another event was erased")
+    tally(f"{line} {registration}", NOT_FOUND)
+    tally(f"{line} --commitments=review")  # the file has a salted and a plain hash
+    execute(subject, "documents")
+    check(not is_stored("Minutes of the review"), "a copy of the listed file remains")
+
+    Path("twice").write_text("Attached, and committed later")
+    tally("annotate --subject=base/tiny-llama --kind=minutes --file=twice")
+    tally("annotate --subject=base/tiny-llama --kind=minutes --file=card --commit=twice")
+    line = f"erase request --subject=base/tiny-llama {GROUND} --commitments=twice"
+    for target in offered(line, "target"):
+        tally(f"{line} {target}")
+        execute("base/tiny-llama", "documents")
+    check(not is_stored("committed later"), "the file remains for another event")
+
+    tally("annotate --subject=model/scorer --kind=minutes --file=card")
+    tally(f"erase request --subject=model/scorer {GROUND}", INVALID, "subjects below it")
+
+
+def an_erasure_does_not_guess_the_documents() -> None:
+    tally("model create --model=other --owner=alice --risk-tier=low")
+    Path("findings").write_text("A report about Ida")
+    Path("objection").write_text("Ida objects")
+    tally("annotate --subject=model/other --kind=minutes --file=findings --commit=objection")
+    line = f"erase request --subject=model/other {GROUND}"
+    report, comment = offered(line, "commitments")
+    tally(f"{line} {report}")
+    erases = "erase execute --subject=model/other --with=bob,carol --method=destroyed --documents=documents"
+    tally(f"{erases} {comment}", NOT_FOUND)
+    tally(f"{line} {report},{comment[-64:]}")
+    _, both = offered(erases, "request")
+    tally(f"{erases} {both} {report}", says="stays open")
+    tally(erases)
+    check(not is_stored("Ida"), "the rest of a request was not executed")
+    tally(erases, NOT_FOUND)
 
 
 def only_a_verified_log_decides() -> None:
@@ -272,7 +318,8 @@ def main() -> None:
             a_named_copy_stays(client)
             a_waiting_registration_keeps_its_documents(client, url)
             a_note_goes_with_its_upload(address, url)
-            a_request_names_the_registration_that_it_omits(client)
+            a_request_does_not_guess_the_event(client)
+            an_erasure_does_not_guess_the_documents()
             only_a_verified_log_decides()
         a_signature_request_loses_its_comment(bearer)
 

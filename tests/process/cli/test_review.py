@@ -151,11 +151,11 @@ def unavailable(named):
 
 
 def committed_file():
-    """The card does not make the erasure of a version's only committed file ambiguous."""
+    """A committed file selects its event, although the version has a card too."""
     tally("annotate --key=alice --subject=model/scorer/version/1 --kind=minutes --file=why.md",
           "--commit=long.txt")  # fmt: skip
     tally("erase request --key=alice --subject=model/scorer/version/1 --due=30d",
-          "--ground=consent-withdrawn")  # fmt: skip
+          "--ground=consent-withdrawn --commitments=long.txt")  # fmt: skip
 
 
 def measured():

@@ -130,7 +130,7 @@ def emergency(story):
     story.by("deployer", "deploy retire --endpoint=scoring --emergency=1")
     story.by("approver", "pending", says="tally breakglass review --incident=incident/1")
     story.by("approver", "breakglass review --incident=1 --finding=justified --report=notes")
-    story.by("author", "erase request --subject=incident/1 --ground=no-purpose --due=30d",
+    story.by("author", "erase request --subject=incident/1 --commitments=notes --ground=no-purpose --due=30d",
              says="FILE.salt")
     story.by("author", "erase execute --subject=incident/1 --method=destroyed")
 

@@ -161,7 +161,7 @@ enum tally_err find_uses(struct workflow_run *run);
 
 /* The event that names the documents to be destroyed, and their hashes. */
 enum tally_err find_committed(struct workflow_run *run);
-/* The commitments that an erasure.requested event lists. */
+/* The only open erasure.requested event, and those of its documents that remain. */
 enum tally_err find_requested(struct workflow_run *run);
 /* The size and root of the log in the directory of --log. */
 enum tally_err find_exported(struct workflow_run *run);

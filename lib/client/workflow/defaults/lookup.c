@@ -12,6 +12,7 @@
 
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "formats/event/event_documents.h"
 #include "formats/event/event_values.h"
 
 /* ---- queries ----------------------------------------------------------------------------- */
@@ -261,6 +262,15 @@ static void put_evaluation(struct text *text, const struct event *event)
     }
 }
 
+static void put_documents(struct text *text, const struct event *event, struct arena *arena)
+{
+    struct event_documents named;
+
+    if (event_documents(event, arena, &named) != TALLY_OK) return;
+    for (uint32_t i = 0; i < named.count; i++)
+        text_put(text, "%s%s", i == 0 ? ", with the documents " : ", ", named.items[i].role);
+}
+
 enum tally_err find_choose(struct workflow_run *run, const struct find_choice *choice,
                            const char *option, const char *nothing)
 {
@@ -282,6 +292,8 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
         const char *cause = event_value_text(event->bytes, "cause", run->arena);
 
         if (cause != NULL) text_put(&text, ", for %s", cause);
+        if (run->row != nullptr && run->row->type == EVENT_ERASURE_REQUESTED)
+            put_documents(&text, event, run->arena);
         context_note(run->context, "--%s=%s: %s%s%s by %s at %s%s", option,
                      OUT_HEX(event->hash.bytes), event_type_name(event->type),
                      environment[0] == '\0' ? "" : " for ", environment,

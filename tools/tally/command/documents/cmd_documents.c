@@ -411,8 +411,9 @@ static enum tally_err purge_named(struct cli *cli, struct erasing *erasing, cons
     if (present && entry != NULL && !entry->erased)
         return cli_failf(cli, TALLY_E_CONFLICT,
                          "record %llu names this document, so it is not deleted; start with: "
-                         "tally erase request --subject=%s",
-                         (unsigned long long)entry->index, entry->subject);
+                         "tally erase request --subject=%s --commitments=%s",
+                         (unsigned long long)entry->index, entry->subject,
+                         OUT_HEX(entry->id.hash.bytes));
     struct erasing one = {{remote ? own : store, own},
                           inventory,
                           .only = &id.hash,
