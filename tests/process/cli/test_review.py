@@ -155,7 +155,7 @@ def committed_file():
     tally("annotate --key=alice --subject=model/scorer/version/1 --kind=minutes --file=why.md",
           "--commit=long.txt")  # fmt: skip
     tally("erase request --key=alice --subject=model/scorer/version/1 --due=30d",
-          "--ground=consent-withdrawn --commitments=long.txt")  # fmt: skip
+          "--ground=consent-withdrawn", "--commitments=long.txt")  # fmt: skip
 
 
 def measured():

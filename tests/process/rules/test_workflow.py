@@ -129,7 +129,8 @@ def emergency(story):
              "--review-due=1d")
     story.by("deployer", "deploy retire --endpoint=scoring --emergency=1")
     story.by("approver", "pending", says="tally breakglass review --incident=incident/1")
-    story.by("approver", "breakglass review --incident=1 --finding=justified --report=notes")
+    story.write("review", "the access was needed")
+    story.by("approver", "breakglass review --incident=1 --finding=justified --report=review")
     story.by("author", "erase request --subject=incident/1 --commitments=notes --ground=no-purpose --due=30d",
              says="FILE.salt")
     story.by("author", "erase execute --subject=incident/1 --method=destroyed")
