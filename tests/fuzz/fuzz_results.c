@@ -6,6 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "artifact/results/check_repeat.h"
 #include "artifact/results/data_check.h"
 #include "artifact/results/results.h"
 #include "base/assert.h"
@@ -41,6 +42,13 @@ static void check_data_check(struct bytes file, struct arena *arena)
     ASSERT(event_segment_valid(check.tool));
     ASSERT((check.result == DATA_CHECK_FAILED) == (check.failed > 0));
     ASSERT((check.result == DATA_CHECK_INCONCLUSIVE) == (check.why != NULL));
+    if (check.result == DATA_CHECK_FAILED) {
+        char name[LIMIT_NAME_SIZE + 1];
+
+        check_repeat_name(&check, name);
+        ASSERT(event_segment_valid(name));
+        (void)check_repeat_by_name(&check, name);
+    }
     if (check.result != DATA_CHECK_PASSED) return;
     ASSERT(check.passed + check.warned > 0);
     ASSERT(check.not_run == 0);

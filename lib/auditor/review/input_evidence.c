@@ -6,6 +6,7 @@
 
 #include "auditor/review/dossier_json.h"
 #include "auditor/review/dossier_work.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "client/read/releases.h"
 #include "formats/event/event_documents.h"
@@ -133,6 +134,81 @@ enum tally_err input_evidence_read(struct records records, const char *subject,
         list_if_current(&listing, &history.events[i - 1]);
     region_close(listing.scratch);
     if (err == TALLY_OK) *ret_evidence = listing.evidence;
+    return err;
+}
+
+/* ---- the failed checks of one data set ---- */
+
+static struct listed *listed_check(struct listing *listing, const char *recorder,
+                                   const struct event *event)
+{
+    const char *key = region_printf(listing->scratch, "%s %s", recorder, event->judged.check);
+
+    return REGION_MAP_PUT(listing->scratch, &listing->listed, key);
+}
+
+/* The history has all attestations from the record `whole_from` on. */
+static void list_failed_checks(struct listing *listing, const struct history *history,
+                               const char *recorder, uint64_t whole_from,
+                               struct failed_checks *checks)
+{
+    for (uint32_t i = history->count; i > 0; i--) {
+        const struct event *event = &history->events[i - 1].event;
+
+        if (!event_checks_data(event)) continue;
+        const bool counts = MAP_GET(&listing->ended, OUT_HEX(event->hash.bytes)) == NULL;
+
+        if (counts && event->judged.result == RESULT_PASSED)
+            listed_check(listing, event->actor, event)->has_decisive = true;
+        if (event->judged.result != RESULT_FAILED) continue;
+        const struct failed_check check = {
+            .name = region_strdup(listing->region, event->judged.check),
+            .digest = document_of_attestation(event, listing->scratch),
+            .is_open = counts && !listed_check(listing, event->actor, event)->has_decisive &&
+                       !listed_check(listing, recorder, event)->has_decisive,
+            .is_certain = history->events[i - 1].index >= whole_from};
+
+        REGION_APPEND(listing->region, checks->items, checks->count, check);
+    }
+}
+
+static enum tally_err read_failed_checks(struct listing *listing, struct records records,
+                                         const char *subject, const char *recorder,
+                                         struct failed_checks *checks)
+{
+    const struct history_search failures = {.subject = subject,
+                                            .types = SEARCH_TYPES(EVENT_ATTESTATION_ATTACHED),
+                                            .terms = SEARCH_TERM(term_of_text(TERM_FAILED))};
+    struct history failed = {0}, history = {0};
+    bool is_cut = false;
+
+    TRY(records_add(records, &failures, RECORDS_SCAN_MAX, &failed, &checks->is_partial));
+    if (failed.count == 0) return TALLY_OK;
+    const struct history_search later = {
+        .subject = subject, .types = failures.types, .from = failed.events[0].index};
+
+    TRY(records_add(records, &later, RECORDS_SCAN_MAX, &history, &is_cut));
+    const uint64_t whole_from = is_cut ? history.events[0].index : 0;
+
+    if (is_cut) TRY(records_add(records, &failures, RECORDS_SCAN_MAX, &history, NULL));
+    if (history.count > 0) TRY(find_ended(listing, records, subject, &history));
+    list_failed_checks(listing, &history, recorder, whole_from, checks);
+    return TALLY_OK;
+}
+
+enum tally_err input_evidence_failed_checks(struct records records, const char *subject,
+                                            const char *recorder, struct region *region,
+                                            struct failed_checks *ret_checks)
+{
+    struct listing listing = {.region = region, .scratch = region_open()};
+    struct failed_checks checks = {0};
+
+    records.arena = region_arena(listing.scratch);
+    const enum tally_err err =
+        read_failed_checks(&listing, records, subject, recorder, &checks);
+
+    region_close(listing.scratch);
+    if (err == TALLY_OK) *ret_checks = checks;
     return err;
 }
 

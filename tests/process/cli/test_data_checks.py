@@ -19,13 +19,20 @@ from support import SOURCE, Result, check, run
 
 FILES = Path(SOURCE, "tests/results/data_checks")
 EXPECTED = {
-    "dbt-build": "passed",
-    "dbt-passed": "passed",
-    "dbt-selected": "passed",
+    **{
+        f"{release}-{name}": result
+        for release in ("dbt", "dbt2")
+        for result, names in {
+            "passed": ("build", "passed", "selected", "added-test", "other-target"),
+            "failed": ("failed", "build-failed", "missing-column"),
+            "inconclusive": ("empty",),
+        }.items()
+        for name in names
+    },
+    "dbt-weakened": "passed",
     "dbt-warned": "passed",
-    "dbt-failed": "failed",
+    "dbt-failed-twice": "failed",
     "dbt-compile": "inconclusive",
-    "dbt-empty": "inconclusive",
     "dbt-error": "inconclusive",
     "dbt-model-error": "inconclusive",
     "dbt-nothing-selected": "inconclusive",
@@ -38,7 +45,16 @@ EXPECTED = {
     "gx-warned": "failed",
     "gx-failed-described": "failed",
     "gx-error-described": "failed",
-    "gx-error": "inconclusive",
+    "gx-error": "failed",
+    "gx-missing-column": "failed",
+    "gx-train-failed": "failed",
+    "gx-train-passed": "passed",
+    "gx-test-passed": "passed",
+    "gx-added-test": "passed",
+    "gx-row-dropped": "passed",
+    "gx-other-split": "passed",
+    "gx-other-table": "passed",
+    "gx-exception": "inconclusive",
     "gx-no-expectations": "inconclusive",
     "gx-no-rows": "inconclusive",
 }
@@ -108,6 +124,9 @@ def doubtful_files_never_pass() -> None:
 
     cases: list[tuple[str, Callable[[Any], object], str]] = [
         ("dbt-passed", newer_schema, "inconclusive"),
+        ("dbt-empty", lambda file: file.update(args={"which": "build"}), "inconclusive"),  # as dbt 2.0.8 writes it
+        ("dbt-build", lambda file: file["results"][0].update(status="reused"), "passed"),
+        ("dbt-passed", lambda file: file["results"][0].update(status="reused"), "inconclusive"),
         ("dbt-failed", newer_schema, "failed"),
         ("dbt-passed", lambda file: file["results"][0].update(status="novel"), "inconclusive"),
         ("dbt-passed", lambda file: file["results"].append(None), "inconclusive"),
@@ -140,12 +159,13 @@ def other_files_and_subjects_are_refused() -> None:
 
 def other_tests_have_another_name() -> None:
     def name_of(name: str, options: str = "") -> str:
-        return str(attest(name, options=options)["attestation"]["check"])
+        return str(attest(name, "names", options)["attestation"]["check"])
 
-    check(name_of("dbt-failed") == name_of("dbt-build") == "dbt" != name_of("dbt-selected"), "dbt's names")
+    register_data("names")
+    check(name_of("dbt-passed") == name_of("dbt-build") == "dbt" != name_of("dbt-selected"), "dbt's names")
     check(name_of("dbt-selected", "--check=nightly") == "nightly", "--check is ignored")
     check(name_of("gx-stored") == "customers", "the suite's name is not used")
-    check(name_of("gx-failed-described") == name_of("gx-checkpoint") != name_of("gx-error-described"), "described")
+    check(name_of("gx-checkpoint").startswith("expectations-"), "described")
     names = set()
     for suite in "My suite", "my suite", "..", "é" * 80:
         names.add(name_of(edited("gx-passed", lambda file, suite=suite: file.update(suite_name=suite))))  # type: ignore[misc]
@@ -161,8 +181,10 @@ def a_failure_names_the_users_and_reaches_the_review() -> None:
     register(14, "--merges=scorer/11")
     tally("request scorer/11 --key=alice --environment=production")
     users = [f"model/scorer/version/{number}" for number in (14, 12, 11)]
-    check(attest("dbt-failed", "loans")["used_by"] == {"versions": users, "cut": False}, "other users")
-    said = tally("attest --key=alice --subject=dataset/loans dbt-failed.json", "failed the check 'dbt'", *users).out
+    failure = attest("dbt-failed", "loans")
+    name = failure["attestation"]["check"]
+    check(failure["used_by"] == {"versions": users, "cut": False}, "other users")
+    said = tally("attest --key=alice --subject=dataset/loans dbt-failed.json", f"failed the check '{name}'", *users).out
     check("version/13" not in said, said)
 
     Path("sheet.md").write_text("Loans of 2025\n")
@@ -172,8 +194,8 @@ def a_failure_names_the_users_and_reaches_the_review() -> None:
     attest("dbt-run", "loans")
     attest("dbt-passed", "loans", key="carol")
     for command in "pending scorer/11", "show scorer/11", "show dataset/loans":
-        tally(command, "data_quality dbt: failed, by ", "data_sheet: unsigned", "dpia: unsigned")
-    tally("pending scorer/11", "recorded that the data set loans failed the check dbt")
+        tally(command, f"data_quality {name}: failed, by ", "data_sheet: unsigned", "dpia: unsigned")
+    tally("pending scorer/11", f"recorded that the data set loans failed the check {name}")
     request = tally("pending scorer/11 --json").json()["requests"][0]
     concerned = [one["subject"] for one in request["concerns"] if one["kind"] == "failed_data_check"]
     check(concerned == ["dataset/loans"], request["concerns"])
@@ -181,8 +203,8 @@ def a_failure_names_the_users_and_reaches_the_review() -> None:
     check(request["facts"]["data"][0]["evidence"][0]["digest"] == digest, request["facts"])
 
     attest("dbt-passed", "loans")
-    listed = [one for one in evidence("loans") if one[0] == "dbt"]
-    check(listed == [("dbt", "passed", "alice"), ("dbt", "passed", "carol")], listed)
+    listed = [one for one in evidence("loans") if one[0] == name]
+    check(listed == [(name, "passed", "alice"), (name, "passed", "carol")], listed)
     check("failed_data_check" not in tally("pending scorer/11 --json").out, "the concern outlasts the failure")
     tally(said[said.index("dataset quarantine") :].splitlines()[0] + " --key=alice")
     tally("show dataset/loans", "in quarantine")
@@ -193,7 +215,8 @@ def a_retracted_failure_is_not_listed() -> None:
     tally("attest --key=alice --subject=dataset/rates gx-failed.json", "no version names these data")
     attest("dbt-failed", "rates")
     retract_newest("rates")
-    check(evidence("rates") == [("customers", "failed", "alice")], "the retracted failure is listed")
+    listed = [(name.split(".")[0], result) for name, result, _ in evidence("rates")]
+    check(listed == [("customers", "failed")], "the retracted failure is listed")
     tally("show dataset/nothing", "not registered", fails=True)
 
 
@@ -203,7 +226,7 @@ def a_distant_failure_is_listed() -> None:
         register_data(f"day{day}", f"--derived-from=day{day - 1}")
     register(15, "--trained-on=day69")
     check(attest("dbt-failed", "day1")["used_by"]["versions"] == ["model/scorer/version/15"], "the user is missing")
-    tally("show scorer/15", "dataset/day1, not stopped", "data_quality dbt: failed")
+    tally("show scorer/15", "dataset/day1, not stopped", "data_quality dbt.", ": failed")
 
 
 def a_credential_does_not_prevent_a_failure() -> None:

@@ -406,12 +406,14 @@ def data_evidence(pages, ledger):
     ledger.record("tester", "attest", ledger.write("sheet", "New data"), subject="dataset/new", kind="data-sheet")
     ledger.publish()
     pages.open("subject/dataset%2Fnew", "Quality check dbt")
-    shown = list(zip(pages.texts("#evidence h3"), pages.texts("#evidence .badge"), strict=True))
+    titles = [title.split(".")[0] for title in pages.texts("#evidence h3")]
+    shown = list(zip(titles, pages.texts("#evidence .badge"), strict=True))
     expected = [
         ("Quality check dbt", "Failed"),
         ("Data sheet", "Unsigned"),
         ("Quality check customers", "Passed"),
         ("Quality check dbt", "Inconclusive"),
+        ("Quality check dbt", "Passed"),
     ]
     check(shown == expected, shown)
     pages.open("review/scorer/5/production", "failed the check dbt", "Data sheet")

@@ -317,7 +317,7 @@ def check_types(messages):
     links = {m["link"] for m in of_type(messages, "deadline")}
     check("https://tally.example/a/#/subject/recipe%2Fauto" in links, links)
     [breach], [failure, of_data], [denial] = (of_type(messages, t) for t in ("breach", "failure", "denial"))
-    check("`dataset/loans` failed the check `dbt`" in of_data["text"], of_data)
+    check("`dataset/loans` failed the check `dbt." in of_data["text"], of_data)
     check("psi is 0.3, but must be at most 0.2" in breach["text"], breach)
     check("accuracy is 0.5" in failure["data"]["missed_threshold"], failure)
     check("`model/x`" in denial["text"] and "principal/carol" in denial["text"], denial)

@@ -269,6 +269,17 @@ enum tally_err options_open_attempt(struct cli *cli, uint32_t skip, struct submi
     return submit_open(cli->output, &options, ret_submit);
 }
 
+enum tally_err options_open_step(struct cli *cli, struct submit *ret_submit)
+{
+    struct submit_options options = submit_options_of(cli);
+
+    options.is_step = true;
+    options.ack = "committed";
+    options.receipt_file = NULL;
+    options.names_out = false;
+    return submit_open(cli->output, &options, ret_submit);
+}
+
 enum tally_err options_open_quiet(struct cli *cli, const char *subject, enum event_type type,
                                   uint32_t skip, struct submit *ret_submit)
 {

@@ -71,6 +71,8 @@ TALLY_NODISCARD enum tally_err options_open_submit(struct cli *cli, struct submi
  * `skip` times. */
 TALLY_NODISCARD enum tally_err options_open_attempt(struct cli *cli, uint32_t skip,
                                                     struct submit *ret_submit);
+/* The same for a further event of a command, which gets no receipt and prints no result. */
+TALLY_NODISCARD enum tally_err options_open_step(struct cli *cli, struct submit *ret_submit);
 /* Both steps and submit_ledger(), for a command that prints its own success. */
 TALLY_NODISCARD enum tally_err options_open_quiet(struct cli *cli, const char *subject,
                                                   enum event_type type, uint32_t skip,

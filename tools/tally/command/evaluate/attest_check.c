@@ -2,15 +2,15 @@
 
 #include <inttypes.h>
 #include <jansson.h>
-#include <stdio.h>
 
-#include "base/count.h"
 #include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "client/workflow/defaults/defaults.h"
 #include "formats/event/event_types.h"
 #include "formats/event/feature.h"
 #include "output/out.h"
+
+enum { FAILURES_MAX = 10 }; /* that are named */
 
 static const struct {
     const char *word, *name;
@@ -44,7 +44,6 @@ enum tally_err attest_check_read(struct cli *cli, struct bytes document,
         return TALLY_OK;
     }
     view->kind = ATTEST_DATA_QUALITY;
-    if (name != NULL) (void)snprintf(ret_check->name, sizeof ret_check->name, "%s", name);
     return TALLY_OK;
 }
 
@@ -73,10 +72,11 @@ enum tally_err attest_check_require_level(struct workflow_run *run)
     return find_require_level(run, FEATURE_LEVEL(FEATURE_INPUT_EVIDENCE), "kind=data-quality");
 }
 
-void attest_check_complete(struct cli *cli, const struct data_check *check, json_t *payload,
+void attest_check_complete(struct cli *cli, const struct data_check *check,
+                           const struct check_names *names, json_t *payload,
                            struct submit *submit)
 {
-    out_set_text(payload, "check", check->name);
+    out_set_text(payload, "check", names->current);
     out_set_text(payload, "result", results[check->result].name);
     if (check->result != DATA_CHECK_FAILED) return;
     submit->next = region_printf(
@@ -88,14 +88,24 @@ void attest_check_complete(struct cli *cli, const struct data_check *check, json
 
 /* ---- output ---- */
 
-static size_t count_named_failures(const struct data_check *check)
+/* Returns their number. */
+static size_t name_failures(const struct data_check *check, const char *ret_names[FAILURES_MAX])
 {
-    return (size_t)min_u64(check->failed, DATA_CHECK_FAILURES_MAX);
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < check->tests_count && count < FAILURES_MAX; i++)
+        if (check->tests[i].status == DATA_TEST_FAILED)
+            ret_names[count++] = check->tests[i].name;
+    return count;
 }
 
-void attest_check_print(struct output *output, const struct data_check *check)
+void attest_check_print(struct output *output, const struct data_check *check,
+                        const struct check_names *names)
 {
-    out_line(output, "check", "%s, by %s", check->name, check->tool);
+    const char *failures[FAILURES_MAX];
+    const size_t failures_count = name_failures(check, failures);
+
+    out_line(output, "check", "%s, by %s", names->current, check->tool);
     if (check->why == NULL)
         out_line(output, "result", "%s", results[check->result].word);
     else
@@ -104,14 +114,20 @@ void attest_check_print(struct output *output, const struct data_check *check)
              "%" PRIu32 " passed, %" PRIu32 " warned, %" PRIu32 " failed, %" PRIu32
              " without a result",
              check->passed, check->warned, check->failed, check->not_run);
-    for (size_t i = 0; i < count_named_failures(check); i++)
-        out_line(output, "failed", "%s", check->failures[i]);
+    for (size_t i = 0; i < failures_count; i++) out_line(output, "failed", "%s", failures[i]);
+    for (size_t i = 0; i < names->repeated.count; i++)
+        out_line(output, "repeats", "the tests that failed in the check %s",
+                 names->repeated.items[i]);
     out_line(output, "unchecked", "whether the tests ran on the files of this data set");
 }
 
-void attest_check_put_json(json_t *object, const struct data_check *check)
+void attest_check_put_json(json_t *object, const struct data_check *check,
+                           const struct check_names *names)
 {
-    out_set_text(object, "check", check->name);
+    const char *failures[FAILURES_MAX];
+    const size_t failures_count = name_failures(check, failures);
+
+    out_set_text(object, "check", names->current);
     out_set_text(object, "tool", check->tool);
     out_set_text(object, "result", results[check->result].word);
     out_set_text(object, "why", check->why);
@@ -119,5 +135,7 @@ void attest_check_put_json(json_t *object, const struct data_check *check)
                  out_json_number(check->passed), "warned", out_json_number(check->warned),
                  "failed", out_json_number(check->failed), "not_run",
                  out_json_number(check->not_run));
-    out_put(object, "failures", out_json_texts(check->failures, count_named_failures(check)));
+    out_put(object, "failures", out_json_texts(failures, failures_count));
+    out_put(object, "repeats", out_json_texts(names->repeated.items, names->repeated.count));
+    out_put(object, "leaves_failed", out_json_texts(names->left.items, names->left.count));
 }

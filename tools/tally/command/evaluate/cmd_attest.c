@@ -22,6 +22,7 @@
 #include "base/assert.h"
 #include "base/os/file.h"
 #include "base/text/leak.h"
+#include "base/text/text.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/register/data_files.h"
 #include "client/workflow/register/folder.h"
@@ -53,7 +54,8 @@ struct attest_found {
     bool has_directory;
     struct tally_manifest manifest;
     struct compared compared;
-    struct data_check check; /* set if is_check() */
+    struct data_check check;  /* set if is_check() */
+    struct check_names names; /* likewise */
 };
 
 enum { LISTED_MAX = 10 };
@@ -134,7 +136,7 @@ static void print_result(struct output *output, const void *details)
         out_line(output, "predicate", "%s", found->view.statement.predicate);
     out_line(output, "digest", "%s", OUT_HEX(found->view.digest.bytes));
     if (is_check(found)) {
-        attest_check_print(output, &found->check);
+        attest_check_print(output, &found->check, &found->names);
         return;
     }
     out_line(output, "verdict", "%s", verdicts[found->verdict].word);
@@ -230,7 +232,7 @@ static json_t *json_result(const struct attest_found *found)
         out_put(object, "signers", json_signers(&found->result));
     }
     if (found->verdict == ATTEST_FAILED) out_put(object, "why", json_string(found->why.text));
-    if (is_check(found)) attest_check_put_json(object, &found->check);
+    if (is_check(found)) attest_check_put_json(object, &found->check, &found->names);
     return json_pack("{s:o}", "attestation", object);
 }
 
@@ -570,7 +572,8 @@ static enum tally_err append_event(struct cli *cli, struct submit_workflow *made
         out_put(payload, "trust_digest", out_json_hash(found->trust_digest.bytes));
     if (subject.has_root) out_put(payload, "manifest_root", out_json_hash(subject.root.bytes));
     out_set_text(payload, "predicate", found->view.statement.predicate);
-    if (is_check(found)) attest_check_complete(cli, &found->check, payload, submit);
+    if (is_check(found))
+        attest_check_complete(cli, &found->check, &found->names, payload, submit);
     err = signers_draft(submit, EVENT_ATTESTATION_ATTACHED,
                         json_pack("{s:s, s:o}", "subject", cli_text(cli, "subject"),
                                   "attestation_attached", payload));
@@ -579,6 +582,28 @@ static enum tally_err append_event(struct cli *cli, struct submit_workflow *made
     submit->details = found;
     submit->extra = cli_keep(cli, json_result(found));
     return submit->extra == NULL ? cli_fail(cli, TALLY_E_NO_MEMORY, NULL) : submit_send(submit);
+}
+
+/* An event has one name, so a pass that repeats several failed checks needs further events. */
+static enum tally_err append_further_passes(struct cli *cli, struct attest_found *found)
+{
+    const char *first = found->names.current;
+
+    for (size_t i = 0; i < found->names.repeated.count && !cli_flag(cli, "dry-run"); i++) {
+        struct submit_workflow made = {.run = {.context = &cli->context, .arena = cli->arena}};
+
+        found->names.current = found->names.repeated.items[i];
+        if (text_same(found->names.current, first)) continue;
+        enum tally_err err = options_open_step(cli, &made.submit);
+
+        if (err == TALLY_OK) err = append_event(cli, &made, found);
+        submit_workflow_close(&made);
+        if (err == TALLY_OK) continue;
+        cli_note(cli, "the pass may not be recorded for the check %s; run the command again",
+                 found->names.current);
+        return err;
+    }
+    return TALLY_OK;
 }
 
 static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_workflow *made)
@@ -596,10 +621,12 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_work
     if (err == TALLY_OK) err = compare_files(cli, &found);
     if (err == TALLY_OK) lower_verdict(cli, &found);
     ASSERT(err != TALLY_OK || found.verdict != ATTEST_VERIFIED || found.has_directory);
+    if (err == TALLY_OK && is_check(&found))
+        err = check_names_choose(cli, made, &found.check, &found.view.digest, &found.names);
     if (err == TALLY_OK) err = append_event(cli, made, &found);
     tally_manifest_free(&found.manifest);
     submit_workflow_close(made);
-    return err;
+    return err == TALLY_OK ? append_further_passes(cli, &found) : err;
 }
 
 static enum tally_err run(struct cli *cli)
@@ -640,8 +667,8 @@ static const struct cli_option options[] = {
                 "kind of document, if it cannot be detected from FILE: model-card, data-sheet, "
                 "dpia, ..."),
     OPTION_TEXT("check", "NAME",
-                "name of a data quality check (default: derived from FILE); only a pass of the "
-                "same name ends its failure"),
+                "name of a data quality check (default: derived from FILE); a pass ends the "
+                "failures of that name, whichever tests it ran"),
     OPTION_TEXT("public-key", "PEM", "public key to verify the signature with"),
     OPTION_TEXT("root", "PEM", "root certificate that the signer's certificate must chain to"),
     OPTION_TEXT("identity", "NAME",
@@ -702,7 +729,8 @@ const struct cli_command command_attest = {
         "For a data set, FILE can be dbt's run_results.json or a validation result of Great "
         "Expectations. The command records that the check passed, failed or was inconclusive, "
         "and the exit status is 0 for all three. After a failure it names the versions that "
-        "use the data. A failure stops none of them; 'tally dataset quarantine' does.\n\n"
+        "use the data. A failure stops none of them; 'tally dataset quarantine' does. A "
+        "pass ends a failure only if it ran the failed tests on the same data.\n\n"
         "With --dir, the command compares the files that the statement lists with DIR. It "
         "supports SHA-2, SHA-3, BLAKE2 and BLAKE3 digests, of whole files or of pieces. DIR "
         "must be the artifact that was registered for the subject. The attestation is refused "
