@@ -2,6 +2,7 @@
 
 import json
 import socket
+import time
 import urllib.parse
 from collections.abc import Iterator
 from pathlib import Path
@@ -56,6 +57,20 @@ def test_an_outage_delays_a_version_with_its_result_and_its_stop(
         assert ledger.document(digest(report.read_text())) == report.read_bytes()
         with pytest.raises(InvalidError, match="only an outbox"):
             ledger.record(result)
+
+
+def test_a_draft_does_not_wait_for_the_whole_timeout(
+    cluster: Cluster, nowhere: str, tmp_path: Path
+) -> None:
+    own = {"key": cluster.key("author"), "outbox": tmp_path / "outbox"}
+    result = {"category": "quality", "report": {"suite": "s", "tests": "t", "metrics": {"a": 1}}}
+    with tally_ledger.connect(**own) as ledger:
+        ledger.draft("evaluate", "scorer/1", **result)
+    with tally_ledger.connect(nowhere, **own, timeout=60) as ledger:
+        began = time.monotonic()
+        ledger.post(ledger.draft("evaluate", "scorer/1", **result))
+        assert time.monotonic() - began < 30
+        assert ledger.waiting().events == 1
 
 
 def test_a_denial_is_kept_until_it_is_seen(

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from ._dry_run import DryRun
     from ._options import Option
     from ._receipt import Receipt
+    from ._reports import Report
 
 #: The name of a command for `Ledger.command()` and `Ledger.draft()`. It is an ordinary string at
 #: run time. Annotate a variable with this type, so that a type checker accepts it as a name.
@@ -115,7 +116,11 @@ class Commanding(Protocol):
     ) -> Receipt | DryRun: ...
     @overload
     def __call__(
-        self, name: Command, folder: str | os.PathLike[str] | None = None, /, **options: Option
+        self,
+        name: Command,
+        folder: str | os.PathLike[str] | None = None,
+        /,
+        **options: Option | Report,
     ) -> Receipt: ...
 
 
@@ -136,7 +141,11 @@ class AwaitedCommanding(Protocol):
     ) -> Awaitable[Receipt | DryRun]: ...
     @overload
     def __call__(
-        self, name: Command, folder: str | os.PathLike[str] | None = None, /, **options: Option
+        self,
+        name: Command,
+        folder: str | os.PathLike[str] | None = None,
+        /,
+        **options: Option | Report,
     ) -> Awaitable[Receipt]: ...
 
 

@@ -13,27 +13,23 @@ from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
 from . import _companions, _decision, _deployments, _forms, _recording
 from ._address import default_address, is_server
-from ._artifacts import digest_options, keep_path
+from ._arguments import prepared
 from ._calls import ask, call, chars, closing, enter_network, setting, text, waits
 from ._command_types import Command, commands
 from ._documents import Store
 from ._dry_run import DryRun, dry_run_of, records
 from ._files import rereadable
-from ._folder import Files, Folder, Progress, Resolved, manifest_root
+from ._folder import Files, Folder, Progress, Resolved
 from ._gate import Decision, ExpiryWarnings, Gate, milliseconds
-from ._hosted import hosted_root
-from ._locations import localised, set_source
+from ._locations import set_source
 from ._numbers import json_bytes, plain, seconds
 from ._options import Option, is_given, option
 from ._pages import Closure, Cursor, Pages
 from ._present import Answer, Question, is_root, refusal
 from ._present import subject as subject_of
 from ._receipt import Receipt, last_trusted, verify
-from ._reports import Report, as_file
-from ._runs import producer
 from ._seeds import hides_seeds
 from ._service import Event, Posted, Service, Waiting, hash_bytes
-from ._settings import settings_file
 from ._signers import EncryptedKey, Key, Meant, Signer, Signers
 from ._status import Status, status_of
 from ._tally import ffi, lib
@@ -51,6 +47,8 @@ if TYPE_CHECKING:
     from types import EllipsisType
 
     from typing_extensions import Self
+
+    from ._reports import Report
 
 T = TypeVar("T")
 log = logging.getLogger("tally_ledger")
@@ -526,32 +524,27 @@ class Ledger:
             behaviour: With `weights`, the behaviour digest from the same output.
             pickle: With `root`, declares that a file can run code when it is loaded.
         """
-        more |= digest_options(root, weights, behaviour, pickle)
-
-        def output() -> str:
-            files = (root or "").lower() if folder is None else manifest_root(folder)
-            return files if hosted is None else hosted_root(hosted, files)
-
-        self._signers.demand()
-        with localised("register", folder, {**more, "source": source}) as (folder, more):
-            if run is not None:
-                run = producer(self._history, model, run, output)
-            return self._command(
-                "register",
-                folder,
-                model=model,
-                version=version,
-                hosted=hosted,
-                base=base,
-                trained_on=trained_on,
-                merges=merges or None,
-                quantises=quantises,
-                converts=converts,
-                prompts_for=prompts_for,
-                run=run,
-                authors=authors if authors == "" else authors or None,  # "" is refused
-                **more,
-            )
+        return self._command(
+            "register",
+            folder,
+            model=model,
+            version=version,
+            hosted=hosted,
+            base=base,
+            trained_on=trained_on,
+            merges=merges,
+            quantises=quantises,
+            converts=converts,
+            prompts_for=prompts_for,
+            run=run,
+            authors=authors,
+            source=source,
+            root=root,
+            weights=weights,
+            behaviour=behaviour,
+            pickle=pickle,
+            **more,
+        )
 
     @records
     def evaluate(
@@ -584,19 +577,21 @@ class Ledger:
                 report, and `attach=True` reads none. `record_names=True` records names of
                 metrics and groups that look like free text. `derive=["selection_rate/ratio"]`
                 adds statistics over a metric's groups: "min", "max", "gap" or "ratio".
+                `ran_again=True` states that the test ran again and gave an identical report.
+                Without it, a report that was recorded before a failure or a retraction cannot
+                end that restriction, and raises `InvalidError`.
         """
-        with as_file(report) as path:
-            return self._command(
-                "evaluate",
-                version=version,
-                category=category,
-                report=path,
-                suite=suite,
-                tests=tests,
-                result=result,
-                metrics=metrics,
-                **more,
-            )
+        return self._command(
+            "evaluate",
+            version,
+            category=category,
+            report=report,
+            suite=suite,
+            tests=tests,
+            result=result,
+            metrics=metrics,
+            **more,
+        )
 
     @records
     def monitor(
@@ -610,10 +605,7 @@ class Ledger:
             from_: The start of the period, such as "-1d" or "2026-03-01T12:00Z".
             report: The report, from which the metrics are read as in `evaluate()`.
         """
-        with as_file(report) as path:
-            return self._command(
-                "monitor", endpoint=endpoint, kind=kind, from_=from_, report=path, **more
-            )
+        return self._command("monitor", endpoint, kind=kind, from_=from_, report=report, **more)
 
     @records
     def request(self, version: str, /, *, environment: str, **more: Option) -> Receipt | DryRun:
@@ -702,7 +694,7 @@ class Ledger:
         name: Command,
         folder: str | os.PathLike[str] | None = None,
         /,
-        **options: Option,
+        **options: Option | Report,
     ) -> Receipt | DryRun:
         """Record the event that a command of `tally` would record.
 
@@ -722,7 +714,8 @@ class Ledger:
                 `register()`, which a base, a data set or code records as its source.
             options: The options that `tally help COMMAND` lists, with underscores for dashes. A
                 trailing underscore is dropped, for names that are Python keywords.
-                `hyper_parameters` may be a dict, which is stored as a JSON file.
+                `hyper_parameters` may be a dict, which is stored as a JSON file. A command that
+                has a method of its own also takes the arguments of that method.
 
         Example:
             ledger.command("deploy start", endpoint="scoring", version="scorer/1")
@@ -730,9 +723,11 @@ class Ledger:
         return self._command(name, folder, **options)
 
     def _command(
-        self, name: str, folder: str | os.PathLike[str] | None = None, /, **options: Option
+        self, name: str, folder: str | os.PathLike[str] | None = None, /, **options: Option | Report
     ) -> Receipt | DryRun:
-        return _recording.command(self, name, folder, options)
+        self._signers.demand()
+        with prepared(self, name, folder, options) as (local, given):
+            return _recording.command(self, name, local, given)
 
     @waits
     def draft(
@@ -740,9 +735,11 @@ class Ledger:
         name: Command,
         folder: str | os.PathLike[str] | None = None,
         /,
-        **options: Option,
+        **options: Option | Report,
     ) -> dict[str, Any]:
         """Build the event that `command()` would record, for `record()` or `post()`.
+
+        It takes the arguments of `command()` and of the command's own method, except for `once`.
 
         The event includes its id, so recording the same draft again is idempotent. Its documents
         are put into the document store at once; pass `dry_run=True` if it will not be recorded.
@@ -753,15 +750,28 @@ class Ledger:
         `DeadlineError` names it; see `remember()`. Such a draft has the key "drafted_offline", and
         only a ledger with an outbox accepts it. Its documents are uploaded later.
         """
-        dry_run, store = options.pop("dry_run", False), self._store_of(options)
-        options.pop("skip_effects", None)
+        posts = not options.pop("dry_run", False)
+        for of_recording in "skip_effects", "record_denial":
+            options.pop(of_recording, None)
         _recording.refuse_once(options, "a draft")
-        event, staged = self._stage(
-            name, folder, {**options, "documents": store}, posts=not dry_run
-        )
-        if not dry_run:
-            _recording.store(self, staged, store)
+        queues = posts and bool(self._outbox)
+        with prepared(self, name, folder, options, queues=queues) as (local, given):
+            store = self._store_of(given)
+            event, staged = self._stage(name, local, {**given, "documents": store}, posts=posts)
+            if posts:
+                _recording.store(self, staged, store)
         return event
+
+    def _responds(self) -> bool:
+        """Return whether the ledger responds within a short time."""
+        try:
+            with self._client(brief=True) as client:
+                ask(status_of, lib.tally_client_status, client)
+        except TallyError as failure:
+            if not failure.retry:
+                raise
+            return False
+        return True
 
     def _store_of(self, options: Mapping[str, Option]) -> str | None:
         given = options.get("documents") or self._documents
@@ -776,11 +786,9 @@ class Ledger:
         posts: bool = False,
     ) -> tuple[dict[str, Any], Any]:
         """Build an event, and return it with its documents, or with None if it has none."""
-        with localised(name, folder, options) as (local, given):
-            source = given.pop("source", None) if name == "register" else None
-            given["base"] = keep_path(given.get("base"))
-            with settings_file(given.get("hyper_parameters")) as given["hyper_parameters"]:
-                event, staged = self._build(name, keep_path(local), given, posts=posts)
+        given = dict(options)
+        source = given.pop("source", None) if name == "register" else None
+        event, staged = self._build(name, folder, given, posts=posts)
         if source and "recorded" not in event:
             set_source(event, option(source))
         return event, staged

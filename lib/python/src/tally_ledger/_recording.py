@@ -98,7 +98,6 @@ def command(
     ledger: Ledger, name: str, folder: str | os.PathLike[str] | None, options: dict[str, Option]
 ) -> Receipt | DryRun:
     """Build the event of a command and record it, again if it loses a race."""
-    ledger._signers.demand()
     record_denial = bool(options.pop("record_denial", False))
     dry_run, skip = options.pop("dry_run", False), bool(options.pop("skip_effects", False))
     if dry_run:
@@ -162,7 +161,7 @@ def _overtaken(ledger: Ledger, event: Event, denial: DeniedError) -> str:
     return ""
 
 
-def refuse_once(options: Mapping[str, Option], what: str) -> None:
+def refuse_once(options: Mapping[str, object], what: str) -> None:
     if options.get("once"):
         raise InvalidError(f"{what} cannot use once=True", "omit the argument")
 
