@@ -16,6 +16,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from runner.round_trips import Relay
 from support import SOURCE, Cluster, Result, check, digest, good, model, run
 
 POLICY = """
@@ -123,6 +124,17 @@ def a_queued_pass_clears_no_later_failure() -> None:
     version.expect("yes")
 
 
+def sending_goes_on_while_it_makes_progress() -> None:
+    """Each offline draft is sent alone, so together they take much longer than the timeout."""
+    events = [json.dumps(model(f"slow{number}") | {"drafted_offline": {}}) for number in range(40)]
+    with outage("slow.outbox", *events):
+        pass
+    with Relay(round_trip_ms=80) as relay:
+        slow = relay.add_node(os.environ["TALLY_CLUSTER"])
+        sent = run("tally", "outbox", "--send", "slow.outbox", f"--cluster={slow}", "--timeout=3s")
+    check(sent.status == 0 and "40 events were recorded" in sent.out, sent.text)
+
+
 def a_late_pass_replaces_no_retracted_one() -> None:
     version = Version("retracted")
     draft = version.draft("0.9")
@@ -220,6 +232,7 @@ def main(cluster: Cluster) -> None:
     tally(f"base register --base=b {digest('base')}")
     tally("model create --model=m --owner=author --risk-tier=low")
     a_queued_pass_clears_no_later_failure()
+    sending_goes_on_while_it_makes_progress()
     a_late_pass_replaces_no_retracted_one()
     a_stop_that_overtakes_an_outbox_lasts()
     a_failure_and_its_repeated_pass_wait_together()

@@ -140,11 +140,23 @@ static void sent(void *context, const struct tally_recorded *recorded)
         shown->err = err;
 }
 
+/* Waits until the queue is empty, or until no event has left it for `patience_ms`. */
+static void wait_while_sending(struct tally_service *service, uint64_t patience_ms,
+                               struct tally_service_status *ret_status)
+{
+    uint64_t waiting = UINT64_MAX, until_ms = 0;
+
+    do {
+        (void)!tally_service_wait(service, 200);
+        tally_service_status(service, ret_status);
+        if (ret_status->waiting < waiting) until_ms = clock_monotonic_ms() + patience_ms;
+        waiting = ret_status->waiting;
+    } while (waiting > 0 && clock_monotonic_ms() < until_ms);
+}
+
 static enum tally_err send_all(struct cli *cli, const char *path)
 {
     const char *trust_path = cli_text(cli, "trust"), *urls = cli_text(cli, "cluster");
-    const uint64_t until_ms =
-        clock_monotonic_ms() + cli_duration_ms(cli, "timeout", CLUSTER_TIMEOUT_S);
     struct tally_service_status status = {0};
     struct shown shown = {.cli = cli};
     struct tally_service *service = NULL;
@@ -173,9 +185,7 @@ static enum tally_err send_all(struct cli *cli, const char *path)
         tally_service_close(service);
         return cli_fail(cli, err, &diag);
     }
-    while (tally_service_wait(service, 200) != TALLY_OK && clock_monotonic_ms() < until_ms) {
-    }
-    tally_service_status(service, &status);
+    wait_while_sending(service, cli_duration_ms(cli, "timeout", CLUSTER_TIMEOUT_S), &status);
     tally_service_close(service); /* this reports the remaining events to sent() */
     if (shown.queued > 0)
         return cli_failf(cli,
@@ -340,15 +350,16 @@ const struct cli_command command_outbox = {
         "A service that uses tally/service.h or the Python package queues its "
         "events in an outbox file while the ledger is unreachable, and sends them "
         "when the ledger is reachable again. This command lists the queued events, "
-        "and can do so while the service is running.\n\n"
+        "and can do so while the service is running. With --send, it sends them, and gives up "
+        "only if no event is completed for the time of --timeout.\n\n"
         "Events that the ledger refuses, for example because a key is not enrolled, "
         "are moved to FILE.refused. After you have fixed the cause, send them with "
         "'tally outbox --send FILE.refused'.\n\n"
         "A registration that was drafted offline is held back in the same file if it "
         "lacks a link to a run or a source version, together with its results and "
         "quarantines. Register the version again, and then send that file. An offline pass "
-        "is held back if it does not name its test data, or is about another model. Record it "
-        "again.\n\n"
+        "is held back if it does not name its test data, is about another model, or would end "
+        "a failure or a retraction with an older report. Record it again.\n\n"
         "The command also lists each event that was denied, refused or held back, until "
         "you acknowledge it.",
     .examples = "tally outbox /var/lib/registry/outbox\n"
