@@ -124,11 +124,13 @@ func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) er
 	if err != nil && !errors.Is(err, ErrConflict) { // the ledger reports a conflict itself
 		d.notef("warning: the dry run failed, so the effects and the nodes' remarks are unknown: %v", err)
 	}
-	isUrgent := d.isStop || d.mayBeStop() && (expected.Stop == nil || *expected.Stop)
+	mayBeOld := d.heedsObjection && !d.ranAgain && isReportedPass(event.GetEvaluationRecorded(), expected)
+	isUrgent := d.isStop || d.mayBeStop() && !mayBeOld && (expected.Stop == nil || *expected.Stop)
 	isRefused := expected.Precondition || d.dryRun && expected.Verdict == "deny"
 	isOutdated := isOvertaken(&Error{FailedRules: expected.FailedRules}) // and may be sent again
+	var searchErr error
 	if !isUrgent || isRefused && !isOutdated || d.dryRun {
-		w.warn(ctx, d, event, false)
+		searchErr = w.warn(ctx, d, event, false)
 	}
 	switch {
 	case isRefused:
@@ -137,6 +139,8 @@ func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) er
 		return refusal
 	case d.objection.Refusal != "" && d.heedsObjection && d.cosigns == nil && !isUrgent:
 		return errObjection
+	case searchErr != nil && mayBeOld: // the report could end a later failure
+		return searchErr
 	case d.confirm == nil || d.dryRun:
 	case !isUrgent:
 		return d.confirm(d.forecast, slices.Clone(d.notes))
@@ -146,15 +150,23 @@ func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) er
 	return nil
 }
 
-// warn adds the warnings of the shared workflow to the notes. A failure is only a further note.
-func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRecorded bool) {
+// isReportedPass reports whether a result has a report, and is known to be no failure.
+func isReportedPass(result *tallypb.EvaluationRecorded, expected prediction) bool {
+	return len(result.GetReportDigest()) > 0 && result.Result != tallypb.Result_RESULT_FAILED &&
+		result.Result != tallypb.Result_RESULT_INCONCLUSIVE &&
+		(len(result.Metrics) == 0 || expected.Allowed && expected.Miss == "none")
+}
+
+// warn adds the warnings of the shared workflow to the notes. A failure is a further note.
+func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRecorded bool) error {
 	d.warned = true
 	request := struct {
 		Event    []byte          `json:"event"`
 		Files    json.RawMessage `json:"files,omitempty"`
 		Config   string          `json:"config_file,omitempty"`
 		Recorded bool            `json:"recorded"`
-	}{Files: d.files, Config: d.configFile, Recorded: isRecorded}
+		RanAgain bool            `json:"ran_again,omitempty"`
+	}{Files: d.files, Config: d.configFile, Recorded: isRecorded, RanAgain: d.ranAgain}
 	if len(d.files) > maxAttachedSize {
 		request.Files = nil
 		d.notef("the list of files is too long to send, so the search for inputs uses only the event's digests")
@@ -174,12 +186,13 @@ func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRec
 	}
 	if err != nil {
 		d.notef("warning: the search for warnings failed, so the command may give more: %v", err)
-		return
+		return err
 	}
 	d.note(response.Warnings...)
 	if response.Refusal != "" {
 		d.objection = response.objection
 	}
+	return nil
 }
 
 // explainDenial adds the dry run's reasons to the error of a recorded denial, because a receipt

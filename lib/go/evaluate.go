@@ -27,6 +27,10 @@ type Evaluation struct {
 	Tool     string   // the measuring tool and its version
 	Report   []byte   // goes to the document store; no values are read from it
 
+	// RanAgain states that the test ran again and wrote an identical Report. Without it, a report
+	// that was recorded before a failure or a retraction cannot end that restriction.
+	RanAgain bool
+
 	// MeasuredModel is the model that was measured, as the report names it, such as
 	// "acme/scorer-v2". Approvers see it. It is recorded unchanged, and needs feature level 5.
 	MeasuredModel string
@@ -41,7 +45,8 @@ type Metric struct {
 
 // Evaluate records the result of an evaluation. If a metric lacks the policy's spelling, the error
 // matches [ErrInvalid], unless the result is a failure. A failing value whose name differs only in
-// case is also recorded under the policy's name.
+// case is also recorded under the policy's name. The error also matches [ErrInvalid] for an
+// old report that needs RanAgain.
 func (w *Writer) Evaluate(ctx context.Context, e Evaluation, opts ...WriteOption) (Result, error) {
 	if e.Category == tallypb.Category_CATEGORY_UNSPECIFIED || e.Suite == "" || e.Tests.IsZero() {
 		return Result{}, errorf(ErrInvalid, "the evaluation of %s needs Category, Suite and Tests", e.Version)
@@ -61,7 +66,7 @@ func (w *Writer) Evaluate(ctx context.Context, e Evaluation, opts ...WriteOption
 		Samples:       e.Samples,
 		MeasuredModel: e.MeasuredModel,
 	}
-	d := &draft{heedsObjection: true, event: &tallypb.Event{
+	d := &draft{heedsObjection: true, ranAgain: e.RanAgain, event: &tallypb.Event{
 		Subject:       version.Event.Subject,
 		ClaimedTimeMs: draftedMs,
 		Payload:       &tallypb.Event_EvaluationRecorded{EvaluationRecorded: payload},

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"tally.example/tally.git/lib/go/tallypb"
 )
 
 func TestMisspelledMetric(t *testing.T) {
@@ -37,6 +39,37 @@ func TestMisspelledMetric(t *testing.T) {
 		_, err := f.alice.Evaluate(ctx, measured("loss", 0.5))
 		wantError(t, err, ErrInvalid)
 	})
+}
+
+func TestOldReport(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	need(f.alice.Register(ctx, f.adapter("assistant/retried")))
+	monday := newEvaluation("assistant/retried")
+	monday.Result, monday.RanAgain = tallypb.Result_RESULT_PASSED, false
+	tuesday, miss := monday, monday
+	tuesday.Result = tallypb.Result_RESULT_FAILED
+	miss.Suite, miss.Metrics = "sample-questions", []Metric{{Name: "accuracy", Value: 0.5}}
+	for _, e := range []Evaluation{monday, monday, tuesday, tuesday} {
+		need(f.alice.Evaluate(ctx, e))
+	}
+	for _, opts := range [][]WriteOption{nil, {DryRun()}} {
+		_, err := f.alice.Evaluate(ctx, monday, opts...)
+		wantError(t, err, ErrInvalid)
+	}
+	t.Run("only a failure is recorded without the search", func(t *testing.T) {
+		f.replace(t, "/v1/dry-runs/warnings", []byte("damaged"))
+		if _, err := f.alice.Evaluate(ctx, monday); err == nil {
+			t.Error("the old report was recorded")
+		}
+		need(f.alice.Evaluate(ctx, tuesday))
+		need(f.alice.Evaluate(ctx, miss))
+	})
+	f.wantRecords(t, "model/assistant/version/retried", 7)
+
+	again := monday
+	again.RanAgain = true
+	need(f.alice.Evaluate(ctx, again))
+	need(f.alice.Evaluate(ctx, monday))
 }
 
 func TestWeightsOfOtherVersions(t *testing.T) {

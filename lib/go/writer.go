@@ -124,6 +124,7 @@ type draft struct {
 	companions  []Result // that are recorded
 
 	heedsObjection bool // a typed call has built an event that the command can refuse
+	ranAgain       bool // see Evaluation
 
 	once      bool
 	byPromote bool // Promote has built it, so Once applies

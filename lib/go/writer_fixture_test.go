@@ -102,7 +102,7 @@ func newEvaluation(version string) Evaluation {
 	return Evaluation{
 		Version: version, Category: tallypb.Category_CATEGORY_QUALITY, Suite: "smoke", Tests: leafHash([]byte("tests")),
 		Metrics: []Metric{{Name: "loss", Value: -12.5}, {Name: "acc", Value: 0.93}, {Name: "acc", Group: "lang=de"}},
-		Report:  []byte("all is well"),
+		Report:  []byte("all is well"), RanAgain: true,
 	}
 }
 

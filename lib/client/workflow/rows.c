@@ -12,6 +12,7 @@
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/defaults/open_stops.h"
 #include "client/workflow/notes.h"
+#include "client/workflow/ran_again.h"
 #include "client/workflow/register/contents.h"
 #include "client/workflow/result_file.h"
 #include "client/workflow/workflow.h"
@@ -351,7 +352,7 @@ static const struct workflow rows[] = {
          OPTIONS(TEXT_OPTION("tested-on", "DATASET[,...]",
                              "registered data sets that the version was tested on; by default, "
                              "those that hold the tests"),
-                 RESULT_FILE_OPTIONS),
+                 FLAG_OPTION(RAN_AGAIN_OPTION, RAN_AGAIN_TEXT), RESULT_FILE_OPTIONS),
      .take = take_evaluation,
      .find = find_tested_on,
      .summary = "record the result of an evaluation of a version",

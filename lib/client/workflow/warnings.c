@@ -5,6 +5,7 @@
 
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/read/old_report.h"
 #include "client/read/units.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/defaults/open_stops.h"
@@ -124,6 +125,23 @@ static enum tally_err tell_of_spelling(struct workflow_run *run, const struct ev
     return TALLY_OK;
 }
 
+static enum tally_err tell_of_old_report(struct workflow_run *run, const struct event *result,
+                                         struct warnings_objection *objection)
+{
+    const char *repeat = NULL;
+    const enum tally_err err =
+        old_report_find(run->cluster, result, run->arena, &repeat, &run->diag);
+
+    if (err != TALLY_OK || repeat == NULL) return find_checked(run, err);
+    objection->refusal = arena_printf(
+        run->arena,
+        "%s; run the test again, and state that it ran again if the new report is identical",
+        repeat);
+    if (objection->refusal == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    context_note(run->context, "warning: %s", objection->refusal);
+    return TALLY_OK;
+}
+
 /* Put the run into the state in which a workflow has built the event. */
 static enum tally_err take_event(struct workflow_run *run, const struct warnings_query *query)
 {
@@ -159,6 +177,10 @@ enum tally_err warnings_tell(struct workflow_run *run, const struct warnings_que
         err = tell_of_version(run, query, &ret_objection->refusal);
     if (err == TALLY_OK && type == EVENT_EVALUATION_RECORDED)
         err = tell_of_spelling(run, query->event, ret_objection);
+    if (err == TALLY_OK && ret_objection->refusal == NULL && !query->is_recorded &&
+        !query->ran_again &&
+        (type == EVENT_EVALUATION_RECORDED || type == EVENT_ATTESTATION_ATTACHED))
+        err = tell_of_old_report(run, query->event, ret_objection);
     if (err == TALLY_OK && type == EVENT_DATASET_REGISTERED && !query->is_recorded)
         err = data_set_warn(run);
     if (err == TALLY_OK && type == EVENT_EVALUATION_RECORDED) find_warn_of_training_data(run);

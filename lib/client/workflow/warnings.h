@@ -13,6 +13,7 @@ struct warnings_query {
     const struct tally_manifest *files; /* of the event's artifact; or NULL */
     const char *config_file;            /* the path of a version's configuration; or NULL */
     bool is_recorded;                   /* the ledger has allowed the event */
+    bool ran_again;                     /* the statement of ran_again.h */
 };
 
 /* What a command would not record as it is. Both members live in the run's arena. */

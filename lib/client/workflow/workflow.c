@@ -38,6 +38,7 @@
 #include "client/workflow/metrics.h"
 #include "client/workflow/notes.h"
 #include "client/workflow/once.h"
+#include "client/workflow/ran_again.h"
 #include "client/workflow/register/data_sources.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/register.h"
@@ -933,6 +934,8 @@ static enum tally_err make_event(struct workflow_run *run)
         err = data_set_take(run);
     if (err == TALLY_OK && run->row->type == EVENT_EVALUATION_RECORDED && run->repeated == NULL)
         err = find_test_data(run);
+    if (err == TALLY_OK && run->row->type == EVENT_EVALUATION_RECORDED && run->repeated == NULL)
+        err = ran_again_require(run);
     return err == TALLY_OK ? workflow_screen_staged(run) : err;
 }
 

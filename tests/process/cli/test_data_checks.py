@@ -52,7 +52,7 @@ def tally(line: str, *says: str, fails: bool = False) -> Result:
 
 
 def attest(name: str, data: str = "scratch", options: str = "", key: str = "alice") -> Any:
-    return tally(f"attest --subject=dataset/{data} --key={key} --json {options} {name}.json").json()
+    return tally(f"attest --subject=dataset/{data} --key={key} --json --ran-again {options} {name}.json").json()
 
 
 def edited(name: str, edit: Callable[[Any], object]) -> str:

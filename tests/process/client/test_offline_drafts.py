@@ -243,6 +243,17 @@ def a_misspelled_metric_is_held_back() -> None:
     check(sum("misses a limit" in why for why in reasons) == 1, str(reasons))
 
 
+def an_old_report_is_held_back() -> None:
+    test = f"version=m/7 category=quality suite=retried tests={digest('t')}"
+    Path("monday.txt").write_text("all is well")
+    old, failure = f"{test} result=passed report=monday.txt", f"{test} result=failed"
+    for options in old, failure, old, f"{old} ran-again=":
+        queue("k", "evaluate", "", options, down=Path("k").exists())
+    sent = send("k")
+    reasons = [report["why"] for report in listed("k")["denied"]]
+    check(len(reasons) == 1 and "has the same report" in reasons[0], sent.text)
+
+
 def other_versions_are_compared_before_a_registration_is_sent() -> None:
     tally(f"register m/start --base=b {adapter('start')}")
     tally(f"register m/later --base=b {adapter('later')}")
@@ -309,6 +320,7 @@ def main(cluster: Cluster) -> None:
     a_pass_that_was_sent_is_not_held_back()
     a_pass_that_cannot_be_checked_is_held_back()
     a_misspelled_metric_is_held_back()
+    an_old_report_is_held_back()
     other_versions_are_compared_before_a_registration_is_sent()
     waiting_documents_have_a_limit()
     an_unreachable_document_server_is_temporary()

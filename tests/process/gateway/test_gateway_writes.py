@@ -216,6 +216,10 @@ def documents_replace_files(gateway):
     check(recorded["metrics"][0]["name"] == "accuracy", recorded)
     check(recorded["report_digest"] == hashlib.sha256(content).hexdigest(), recorded)
     check("store/" not in str(result["notes"]), f"a path of the server is shown: {result}")
+    retried = {**options, "suite": "retried", "result": "passed", "report": gateway.upload(content)}
+    gateway.command("evaluate", {**retried, "result": "failed"})
+    check("'ran-again'" in gateway.command("evaluate", retried, 400)["detail"], "an old report is refused wrongly")
+    gateway.command("evaluate", {**retried, "ran-again": True})
     nested = {**options, "report": gateway.upload(b'{"scores": {"auc": 0.5}, "time": 7}')}
     check("as in 'select' = 'scores/auc'" in str(gateway.command("evaluate", nested, 400)["detail"]), "no hint")
     problem = gateway.command("evaluate", {**nested, "select": "--select"}, 400)

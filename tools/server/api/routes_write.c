@@ -238,7 +238,8 @@ static enum tally_err post_warnings(struct call *call)
                                          .files = list == NULL ? NULL : &files,
                                          .config_file =
                                              out_text_or_null(call->body, "config_file"),
-                                         .is_recorded = call_flag(call, "recorded")};
+                                         .is_recorded = call_flag(call, "recorded"),
+                                         .ran_again = call_flag(call, "ran_again")};
     struct write_draft draft = draft_for(call);
     struct warnings_objection objection;
 
@@ -571,7 +572,8 @@ SCHEMA(warnings_schema, "EventWarnings", "The warnings for an event. They are un
        TEXT("warnings", "Notes and warnings for people.", .list = true),
        TEXT("refusal",
             "Why a command would not record the event as it is: the hashes disprove an input, "
-            "or a metric lacks the policy's spelling. Record a stop nevertheless.",
+            "a metric lacks the policy's spelling, or an old report would end a failure or a "
+            "retraction. Record a stop nevertheless.",
             MAYBE),
        TEXT("metric_names",
             "With the `refusal` of an evaluation: the name of each metric, in the policy's "

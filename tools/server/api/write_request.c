@@ -159,7 +159,9 @@ SHARED_SCHEMA(warnings_request_schema, "WarningsRequest", "An event to find warn
               LIST("files", &file_schema, "The files of a version or a data set, in any order.",
                    MAYBE, .min = 1),
               TEXT("config_file", "The path of the adapter's configuration file.", MAYBE),
-              FLAG("recorded", "The ledger has already allowed the event.", MAYBE));
+              FLAG("recorded", "The ledger has already allowed the event.", MAYBE),
+              FLAG("ran_again", "The test ran again, although its report is already recorded.",
+                   MAYBE));
 
 SCHEMA(signature_schema, "BatchSignature", "One signature of a batch.", PUBLIC_KEY,
        TEXT("signature",

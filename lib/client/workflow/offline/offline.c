@@ -14,9 +14,11 @@
 #include "base/text/text.h"
 #include "client/perform.h"
 #include "client/read/history.h"
+#include "client/read/old_report.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/make.h"
 #include "client/workflow/offline/document_spool.h"
+#include "client/workflow/ran_again.h"
 #include "client/workflow/register/links.h"
 #include "client/workflow/register/prompts.h"
 #include "client/workflow/register/register.h"
@@ -27,7 +29,8 @@
 #include "formats/event/fact_kinds.h"
 #include "formats/event/outcome.h"
 
-enum { STALLED_TIMEOUT_MS = 1000 };
+/* How long a draft waits before it uses remembered facts. The first outlasts an election. */
+enum { BRIEF_TIMEOUT_MS = 3000, STALLED_TIMEOUT_MS = 1000 };
 
 struct drafting {
     const struct outbox_home *home;
@@ -96,6 +99,14 @@ static enum tally_err read_ask(struct tally_client *client, const uint8_t *event
                                struct tally_diag *diag)
 {
     return READ(ask, client, event, size, ret_result);
+}
+
+static enum tally_err read_check(struct tally_client *client,
+                                 const struct tally_check_query *query,
+                                 const struct tally_check_result **ret_result,
+                                 struct tally_diag *diag)
+{
+    return READ(check, client, query, ret_result);
 }
 
 /* Returns a zeroed result for tally_client_result_free(), or NULL without memory. */
@@ -209,7 +220,9 @@ static json_t *note_of(const struct workflow_run *run)
 {
     const struct tally_manifest *manifest = &run->manifest;
 
-    if (run->row != &workflow_register) return json_pack("{s:O*}", "model", drafting->model);
+    if (run->row != &workflow_register)
+        return json_pack("{s:O*, s:o*}", "model", drafting->model, "ran_again",
+                         context_flag(run->context, RAN_AGAIN_OPTION) ? json_true() : NULL);
     if (register_is_hosted(run->context) || context_text(run->context, PROMPTS_OPTION) != NULL)
         return json_object();
     json_t *files = json_array();
@@ -310,7 +323,7 @@ static enum tally_err object_to_pass(struct workflow_run *run, const struct even
                                      const json_t *note, struct text *objection)
 {
     const json_t *model = json_object_get(note, "model");
-    const char *data_set = NULL;
+    const char *data_set = NULL, *repeat = NULL;
     char remark[LIMIT_MEASURED_MODEL_SIZE + 1] = "";
     struct text text = text_begin(remark, sizeof remark);
     struct result_spelling spelling = {.is_missed = false};
@@ -320,7 +333,11 @@ static enum tally_err object_to_pass(struct workflow_run *run, const struct even
 
     if (err == TALLY_OK && !is_other) err = find_unnamed_test_data(run, pass, &data_set);
     if (err == TALLY_OK && !is_other) err = result_limits_spelling(run, pass, &spelling);
-    if (spelling.near.found != NULL)
+    if (err == TALLY_OK && !out_true_in(note, "ran_again"))
+        err = old_report_find(run->cluster, pass, run->arena, &repeat, &run->diag);
+    if (repeat != NULL)
+        text_put(objection, "%s; run the test again", repeat);
+    else if (spelling.near.found != NULL)
         text_put(objection,
                  "it has the metric '%s', but the policy limits '%s'; record it again%s",
                  spelling.near.found, spelling.near.wanted,
@@ -405,13 +422,13 @@ static bool can_queue(const struct tally_workflow *workflow, const struct workfl
 /* Asks for the feature level, and remembers it. Errors: TALLY_E_WRONG_LEDGER, and those of
  * tally_client_status(). */
 static enum tally_err probe(struct tally_client *client, const struct offline_terms *terms,
-                            struct tally_diag *diag)
+                            uint32_t timeout_ms, struct tally_diag *diag)
 {
     const struct client_terms usual = client_terms(client);
     const struct tally_status_result *status = NULL;
 
-    if (terms->is_stalled && usual.timeout_ms > STALLED_TIMEOUT_MS)
-        client_set_terms(client, (struct client_terms){STALLED_TIMEOUT_MS, usual.fresh});
+    if (usual.timeout_ms > timeout_ms)
+        client_set_terms(client, (struct client_terms){timeout_ms, usual.fresh});
     enum tally_err err = tally_client_status(client, &status, diag);
 
     client_set_terms(client, usual);
@@ -425,9 +442,11 @@ static enum tally_err probe(struct tally_client *client, const struct offline_te
     return err;
 }
 
-enum tally_err offline_draft(struct tally_client *client, const struct tally_workflow *workflow,
-                             const struct offline_terms *terms, char **ret_event,
-                             struct tally_staged **ret_staged, struct tally_diag *diag)
+/* `probed` is the result of probe(). */
+static enum tally_err draft(struct tally_client *client, const struct tally_workflow *workflow,
+                            const struct offline_terms *terms, enum tally_err probed,
+                            char **ret_event, struct tally_staged **ret_staged,
+                            struct tally_diag *diag)
 {
     const struct workflow *row = workflow_named(workflow->command);
     struct drafting own = {terms->home,
@@ -440,11 +459,6 @@ enum tally_err offline_draft(struct tally_client *client, const struct tally_wor
     struct drafting *const outer = drafting; /* a callback may draft too */
     struct cluster_calls calls = cluster_client_calls;
     struct make_terms make = {&calls, &terms->home->ledger_id, terms->routine, NULL};
-    /* A command that needs no read must not wait for the ledger. */
-    const enum tally_err probed =
-        can_queue(workflow, row) && (own.may_queue || !terms->is_stalled)
-            ? probe(client, terms, diag)
-            : TALLY_OK;
 
     if (tally_err_retry(probed) && !own.may_queue) return probed;
     tally_diag_set(diag, "%s", "");
@@ -456,6 +470,7 @@ enum tally_err offline_draft(struct tally_client *client, const struct tally_wor
         calls.search = read_search;
         calls.approvals = read_approvals;
         calls.ask = read_ask;
+        calls.check = read_check;
         make.built = mark_if_offline;
     }
     drafting = &own;
@@ -465,4 +480,26 @@ enum tally_err offline_draft(struct tally_client *client, const struct tally_wor
     json_decref(own.model);
     drafting = outer;
     return err;
+}
+
+enum tally_err offline_draft(struct tally_client *client, const struct tally_workflow *workflow,
+                             const struct offline_terms *terms, char **ret_event,
+                             struct tally_staged **ret_staged, struct tally_diag *diag)
+{
+    const uint32_t whole_ms = client_terms(client).timeout_ms;
+    const uint32_t brief_ms = terms->is_stalled ? STALLED_TIMEOUT_MS : BRIEF_TIMEOUT_MS;
+    /* A command that needs no read must not wait for the ledger. */
+    const enum tally_err probed =
+        can_queue(workflow, workflow_named(workflow->command)) &&
+                (terms->may_queue || !terms->is_stalled)
+            ? probe(client, terms, terms->may_queue ? brief_ms : whole_ms, diag)
+            : TALLY_OK;
+    const enum tally_err err =
+        draft(client, workflow, terms, probed, ret_event, ret_staged, diag);
+
+    /* A draft that lacks a fact needs the ledger, which may only be slow. */
+    if (!tally_err_retry(probed) || err != probed || !terms->may_queue || terms->is_stalled ||
+        whole_ms <= brief_ms || probe(client, terms, whole_ms - brief_ms, NULL) != TALLY_OK)
+        return err;
+    return draft(client, workflow, terms, TALLY_OK, ret_event, ret_staged, diag);
 }

@@ -23,6 +23,7 @@
 #include "base/os/file.h"
 #include "base/text/leak.h"
 #include "client/workflow/defaults/defaults.h"
+#include "client/workflow/ran_again.h"
 #include "client/workflow/register/data_files.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/screen.h"
@@ -571,9 +572,13 @@ static enum tally_err append_event(struct cli *cli, struct submit_workflow *made
     if (subject.has_root) out_put(payload, "manifest_root", out_json_hash(subject.root.bytes));
     out_set_text(payload, "predicate", found->view.statement.predicate);
     if (is_check(found)) attest_check_complete(cli, &found->check, payload, submit);
-    err = signers_draft(submit, EVENT_ATTESTATION_ATTACHED,
-                        json_pack("{s:s, s:o}", "subject", cli_text(cli, "subject"),
-                                  "attestation_attached", payload));
+    made->run.event = json_pack("{s:s, s:o}", "subject", cli_text(cli, "subject"),
+                                "attestation_attached", payload);
+    made->run.signer = &submit->actor;
+    made->run.before = submit->has_pending ? &submit->pending.event : NULL;
+    err = ran_again_require(&made->run);
+    if (err == TALLY_OK)
+        err = signers_draft(submit, EVENT_ATTESTATION_ATTACHED, json_incref(made->run.event));
     if (err != TALLY_OK) return err;
     submit->print_details = print_result;
     submit->details = found;
@@ -654,6 +659,7 @@ static const struct cli_option options[] = {
     OPTION_FLAG(
         "record-failed",
         "if the signature does not verify, record the attestation with the verdict 'failed'"),
+    OPTION_FLAG(RAN_AGAIN_OPTION, RAN_AGAIN_TEXT),
     CLI_DOCUMENTS,
     STORE_CREDENTIALS,
     SUBMIT_OPTIONS,
@@ -662,7 +668,8 @@ static const struct cli_option options[] = {
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID,
-     "the options do not apply to FILE, or a key type or digest algorithm is not supported"},
+     "the options do not apply to FILE, FILE predates a failure or a retraction, or a key type "
+     "or digest algorithm is not supported"},
     {TALLY_E_MALFORMED,
      "FILE is not a complete bundle, envelope, statement or check, or a PEM file is invalid"},
     {TALLY_E_SIGNATURE, "the signature is invalid or absent; nothing was recorded"},
