@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"path"
 	"slices"
@@ -31,11 +32,16 @@ type DatasetRegistration struct {
 	DerivedFrom []string
 	// SharesFilesWith names data sets with a common file that the comparison cannot find.
 	SharesFilesWith []string
+
+	// AllowUncompared registers the data although the server cannot read the file list of a large
+	// data set. The record then says so, and approvers see that.
+	AllowUncompared bool
 }
 
 const (
-	dataFileAlias = "data-file"
-	levelOverlaps = 5 // the feature level from which a registration lists data files
+	dataFileAlias   = "data-file"
+	uncomparedAlias = "uncompared"
+	levelOverlaps   = 5 // the feature level from which a registration lists data files
 )
 
 // RegisterDataset records a data set, as "tally dataset register" does. The data set inherits the
@@ -60,6 +66,7 @@ func (w *Writer) RegisterDataset(ctx context.Context, r DatasetRegistration, opt
 		return Result{}, err
 	}
 	d.event.Subject, d.event.Payload = subject, &tallypb.Event_DatasetRegistered{DatasetRegistered: payload}
+	d.allowsUncompared = r.AllowUncompared
 	if facts.level < levelOverlaps {
 		return w.record(ctx, d, opts)
 	}
@@ -171,7 +178,20 @@ func (w *Writer) connect(ctx context.Context, d *draft, facts *description) (err
 	if len(suggested.event.Commitments) > 0 && len(facts.FileList) > 0 {
 		d.documents = []document{{kind: "file_list", content: facts.FileList, ofFolder: true}}
 	}
-	return listDataFiles(artifact, suggested.event, own, min(len(own), facts.ListedMax))
+	if err = listDataFiles(artifact, suggested.event, own, min(len(own), facts.ListedMax)); err != nil {
+		return err
+	}
+	if d.allowsUncompared && isUncompared(suggested.event) {
+		artifact.Aliases = append(artifact.Aliases, &tallypb.Alias{Kind: uncomparedAlias, Digest: artifact.ManifestRoot})
+	}
+	return nil
+}
+
+// isUncompared reports whether a registration says that its comparison was waived.
+func isUncompared(registration *tallypb.Event) bool {
+	return slices.ContainsFunc(registration.Artifacts, func(artifact *tallypb.Artifact) bool {
+		return slices.ContainsFunc(artifact.Aliases, func(a *tallypb.Alias) bool { return a.Kind == uncomparedAlias })
+	})
 }
 
 // preferLicence replaces the sources that were added to the given ones by a copy of their licence,
@@ -200,12 +220,17 @@ func (w *Writer) preferLicence(ctx context.Context, d *draft, given []string) er
 
 func (w *Writer) suggestDataset(ctx context.Context, d *draft) (suggestion, error) {
 	payload := d.event.GetDatasetRegistered()
-	suggested, err := w.suggest(ctx, "dataset-register", map[string]string{
+	options := map[string]any{
 		"dataset":           d.event.Subject,
 		"licence":           payload.Licence,
 		"derived-from":      strings.Join(payload.DerivedFrom, ","),
 		"shares-files-with": strings.Join(payload.SharesFilesWith, ","),
-	}, d.files)
+	}
+	maps.DeleteFunc(options, func(_ string, value any) bool { return value == "" })
+	if d.allowsUncompared {
+		options["allow-uncompared"] = true
+	}
+	suggested, err := w.suggestAt(ctx, "/v1/dry-runs/drafts", "dataset-register", options, d.files)
 	if httpStatus(err) == http.StatusRequestEntityTooLarge {
 		return suggestion{}, errorf(ErrTooLarge, "%s has %d files, which are too many for the server to compare; "+
 			"register it with 'tally dataset register': %w", d.event.Subject, d.event.Artifacts[0].FileCount, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -127,7 +128,13 @@ func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) er
 	isUrgent := d.isStop || d.mayBeStop() && (expected.Stop == nil || *expected.Stop)
 	isRefused := expected.Precondition || d.dryRun && expected.Verdict == "deny"
 	isOutdated := isOvertaken(&Error{FailedRules: expected.FailedRules}) // and may be sent again
-	if !isUrgent || isRefused && !isOutdated || d.dryRun {
+	// The same search compares the tests of a pass with the training data.
+	needsSearch := d.heedsObjection && event.GetEvaluationRecorded() != nil && d.cosigns == nil && !isUrgent && !isRefused
+	if needsSearch {
+		if err := retry(ctx, func() error { return w.search(ctx, d, event, false) }); err != nil {
+			return fmt.Errorf("cannot compare the tests with the training data: %w", err)
+		}
+	} else if !isUrgent || isRefused && !isOutdated || d.dryRun {
 		w.warn(ctx, d, event, false)
 	}
 	switch {
@@ -148,6 +155,18 @@ func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) er
 
 // warn adds the warnings of the shared workflow to the notes. A failure is only a further note.
 func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRecorded bool) {
+	if d.mayBeStop() && !d.dryRun {
+		var cancel context.CancelFunc
+		ctx, cancel = withStopWait(ctx)
+		defer cancel()
+	}
+	if err := w.search(ctx, d, event, isRecorded); err != nil {
+		d.notef("warning: the search for warnings failed, so the command may give more: %v", err)
+	}
+}
+
+// search asks the server for those warnings, and for its objection.
+func (w *Writer) search(ctx context.Context, d *draft, event *tallypb.Event, isRecorded bool) error {
 	d.warned = true
 	request := struct {
 		Event    []byte          `json:"event"`
@@ -165,21 +184,16 @@ func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRec
 	}
 	var err error
 	if request.Event, err = proto.Marshal(event); err == nil {
-		if d.mayBeStop() && !d.dryRun {
-			var cancel context.CancelFunc
-			ctx, cancel = withStopWait(ctx)
-			defer cancel()
-		}
 		err = w.client.call(ctx, http.MethodPost, "/v1/dry-runs/warnings", request, &response)
 	}
 	if err != nil {
-		d.notef("warning: the search for warnings failed, so the command may give more: %v", err)
-		return
+		return err
 	}
 	d.note(response.Warnings...)
 	if response.Refusal != "" {
 		d.objection = response.objection
 	}
+	return nil
 }
 
 // explainDenial adds the dry run's reasons to the error of a recorded denial, because a receipt

@@ -30,7 +30,14 @@ type Evaluation struct {
 	// MeasuredModel is the model that was measured, as the report names it, such as
 	// "acme/scorer-v2". Approvers see it. It is recorded unchanged, and needs feature level 5.
 	MeasuredModel string
+
+	// AllowUncompared records a pass although the server cannot read the file list of a training
+	// set. The record then says that the tests may not have been compared, and approvers see that.
+	AllowUncompared bool
 }
+
+// uncomparedPhrase is SIGNED_PHRASE_UNCOMPARED of lib/formats/event/signed_phrases.h.
+const uncomparedPhrase = "; the tests may not have been compared with all training data"
 
 // A Metric is a measured value. It is recorded as the shortest decimal that identifies Value.
 type Metric struct {
@@ -41,7 +48,9 @@ type Metric struct {
 
 // Evaluate records the result of an evaluation. If a metric lacks the policy's spelling, the error
 // matches [ErrInvalid], unless the result is a failure. A failing value whose name differs only in
-// case is also recorded under the policy's name.
+// case is also recorded under the policy's name. A pass is refused in the same way if the server
+// cannot compare its tests with the training data, or finds them in a large training set that
+// TestedOn does not name.
 func (w *Writer) Evaluate(ctx context.Context, e Evaluation, opts ...WriteOption) (Result, error) {
 	if e.Category == tallypb.Category_CATEGORY_UNSPECIFIED || e.Suite == "" || e.Tests.IsZero() {
 		return Result{}, errorf(ErrInvalid, "the evaluation of %s needs Category, Suite and Tests", e.Version)
@@ -60,6 +69,9 @@ func (w *Writer) Evaluate(ctx context.Context, e Evaluation, opts ...WriteOption
 		Tool:          e.Tool,
 		Samples:       e.Samples,
 		MeasuredModel: e.MeasuredModel,
+	}
+	if e.AllowUncompared {
+		payload.MeasuredModel = cmp.Or(e.MeasuredModel, "not stated") + uncomparedPhrase
 	}
 	d := &draft{heedsObjection: true, event: &tallypb.Event{
 		Subject:       version.Event.Subject,

@@ -123,7 +123,8 @@ type draft struct {
 	isCompanion bool     // it belongs to another stop, and has no companions of its own
 	companions  []Result // that are recorded
 
-	heedsObjection bool // a typed call has built an event that the command can refuse
+	heedsObjection   bool // a typed call has built an event that the command can refuse
+	allowsUncompared bool // see DatasetRegistration
 
 	once      bool
 	byPromote bool // Promote has built it, so Once applies

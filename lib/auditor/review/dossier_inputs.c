@@ -10,6 +10,7 @@
 #include "base/text/text.h"
 #include "client/read/mistakes.h"
 #include "formats/event/feature.h"
+#include "formats/event/signed_phrases.h"
 #include "governance/eligibility/provenance.h"
 
 /* As in a node's response. An input with a finding is listed even beyond this limit. */
@@ -131,6 +132,12 @@ static enum tally_err visit_next(struct walk *walk)
     }
     if (registered->type == EVENT_DATASET_REGISTERED) {
         dossier_overlaps_keep(&walk->overlaps, registered, walk->scratch);
+        if (signed_phrase_waives_data(registered, walk->records.arena))
+            dossier_limit(
+                walk->work,
+                "the comparison of %s with a large data set was waived, so a withdrawal "
+                "or a quarantine of the same files may not reach this version",
+                input->subject);
         walk->link = DOSSIER_LINK_DERIVED;
         for (uint32_t i = 0; i < registered->derived_from.count; i++)
             add_input(walk, registered->derived_from.items[i]);

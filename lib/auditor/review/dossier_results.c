@@ -340,9 +340,25 @@ static enum tally_err add_unjudged_results(struct dossier_work *work)
     return fill_lists(work, &unjudged, &quota);
 }
 
+static void tell_uncompared(struct dossier_work *work, const struct dossier_results *results)
+{
+    for (size_t i = 0; i < results->count; i++) {
+        const struct dossier_result *result = &results->items[i];
+
+        if (signed_phrase_waives_tests(result->measured_model))
+            dossier_limit(work,
+                          "a result of %s may be on training data, because the "
+                          "comparison of its tests was waived or impossible",
+                          result->suite);
+    }
+}
+
 enum tally_err dossier_results_add(struct dossier_work *work)
 {
     /* Below feature level 5, a node judges no result. */
     if (work->known->judged_count == 0) return add_unjudged_results(work);
-    return add_judged_results(work);
+    TRY(add_judged_results(work));
+    tell_uncompared(work, &work->dossier->results);
+    tell_uncompared(work, &work->dossier->other_results);
+    return TALLY_OK;
 }

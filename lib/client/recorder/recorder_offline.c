@@ -234,6 +234,7 @@ static enum tally_err check_event(const struct tally_service *service,
                   : check_subject(service, &event, diag);
         if (err == TALLY_OK && event.type == EVENT_EVALUATION_RECORDED)
             err = offline_check_result(cluster, &event, buffer_bytes(outgoing->note),
+                                       service->signers_count > 0 ? service->signers : NULL,
                                        ret_is_pass, diag);
         cluster_scope_end(cluster);
     }

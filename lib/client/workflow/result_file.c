@@ -250,6 +250,8 @@ static enum tally_err take_test(const struct report *report)
         if (err == TALLY_OK) err = workflow_set(run, "suite", json_string(suite));
     }
     if (err != TALLY_OK || workflow_has(run, "suite_digest")) return err;
+    /* Plain JSON can state the digest of a file. */
+    run->tests_are_files = !task->digest_weak && report->file.results.format != RESULTS_TOOL;
     if (task->digest_weak)
         context_note(run->context,
                      "%s does not describe its tests, so the test digest covers only the names "

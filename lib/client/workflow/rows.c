@@ -13,6 +13,7 @@
 #include "client/workflow/defaults/open_stops.h"
 #include "client/workflow/notes.h"
 #include "client/workflow/register/contents.h"
+#include "client/workflow/register/data_files.h"
 #include "client/workflow/result_file.h"
 #include "client/workflow/workflow.h"
 
@@ -29,6 +30,9 @@
                 "the policy")
 
 /* The option of the stops whose payload has no field for an incident. */
+#define ALLOW_UNCOMPARED                                                                       \
+    FLAG_OPTION(DATA_WAIVER_OPTION,                                                            \
+                "go on if the file list of a large data set is out of reach; reviews show it")
 #define RELATED_INCIDENT TEXT_OPTION("incident", "INCIDENT", "the related incident")
 
 #define RELEASE_TEXT                                                                           \
@@ -267,6 +271,7 @@ static const struct workflow rows[] = {
     {.name = "dataset register",
      .type = EVENT_DATASET_REGISTERED,
      .filled = "name",
+     .more = OPTIONS(ALLOW_UNCOMPARED),
      .find = find_name,
      .summary = "register a data set by its manifest root",
      .text = "DIR may also be one file, which counts as a directory with only that "
@@ -351,7 +356,7 @@ static const struct workflow rows[] = {
          OPTIONS(TEXT_OPTION("tested-on", "DATASET[,...]",
                              "registered data sets that the version was tested on; by default, "
                              "those that hold the tests"),
-                 RESULT_FILE_OPTIONS),
+                 ALLOW_UNCOMPARED, RESULT_FILE_OPTIONS),
      .take = take_evaluation,
      .find = find_tested_on,
      .summary = "record the result of an evaluation of a version",

@@ -124,6 +124,18 @@ static enum tally_err tell_of_spelling(struct workflow_run *run, const struct ev
     return TALLY_OK;
 }
 
+static void tell_of_test_data(struct workflow_run *run, struct warnings_objection *objection)
+{
+    const char *unnamed = NULL, *refusal = NULL;
+
+    run->tests_are_files = true; /* a finished event does not say */
+    if (find_test_data_fault(run, &unnamed, &refusal) != TALLY_OK)
+        refusal = "cannot compare the tests with the training data; try again";
+    if (refusal == NULL) return;
+    context_note(run->context, "warning: %s", refusal);
+    if (objection->refusal == NULL) objection->refusal = refusal;
+}
+
 /* Put the run into the state in which a workflow has built the event. */
 static enum tally_err take_event(struct workflow_run *run, const struct warnings_query *query)
 {
@@ -161,8 +173,8 @@ enum tally_err warnings_tell(struct workflow_run *run, const struct warnings_que
         err = tell_of_spelling(run, query->event, ret_objection);
     if (err == TALLY_OK && type == EVENT_DATASET_REGISTERED && !query->is_recorded)
         err = data_set_warn(run);
-    if (err == TALLY_OK && type == EVENT_EVALUATION_RECORDED) find_warn_of_training_data(run);
-    if (err == TALLY_OK && type == EVENT_EVALUATION_RECORDED) find_warn_of_test_data(run);
+    if (err == TALLY_OK && type == EVENT_EVALUATION_RECORDED)
+        tell_of_test_data(run, ret_objection);
     if (err == TALLY_OK) tell_of_outcome(run, query);
     run->row = NULL;
     run->manifest = (struct tally_manifest){0}; /* it was borrowed */

@@ -402,6 +402,9 @@ static enum tally_err hash_path(struct workflow_run *run, const struct event_fie
     if (strstr(field->name, "root") != NULL && location_is_virtual(path))
         return hash_directory(run, path, ret_hash);
     if (stat(path, &info) == 0 && S_ISDIR(info.st_mode)) {
+        if (run->row->type == EVENT_EVALUATION_RECORDED &&
+            text_same(field->name, "suite_digest"))
+            return take_test_folder(run, path, ret_hash);
         if (field->document)
             context_routine(run->context,
                             "'%s' is a directory, so it is not put into the document store",
@@ -912,6 +915,7 @@ static enum tally_err make_event(struct workflow_run *run)
         if (err == TALLY_OK) err = same_weights_tell(run, NULL);
         return err == TALLY_OK ? workflow_screen_staged(run) : err;
     }
+    run->tests_are_files = context_text(run->context, "tests") != NULL;
     if (err == TALLY_OK) err = report_path_take(run);
     if (err == TALLY_OK) err = take_options(run);
     if (err == TALLY_OK && run->row->type == EVENT_RUN_COMPLETED &&

@@ -28,6 +28,7 @@
 #include "formats/event/event_fields.h"
 #include "formats/event/event_types.h"
 
+struct data_files;
 struct history_event;
 struct json_t;
 struct tally_approvals_result;
@@ -96,6 +97,8 @@ struct workflow_run {
     struct json_t *event;                 /* the result of workflow_make() */
     struct json_t *payload;               /* the event's payload */
     struct tally_manifest manifest;       /* of the registered directory, if any */
+    const struct data_files *test_folder; /* the data files of --tests=DIR, or NULL */
+    bool tests_are_files;                 /* the test digest can be a file's or a folder's */
     struct workflow_staged *staged;       /* the event's documents (workflow_documents.h) */
     char next[1024];                      /* the suggested next step; "": use the row's */
     char unchanged[128];                  /* why nothing needs recording, or "" */

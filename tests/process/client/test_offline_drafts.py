@@ -232,6 +232,25 @@ def a_pass_that_cannot_be_checked_is_held_back() -> None:
     check("the pass was held back" in told and listed("h.refused")["events"] == 1, told)
 
 
+def a_pass_on_training_files_is_held_back() -> None:
+    Path("chats").mkdir()
+    for number in range(100):
+        Path(f"chats/{number}").write_text(f"chat {number}")
+    tally("dataset register --dataset=chats chats")
+    tally(f"register m/chatty --base=b --trained-on=chats {adapter('chatty')}")
+    unlisted = max(range(100), key=lambda number: digest(f"chat {number}"))
+    for folder, text in ("seen", f"chat {unlisted}"), ("unseen", "other"):
+        Path(folder).mkdir()
+        Path(folder, "test").write_text(text)
+    own = "version=m/chatty category=quality suite=chats result=passed"
+    queue("k", "evaluate", "", f"{own} tests=unseen", down=False)
+    for tests in "seen", "seen/test", "unseen", "unseen/test":
+        queue("k", "evaluate", "", f"{own} tests={tests}")
+    send("k")
+    reasons = [report["why"] for report in listed("k")["denied"]]
+    check(len(reasons) == 2 and all("a file of dataset/chats" in why for why in reasons), str(reasons))
+
+
 def a_misspelled_metric_is_held_back() -> None:
     test = f"version=m/7 category=quality suite=limited tests={digest('t')}"
     queue("i", "evaluate", "", f"{test} metrics=acc=0.95", down=False)
@@ -308,6 +327,7 @@ def main(cluster: Cluster) -> None:
     a_pass_is_checked_before_it_is_sent()
     a_pass_that_was_sent_is_not_held_back()
     a_pass_that_cannot_be_checked_is_held_back()
+    a_pass_on_training_files_is_held_back()
     a_misspelled_metric_is_held_back()
     other_versions_are_compared_before_a_registration_is_sent()
     waiting_documents_have_a_limit()

@@ -571,7 +571,8 @@ SCHEMA(warnings_schema, "EventWarnings", "The warnings for an event. They are un
        TEXT("warnings", "Notes and warnings for people.", .list = true),
        TEXT("refusal",
             "Why a command would not record the event as it is: the hashes disprove an input, "
-            "or a metric lacks the policy's spelling. Record a stop nevertheless.",
+            "a metric lacks the policy's spelling, or the tests are or may be training data "
+            "that the event does not name. Record a stop nevertheless.",
             MAYBE),
        TEXT("metric_names",
             "With the `refusal` of an evaluation: the name of each metric, in the policy's "

@@ -42,16 +42,21 @@ enum tally_err find_effort(struct workflow_run *run);
 enum tally_err find_name(struct workflow_run *run);
 /* The registrations of the data sets of --tested-on. */
 enum tally_err find_tested_on(struct workflow_run *run);
-/* If the evaluation names no test data, name the data sets that hold its tests, or only warn of
- * them. A failed look-up is only noted. */
+/* The manifest root of the directory of --tests. It also sets run->test_folder. */
+enum tally_err take_test_folder(struct workflow_run *run, const char *path,
+                                struct tally_hash *ret_hash);
+/* Name the data sets that hold the evaluation's tests, or only warn of them. It refuses a pass
+ * whose tests cannot be compared with the training data. */
 enum tally_err find_test_data(struct workflow_run *run);
-void find_warn_of_test_data(struct workflow_run *run);
-/* Returns a data set that find_test_data() would add to this finished result, or NULL. The
- * cause of an error is in run->diag. */
-enum tally_err find_unnamed_test_data(struct workflow_run *run, const struct event *result,
-                                      const char **ret_data_set);
-/* Warns if the tests of the evaluation in run->event overlap its version's training data. */
-void find_warn_of_training_data(struct workflow_run *run);
+/* Give the warnings of find_test_data() for the finished result in run->event. Each output is
+ * NULL, or else a data set that the result should name, and why it must not count as a pass.
+ * Errors are not reported, and their cause is in run->diag. */
+enum tally_err find_test_data_fault(struct workflow_run *run, const char **ret_unnamed,
+                                    const char **ret_refusal);
+/* Warn if the evaluation's tests, or these test sets, are training data of the version. */
+void find_warn_of_training_data(struct workflow_run *run,
+                                const struct tally_approvals_result *version,
+                                const struct history *sets);
 /* The evaluation that --suite or --event selects. */
 enum tally_err find_retracted(struct workflow_run *run);
 

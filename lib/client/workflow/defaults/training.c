@@ -83,60 +83,42 @@ static const char *training_with(const struct tally_approvals_result *version,
     return NULL;
 }
 
-/* The training data set that has the content of the data set in this reference, or NULL. */
-static const char *training_like(struct workflow_run *run,
-                                 const struct tally_approvals_result *version,
-                                 const json_t *ref)
+/* The training data set that has the content of this data set, or NULL. */
+static const char *training_like(const struct tally_approvals_result *version,
+                                 const struct event *registration)
 {
-    const struct event_artifact *data;
-    struct history_event registered;
-    struct tally_hash event;
-    const char *found;
+    const struct event_artifact *data = event_artifact(registration, "data");
+    const char *found = training_with(version, &data->manifest_root);
 
-    if (!out_hash_in(ref, "event_hash", &event) ||
-        history_event(run->cluster, &event, run->arena, &registered, NULL) != TALLY_OK ||
-        registered.event.type != EVENT_DATASET_REGISTERED)
-        return NULL;
-    data = event_artifact(&registered.event, "data");
-    found = training_with(version, &data->manifest_root);
     if (found == NULL) found = training_with(version, &data->weights);
     for (uint32_t i = 0; i < data->digests_count && found == NULL; i++)
         found = training_with(version, &data->digests[i]);
     return found;
 }
 
-/* The ledger decides this itself, and the warning only tells the user at once. A failed look-up
- * is therefore ignored. */
-void find_warn_of_training_data(struct workflow_run *run)
+/* The ledger decides this itself, and the warning only tells the user at once. */
+void find_warn_of_training_data(struct workflow_run *run,
+                                const struct tally_approvals_result *version,
+                                const struct history *sets)
 {
-    const struct tally_approvals_query query = {.version = run->subject};
-    const json_t *refs = json_object_get(run->event, "refs");
-    const struct tally_approvals_result *version = NULL;
     const char *found = NULL;
     struct tally_hash tests;
 
-    if (run->cluster.calls->approvals(run->cluster.client, &query, &version, NULL) != TALLY_OK)
-        return;
     if (out_hash_in(run->payload, "suite_digest", &tests))
         found = training_with(version, &tests);
-    JSON_EACH (refs, ref)
-        if (found == NULL && version->training_count > 0)
-            found = training_like(run, version, ref);
+    for (uint32_t i = 0; i < sets->count && found == NULL; i++)
+        found = training_like(version, &sets->events[i].event);
     if (found != NULL)
         context_note(run->context,
                      "warning: the test data overlap %s, which counts as training data of %s; "
                      "approvers and 'tally check' will see that, and the policy may not count "
                      "the result",
                      found, run->subject);
-    run->cluster.calls->free_result(version);
 }
 
 enum tally_err find_tested_on(struct workflow_run *run)
 {
-    const enum tally_err err = refer_all(run, "tested-on", "REL_TESTED_ON", SUBJECT_DATASET);
-
-    if (err == TALLY_OK) find_warn_of_training_data(run);
-    return err;
+    return refer_all(run, "tested-on", "REL_TESTED_ON", SUBJECT_DATASET);
 }
 
 struct retraction {

@@ -32,15 +32,21 @@ static const char *absolute(const char *location, char to[PATH_MAX])
     return documents_is_url(location) || !file_resolve(location, true, to) ? location : to;
 }
 
-/* Returns JSON for free(), or NULL without memory. */
-static char *destination_of(const struct command_context *context)
+json_t *document_spool_destination(const struct command_context *context)
 {
     const char *trust = context_text(context, "trust");
     char store_path[PATH_MAX], trust_path[PATH_MAX];
-    json_t *json = json_pack(
+
+    return json_pack(
         "{s:s*, s:s*}", "documents",
         absolute(documents_configured(context_text(context, "documents")), store_path), "trust",
         absolute(trust != NULL ? trust : getenv("TALLY_TRUST"), trust_path));
+}
+
+/* Returns JSON for free(), or NULL without memory. */
+static char *destination_of(const struct command_context *context)
+{
+    json_t *json = document_spool_destination(context);
     char *text = json == NULL ? NULL : json_tree_text(json, JSON_COMPACT);
 
     json_decref(json);

@@ -8,6 +8,10 @@
 #include "client/workflow/offline/facts.h"
 #include "client/workflow/workflow.h"
 
+struct command_context;
+/* Returns a new JSON object whose members "documents" and "trust" select the store of a
+ * command, or NULL without memory. */
+struct json_t *document_spool_destination(const struct command_context *context);
 /* Writes the run's staged documents to disk, for the store that its options select. Errors, not
  * reported: TALLY_E_BUSY (the spool would exceed `size_max` bytes), TALLY_E_IO, TALLY_E_INVALID
  * (the path is too long), TALLY_E_NO_MEMORY. */

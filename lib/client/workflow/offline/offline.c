@@ -16,6 +16,7 @@
 #include "client/read/history.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/make.h"
+#include "client/workflow/offline/deferred_tests.h"
 #include "client/workflow/offline/document_spool.h"
 #include "client/workflow/register/links.h"
 #include "client/workflow/register/prompts.h"
@@ -209,6 +210,9 @@ static json_t *note_of(const struct workflow_run *run)
 {
     const struct tally_manifest *manifest = &run->manifest;
 
+    if (run->row->type == EVENT_EVALUATION_RECORDED)
+        return json_pack("{s:O*, s:o}", "model", drafting->model, "tests",
+                         deferred_tests_json(run));
     if (run->row != &workflow_register) return json_pack("{s:O*}", "model", drafting->model);
     if (register_is_hosted(run->context) || context_text(run->context, PROMPTS_OPTION) != NULL)
         return json_object();
@@ -310,7 +314,6 @@ static enum tally_err object_to_pass(struct workflow_run *run, const struct even
                                      const json_t *note, struct text *objection)
 {
     const json_t *model = json_object_get(note, "model");
-    const char *data_set = NULL;
     char remark[LIMIT_MEASURED_MODEL_SIZE + 1] = "";
     struct text text = text_begin(remark, sizeof remark);
     struct result_spelling spelling = {.is_missed = false};
@@ -318,7 +321,6 @@ static enum tally_err object_to_pass(struct workflow_run *run, const struct even
     enum tally_err err =
         model == NULL ? TALLY_OK : result_model_compare(run, model, &text, &is_other);
 
-    if (err == TALLY_OK && !is_other) err = find_unnamed_test_data(run, pass, &data_set);
     if (err == TALLY_OK && !is_other) err = result_limits_spelling(run, pass, &spelling);
     if (spelling.near.found != NULL)
         text_put(objection,
@@ -327,17 +329,17 @@ static enum tally_err object_to_pass(struct workflow_run *run, const struct even
                  spelling.is_missed ? " now, because a value misses a limit" : "");
     else if (is_other)
         text_put(objection, "its report has %s; measure the version itself", remark);
-    else if (data_set != NULL)
-        text_put(objection, "it does not name its test data, %s; record it again", data_set);
+    else if (err == TALLY_OK)
+        err = deferred_tests_check(run, pass, json_object_get(note, "tests"), objection);
     return err;
 }
 
 enum tally_err offline_check_result(struct cluster cluster, const struct event *result,
-                                    struct bytes note, bool *ret_is_pass,
-                                    struct tally_diag *diag)
+                                    struct bytes note, const struct tally_signer *signer,
+                                    bool *ret_is_pass, struct tally_diag *diag)
 {
     const struct command_context quiet = {.options_count = 0};
-    struct workflow_run run = {.context = &quiet, .cluster = cluster};
+    struct workflow_run run = {.context = &quiet, .cluster = cluster, .signer = signer};
     struct tally_diag why = {""};
     struct text objection = text_begin(why.text, sizeof why.text);
     json_t *json = NULL;

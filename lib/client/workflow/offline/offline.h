@@ -51,10 +51,12 @@ TALLY_NODISCARD enum tally_err offline_search(struct cluster cluster, const stru
 /* Makes the checks that the draft of a result has skipped. Returns TALLY_E_INVALID for a pass
  * that does not name its test data, that misspells a metric of the policy, or whose report is
  * about another model. Any other error means that they could not run. `ret_is_pass` is always
- * set, and is false for a result that may be a failure. */
+ * set, and is false for a result that may be a failure. `signer` authenticates to a document
+ * server, and may be NULL. */
 TALLY_NODISCARD enum tally_err offline_check_result(struct cluster cluster,
                                                     const struct event *result,
-                                                    struct bytes note, bool *ret_is_pass,
-                                                    struct tally_diag *diag);
+                                                    struct bytes note,
+                                                    const struct tally_signer *signer,
+                                                    bool *ret_is_pass, struct tally_diag *diag);
 
 #endif

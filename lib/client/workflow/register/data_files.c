@@ -8,11 +8,16 @@
 #include "artifact/weights/classify.h"
 #include "artifact/weights/digests.h"
 #include "base/count.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
+#include "client/documents/inventory.h"
+#include "client/read/search.h"
 #include "client/workflow/register/contents.h"
 #include "client/workflow/register/receipt_list.h"
+#include "client/workflow/remote.h"
 #include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
+#include "formats/event/erasure_index.h"
 #include "formats/event/event_documents.h"
 
 static bool is_metadata(const char *path)
@@ -72,10 +77,18 @@ enum tally_err data_files_of(const struct tally_manifest *manifest, struct arena
 
 size_t data_files_find(const struct data_files *files, const struct tally_hash *digest)
 {
+    if (files->count == 0) return 0;
     const struct tally_hash *found =
         bsearch(digest, files->digests, files->count, sizeof *digest, hash_compare);
 
     return found == NULL ? files->count : (size_t)(found - files->digests);
+}
+
+bool data_files_meet(const struct data_files *files, const struct data_files *others)
+{
+    for (size_t i = 0; i < others->count; i++)
+        if (data_files_find(files, &others->digests[i]) < files->count) return true;
+    return false;
 }
 
 uint32_t data_files_listed(const struct event_artifact *data)
@@ -90,6 +103,22 @@ size_t data_files_find_listed(const struct data_files *files, const struct event
                                       ? &data->files[number]
                                       : &data->digests[number - data->files_count]);
 }
+
+bool data_files_meet_listed(const struct data_files *files, const struct event_artifact *data)
+{
+    for (uint32_t i = 0; i < data_files_listed(data); i++)
+        if (data_files_find_listed(files, data, i) < files->count) return true;
+    return false;
+}
+
+bool data_files_lists(const struct event_artifact *data, const struct tally_hash *digest)
+{
+    return hash_equal(&data->manifest_root, digest) ||
+           hash_among(digest, data->digests, data->primary_count) ||
+           hash_among(digest, data->files, data->files_count);
+}
+
+/* ---- file lists ---- */
 
 void data_lists_open(struct workflow_run *run, struct data_lists *ret_lists)
 {
@@ -117,4 +146,88 @@ enum tally_err data_files_read_list(const struct data_lists *lists, const struct
     }
     return lists->is_remote ? TALLY_E_NOT_FOUND
                             : receipt_list_read(event, root, arena, ret_list);
+}
+
+enum tally_err data_files_known(const struct data_lists *lists, const struct event *event,
+                                struct arena *arena, struct data_files *ret_files,
+                                bool *ret_is_complete)
+{
+    const struct event_artifact *data = event_artifact(event, "data");
+    struct tally_manifest list = {};
+
+    *ret_is_complete = event_lists_all_files(data);
+    if (!*ret_is_complete) {
+        const enum tally_err err = data_files_read_list(lists, event, arena, &list);
+
+        if (err == TALLY_E_NO_MEMORY) return err;
+        *ret_is_complete = err == TALLY_OK;
+        if (err == TALLY_OK) return data_files_of(&list, arena, ret_files);
+    }
+    struct tally_hash *digests = arena_zalloc(arena, data_files_listed(data), sizeof *digests);
+    size_t count = 0;
+
+    if (digests == nullptr) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < data->files_count; i++) digests[count++] = data->files[i];
+    for (uint32_t i = 0; i < data->primary_count; i++) digests[count++] = data->digests[i];
+    *ret_files = (struct data_files){digests_distinct(digests, count), digests};
+    return TALLY_OK;
+}
+
+/* ---- a list that is out of reach ---- */
+
+static enum tally_err add_erasure(void *erasures, const struct history_event *item,
+                                  bool *ret_stop)
+{
+    *ret_stop = false;
+    return erasure_index_add(erasures, item->index, &item->event);
+}
+
+enum tally_err data_files_list_is_due(struct workflow_run *run, const struct event *event,
+                                      bool *ret_is_due)
+{
+    SCOPED(erasure_index_free) struct erasure_index erasures = {};
+    const struct history_search search = {
+        .subject = event->subject,
+        .types = SEARCH_TYPES(EVENT_ERASURE_REQUESTED, EVENT_ERASURE_EXECUTED),
+        .context = &erasures};
+    struct event_documents documents;
+    char notice[INVENTORY_KIND_SIZE];
+
+    TRY(event_documents(event, run->arena, &documents));
+    const struct event_document *list = event_document(&documents, MODEL_CARD_FILES);
+
+    *ret_is_due = false;
+    if (list == nullptr) return TALLY_OK;
+    if (event_document(&documents, inventory_notice_kind(&list->id, notice)) != nullptr)
+        return TALLY_OK;
+    TRY(search_each(run->cluster, &search, add_erasure, &run->diag));
+    *ret_is_due = !erasure_index_find(&erasures, &event->hash, &list->id.hash, nullptr);
+    return TALLY_OK;
+}
+
+const char *data_files_unread_text(const struct workflow_run *run, const char *subject)
+{
+    const char *store =
+        remote_is_confined(run->context) ? "a server" : "a store (" DOCUMENTS_VARIABLE ")";
+
+    return arena_printf(run->arena,
+                        OPTION_WORDS(run->context,
+                                     "cannot read the file list of %s; use %s and a scope that "
+                                     "have it, supply it with 'tally documents add FOLDER', or "
+                                     "waive the comparison with --" DATA_WAIVER_OPTION),
+                        subject, store);
+}
+
+enum tally_err data_files_refuse(struct workflow_run *run, const char *subject)
+{
+    struct tally_diag why = {""};
+    const enum tally_err failure = documents_client_failure(run->context->documents, &why);
+    const char *text = data_files_unread_text(run, subject);
+
+    if (text == nullptr) return context_fail(run->context, TALLY_E_NO_MEMORY, nullptr);
+    if (failure == TALLY_OK) return context_failf(run->context, TALLY_E_INVALID, "%s", text);
+    return context_failf(run->context, failure,
+                         "cannot read the file list of %s; try again, or waive the comparison "
+                         "with --" DATA_WAIVER_OPTION ": %s",
+                         subject, why.text);
 }

@@ -7,9 +7,9 @@
 #include "base/scoped.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/read/mistakes.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/remote.h"
-#include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
 
 /* The data sets that were ever withdrawn or quarantined. */
@@ -24,6 +24,7 @@ struct overlap_search {
     struct flagged_data_sets flagged;
     /* By subject: the primary digest of each data set whose file list is not available. */
     MAP_OF(struct tally_hash) unreadable;
+    MAP_OF(bool) committed; /* the set of those whose registration has a document */
     /* By primary digest: whether these data overlap, for all data that could be compared. */
     MAP_OF(bool) verdicts;
 };
@@ -180,13 +181,17 @@ static enum tally_err relate(struct data_overlaps *overlaps, const struct event 
     return TALLY_OK;
 }
 
-static enum tally_err add_unreadable(struct overlap_search *search, const char *subject,
-                                     const struct tally_hash *primary)
+static enum tally_err add_unreadable(struct overlap_search *search,
+                                     const struct event *registration)
 {
-    struct tally_hash *added = MAP_PUT(search->found->arena, &search->unreadable, subject);
+    struct arena *arena = search->found->arena;
+    struct tally_hash *added = MAP_PUT(arena, &search->unreadable, registration->subject);
 
     if (added == nullptr) return TALLY_E_NO_MEMORY;
-    *added = *primary;
+    *added = *primary_of(event_artifact(registration, "data"));
+    if (registration->commitments_count > 0 &&
+        MAP_PUT(arena, &search->committed, registration->subject) == nullptr)
+        return TALLY_E_NO_MEMORY;
     return TALLY_OK;
 }
 
@@ -231,7 +236,7 @@ static enum tally_err compare_registration(void *context, const struct history_e
     *ret_stop = false;
     if (text_same(subject, search->run->subject)) return TALLY_OK;
     TRY(relate(search->found, &item->event, &relation));
-    if (relation == RELATION_UNKNOWN) return add_unreadable(search, subject, primary);
+    if (relation == RELATION_UNKNOWN) return add_unreadable(search, &item->event);
     TRY(set_verdict(search, primary, relation != RELATION_APART));
     if (relation == RELATION_APART) return TALLY_OK;
     TRY(keep_registration(search->found, item));
@@ -315,9 +320,28 @@ static enum tally_err compare_namesakes(struct overlap_search *search)
 
     namesakes.accept = lists_all_files; /* the others were candidates */
     MAP_EACH (&search->unreadable, primary)
-        if (is_flagged(search, map_key(primary)) && verdict_on(search, primary) == nullptr)
+        if (verdict_on(search, primary) == nullptr)
             event_terms_add(&terms, search->found->arena, term_of_digest(primary));
     return search_each(run->cluster, &namesakes, compare_registration, &run->diag);
+}
+
+/* A list that nobody can supply, or that of a retracted data set, is not waited for. */
+static enum tally_err note_unread(struct overlap_search *search, const char *subject)
+{
+    struct workflow_run *run = search->run;
+    struct data_overlaps *found = search->found;
+    const struct event *registration = nullptr;
+    struct history mistakes = {};
+    bool is_due = false;
+
+    if (found->unread != nullptr || found->own.files.count == 0) return TALLY_OK;
+    if (MAP_GET(&found->related, subject) != nullptr) return TALLY_OK;
+    TRY(read_registration(search, subject, &registration));
+    if (registration != nullptr) TRY(data_files_list_is_due(run, registration, &is_due));
+    if (!is_due) return TALLY_OK;
+    TRY(mistakes_read(run->cluster, subject, found->arena, &mistakes, &run->diag));
+    if (!mistakes_have(&mistakes, subject)) found->unread = subject;
+    return TALLY_OK;
 }
 
 /* A verdict on the same data under another name also holds for these data sets. */
@@ -334,10 +358,12 @@ static enum tally_err settle_unreadable(struct overlap_search *search)
 
         if (is_overlap != nullptr) {
             if (*is_overlap) TRY(add_related(found, subject, NAMING_NEEDED));
-        } else if (is_flagged(search, subject)) {
-            if (MAP_PUT(found->arena, &found->uncompared, subject) == nullptr)
-                return TALLY_E_NO_MEMORY;
+            continue;
         }
+        if (MAP_GET(&search->committed, subject) != nullptr) TRY(note_unread(search, subject));
+        if (is_flagged(search, subject) &&
+            MAP_PUT(found->arena, &found->uncompared, subject) == nullptr)
+            return TALLY_E_NO_MEMORY;
     }
     return TALLY_OK;
 }
@@ -418,10 +444,10 @@ static enum tally_err find_overlaps(struct workflow_run *run, const struct tally
 
     TRY(rank_by_sources(&search, links->sources));
     TRY(compare_candidates(&search));
-    TRY(settle_unreadable(&search));
     if (remote_may_add(run->context, REMOTE_ADDS_LINKS))
         for (uint32_t i = 0; i < links->shares.count; i++)
             TRY(add_other_names(&search, links->shares.items[i]));
+    TRY(settle_unreadable(&search));
     TRY(prefer_flagged_names(&search));
     data_listing_fill(&found->listing);
     return TALLY_OK;
@@ -431,11 +457,7 @@ enum tally_err data_overlaps_find(struct workflow_run *run, const struct tally_h
                                   const struct data_links *links,
                                   struct data_overlaps *overlaps)
 {
-    const enum tally_err err = find_overlaps(run, root, links, overlaps);
-
-    if (err != TALLY_OK) return find_checked(run, err);
-    /* To the search, a store that has failed looks like one that lacks the file lists. */
-    return workflow_store_failure(run);
+    return find_checked(run, find_overlaps(run, root, links, overlaps));
 }
 
 void data_overlaps_close(struct data_overlaps *overlaps)

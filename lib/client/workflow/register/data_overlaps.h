@@ -38,11 +38,12 @@ struct data_overlaps {
     MAP_OF(enum overlap_naming) related;
     /* The set of the flagged data sets whose files are unknown. */
     MAP_OF(bool) uncompared;
+    const char *unread; /* a data set whose file list is needed, and out of reach; or null */
 };
 
 /* Compare the files in run->manifest, which have this root, with the ledger. `overlaps` must be
  * zeroed or closed, and must be closed after an error too. Errors, reported:
- * TALLY_E_NO_MEMORY, and those of the client and of the document store. */
+ * TALLY_E_NO_MEMORY, and those of the client. */
 TALLY_NODISCARD enum tally_err data_overlaps_find(struct workflow_run *run,
                                                   const struct tally_hash *root,
                                                   const struct data_links *links,

@@ -22,6 +22,7 @@
 #include "crypto/hash.h"
 #include "formats/event/event_documents.h"
 #include "formats/event/feature.h"
+#include "formats/event/signed_phrases.h"
 
 static constexpr size_t NAMES_SHOWN_MAX = 5; /* in each kind of note */
 
@@ -30,6 +31,7 @@ enum comparison {
     /* Another registration has overtaken the first. The person has answered every question, and
      * the event has its file list. */
     COMPARISON_REPEATED,
+    COMPARISON_FINISHED, /* the caller has built the event, and only gets warnings */
 };
 
 static json_t *artifact_of(const struct workflow_run *run)
@@ -76,15 +78,29 @@ static enum tally_err offer_splits(struct workflow_run *run, struct data_overlap
     return find_checked(run, data_overlaps_add_given(overlaps, links->shares));
 }
 
+/* Finds the overlaps, and refuses to go on if a file list is out of reach. */
+static enum tally_err find_overlaps(struct workflow_run *run, enum comparison comparison,
+                                    const struct data_links *links,
+                                    struct data_overlaps *overlaps)
+{
+    const struct tally_hash root = root_of(run);
+
+    TRY(data_overlaps_find(run, &root, links, overlaps));
+    if (comparison == COMPARISON_FINISHED || context_flag(run->context, DATA_WAIVER_OPTION))
+        return TALLY_OK;
+    if (overlaps->unread != nullptr) return data_files_refuse(run, overlaps->unread);
+    /* The lists of the sources decide which files are listed. */
+    return overlaps->listing.has_source ? workflow_store_failure(run) : TALLY_OK;
+}
+
 /* Finds the overlaps, and adds the links that they prove or that the person confirms. */
 static enum tally_err compare(struct workflow_run *run, enum comparison comparison,
                               struct data_links *links, struct data_overlaps *overlaps)
 {
-    const struct tally_hash root = root_of(run);
     const uint32_t given_sources_count = links->sources.count;
-    const bool may_ask = comparison == COMPARISON_FIRST;
+    const bool may_ask = comparison != COMPARISON_REPEATED;
 
-    TRY(data_overlaps_find(run, &root, links, overlaps));
+    TRY(find_overlaps(run, comparison, links, overlaps));
     TRY(data_sources_declare(run, overlaps, may_ask, links));
     if (may_ask && is_remote_draft(run)) TRY(suggest_sources(run, overlaps, links));
     if (may_ask) TRY(offer_splits(run, overlaps, links));
@@ -93,7 +109,7 @@ static enum tally_err compare(struct workflow_run *run, enum comparison comparis
     if (data_listing_fits_all(&overlaps->listing)) return TALLY_OK;
     /* The sources decide which files are listed, and those decide which names are needed. */
     data_overlaps_close(overlaps);
-    return data_overlaps_find(run, &root, links, overlaps);
+    return find_overlaps(run, comparison, links, overlaps);
 }
 
 /* ---- notes ---- */
@@ -199,9 +215,26 @@ static void unlist_files(struct workflow_run *run)
 {
     json_t *aliases = json_object_get(artifact_of(run), "aliases");
 
-    for (size_t i = json_array_size(aliases); i > 0; i--)
-        if (out_is(json_array_get(aliases, i - 1), "kind", EVENT_ALIAS_DATA_FILE))
+    for (size_t i = json_array_size(aliases); i > 0; i--) {
+        const json_t *alias = json_array_get(aliases, i - 1);
+
+        if (out_is(alias, "kind", EVENT_ALIAS_DATA_FILE) ||
+            out_is(alias, "kind", SIGNED_ALIAS_UNCOMPARED))
             (void)json_array_remove(aliases, i - 1);
+    }
+}
+
+static enum tally_err mark_uncompared(struct workflow_run *run, const char *unread)
+{
+    const struct tally_hash root = root_of(run);
+
+    context_note(
+        run->context,
+        "warning: %s was not compared with every file of %s, whose file list is out of "
+        "reach; reviews will say so",
+        run->subject, unread);
+    return workflow_append(run->context, workflow_list(artifact_of(run), "aliases"),
+                           workflow_alias(SIGNED_ALIAS_UNCOMPARED, &root));
 }
 
 /* Later registrations compare their files with this list. */
@@ -254,6 +287,7 @@ static enum tally_err connect_data_set(struct workflow_run *run, enum comparison
     TRY(data_links_read(run, &links));
     TRY(compare(run, comparison, &links, &overlaps));
     TRY(list_files(run, &overlaps.listing));
+    if (overlaps.unread != nullptr) TRY(mark_uncompared(run, overlaps.unread));
     /* A reader cannot tell whether a full listing has all files. */
     const bool needs_file_list = overlaps.own.files.count >= EVENT_DATA_FILES_LISTED_MAX;
 
@@ -398,7 +432,7 @@ enum tally_err data_set_warn(struct workflow_run *run)
     if (!level_has(level, FEATURE_DATA_SET_OVERLAPS)) return TALLY_OK;
     if (run->manifest.files_count == 0) return TALLY_OK;
     TRY(data_links_read(run, &links));
-    TRY(compare(run, COMPARISON_FIRST, &links, &overlaps));
+    TRY(compare(run, COMPARISON_FINISHED, &links, &overlaps));
     /* The usual note promises that findings pass, which an unnamed overlap would make false. */
     if (warn_of_unnamed(run, &overlaps) == 0) tell_related(run, &overlaps);
     return warn_of_uncompared(run, &overlaps);
