@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -128,9 +129,14 @@ func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) er
 	isUrgent := d.isStop || d.mayBeStop() && !mayBeOld && (expected.Stop == nil || *expected.Stop)
 	isRefused := expected.Precondition || d.dryRun && expected.Verdict == "deny"
 	isOutdated := isOvertaken(&Error{FailedRules: expected.FailedRules}) // and may be sent again
-	var searchErr error
-	if !isUrgent || isRefused && !isOutdated || d.dryRun {
-		searchErr = w.warn(ctx, d, event, false)
+	// The same search compares a pass with the training data and with earlier reports.
+	needsSearch := d.heedsObjection && event.GetEvaluationRecorded() != nil && d.cosigns == nil && !isUrgent && !isRefused
+	if needsSearch {
+		if err := retry(ctx, func() error { return w.search(ctx, d, event, false) }); err != nil {
+			return fmt.Errorf("cannot compare the result with the training data and with earlier reports: %w", err)
+		}
+	} else if !isUrgent || isRefused && !isOutdated || d.dryRun {
+		w.warn(ctx, d, event, false)
 	}
 	switch {
 	case isRefused:
@@ -139,8 +145,6 @@ func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) er
 		return refusal
 	case d.objection.Refusal != "" && d.heedsObjection && d.cosigns == nil && !isUrgent:
 		return errObjection
-	case searchErr != nil && mayBeOld: // the report could end a later failure
-		return searchErr
 	case d.confirm == nil || d.dryRun:
 	case !isUrgent:
 		return d.confirm(d.forecast, slices.Clone(d.notes))
@@ -157,8 +161,20 @@ func isReportedPass(result *tallypb.EvaluationRecorded, expected prediction) boo
 		(len(result.Metrics) == 0 || expected.Allowed && expected.Miss == "none")
 }
 
-// warn adds the warnings of the shared workflow to the notes. A failure is a further note.
-func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRecorded bool) error {
+// warn adds the warnings of the shared workflow to the notes. A failure is only a further note.
+func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRecorded bool) {
+	if d.mayBeStop() && !d.dryRun {
+		var cancel context.CancelFunc
+		ctx, cancel = withStopWait(ctx)
+		defer cancel()
+	}
+	if err := w.search(ctx, d, event, isRecorded); err != nil {
+		d.notef("warning: the search for warnings failed, so the command may give more: %v", err)
+	}
+}
+
+// search asks the server for those warnings, and for its objection.
+func (w *Writer) search(ctx context.Context, d *draft, event *tallypb.Event, isRecorded bool) error {
 	d.warned = true
 	request := struct {
 		Event    []byte          `json:"event"`
@@ -177,15 +193,9 @@ func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRec
 	}
 	var err error
 	if request.Event, err = proto.Marshal(event); err == nil {
-		if d.mayBeStop() && !d.dryRun {
-			var cancel context.CancelFunc
-			ctx, cancel = withStopWait(ctx)
-			defer cancel()
-		}
 		err = w.client.call(ctx, http.MethodPost, "/v1/dry-runs/warnings", request, &response)
 	}
 	if err != nil {
-		d.notef("warning: the search for warnings failed, so the command may give more: %v", err)
 		return err
 	}
 	d.note(response.Warnings...)

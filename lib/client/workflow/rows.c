@@ -14,6 +14,7 @@
 #include "client/workflow/notes.h"
 #include "client/workflow/ran_again.h"
 #include "client/workflow/register/contents.h"
+#include "client/workflow/register/data_files.h"
 #include "client/workflow/result_file.h"
 #include "client/workflow/workflow.h"
 
@@ -30,6 +31,9 @@
                 "the policy")
 
 /* The option of the stops whose payload has no field for an incident. */
+#define ALLOW_UNCOMPARED                                                                       \
+    FLAG_OPTION(DATA_WAIVER_OPTION,                                                            \
+                "go on if the file list of a large data set is out of reach; reviews show it")
 #define RELATED_INCIDENT TEXT_OPTION("incident", "INCIDENT", "the related incident")
 
 #define RELEASE_TEXT                                                                           \
@@ -268,6 +272,7 @@ static const struct workflow rows[] = {
     {.name = "dataset register",
      .type = EVENT_DATASET_REGISTERED,
      .filled = "name",
+     .more = OPTIONS(ALLOW_UNCOMPARED),
      .find = find_name,
      .summary = "register a data set by its manifest root",
      .text = "DIR may also be one file, which counts as a directory with only that "
@@ -348,11 +353,11 @@ static const struct workflow rows[] = {
      .type = EVENT_EVALUATION_RECORDED,
      .found = "manifest_root",
      .filled = "suite suite_digest result",
-     .more =
-         OPTIONS(TEXT_OPTION("tested-on", "DATASET[,...]",
-                             "registered data sets that the version was tested on; by default, "
-                             "those that hold the tests"),
-                 FLAG_OPTION(RAN_AGAIN_OPTION, RAN_AGAIN_TEXT), RESULT_FILE_OPTIONS),
+     .more = OPTIONS(
+         TEXT_OPTION("tested-on", "DATASET[,...]",
+                     "registered data sets that the version was tested on; by default, "
+                     "those that hold the tests"),
+         FLAG_OPTION(RAN_AGAIN_OPTION, RAN_AGAIN_TEXT), ALLOW_UNCOMPARED, RESULT_FILE_OPTIONS),
      .take = take_evaluation,
      .find = find_tested_on,
      .summary = "record the result of an evaluation of a version",

@@ -572,8 +572,9 @@ SCHEMA(warnings_schema, "EventWarnings", "The warnings for an event. They are un
        TEXT("warnings", "Notes and warnings for people.", .list = true),
        TEXT("refusal",
             "Why a command would not record the event as it is: the hashes disprove an input, "
-            "a metric lacks the policy's spelling, or an old report would end a failure or a "
-            "retraction. Record a stop nevertheless.",
+            "a metric lacks the policy's spelling, the tests are or may be training data that "
+            "the event does not name, or an old report would end a failure or a retraction. "
+            "Record a stop nevertheless.",
             MAYBE),
        TEXT("metric_names",
             "With the `refusal` of an evaluation: the name of each metric, in the policy's "
