@@ -211,8 +211,9 @@ static json_t *warnings_json(const struct write_draft *draft, const struct event
         companions_are_possible(event)
             ? take_companions(draft->call, event, NULL, names_them ? draft->notes : NULL)
             : NULL;
-    json_t *response = json_pack("{s:O, s:s*, s:O*}", "warnings", draft->notes, "refusal",
-                                 objection->refusal, "companions", companions);
+    json_t *response =
+        json_pack("{s:O, s:s*, s:O*, s:O*}", "warnings", draft->notes, "refusal",
+                  objection->refusal, "authors", objection->authors, "companions", companions);
 
     if (objection->respelled.count == 0) return response;
     json_t *names = json_array();
@@ -576,6 +577,10 @@ SCHEMA(warnings_schema, "EventWarnings", "The warnings for an event. They are un
             "the event does not name, or an old report would end a failure or a retraction. "
             "Record a stop nevertheless.",
             MAYBE),
+       TEXT("authors",
+            "If a version lacks some authors of its weights: all the authors that a command "
+            "would name. Put them into the event's `authors`.",
+            .list = true, MAYBE),
        TEXT("metric_names",
             "With the `refusal` of an evaluation: the name of each metric, in the policy's "
             "case if only the case differs.",

@@ -220,12 +220,13 @@ enum tally_err offline_defer_model(struct workflow_run *run, json_t *model)
 static json_t *note_of(const struct workflow_run *run)
 {
     const struct tally_manifest *manifest = &run->manifest;
+    json_t *ran_again = context_flag(run->context, RAN_AGAIN_OPTION) ? json_true() : NULL;
 
+    if (run->row->type == EVENT_EVALUATION_RECORDED)
+        return json_pack("{s:O*, s:o*, s:o}", "model", drafting->model, "ran_again", ran_again,
+                         "tests", deferred_tests_json(run));
     if (run->row != &workflow_register)
-        return json_pack(
-            "{s:O*, s:o*, s:o*}", "model", drafting->model, "ran_again",
-            context_flag(run->context, RAN_AGAIN_OPTION) ? json_true() : NULL, "tests",
-            run->row->type == EVENT_EVALUATION_RECORDED ? deferred_tests_json(run) : NULL);
+        return json_pack("{s:O*, s:o*}", "model", drafting->model, "ran_again", ran_again);
     if (register_is_hosted(run->context) || context_text(run->context, PROMPTS_OPTION) != NULL)
         return json_object();
     json_t *files = json_array();
