@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -124,10 +125,17 @@ func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) er
 	if err != nil && !errors.Is(err, ErrConflict) { // the ledger reports a conflict itself
 		d.notef("warning: the dry run failed, so the effects and the nodes' remarks are unknown: %v", err)
 	}
-	isUrgent := d.isStop || d.mayBeStop() && (expected.Stop == nil || *expected.Stop)
+	mayBeOld := d.heedsObjection && !d.ranAgain && isReportedPass(event.GetEvaluationRecorded(), expected)
+	isUrgent := d.isStop || d.mayBeStop() && !mayBeOld && (expected.Stop == nil || *expected.Stop)
 	isRefused := expected.Precondition || d.dryRun && expected.Verdict == "deny"
 	isOutdated := isOvertaken(&Error{FailedRules: expected.FailedRules}) // and may be sent again
-	if !isUrgent || isRefused && !isOutdated || d.dryRun {
+	// The same search compares a pass with the training data and with earlier reports.
+	needsSearch := d.heedsObjection && event.GetEvaluationRecorded() != nil && d.cosigns == nil && !isUrgent && !isRefused
+	if needsSearch {
+		if err := retry(ctx, func() error { return w.search(ctx, d, event, false) }); err != nil {
+			return fmt.Errorf("cannot compare the result with the training data and with earlier reports: %w", err)
+		}
+	} else if !isUrgent || isRefused && !isOutdated || d.dryRun {
 		w.warn(ctx, d, event, false)
 	}
 	switch {
@@ -146,15 +154,35 @@ func (w *Writer) preview(ctx context.Context, d *draft, event *tallypb.Event) er
 	return nil
 }
 
+// isReportedPass reports whether a result has a report, and is known to be no failure.
+func isReportedPass(result *tallypb.EvaluationRecorded, expected prediction) bool {
+	return len(result.GetReportDigest()) > 0 && result.Result != tallypb.Result_RESULT_FAILED &&
+		result.Result != tallypb.Result_RESULT_INCONCLUSIVE &&
+		(len(result.Metrics) == 0 || expected.Allowed && expected.Miss == "none")
+}
+
 // warn adds the warnings of the shared workflow to the notes. A failure is only a further note.
 func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRecorded bool) {
+	if d.mayBeStop() && !d.dryRun {
+		var cancel context.CancelFunc
+		ctx, cancel = withStopWait(ctx)
+		defer cancel()
+	}
+	if err := w.search(ctx, d, event, isRecorded); err != nil {
+		d.notef("warning: the search for warnings failed, so the command may give more: %v", err)
+	}
+}
+
+// search asks the server for those warnings, and for its objection.
+func (w *Writer) search(ctx context.Context, d *draft, event *tallypb.Event, isRecorded bool) error {
 	d.warned = true
 	request := struct {
 		Event    []byte          `json:"event"`
 		Files    json.RawMessage `json:"files,omitempty"`
 		Config   string          `json:"config_file,omitempty"`
 		Recorded bool            `json:"recorded"`
-	}{Files: d.files, Config: d.configFile, Recorded: isRecorded}
+		RanAgain bool            `json:"ran_again,omitempty"`
+	}{Files: d.files, Config: d.configFile, Recorded: isRecorded, RanAgain: d.ranAgain}
 	if len(d.files) > maxAttachedSize {
 		request.Files = nil
 		d.notef("the list of files is too long to send, so the search for inputs uses only the event's digests")
@@ -165,21 +193,16 @@ func (w *Writer) warn(ctx context.Context, d *draft, event *tallypb.Event, isRec
 	}
 	var err error
 	if request.Event, err = proto.Marshal(event); err == nil {
-		if d.mayBeStop() && !d.dryRun {
-			var cancel context.CancelFunc
-			ctx, cancel = withStopWait(ctx)
-			defer cancel()
-		}
 		err = w.client.call(ctx, http.MethodPost, "/v1/dry-runs/warnings", request, &response)
 	}
 	if err != nil {
-		d.notef("warning: the search for warnings failed, so the command may give more: %v", err)
-		return
+		return err
 	}
 	d.note(response.Warnings...)
 	if response.Refusal != "" || len(response.Authors) > 0 {
 		d.objection = response.objection
 	}
+	return nil
 }
 
 // explainDenial adds the dry run's reasons to the error of a recorded denial, because a receipt

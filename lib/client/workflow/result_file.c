@@ -250,6 +250,8 @@ static enum tally_err take_test(const struct report *report)
         if (err == TALLY_OK) err = workflow_set(run, "suite", json_string(suite));
     }
     if (err != TALLY_OK || workflow_has(run, "suite_digest")) return err;
+    /* Plain JSON can state the digest of a file. */
+    run->tests_are_files = !task->digest_weak && report->file.results.format != RESULTS_TOOL;
     if (task->digest_weak)
         context_note(run->context,
                      "%s does not describe its tests, so the test digest covers only the names "
@@ -331,8 +333,10 @@ static bool misses_threshold(struct report *copy)
     const enum prediction prediction = err == TALLY_OK ? predict(copy) : PREDICTION_NONE;
 
     if (prediction == PREDICTION_GOOD) return false;
-    /* To the ledger, a report that lacks a value is a breach, whatever its other values are. */
-    if (prediction == PREDICTION_BAD && !(file->is_monitoring && file->omits_faults))
+    /* To the ledger, a report that lacks a value is a breach, whatever its other values are.
+     * Its max_gap also compares groups whose attributes are in doubt. */
+    if (prediction == PREDICTION_BAD && !(file->is_monitoring && file->omits_faults) &&
+        !file->results.is_ambiguous)
         return true;
     const struct group_limits limits = result_limits_find(copy->run, file);
 

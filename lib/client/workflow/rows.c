@@ -12,7 +12,9 @@
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/defaults/open_stops.h"
 #include "client/workflow/notes.h"
+#include "client/workflow/ran_again.h"
 #include "client/workflow/register/contents.h"
+#include "client/workflow/register/data_files.h"
 #include "client/workflow/result_file.h"
 #include "client/workflow/workflow.h"
 
@@ -29,6 +31,9 @@
                 "the policy")
 
 /* The option of the stops whose payload has no field for an incident. */
+#define ALLOW_UNCOMPARED                                                                       \
+    FLAG_OPTION(DATA_WAIVER_OPTION,                                                            \
+                "go on if the file list of a large data set is out of reach; reviews show it")
 #define RELATED_INCIDENT TEXT_OPTION("incident", "INCIDENT", "the related incident")
 
 #define RELEASE_TEXT                                                                           \
@@ -267,6 +272,7 @@ static const struct workflow rows[] = {
     {.name = "dataset register",
      .type = EVENT_DATASET_REGISTERED,
      .filled = "name",
+     .more = OPTIONS(ALLOW_UNCOMPARED),
      .find = find_name,
      .summary = "register a data set by its manifest root",
      .text = "DIR may also be one file, which counts as a directory with only that "
@@ -347,11 +353,11 @@ static const struct workflow rows[] = {
      .type = EVENT_EVALUATION_RECORDED,
      .found = "manifest_root",
      .filled = "suite suite_digest result",
-     .more =
-         OPTIONS(TEXT_OPTION("tested-on", "DATASET[,...]",
-                             "registered data sets that the version was tested on; by default, "
-                             "those that hold the tests"),
-                 RESULT_FILE_OPTIONS),
+     .more = OPTIONS(
+         TEXT_OPTION("tested-on", "DATASET[,...]",
+                     "registered data sets that the version was tested on; by default, "
+                     "those that hold the tests"),
+         FLAG_OPTION(RAN_AGAIN_OPTION, RAN_AGAIN_TEXT), ALLOW_UNCOMPARED, RESULT_FILE_OPTIONS),
      .take = take_evaluation,
      .find = find_tested_on,
      .summary = "record the result of an evaluation of a version",
@@ -851,16 +857,14 @@ static const struct workflow rows[] = {
              "erase execute "
              "--subject={subject} --method=destroyed",
      .summary = "request the destruction of data that is kept off the ledger",
-     .text = "The request covers the commitments of one event of the subject, such as the "
-             "files of --commit. From feature level 4 on, it can also cover a document that "
-             "the event names by its digest, and does so if the event has no commitments. To "
-             "choose the documents, list the files or their hashes with --commitments.",
+     .text = "A request covers documents of one event of the subject. If several events have "
+             "documents, the command lists them and records nothing. Select the event with "
+             "--target, or list the files or their hashes with --commitments. A document that "
+             "the event names by its digest can be erased from feature level 4 on.",
      .example = "--subject=dataset/loans-2025 --ground=consent-withdrawn --due=30d"},
     {.name = "erase execute",
      .type = EVENT_ERASURE_EXECUTED,
      .filled = "request commitments",
-     .answers_field = "request",
-     .answers = EVENT_ERASURE_REQUESTED,
      .find = find_requested,
      .summary = "record that the data of an erasure request was destroyed",
      .text =

@@ -38,11 +38,13 @@
 #include "client/workflow/metrics.h"
 #include "client/workflow/notes.h"
 #include "client/workflow/once.h"
+#include "client/workflow/ran_again.h"
 #include "client/workflow/register/data_sources.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/register.h"
 #include "client/workflow/register/run_output.h"
 #include "client/workflow/register/same_weights.h"
+#include "client/workflow/register/untuned.h"
 #include "client/workflow/remote.h"
 #include "client/workflow/result_file.h"
 #include "client/workflow/workflow_documents.h"
@@ -402,6 +404,9 @@ static enum tally_err hash_path(struct workflow_run *run, const struct event_fie
     if (strstr(field->name, "root") != NULL && location_is_virtual(path))
         return hash_directory(run, path, ret_hash);
     if (stat(path, &info) == 0 && S_ISDIR(info.st_mode)) {
+        if (run->row->type == EVENT_EVALUATION_RECORDED &&
+            text_same(field->name, "suite_digest"))
+            return take_test_folder(run, path, ret_hash);
         if (field->document)
             context_routine(run->context,
                             "'%s' is a directory, so it is not put into the document store",
@@ -909,9 +914,11 @@ static enum tally_err make_event(struct workflow_run *run)
         if (err == TALLY_OK) err = register_make(run);
         if (err == TALLY_OK) err = once_find(run);
         if (err == TALLY_OK) keep_recorded_flag(run);
+        if (err == TALLY_OK) err = untuned_check_values(run);
         if (err == TALLY_OK) err = same_weights_tell(run, NULL);
         return err == TALLY_OK ? workflow_screen_staged(run) : err;
     }
+    run->tests_are_files = context_text(run->context, "tests") != NULL;
     if (err == TALLY_OK) err = report_path_take(run);
     if (err == TALLY_OK) err = take_options(run);
     if (err == TALLY_OK && run->row->type == EVENT_RUN_COMPLETED &&
@@ -933,6 +940,8 @@ static enum tally_err make_event(struct workflow_run *run)
         err = data_set_take(run);
     if (err == TALLY_OK && run->row->type == EVENT_EVALUATION_RECORDED && run->repeated == NULL)
         err = find_test_data(run);
+    if (err == TALLY_OK && run->row->type == EVENT_EVALUATION_RECORDED && run->repeated == NULL)
+        err = ran_again_require(run);
     return err == TALLY_OK ? workflow_screen_staged(run) : err;
 }
 

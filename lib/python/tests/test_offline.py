@@ -58,6 +58,18 @@ def test_an_outage_delays_a_version_with_its_result_and_its_stop(
             ledger.record(result)
 
 
+def test_a_draft_does_not_wait_for_the_whole_timeout(
+    cluster: Cluster, nowhere: str, tmp_path: Path
+) -> None:
+    own = {"key": cluster.key("author"), "outbox": tmp_path / "outbox"}
+    result = {"category": "quality", "report": {"suite": "s", "tests": "t", "metrics": {"a": 1}}}
+    with tally_ledger.connect(**own) as ledger:
+        ledger.draft("evaluate", "scorer/1", **result)
+    with tally_ledger.connect(nowhere, **own, timeout=3600) as ledger:
+        ledger.post(ledger.draft("evaluate", "scorer/1", **result))
+        assert ledger.waiting().events == 1
+
+
 def test_a_copy_without_the_authors_of_its_weights_is_held_back(
     cluster: Cluster, nowhere: str, tmp_path: Path
 ) -> None:
