@@ -101,6 +101,20 @@ static enum tally_err scan_file(struct scan *scan, const char *directory,
     return err;
 }
 
+static enum tally_err scan_files(struct scan *scan, const char *directory,
+                                 const struct tally_manifest *manifest, bool checkpoints)
+{
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        const struct tally_manifest_file *file = &manifest->files[i];
+
+        if (faults_ends(file->path, ".safetensors") &&
+            classify_is_checkpoint(file->path) == checkpoints &&
+            !classify_is_auxiliary(manifest, file->path))
+            TRY(scan_file(scan, directory, file));
+    }
+    return TALLY_OK;
+}
+
 enum tally_err adapter_values_check(const char *directory,
                                     const struct tally_manifest *manifest,
                                     struct tally_diag *diag)
@@ -109,14 +123,9 @@ enum tally_err adapter_values_check(const char *directory,
     struct scan scan = {.diag = diag, .part = part};
 
     if (part == nullptr) return fail(diag, TALLY_E_NO_MEMORY, "out of memory");
-    for (size_t i = 0; i < manifest->files_count; i++) {
-        const struct tally_manifest_file *file = &manifest->files[i];
-
-        /* A trainer may save its best checkpoint beside later ones that have diverged. */
-        if (faults_ends(file->path, ".safetensors") && !classify_is_checkpoint(file->path) &&
-            !classify_is_auxiliary(manifest, file->path))
-            TRY(scan_file(&scan, directory, file));
-    }
+    TRY(scan_files(&scan, directory, manifest, false));
+    /* A trainer may save its best checkpoint beside later ones that have diverged. */
+    if (scan.path == nullptr) TRY(scan_files(&scan, directory, manifest, true));
     /* A review recognises zeros by their hash, but only if none of them has a sign. */
     if (scan.b_matrices.not_zero || !scan.b_matrices.negative) return TALLY_OK;
     return fail(diag, TALLY_E_MALFORMED,

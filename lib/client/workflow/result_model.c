@@ -28,7 +28,6 @@
 
 enum {
     KIND_ADAPTER = 1, /* of VersionKind in event.proto */
-    KIND_HUMAN = 1,   /* of PrincipalKind */
     NAME_SIZE = 64,   /* of each recorded name, so that a remark always fits after two */
     REMARK_SIZE = LIMIT_MEASURED_MODEL_SIZE - 2 * NAME_SIZE - 16,
     FOLDER_MIB_MAX = 2048,
@@ -244,24 +243,12 @@ static void put_name(const struct result_values *file, struct text *text, const 
 static enum tally_err refuse_service(struct workflow_run *run, const char *path,
                                      const char *measured)
 {
-    char principal[LIMIT_SUBJECT_SIZE + 1];
-    struct history history = {0};
+    bool is_machine = false;
 
     if (run->signer == NULL || run->signer->name == NULL) return TALLY_OK;
-    (void)snprintf(principal, sizeof principal, "principal/%s", run->signer->name);
-    enum tally_err err = find_history(run, principal, EVENT_PRINCIPAL_REGISTERED, &history);
+    const enum tally_err err = find_is_machine(run, run->signer->name, &is_machine);
 
-    if (err == TALLY_OK && history.count == 0)
-        err = find_history(run, NULL, EVENT_LEDGER_GENESIS, &history);
-    if (err != TALLY_OK || history.count == 0) return err;
-    const struct event *event = &history.events[0].event;
-    const bool is_genesis = event->type == EVENT_LEDGER_GENESIS;
-    uint32_t kind = is_genesis ? KIND_HUMAN : event->principal_registered.kind;
-
-    for (uint32_t i = 0; is_genesis && i < event->genesis.principals_count; i++)
-        if (strcmp(event->genesis.principals[i].id, run->signer->name) == 0)
-            kind = event->genesis.principals[i].kind;
-    if (kind == KIND_HUMAN) return TALLY_OK;
+    if (!is_machine) return err;
     return context_failf(run->context, TALLY_E_INVALID,
                          "%s seems to be about another model: it names %s; measure the version "
                          "itself under a name of its own, or let a person record this result",

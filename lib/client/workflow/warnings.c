@@ -7,6 +7,7 @@
 #include "base/text/text.h"
 #include "client/read/old_report.h"
 #include "client/read/units.h"
+#include "client/workflow/authors.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/defaults/open_stops.h"
 #include "client/workflow/forms/running.h"
@@ -90,15 +91,15 @@ static enum tally_err tell_of_version(struct workflow_run *run,
 {
     const struct event *event = query->event;
     const json_t *config = json_object_get(run->payload, "config");
+    enum tally_err err = authors_find_fault(run, text_last_segment(event->actor), ret_refusal);
 
-    if (event_is_hosted(event) || event_is_prompts(event)) return TALLY_OK;
+    if (err != TALLY_OK || event_is_hosted(event) || event_is_prompts(event)) return err;
     if (config != NULL)
         register_tell_config(run->context, event->version_registered.base,
                              query->config_file != NULL ? query->config_file
                                                         : "the configuration",
                              out_text_in(config, "base_name"));
-    const enum tally_err err = links_take(run, ret_refusal);
-
+    err = links_take(run, ret_refusal);
     return err == TALLY_OK ? same_weights_tell(run, ret_refusal) : err;
 }
 

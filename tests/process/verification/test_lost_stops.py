@@ -35,7 +35,7 @@ TEST = "--category=quality --suite=s --tests=report --report=report --result="
 # For each version: its status, and who stops and ends it with which command.
 STOPS = {
     "quarantined": (BLOCKED, "approver quarantine {} --cause=safety", f"approver release {{}} {RELEASE}"),
-    "failed": (FAILED, f"author evaluate {{}} {TEST}failed", f"author evaluate {{}} {TEST}passed"),
+    "failed": (FAILED, f"author evaluate {{}} {TEST}failed", f"author evaluate {{}} {TEST}passed --ran-again"),
     "withdrawn": (NOT_APPROVED, f"approver withdraw {{}} --approval {PRODUCTION}", ""),
     "trained": (
         WITHDRAWN,

@@ -168,6 +168,36 @@ START_TEST(the_advice_for_an_unproved_run_has_its_authors)
 }
 END_TEST
 
+START_TEST(a_run_that_cannot_be_compared_keeps_its_authors)
+{
+    open_team(LEVEL);
+    cli_run_write_text("a/README.md", "before");
+    team_do("val", START "%s", _i == 0 ? "" : "--trained-on=d");
+    team_do("val", COMPLETE);
+    cli_run_write_text("a/README.md", "after");
+    ck_assert_int_eq(system("rm -r tally/outputs && rm -f *.files"), 0);
+    team_register("m/1", "a", _i == 2 ? "--trained-on=d" : "");
+    cli_must_say("model/m/run/r counts as the origin of these weights");
+    val_may_not_vote("m/1");
+    team_adapter("later", 2, "");
+    team_register("m/2", "later", "");
+    team_approve("m/2");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_run_with_other_weights_adds_no_author)
+{
+    open_team(LEVEL);
+    team_do("val", START);
+    team_do("val", COMPLETE);
+    team_adapter("other", 2, "");
+    team_register("m/1", "other", "");
+    team_approve("m/1");
+    team_close();
+}
+END_TEST
+
 START_TEST(too_many_authors_need_a_source)
 {
     open_team(LEVEL);
@@ -207,6 +237,9 @@ START_TEST(a_service_must_name_an_author)
     cli_must_say("for a scheduled job, the person who is responsible for the service");
     ck_assert_int_eq(run_as("ci", REGISTER "1 --json"), TALLY_E_DENIED);
     cli_must_print("add --authors=PRINCIPAL");
+    ck_assert_int_eq(run_as("ci", START "--authors=ci"), TALLY_E_INVALID);
+    ck_assert_int_eq(run_as("ci", REGISTER "1 --authors=ci"), TALLY_E_INVALID);
+    cli_must_say("cannot be its own only author");
     team_do("ci", REGISTER "1 --authors=ann");
     team_approve("m/1");
     team_close();
@@ -251,6 +284,8 @@ static Suite *make_suite(void)
     tcase_add_test(cases, a_name_on_a_later_copy_reaches_no_further_one);
     tcase_add_loop_test(cases, only_other_names_correct_a_retracted_one, 0, 2);
     tcase_add_test(cases, the_advice_for_an_unproved_run_has_its_authors);
+    tcase_add_loop_test(cases, a_run_that_cannot_be_compared_keeps_its_authors, 0, 3);
+    tcase_add_test(cases, a_run_with_other_weights_adds_no_author);
     tcase_add_test(cases, too_many_authors_need_a_source);
     tcase_add_test(cases, an_older_level_only_warns);
     tcase_add_test(cases, a_service_must_name_an_author);

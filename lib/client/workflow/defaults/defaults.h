@@ -213,6 +213,9 @@ enum tally_err find_may_run(struct workflow_run *run, const struct tally_check_q
 /* Read the history of a subject, for one event type (0: all), into the run's arena. */
 enum tally_err find_history(struct workflow_run *run, const char *subject, uint32_t type,
                             struct history *ret_history);
+/* Is the principal with this name a service or a robot? Errors are reported. */
+enum tally_err find_is_machine(struct workflow_run *run, const char *name,
+                               bool *ret_is_machine);
 /* Like search_first(), search_add() and search_without_results(); errors are reported. */
 enum tally_err find_first(struct workflow_run *run, const struct history_search *search,
                           const struct history_event **ret_item);

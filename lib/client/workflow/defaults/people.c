@@ -394,3 +394,27 @@ enum tally_err find_policy(struct workflow_run *run)
                        (unsigned long long)version);
     return find_checked(run, err);
 }
+
+enum tally_err find_is_machine(struct workflow_run *run, const char *name, bool *ret_is_machine)
+{
+    enum { KIND_HUMAN = 1 }; /* of PrincipalKind */
+    char principal[LIMIT_SUBJECT_SIZE + 1];
+    struct history history = {0};
+
+    *ret_is_machine = false;
+    (void)snprintf(principal, sizeof principal, "principal/%s", name);
+    enum tally_err err = find_history(run, principal, EVENT_PRINCIPAL_REGISTERED, &history);
+
+    if (err == TALLY_OK && history.count == 0)
+        err = find_history(run, NULL, EVENT_LEDGER_GENESIS, &history);
+    if (err != TALLY_OK || history.count == 0) return err;
+    const struct event *event = &history.events[0].event;
+    const bool is_genesis = event->type == EVENT_LEDGER_GENESIS;
+    uint32_t kind = is_genesis ? KIND_HUMAN : event->principal_registered.kind;
+
+    for (uint32_t i = 0; is_genesis && i < event->genesis.principals_count; i++)
+        if (strcmp(event->genesis.principals[i].id, name) == 0)
+            kind = event->genesis.principals[i].kind;
+    *ret_is_machine = kind != KIND_HUMAN;
+    return TALLY_OK;
+}

@@ -168,6 +168,12 @@ static enum tally_err find_target(struct targets *targets, const struct event **
         context_note(run->context,
                      "%s has matching documents, which need a request of their own",
                      targets->below);
+    if (choice.count == 0 && targets->listed.count > 0 && targets->with_plain)
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
+            "no matching event has commitments to these documents that remain to be erased; a "
+            "version's prompts and other text files are one document, so omit "
+            "--commitments to see which events have documents");
     TRY(find_choose(run, &choice, "target",
                     targets->with_plain
                         ? "no matching event has commitments (which --commit records) or other "

@@ -25,8 +25,8 @@ static const struct {
     enum product product;
     const char *ends;
 } factors[] = {
-    {LORA, ".lora_A.weight .lora_A .lora_down.weight .lora.down.weight"},
-    {LORA, ".lora_B.weight .lora_B .lora_up.weight .lora.up.weight"},
+    {LORA, ".lora_A.weight .lora_A.default.weight .lora_A .lora_down.weight .lora.down.weight"},
+    {LORA, ".lora_B.weight .lora_B.default.weight .lora_B .lora_up.weight .lora.up.weight"},
     {LORA, ".lora_E"}, /* AdaLoRA */
     {LORA_BIAS, ".lora_B.bias"},
     {LORA_EMBEDDING, ".lora_embedding_A"},
@@ -44,7 +44,7 @@ static const struct {
 /* These are further factors that not every layer has, and copies of frozen weights. */
 static const char without_effect[] =
     ".alpha .lokr_w1_b .lokr_w2_a .lokr_t2 .hada_t1 .hada_t2 .vera_A .vera_B "
-    ".base_layer.weight .base_layer.bias";
+    ".base_layer.weight";
 /* DoRA's magnitudes start as the norms of the base's weights, and are trained with B. */
 static const char magnitudes[] = ".lora_magnitude_vector .lora_magnitude_vector.weight .m";
 

@@ -239,12 +239,17 @@ static enum tally_err take(struct workflow_run *run, const struct weights_past *
     }
     TRY(names_some || past->prior != nullptr ? set_authors(run, version, all)
                                              : set_unless_required(run, version, all));
-    if (missing[0] != '\0' && workflow_has(run, "authors"))
+    if (missing[0] == '\0' || !workflow_has(run, "authors")) return TALLY_OK;
+    if (past->is_unproved)
         context_note(run->context,
-                     is_built ? "warning: the event does not name the authors of its weights, "
-                                "who could then vote for it; add them to 'authors': %s"
-                              : "the version also names the authors of its weights: %s",
-                     missing);
+                     "%s counts as the origin of these weights, because it has no version yet "
+                     "and its output cannot be compared with them here",
+                     past->run);
+    context_note(run->context,
+                 is_built ? "warning: the event does not name the authors of its weights, "
+                            "who could then vote for it; add them to 'authors': %s"
+                          : "the version also names the authors of its weights: %s",
+                 missing);
     return TALLY_OK;
 }
 

@@ -15,6 +15,7 @@ struct weights_past {
     const struct event *prior;   /* the event that must be built again, or NULL */
     const struct event *started; /* of the run that the version names, or NULL */
     const char *run;             /* the subject of the run whose inputs it declares, or NULL */
+    bool is_unproved;            /* `run` is instead one that cannot be ruled out */
     struct history outputs;      /* the completions of runs that have made the weights */
     struct history copies;       /* the versions with the weights that are not retracted */
     struct event oldest;         /* retracted or not; its subject is NULL without any copy */

@@ -51,6 +51,7 @@ struct linker {
     struct event oldest;    /* of all copies, if there is one */
     struct history outputs; /* the completions of any model's runs that have made the weights */
     const struct event *started; /* of the run that the version names; or NULL */
+    const char *possible_run;    /* see find_possible_run(); or NULL */
     struct link link;
     bool is_declared;              /* the event has got the link */
     struct tally_hash output;      /* of the run that --run names, if the folder differs */
@@ -194,13 +195,14 @@ static enum tally_err link_named_run(struct linker *linker)
     char model[LIMIT_SUBJECT_SIZE + 1], subject[2 * LIMIT_SUBJECT_SIZE];
     struct found_subject named;
     struct history outputs;
+    const struct history_event *unused;
 
     (void)snprintf(subject, sizeof subject, "%s/run/%s", find_model(run->subject, model), name);
     enum tally_err err = find_subject(run->cluster, subject, &named, &run->diag);
 
     if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
     if (named.has_root && hash_equal(&named.root, &run->manifest.root)) return TALLY_OK;
-    err = origins_outputs(&linker->origins, &run->manifest, &outputs);
+    err = origins_outputs(&linker->origins, &run->manifest, &outputs, &unused);
     for (uint32_t i = outputs.count; err == TALLY_OK && i-- > 0;) {
         const struct event *completed = &outputs.events[i].event;
         const char *found = text_last_segment(completed->subject);
@@ -231,6 +233,23 @@ static bool inherits_link(const struct linker *linker, const struct tally_hash *
     return false;
 }
 
+/* The model's last run may have made the weights if nothing proves another origin, its output
+ * cannot be compared, and it has led to no version yet. Its authors then must not vote. */
+static enum tally_err find_possible_run(struct linker *linker,
+                                        const struct history_event *uncompared)
+{
+    bool is_first = false;
+
+    if (uncompared == NULL || linker->outputs.count > 0 || linker->has_copies ||
+        linker->has_source)
+        return TALLY_OK;
+    const enum tally_err err =
+        origins_is_first_since(&linker->origins, uncompared->index, &is_first);
+
+    if (is_first) linker->possible_run = uncompared->event.subject;
+    return err;
+}
+
 /* The run itself is not named, because a recipe could then approve the version without a vote.
  * A claim about weights that are registered already would apply to those versions too, or
  * restore a claim that was retracted. */
@@ -238,9 +257,11 @@ static enum tally_err link_unnamed_run(struct linker *linker)
 {
     struct link *link = &linker->link;
     const struct tally_hash *output = NULL;
-    enum tally_err err =
-        origins_outputs(&linker->origins, &linker->run->manifest, &linker->outputs);
+    const struct history_event *uncompared = NULL;
+    enum tally_err err = origins_outputs(&linker->origins, &linker->run->manifest,
+                                         &linker->outputs, &uncompared);
 
+    if (err == TALLY_OK) err = find_possible_run(linker, uncompared);
     for (uint32_t i = 0; i < linker->outputs.count && err == TALLY_OK; i++) {
         const struct event *completed = &linker->outputs.events[i].event;
 
@@ -419,7 +440,8 @@ static struct weights_past past_of(const struct linker *linker, const char *run)
     return (struct weights_past){.origins = &linker->origins,
                                  .prior = linker->prior,
                                  .started = linker->started,
-                                 .run = run,
+                                 .run = run != NULL ? run : linker->possible_run,
+                                 .is_unproved = run == NULL && linker->possible_run != NULL,
                                  .outputs = linker->outputs,
                                  .copies = linker->copies,
                                  .oldest = linker->oldest};
@@ -658,6 +680,7 @@ static enum tally_err decide(struct linker *linker)
         declares = names_run || (!link->is_unsafe && !may_change_others(linker));
     } else if (linker->run->context->ask != NULL && linker->match.changed == NULL) {
         err = ask(linker, options, &declares);
+        if (event_subject_kind(link->origin, NULL) == SUBJECT_RUN) linker->possible_run = NULL;
         if (err != TALLY_OK || (!declares && !names_run)) return err;
     }
     if (!declares) {

@@ -156,7 +156,8 @@ static bool has_output_among(void *context, const struct history_event *item)
 
 enum tally_err origins_outputs(const struct origins *origins,
                                const struct tally_manifest *folder,
-                               struct history *ret_completed)
+                               struct history *ret_completed,
+                               const struct history_event **ret_uncompared)
 {
     struct roots roots = {.count = 0};
     struct event_terms terms = {0};
@@ -170,26 +171,43 @@ enum tally_err origins_outputs(const struct origins *origins,
     enum tally_err err = list_roots(folder, origins->arena, &roots);
 
     *ret_completed = (struct history){0};
+    *ret_uncompared = NULL;
     for (uint32_t i = 0; i < roots.count; i++)
         event_terms_add(&terms, origins->arena, term_of_digest(&roots.items[i]));
     if (err != TALLY_OK || terms.out_of_memory) return TALLY_E_NO_MEMORY;
     err = search_add(origins->cluster, &search, FOUND_MAX, origins->arena, ret_completed, NULL,
                      origins->diag);
-    if (err != TALLY_OK || origins->is_remote) return err;
+    if (err != TALLY_OK) return err;
     (void)find_model(origins->version->subject, model);
     for (uint32_t i = 0; i < ret_completed->count; i++)
         if (text_is_below(ret_completed->events[i].event.subject, model)) return TALLY_OK;
-    err = search_model(origins, EVENT_RUN_COMPLETED, (struct history_search){0}, FOUND_MAX,
-                       &newest);
+    err = search_model(origins, EVENT_RUN_COMPLETED, (struct history_search){0},
+                       origins->is_remote ? 1 : FOUND_MAX, &newest);
     for (uint32_t i = 0; err == TALLY_OK && i < newest.count; i++) {
         const struct event *completed = &newest.events[i].event;
-        const struct run_output_match match = run_output_compare(
-            completed->subject, &completed->run_completed.output_root, folder, origins->arena);
+        struct run_output_match match = {.has_list = false};
 
+        if (!origins->is_remote && folder->files_count > 0)
+            match =
+                run_output_compare(completed->subject, &completed->run_completed.output_root,
+                                   folder, origins->arena);
+        *ret_uncompared = match.has_list ? NULL : &newest.events[i];
         if (match.is_same)
             err = ARENA_APPEND(origins->arena, ret_completed->events, ret_completed->count,
                                newest.events[i]);
     }
+    return err;
+}
+
+enum tally_err origins_is_first_since(const struct origins *origins, uint64_t index,
+                                      bool *ret_is_first)
+{
+    struct history versions = {0};
+    const enum tally_err err =
+        search_model(origins, EVENT_VERSION_REGISTERED, (struct history_search){.from = index},
+                     1, &versions);
+
+    *ret_is_first = err == TALLY_OK && versions.count == 0;
     return err;
 }
 

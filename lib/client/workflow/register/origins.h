@@ -26,10 +26,15 @@ TALLY_NODISCARD enum tally_err origins_run_named(const struct origins *origins, 
 
 /* Find the completions of any model's runs whose output is the version's folder, or that folder
  * without a few files that hold no weights, such as a model card. If the version's model has
- * none, add those among its newest whose local file list has the folder's weights. */
+ * none, add those among its newest whose local file list has the folder's weights.
+ * *ret_uncompared is the newest of those if it cannot be compared, and otherwise NULL. */
 TALLY_NODISCARD enum tally_err origins_outputs(const struct origins *origins,
                                                const struct tally_manifest *folder,
-                                               struct history *ret_completed);
+                                               struct history *ret_completed,
+                                               const struct history_event **ret_uncompared);
+/* Has the version's model got no other version since this record? */
+TALLY_NODISCARD enum tally_err origins_is_first_since(const struct origins *origins,
+                                                      uint64_t index, bool *ret_is_first);
 
 /* Find the oldest other versions, retracted ones too, that have exactly the version's weights.
  * The weights of its base are left out of the comparison. */
