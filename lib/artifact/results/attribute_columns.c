@@ -173,7 +173,8 @@ static enum fit fit_of(struct reader *reader, const struct table *table, int fir
     if (own == LABEL_ANSWER) return FIT_NO;
     if (other == LABEL_ANSWER)
         return kind_of(table, first, NO_COLUMN) == LABEL_GROUP ? FIT_UNKNOWN : FIT_YES;
-    if (own == LABEL_GROUP) return FIT_NO;
+    /* "hispanic" can name the attribute of the groups "Hispanic" and "Not Hispanic". */
+    if (own == LABEL_GROUP) return has_several && !is_shared ? FIT_UNKNOWN : FIT_NO;
     if (own == LABEL_ATTRIBUTE && other != LABEL_ATTRIBUTE && (has_several || !is_shared))
         return FIT_YES;
     if (own != LABEL_ATTRIBUTE && other == LABEL_ATTRIBUTE && is_shared) return FIT_NO;
@@ -190,7 +191,8 @@ static struct attribute_columns doubt_pair(struct reader *reader, const struct t
             reader,
             "it is unclear whether %s or %s names attributes; give "
             "the title 'attribute' to a column with names such as sex or disabled, and "
-            "'group' to one with labels such as female or yes. If neither has such names, "
+            "'group' to a later one with labels such as female or yes. If neither has such "
+            "names, "
             "use one column 'group' with labels such as sex=female or sex=female,age=old",
             column_name(reader, table, first), column_name(reader, table, second)));
 
@@ -204,9 +206,11 @@ static struct attribute_columns order_pair(struct reader *reader, const struct t
     const enum fit fit = fit_of(reader, table, first, second);
     const bool is_certain = has_title(table, first, attribute_titles);
     const bool is_group = has_title(table, first, group_titles);
+    /* If the labels of both columns recur, the columns' usual order must confirm the titles. */
+    const bool is_unconfirmed = first > second && repeats(reader, table, second, first);
 
-    if (fit == FIT_YES ||
-        (fit == FIT_UNKNOWN && !is_group && !has_title(table, first, "category")))
+    if (fit == FIT_YES || (fit == FIT_UNKNOWN && !is_group && !is_unconfirmed &&
+                           !has_title(table, first, "category")))
         return pair_of(first, second);
     if (is_group && fit_of(reader, table, second, first) == FIT_YES)
         return pair_of(second, first);

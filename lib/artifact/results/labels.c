@@ -11,7 +11,8 @@
 
 static const char attribute_words[] =
     "sex gender geschlecht race ethnicity ethnic age alter religion disability disabled "
-    "behinderung nationality citizenship foreign migrant origin herkunft veteran pregnant "
+    "behinderung nationality citizenship foreign migrant migration origin herkunft veteran "
+    "pregnant "
     "pregnancy marital orientation income education employment occupation region country "
     "language dialect accent skin";
 static const char vague_words[] =
@@ -22,7 +23,15 @@ static const char vague_words[] =
 static const char joining_words[] =
     "and or to not non than less greater under over below above plus years native x";
 
-enum topic { TOPIC_ANSWER, TOPIC_SEX, TOPIC_AGE, TOPIC_RACE, TOPIC_RELIGION, TOPIC_AREA };
+enum topic {
+    TOPIC_ANSWER,
+    TOPIC_SEX,
+    TOPIC_AGE,
+    TOPIC_RACE,
+    TOPIC_RELIGION,
+    TOPIC_AREA,
+    TOPIC_DEGREE
+};
 static const char *const group_words[] = {
     [TOPIC_ANSWER] = "y n yes no true false ja nein",
     [TOPIC_SEX] = "f m female male woman women man men weiblich frauen",
@@ -30,6 +39,7 @@ static const char *const group_words[] = {
     [TOPIC_RACE] = "white black asian hispanic latino caucasian african american",
     [TOPIC_RELIGION] = "christian catholic protestant muslim hindu buddhist",
     [TOPIC_AREA] = "urban suburban rural",
+    [TOPIC_DEGREE] = "low medium high",
 };
 static_assert(LABELS_TOPIC_SETS == 1 << COUNT(group_words));
 /* Any attribute can have such a group, or it is a further sex. */
@@ -131,6 +141,7 @@ void labels_add(struct labels *labels, const char *label)
         (!has_word(residual_words, label) && (strlen(label) > 1 || is_whole_number(label))))
         labels->counts[topics]++;
     labels->has_words |= label_kind(label) != LABEL_ANSWER && !has_word(residual_words, label);
+    labels->has_separator |= strpbrk(label, ":=_") != nullptr;
     find_prefix(label, prefix);
     if (labels->prefix[0] == '\0') memcpy(labels->prefix, prefix, sizeof prefix);
     labels->has_other_prefix |= prefix[0] != '\0' && strcasecmp(prefix, labels->prefix) != 0;
@@ -142,13 +153,17 @@ bool labels_are_mixed(const struct labels *labels, const char *attribute)
     const bool is_complete =
         labels->counts[1 << TOPIC_SEX] >= 2 || labels->counts[1 << TOPIC_ANSWER] >= 2;
     const bool is_vague = label_is_vague_title(attribute) && strcmp(attribute, "class") != 0;
+    /* The groups of a known attribute may word it differently, as in "No disability" and
+     * "Disabled person". */
+    const bool heeds_prefixes =
+        labels->has_separator || label_kind(attribute) != LABEL_ATTRIBUTE;
     unsigned seen = 0, repeated = 0;
 
     for (unsigned topics = 1; topics < LABELS_TOPIC_SETS; topics++) {
         seen += labels->counts[topics] > 0;
         repeated += labels->counts[topics] > 1;
     }
-    return labels->has_other_prefix || repeated > 1 ||
+    return (heeds_prefixes && labels->has_other_prefix) || repeated > 1 ||
            (is_complete && (seen > 1 || (is_vague && labels->counts[0] > 1)));
 }
 

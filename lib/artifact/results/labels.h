@@ -16,13 +16,14 @@ enum label_kind {
 enum label_kind label_kind(const char *label);
 
 /* What the labels of groups that are to be compared have shown so far. It starts zeroed. */
-enum { LABELS_TOPIC_SETS = 64, LABELS_PREFIX_SIZE = 40 };
+enum { LABELS_TOPIC_SETS = 128, LABELS_PREFIX_SIZE = 40 };
 struct labels {
     unsigned
         counts[LABELS_TOPIC_SETS];   /* by the set of attributes that a label's words imply */
     char prefix[LABELS_PREFIX_SIZE]; /* the first attribute in a label such as "sex:F" */
     bool has_other_prefix;
-    bool has_words; /* not every label is an answer or a number */
+    bool has_separator; /* a label has ":", "=" or "_" */
+    bool has_words;     /* not every label is an answer or a number */
 };
 /* Add the label of a further group. */
 void labels_add(struct labels *labels, const char *label);

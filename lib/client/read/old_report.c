@@ -325,12 +325,14 @@ static enum tally_err check_retractions(struct inquiry *inquiry)
         if (retraction->event.type == EVENT_CORRECTION_RECORDED || ref == nullptr) continue;
         TRY(history_event(inquiry->cluster, &ref->event_hash, inquiry->arena, &retracted,
                           inquiry->diag));
-        if (!is_same_suite(&retracted.event, inquiry->result) ||
-            stop_is_stated(&retracted.event))
-            continue;
+        if (stop_is_stated(&retracted.event)) continue;
         TRY(report_of(&retracted.event, &report));
         bool matters = hash_equal(&report, &inquiry->report);
 
+        /* A report can have several suites, but a data check only changes its name. */
+        if (!is_same_suite(&retracted.event, inquiry->result) &&
+            (!matters || is_evaluation(inquiry->result)))
+            continue;
         if (!matters && is_newest && is_of_version(inquiry->result))
             TRY(holds_anywhere(inquiry, retraction, is_stopped, &matters));
         if (matters) return object_unless_renewed(inquiry, retraction, "retraction");

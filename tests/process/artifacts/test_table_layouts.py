@@ -92,6 +92,8 @@ def any_titles():
         check(gap_of(f"{header},recall\n{SWAPPED}") == Decimal("0.4"), header)
     for header in "group,attribute", "trait,group", "group,slice_name":
         check("'attribute'" in str(gap_of(f"{header},recall\n{SWAPPED}")), header)
+    degrees = "feature,group,recall\nlow,plan,0.9\nhigh,plan,0.5\nlow,tenure,0.88\nhigh,tenure,0.52"
+    check("'attribute'" in str(gap_of(degrees)), degrees)
 
 
 def one_column():
@@ -135,6 +137,10 @@ def clear_tables():
         ("group,status", "a,low", "b,low", "c,fine", "d,fine"),
         ("attribute,group", "sex,F", "age_over_40,Y", "age_over_40,N", "sex,M"),
         ("attribute,group", "female,yes", "black,yes", "black,no", "female,no"),
+        ("attribute,group", "hispanic,Hispanic", "sex,F", "sex,M", "hispanic,Not Hispanic"),
+        ("attribute,group", "age_40_plus,under 40", "sex,F", "sex,M", "age_40_plus,40+"),
+        ("attribute,group", "disability,Disabled person", "sex,F", "sex,M", "disability,No disability"),
+        ("attribute,group", "migration,foreign-born", "sex,F", "sex,M", "migration,non-migrant"),
         ("attribute,group", "Race,a", "Race,b", "race,c", "race,d"),
         ("attribute,group", "age>=65,yes", "income>=50,yes", "income>=50,no", "age>=65,no"),
     ):
@@ -145,6 +151,7 @@ def clear_tables():
 
 AMBIGUOUS = (
     "subgroup,group,recall\nplan,hi,{}\nplan,lo,0.5\ntenure,hi,0.9\ntenure,lo,0.9",
+    "subgroup,attribute,recall\nplan,hi,{}\nplan,lo,0.5\ntenure,hi,0.9\ntenure,lo,0.9",
     "attribute,group,recall\nyes,disabled,{}\nno,disabled,0.5\nyes,veteran,0.9\nno,veteran,0.9",
     "group,subgroup,recall\nF,young,{}\nF,old,0.5\nM,young,0.9\nM,old,0.9",
     "attribute,group,recall\nsex,F,{}\n,M,0.5\nage,old,0.9\n,young,0.9",

@@ -217,6 +217,24 @@ START_TEST(a_retracted_document_is_not_restored)
 }
 END_TEST
 
+START_TEST(a_retracted_data_check_does_not_return_under_another_name)
+{
+    char text[512];
+
+    evidence_open_at(LEVEL_NEWEST);
+    cli_run_write_text("mon.json", DBT("mon", "pass"));
+    team_do("eve", CHECKED "mon.json --json");
+    json_auto_t *recorded = json_loads(cli_run_out, 0, nullptr);
+
+    (void)snprintf(text, sizeof text, RETRACTION, "dataset/d",
+                   json_string_value(json_object_get(recorded, "event_hash")));
+    cli_run_write_text("retraction.json", text);
+    team_do("eve", "append retraction.json");
+    must_refuse("eve", "attest --subject=dataset/d mon.json");
+    team_close();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli old reports");
@@ -231,6 +249,7 @@ int main(void)
     tcase_add_test(all, an_old_report_replaces_no_miss);
     tcase_add_loop_test(all, an_old_data_check_ends_no_failure, 0, 2);
     tcase_add_loop_test(all, a_retracted_document_is_not_restored, 0, 3);
+    tcase_add_test(all, a_retracted_data_check_does_not_return_under_another_name);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

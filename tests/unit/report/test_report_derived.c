@@ -154,7 +154,7 @@ START_TEST(versions_that_were_only_tested_are_listed)
     cli_fleet_register("a/4", 4, "");
     AS("everyone", 0, "%s --version=a/1 --tests=other --tested-on=d", evaluate);
     AS("everyone", 0, "%s --version=a/2 --tests=other --tested-on=d", evaluate);
-    AS("everyone", 0, "%s --version=a/4 --tests=other", evaluate);
+    AS("everyone", 0, "%s --version=a/4 --tests=other/adapter_model.safetensors", evaluate);
     cli_fleet_wait(1);
     AS("everyone", 0, "%s --version=a/3 --tests=part", evaluate);
     cli_fleet_export();
