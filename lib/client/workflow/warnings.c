@@ -14,6 +14,7 @@
 #include "client/workflow/register/same_weights.h"
 #include "client/workflow/result_limits.h"
 #include "crypto/hash.h"
+#include "formats/event/feature.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/outcome.h"
@@ -39,11 +40,24 @@ static json_t *other_endpoints(const struct event *rollback,
     return warnings;
 }
 
+static json_t *warnings_of_rollback(struct cluster cluster, const struct event *rollback,
+                                    const struct tally_ask_result *foreseen)
+{
+    uint32_t level = 0;
+
+    if (cluster_level(cluster, &level, NULL) != TALLY_OK ||
+        level_has(level, FEATURE_STOPPING_ROLLBACKS))
+        return other_endpoints(rollback, foreseen->effects);
+    return json_pack("[o]", json_sprintf("below feature level %d a rollback stops no gate; to "
+                                         "stop the version, quarantine it",
+                                         FEATURE_LEVEL(FEATURE_STOPPING_ROLLBACKS)));
+}
+
 struct json_t *warnings_of_event(struct cluster cluster, const struct event *event,
                                  const struct tally_ask_result *foreseen)
 {
     if (event_rolls_back_for_harm(event) && foreseen != NULL)
-        return other_endpoints(event, foreseen->effects);
+        return warnings_of_rollback(cluster, event, foreseen);
     return open_stops_apply(event) ? open_stops_warnings(cluster, event)
                                    : units_warnings(cluster, event, foreseen);
 }

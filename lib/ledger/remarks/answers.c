@@ -175,23 +175,18 @@ static enum tally_err tell_reach(struct remarks *remarks)
     const struct facts *facts = remarks->facts;
     struct tally_check_result check;
 
-    if (!event_rolls_back_for_harm(event)) return TALLY_OK;
+    if (!event_rolls_back_for_harm(event) ||
+        !level_has(facts->governance.level, FEATURE_STOPPING_ROLLBACKS))
+        return TALLY_OK;
     TRY(find_answer(remarks, &remarks->after, &event->deployment.manifest_root, NULL,
                     facts->environment, &check));
     if (check.answer == TALLY_E_BLOCKED) return tell_newly_stopped(remarks);
     if (check.answer != TALLY_OK) return TALLY_OK;
-    if (level_has(facts->governance.level, FEATURE_STOPPING_ROLLBACKS))
-        remarks_add(remarks,
-                    "the rollback stops %s only in checks for %s, because its signers may not "
-                    "roll back every endpoint in %s; to stop it everywhere, run 'tally "
-                    "quarantine --version=%s'",
-                    check.version, event->subject, check.environment, check.version);
-    else
-        remarks_add(remarks,
-                    "below feature level %d a rollback stops no gate, so %s still may run in "
-                    "%s; to stop it, run 'tally quarantine --version=%s'",
-                    FEATURE_LEVEL(FEATURE_STOPPING_ROLLBACKS), check.version, check.environment,
-                    check.version);
+    remarks_add(remarks,
+                "the rollback stops %s only in checks for %s, because its signers may not "
+                "roll back every endpoint in %s; to stop it everywhere, run 'tally "
+                "quarantine --version=%s'",
+                check.version, event->subject, check.environment, check.version);
     return TALLY_OK;
 }
 

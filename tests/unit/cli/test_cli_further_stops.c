@@ -16,13 +16,18 @@
 #define LICENCE "the quarantine for licence by principal/ria"
 #define SAFETY  "the quarantine for safety by principal/"
 
-static void set_up(void)
+static void open_at(uint32_t level)
 {
-    team_open(LEVEL_NEWEST);
+    team_open(level);
     team_adapter("a", 1, "");
     team_register("m/1", "a", "--trained-on=d");
     team_approve("m/1");
     team_deploy("m/1", "a");
+}
+
+static void set_up(void)
+{
+    open_at(LEVEL_NEWEST);
 }
 
 /* ---- quarantines ---- */
@@ -254,6 +259,18 @@ START_TEST(a_rollback_names_other_endpoints_before_it_is_signed)
 }
 END_TEST
 
+START_TEST(an_older_level_warns_that_a_rollback_stops_nothing)
+{
+    open_at(8);
+    add_version("m/2", "b", 2);
+    team_deploy("m/2", "b");
+    team_do("ops", "deploy rollback e --cause=safety");
+    cli_must_say("below feature level 9 a rollback stops no gate");
+    team_answer("b", "yes rolled_back");
+    team_close();
+}
+END_TEST
+
 START_TEST(a_waiting_removal_survives_an_unrelated_change)
 {
     static const char *const removals[] = {
@@ -278,7 +295,7 @@ END_TEST
 int main(void)
 {
     Suite *suite = suite_create("cli further stops");
-    TCase *all = tcase_create("all");
+    TCase *all = tcase_create("all"), *older = tcase_create("older");
 
     tcase_set_timeout(all, 60);
     tcase_add_checked_fixture(all, set_up, team_close);
@@ -297,5 +314,8 @@ int main(void)
     tcase_add_test(all, a_rollback_names_other_endpoints_before_it_is_signed);
     tcase_add_loop_test(all, a_waiting_removal_survives_an_unrelated_change, 0, 3);
     suite_add_tcase(suite, all);
+    tcase_set_timeout(older, 60);
+    tcase_add_test(older, an_older_level_warns_that_a_rollback_stops_nothing);
+    suite_add_tcase(suite, older);
     return check_main(suite);
 }
