@@ -10,8 +10,9 @@
 #include <tally/manifest.h>
 
 /* Check the adapters in `directory`, but training checkpoints only if it has no other
- * safetensors. A file with an invalid header is skipped. Errors, with the remedy in the diag: TALLY_E_MALFORMED (a value is NaN or
- * infinite, or the B matrices were rounded to zero), TALLY_E_IO, TALLY_E_NO_MEMORY. */
+ * safetensors. A file with an invalid header is skipped. Errors, with the remedy in the diag:
+ * TALLY_E_MALFORMED (a value is NaN or infinite, or the B matrices were rounded to zero),
+ * TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err adapter_values_check(const char *directory,
                                                     const struct tally_manifest *manifest,
                                                     struct tally_diag *diag);
