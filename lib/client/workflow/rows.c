@@ -721,11 +721,11 @@ static const struct workflow rows[] = {
              "revoke makes it permanent",
      .more = OPTIONS(WORKFLOW_EMERGENCY),
      .summary = "quarantine a version's weights, or a base, until a release",
-     .text =
-         "The quarantine follows the weights to every version that contains them or is "
-         "built from them. It blocks new approvals of all of these, and ends the approvals "
-         "of those that you could have quarantined yourself.\n\nFor a base, give base/NAME in "
-         "place of the version. That records base_model.status, and needs feature level 9.",
+     .text = "The quarantine follows the weights to every version that contains them or is "
+             "built from them. It blocks new approvals of all of these, and until its release "
+             "stops those that you could have quarantined yourself.\n\nFor a base, give "
+             "base/NAME in "
+             "place of the version. That records base_model.status, and needs feature level 9.",
      .example = "credit-scorer/7 --cause=safety --incident=2026-17"},
     {.name = "release",
      .type = EVENT_VERSION_RELEASED,

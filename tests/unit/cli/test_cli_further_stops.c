@@ -157,6 +157,11 @@ START_TEST(a_repeated_revocation_needs_one_override)
 {
     for (int night = 0; night < 3; night++)
         team_do("ria+rob", "base status b --status=revoked");
+    team_do("ria", "quarantine base/b --cause=safety");
+    cli_as("ria", TALLY_E_INVALID, "override --subject=base/b --file=report --with=rob");
+    cli_must_say(", revoked");
+    cli_must_say(", quarantined, for safety");
+    team_do("ria+rob", "release base/b --report=report");
     team_answer("a", "input_revoked");
     team_do("ria+rob", "override --subject=base/b --file=report");
     team_answer("a", "yes");

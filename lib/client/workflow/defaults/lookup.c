@@ -290,7 +290,9 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
             text_put(&text, ", record %llu", (unsigned long long)choice->items[i]->index);
         if (event->type == EVENT_EVALUATION_RECORDED) put_evaluation(&text, event);
         const char *cause = event_value_text(event->bytes, "cause", run->arena);
+        const char *status = event_value_text(event->bytes, "status", run->arena);
 
+        if (status != NULL) text_put(&text, ", %s", status);
         if (cause != NULL) text_put(&text, ", for %s", cause);
         if (run->row != nullptr && run->row->type == EVENT_ERASURE_REQUESTED)
             put_documents(&text, event, run->arena);
