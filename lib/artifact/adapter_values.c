@@ -119,10 +119,10 @@ enum tally_err adapter_values_check(const char *directory,
                                     const struct tally_manifest *manifest,
                                     struct tally_diag *diag)
 {
-    SCOPED(scoped_free) uint8_t *part = malloc(PART_SIZE);
-    struct scan scan = {.diag = diag, .part = part};
+    SCOPED_ARENA(arena, diag);
+    struct scan scan = {.diag = diag, .part = arena_alloc(arena, PART_SIZE)};
 
-    if (part == nullptr) return fail(diag, TALLY_E_NO_MEMORY, "out of memory");
+    if (scan.part == nullptr) return fail(diag, TALLY_E_NO_MEMORY, "out of memory");
     TRY(scan_files(&scan, directory, manifest, false));
     /* A trainer may save its best checkpoint beside later ones that have diverged. */
     if (scan.path == nullptr) TRY(scan_files(&scan, directory, manifest, true));

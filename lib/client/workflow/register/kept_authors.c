@@ -212,7 +212,7 @@ static enum tally_err take(struct workflow_run *run, const struct weights_past *
     const struct event *version = past->origins->version;
     bool names_some = version->authors.count > 0 ||
                       (run->signer != nullptr && job_key_of(run->signer) != nullptr);
-    struct makers all, own = {.origins = past->origins};
+    struct makers all = {}, own = {.origins = past->origins};
     bool can = false;
 
     TRY(find_missing(past, names_some, &all));
