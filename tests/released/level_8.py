@@ -113,13 +113,13 @@ def record_sources(ledger: history.Recorder) -> None:
         promote(ledger, f"{model}/2")
 
 
-def attest(ledger: history.Recorder, data: str, status: str) -> None:
+def attest(ledger: history.Recorder, data: str, status: str, options: str = "") -> None:
     """Record a check of the data set from dbt's results."""
     metadata = {"dbt_version": "1.11.0", "dbt_schema_version": "https://schemas.getdbt.com/dbt/run-results/v6.json"}
     results = [{"unique_id": "test.rows.not_null", "status": status}]
     file = pathlib.Path(f"dbt-{status}.json")
     file.write_text(json.dumps({"metadata": metadata, "args": {"which": "test"}, "results": results}))
-    ledger.by("evaluator", f"attest --subject=dataset/{data} --check=dbt {file}")
+    ledger.by("evaluator", f"attest --subject=dataset/{data} --check=dbt {options} {file}")
 
 
 def publish(ledger: history.Recorder, file: str) -> None:
@@ -187,7 +187,7 @@ def go_on(ledger: history.Recorder) -> None:
     write_adapter("spare")
     ledger.by("author", "register checked/2 --base=sound-base --trained-on=spare-rows spare")
     promote(ledger, "checked/2")
-    attest(ledger, "faulty-rows", "pass")
+    attest(ledger, "faulty-rows", "pass", "--ran-again")
     promote(ledger, "unchecked/1")
     for model in "late-pass", "named-author":
         ledger.by("evaluator", result(model, "passed"))

@@ -51,7 +51,7 @@ static json_t *warnings_of_rollback(struct cluster cluster, const struct event *
         level_has(level, FEATURE_STOPPING_ROLLBACKS))
         return other_endpoints(rollback, foreseen->effects);
     return json_pack("[o]", json_sprintf("below feature level %d a rollback stops no gate; to "
-                                         "stop the version, quarantine it",
+                                         "stop the version, run 'tally quarantine'",
                                          FEATURE_LEVEL(FEATURE_STOPPING_ROLLBACKS)));
 }
 

@@ -215,7 +215,9 @@ def job(ledger, folder, month):
 
     yield once("model create", model=name, owner="author", risk_tier="low")
     yield once("dataset register", data, dataset=dataset)
-    yield once("run start", run=run, hyper_parameters=folder / "config.yaml", **inputs)
+    yield once(
+        "run start", run=run, hyper_parameters=folder / "config.yaml", authors=["author"], **inputs
+    )
     yield once("run complete", run=run, output_root=adapter, flop="1e6")
     yield ledger.register(
         adapter, model=name, version=str(month), base="base/tiny", run=f"r{month}", once=True

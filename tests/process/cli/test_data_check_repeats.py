@@ -147,7 +147,7 @@ def many_failed_tests_need_no_file_if_the_tests_are_the_same() -> None:
 def one_pass_ends_several_failures() -> None:
     data = Data()
     names = {data.attest(file)["check"] for file in ("dbt-failed", "dbt-failed-twice")}
-    data.attest("dbt-passed", "--dry-run")
+    tally(f"attest --key=alice --subject=dataset/{data.name} --documents=store-{data.name} --dry-run dbt-passed.json")
     check(len(names) == 2 and data.failures() == names, "the dry run has recorded something")
     check(set(data.attest("dbt-passed", "--out=several.receipt")["repeats"]) == names, "a failure is not named")
     check(not data.failures(), "a failure stands")

@@ -267,9 +267,9 @@ def an_old_report_is_held_back() -> None:
     Path("monday.txt").write_text("all is well")
     old, failure = f"{test} result=passed report=monday.txt", f"{test} result=failed"
     for options in old, failure, old, f"{old} ran-again=":
-        queue("k", "evaluate", "", options, down=Path("k").exists())
-    sent = send("k")
-    reasons = [report["why"] for report in listed("k")["denied"]]
+        queue("l", "evaluate", "", options, down=Path("l").exists())
+    sent = send("l")
+    reasons = [report["why"] for report in listed("l")["denied"]]
     check(len(reasons) == 1 and "has the same report" in reasons[0], sent.text)
 
 

@@ -71,6 +71,9 @@ def running(line: str, log: str) -> Iterator[None]:
     with Path(log).open("wb") as output, subprocess.Popen(line.split(), stdout=output, stderr=output) as process:
         try:
             yield
+        except BaseException:
+            print(f"---- {log}\n{Path(log).read_text()}")
+            raise
         finally:
             process.kill()
 

@@ -142,7 +142,8 @@ STOPS = {
     "delegation": Stop("delegation revoke", "--principal={s}",
                        "delegation grant --principal={s} --scope=model --events=train --expires=9d",
                        lines(SERVICE, with_key("{s}"), AUTHOR, "!artifact {s}-files"),
-                       probe="register scorer/{s} --base=tiny-llama --any-files --dry-run --key={s} {s}-files",
+                       probe="register scorer/{s} --base=tiny-llama --any-files --dry-run --key={s} "
+                             "--authors=alice {s}-files",
                        looks_up=True),
     "reader": Stop("reader revoke", "{s} --key=alice", "reader issue {s} --access=full --out={n}.pem",
                    probe="get --subject=model/scorer --cert={n}.pem --cluster={node} --ca={trust}"),
