@@ -24,7 +24,7 @@ def build(source: Path, targets: tuple[str, ...] = PROGRAMS) -> Build:
         settings.append("-DCMAKE_C_FLAGS=-w")
     if subprocess.call(["tools/dev/build", "build/release", *settings, "--", *targets], cwd=source, stdout=sys.stderr):
         sys.exit(f"decisions: the build in {source} failed")
-    return Build(source / "build/release/bin")
+    return Build(source / "build/release/bin", source)
 
 
 def checkout() -> Build:
@@ -34,7 +34,7 @@ def checkout() -> Build:
     for name in PROGRAMS:
         if not Path(folder, name).exists():
             sys.exit(f"decisions: {folder} has no program {name}; build that target, or unset TALLY_BIN_DIR")
-    return Build(Path(folder).resolve())
+    return Build(Path(folder).resolve(), ROOT)
 
 
 def extract_release() -> None:

@@ -26,6 +26,7 @@ UNCOMPARED_VERBS = ("caps", "types", "tally", "http", "parity")
 
 class Build(NamedTuple):
     programs: Path
+    source: Path
 
 
 class TranscribingDriver(Driver):
@@ -67,7 +68,7 @@ def of_ageing(build: Build, options: list[str], last_day: str | None) -> Transcr
     reading, writing = os.pipe()
     process = subprocess.Popen(
         [build.programs / "ageing", *options],
-        cwd=Path(__file__).resolve().parents[2],  # both builds read the checkout's policy
+        cwd=build.source,  # the path of the released policy differs between the builds
         env=dict(os.environ, TALLY_TRANSCRIPT=f"/dev/fd/{writing}"),
         pass_fds=[writing],
         stdout=subprocess.DEVNULL,
