@@ -27,7 +27,6 @@
 #include "client/workflow/result_values.h"
 #include "client/workflow/workflow.h"
 #include "crypto/hash.h"
-#include "formats/event/event_leaks.h"
 #include "formats/event/fact_kinds.h"
 #include "formats/event/feature.h"
 #include "formats/event/json/event_describe.h"
@@ -274,8 +273,6 @@ static enum prediction predict(struct report *copy)
     const bool monitors = copy->file.is_monitoring;
     const struct tally_ask_result *result = NULL;
     struct found_subject version = {.has_root = false};
-    struct tally_hash ledger_id;
-    struct bytes event = {0};
     enum tally_err err = monitors
                              ? default_verdict(copy, "outcome", "MONITORING_OUTCOME_MEASURED")
                              : default_verdict(copy, "result", "RESULT_MEASURED");
@@ -285,10 +282,7 @@ static enum prediction predict(struct report *copy)
         err = find_registered(run, run->subject, &version);
         if (err == TALLY_OK) err = workflow_set_hash(run, "manifest_root", version.root.bytes);
     }
-    if (err == TALLY_OK) err = cluster_ledger_id(run->cluster, &ledger_id, &run->diag);
-    if (err == TALLY_OK) err = workflow_encode(run, 1, &ledger_id, &event, &run->diag);
-    if (err == TALLY_OK) err = event_screen(&event, run->arena, &run->diag);
-    if (err == TALLY_OK) err = cluster_foresee(run->cluster, event, false, &result, &run->diag);
+    if (err == TALLY_OK) err = find_forecast(run, &result, &run->diag);
     if (err != TALLY_OK) return PREDICTION_NONE;
     enum prediction prediction = PREDICTION_GOOD;
 

@@ -213,6 +213,11 @@ enum tally_err find_may_run(struct workflow_run *run, const struct tally_check_q
 /* Read the history of a subject, for one event type (0: all), into the run's arena. */
 enum tally_err find_history(struct workflow_run *run, const char *subject, uint32_t type,
                             struct history *ret_history);
+/* Make a dry run of run->event as it is so far, with its actor's signature alone. Free the
+ * result with free_result(). Errors, not reported: those of draft_encode() and the client. */
+TALLY_NODISCARD enum tally_err find_forecast(const struct workflow_run *run,
+                                             const struct tally_ask_result **ret_result,
+                                             struct tally_diag *diag);
 /* Is the principal with this name a service or a robot? Errors are reported. */
 enum tally_err find_is_machine(struct workflow_run *run, const char *name,
                                bool *ret_is_machine);

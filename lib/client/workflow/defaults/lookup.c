@@ -13,6 +13,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "formats/event/event_documents.h"
+#include "formats/event/event_leaks.h"
 #include "formats/event/event_values.h"
 
 /* ---- queries ----------------------------------------------------------------------------- */
@@ -312,4 +313,18 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
         run->context, TALLY_E_INVALID,
         "%u events match; select one with one of the options listed above%s", choice->count,
         is_request ? OPTION_WORDS(run->context, ", or with --environment") : "");
+}
+
+enum tally_err find_forecast(const struct workflow_run *run,
+                             const struct tally_ask_result **ret_result,
+                             struct tally_diag *diag)
+{
+    struct tally_hash ledger_id;
+    struct bytes event = {0};
+    enum tally_err err = cluster_ledger_id(run->cluster, &ledger_id, diag);
+
+    if (err == TALLY_OK) err = workflow_encode(run, 1, &ledger_id, &event, diag);
+    if (err == TALLY_OK) err = event_screen(&event, run->arena, diag);
+    return err == TALLY_OK ? cluster_foresee(run->cluster, event, false, ret_result, diag)
+                           : err;
 }

@@ -16,7 +16,6 @@
 #include "client/workflow/register/folder.h"
 #include "client/workflow/remote.h"
 #include "crypto/hash.h"
-#include "formats/event/event_leaks.h"
 #include "formats/event/fact_kinds.h"
 #include "formats/event/feature.h"
 #include "formats/event/signed_phrases.h"
@@ -243,16 +242,10 @@ enum outlook { OUTLOOK_PASS, OUTLOOK_STOP, OUTLOOK_UNKNOWN };
 static enum outlook foresee(struct workflow_run *run)
 {
     const struct tally_ask_result *result = nullptr;
-    struct tally_hash ledger_id;
-    struct bytes event = {};
 
     if (!may_pass(run)) return OUTLOOK_STOP;
     if (!workflow_has(run, "metrics")) return OUTLOOK_PASS;
-    if (cluster_ledger_id(run->cluster, &ledger_id, nullptr) != TALLY_OK ||
-        workflow_encode(run, 1, &ledger_id, &event, nullptr) != TALLY_OK ||
-        event_screen(&event, run->arena, nullptr) != TALLY_OK ||
-        cluster_foresee(run->cluster, event, false, &result, nullptr) != TALLY_OK)
-        return OUTLOOK_UNKNOWN;
+    if (find_forecast(run, &result, nullptr) != TALLY_OK) return OUTLOOK_UNKNOWN;
     /* The dry run of an allowed event has a reason only if a limit is missed. */
     const bool misses = text_same(result->miss, MISS_KIND_FAILURE) ||
                         (result->outcome.allowed && text_or_null(result->why) != nullptr);

@@ -9,7 +9,6 @@
 #include "client/workflow/register/makers.h"
 #include "crypto/hash.h"
 #include "crypto/keys/job_key.h"
-#include "formats/event/event_leaks.h"
 #include "formats/event/feature.h"
 
 enum { AUTHORS_MAX = 8 }; /* that an event can name */
@@ -133,13 +132,8 @@ static enum tally_err add_of_own_run(const struct weights_past *past, struct mak
 static enum tally_err count_failed_rules(struct workflow_run *run, size_t *ret_count)
 {
     const struct tally_ask_result *result = nullptr;
-    struct tally_hash ledger_id;
-    struct bytes event = {0};
 
-    TRY(cluster_ledger_id(run->cluster, &ledger_id, &run->diag));
-    TRY(workflow_encode(run, 1, &ledger_id, &event, &run->diag));
-    TRY(event_screen(&event, run->arena, &run->diag));
-    TRY(cluster_foresee(run->cluster, event, false, &result, &run->diag));
+    TRY(find_forecast(run, &result, &run->diag));
     *ret_count = result->outcome.failed_rules_count;
     run->cluster.calls->free_result(result);
     return TALLY_OK;

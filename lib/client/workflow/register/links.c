@@ -23,7 +23,6 @@
 #include "client/workflow/register/same_weights.h"
 #include "client/workflow/remote.h"
 #include "crypto/hash.h"
-#include "formats/event/event_leaks.h"
 #include "formats/event/fact_kinds.h"
 
 enum { WORDS_SIZE = 1024 };
@@ -388,14 +387,9 @@ static enum tally_err declare(struct workflow_run *run, const struct link *link)
 static enum tally_err foresee(struct workflow_run *run, const char **ret_changes)
 {
     const struct tally_ask_result *result = NULL;
-    struct tally_hash ledger_id;
-    struct bytes event = {0};
-    enum tally_err err = cluster_ledger_id(run->cluster, &ledger_id, NULL);
+    const enum tally_err err = find_forecast(run, &result, NULL);
 
     *ret_changes = "";
-    if (err == TALLY_OK) err = workflow_encode(run, 1, &ledger_id, &event, &run->diag);
-    if (err == TALLY_OK) err = event_screen(&event, run->arena, NULL);
-    if (err == TALLY_OK) err = cluster_foresee(run->cluster, event, false, &result, NULL);
     if (err != TALLY_OK) return err;
     for (size_t i = 0; result->changes_approved && i < result->remarks_count; i++)
         if (*ret_changes != NULL &&
