@@ -87,6 +87,7 @@ static const struct {
             {NULL, "a/README.md", "m/2", "--trained-on=d --authors=eve"},
             {NULL, "a/README.md", "copy/2", ""},
             {NULL, "a/notes.txt", "m/2", ""},
+            {NULL, "a/notes.txt", "copy/2", ""},
             {NULL, NULL, "m/2", ""},
             {NULL, NULL, "copy/2", ""},
             {"--run=r", NULL, "m/2", ""},

@@ -25,9 +25,10 @@ TALLY_NODISCARD enum tally_err origins_run_named(const struct origins *origins, 
                                                  const struct history_event **ret_started);
 
 /* Find the completions of any model's runs whose output is the version's folder, or that folder
- * without a few files that hold no weights, such as a model card. If the version's model has
- * none, add those among its newest whose local file list has the folder's weights.
- * *ret_uncompared is the newest of those if it cannot be compared, and otherwise NULL. */
+ * without a few files that hold no weights, such as a model card, or whose saved list has the
+ * folder's weights (run_output_find()). If the version's model has none, compare its newest
+ * runs, whose lists may also be beside their receipts. *ret_uncompared is the newest of those
+ * if it cannot be compared, and otherwise NULL. */
 TALLY_NODISCARD enum tally_err origins_outputs(const struct origins *origins,
                                                const struct tally_manifest *folder,
                                                struct history *ret_completed,

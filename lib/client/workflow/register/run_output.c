@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "artifact/file_list.h"
 #include "artifact/file_names.h"
@@ -20,14 +21,33 @@
 
 /* ---- saved lists ------------------------------------------------------------------------- */
 
-static bool find_path(const struct tally_hash *root, char to[PATH_MAX])
+/* The list of an output is ROOT.files. DIGEST.weights links to it for each file of weights. */
+static bool find_path(const struct tally_hash *hash, const char *suffix, char to[PATH_MAX])
 {
     const char *data = getenv("XDG_DATA_HOME"), *home = getenv("HOME");
     const bool has_data = data != NULL && data[0] == '/'; /* XDG ignores a relative path */
 
     if (!has_data && (home == NULL || home[0] != '/')) return false;
-    return snprintf(to, PATH_MAX, "%s%s/tally/outputs/%s.files", has_data ? data : home,
-                    has_data ? "" : "/.local/share", OUT_HEX(root->bytes)) < PATH_MAX;
+    return snprintf(to, PATH_MAX, "%s%s/tally/outputs/%s.%s", has_data ? data : home,
+                    has_data ? "" : "/.local/share", OUT_HEX(hash->bytes), suffix) < PATH_MAX;
+}
+
+/* The first output with some weights keeps their link, because a later one may only carry them.
+ * A missing link only hides the run from other models. */
+static void link_weights(const struct tally_manifest *output)
+{
+    char list[PATH_MAX], path[PATH_MAX];
+
+    if (!find_path(&output->root, "files", list)) return;
+    for (size_t i = 0; i < output->files_count; i++) {
+        const struct tally_manifest_file *file = &output->files[i];
+
+        if (!run_output_is_weights(output, file->path) ||
+            !find_path(&file->digest, "weights", path) || access(path, F_OK) == 0)
+            continue;
+        (void)unlink(path); /* its list may have been deleted */
+        (void)!symlink(text_last_segment(list), path);
+    }
 }
 
 static enum tally_err save(const struct tally_manifest *output, struct arena *arena,
@@ -37,7 +57,8 @@ static enum tally_err save(const struct tally_manifest *output, struct arena *ar
     char path[PATH_MAX];
 
     if (list.size == 0) return TALLY_OK;
-    if (!find_path(&output->root, path)) return fail(diag, TALLY_E_INVALID, "HOME is not set");
+    if (!find_path(&output->root, "files", path))
+        return fail(diag, TALLY_E_INVALID, "HOME is not set");
     for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
         (void)mkdir(path, 0700); /* file_write() reports a folder that is still missing */
@@ -50,7 +71,9 @@ void run_output_save(const struct workflow_run *run)
 {
     struct tally_diag diag = {""};
 
-    if (save(&run->manifest, run->arena, &diag) != TALLY_OK)
+    if (save(&run->manifest, run->arena, &diag) == TALLY_OK)
+        link_weights(&run->manifest);
+    else
         context_note(run->context,
                      "warning: cannot save the folder's file list, which keeps its link with a "
                      "run after an edit: %s; set XDG_DATA_HOME to a writable folder",
@@ -62,7 +85,7 @@ void run_output_tell_missing(const struct command_context *context,
 {
     char path[PATH_MAX];
 
-    if (!find_path(root, path)) return;
+    if (!find_path(root, "files", path)) return;
     context_note(context,
                  "the run's file list, which can prove that the weights are the same, is not "
                  "on this machine; the machine that completed the run has it in "
@@ -122,7 +145,7 @@ struct run_output_match run_output_compare(const char *subject, const struct tal
     char path[PATH_MAX];
     bool has_weights = false;
 
-    if ((!find_path(root, path) ||
+    if ((!find_path(root, "files", path) ||
          file_list_read(path, root->bytes, arena, &list, NULL) != TALLY_OK) &&
         receipt_list_read(&completed, root, arena, &list) != TALLY_OK)
         return (struct run_output_match){.has_list = false};
@@ -138,6 +161,23 @@ struct run_output_match run_output_compare(const char *subject, const struct tal
     }
     match.is_same = match.is_same && has_weights;
     return match;
+}
+
+bool run_output_find(const struct tally_manifest *folder, struct arena *arena,
+                     struct tally_hash *ret_root)
+{
+    char path[PATH_MAX], root[2 * TALLY_HASH_BYTES];
+
+    for (size_t i = 0; i < folder->files_count; i++) {
+        const struct tally_manifest_file *file = &folder->files[i];
+
+        if (run_output_is_weights(folder, file->path) &&
+            find_path(&file->digest, "weights", path) &&
+            readlink(path, root, sizeof root) == (ssize_t)sizeof root &&
+            bytes_unhex(root, sizeof root, ret_root->bytes, sizeof ret_root->bytes))
+            return run_output_compare("", ret_root, folder, arena).is_same;
+    }
+    return false;
 }
 
 /* ---- checkpoints ------------------------------------------------------------------------- */
