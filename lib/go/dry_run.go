@@ -186,6 +186,10 @@ func (w *Writer) search(ctx context.Context, d *draft, event *tallypb.Event, isR
 	if len(d.files) > maxAttachedSize {
 		request.Files = nil
 		d.notef("the list of files is too long to send, so the search for inputs uses only the event's digests")
+		if event.GetEvaluationRecorded() != nil && !d.allowsUncompared {
+			d.objection.Refusal = "the tests have too many files for the server to compare; " +
+				"register them as a data set and give its root in Tests, or use 'tally evaluate'"
+		}
 	}
 	var response struct {
 		objection

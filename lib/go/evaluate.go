@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"math"
 	"strconv"
 	"strings"
@@ -11,13 +12,14 @@ import (
 	"tally.example/tally.git/lib/go/tallypb"
 )
 
-// An Evaluation is the result of a test suite for a version. Version, Category, Suite and Tests
-// are required.
+// An Evaluation is the result of a test suite for a version. Version, Category, Suite and either
+// Tests or TestsDir are required.
 type Evaluation struct {
 	Version  string // MODEL/VERSION
 	Category tallypb.Category
 	Suite    string
-	Tests    Hash // the SHA-256 of the suite's file, or the manifest root of its folder
+	Tests    Hash   // the SHA-256 of the suite's file, or the manifest root of a registered data set
+	TestsDir string // the suite's folder, whose files are compared with the training data
 
 	// Result is "measured" by default, so that the policy's thresholds decide.
 	Result   tallypb.Result
@@ -56,13 +58,21 @@ type Metric struct {
 // is old and needs RanAgain, if the server cannot compare its tests with the training data, or if
 // it finds them in a large training set that TestedOn does not name.
 func (w *Writer) Evaluate(ctx context.Context, e Evaluation, opts ...WriteOption) (Result, error) {
-	if e.Category == tallypb.Category_CATEGORY_UNSPECIFIED || e.Suite == "" || e.Tests.IsZero() {
-		return Result{}, errorf(ErrInvalid, "the evaluation of %s needs Category, Suite and Tests", e.Version)
+	if e.Category == tallypb.Category_CATEGORY_UNSPECIFIED || e.Suite == "" || e.Tests.IsZero() == (e.TestsDir == "") {
+		return Result{}, errorf(ErrInvalid, "the evaluation of %s needs Category, Suite and Tests or TestsDir", e.Version)
 	}
 	draftedMs := w.nowMs() // the lookups can last as long as an outage
 	version, artifact, err := w.client.lookupVersion(ctx, e.Version)
 	if err != nil {
 		return Result{}, err
+	}
+	var files json.RawMessage
+	if e.TestsDir != "" {
+		folder, _, err := w.describe(ctx, e.TestsDir, []string{"--describe=dataset"})
+		if err != nil {
+			return Result{}, err
+		}
+		e.Tests, files = asHash(folder.event.Artifacts[0].ManifestRoot), folder.files
 	}
 	payload := &tallypb.EvaluationRecorded{
 		Category:      e.Category,
@@ -77,7 +87,7 @@ func (w *Writer) Evaluate(ctx context.Context, e Evaluation, opts ...WriteOption
 	if e.AllowUncompared {
 		payload.MeasuredModel = cmp.Or(e.MeasuredModel, "not stated") + uncomparedPhrase
 	}
-	d := &draft{heedsObjection: true, ranAgain: e.RanAgain, event: &tallypb.Event{
+	d := &draft{heedsObjection: true, ranAgain: e.RanAgain, files: files, allowsUncompared: e.AllowUncompared, event: &tallypb.Event{
 		Subject:       version.Event.Subject,
 		ClaimedTimeMs: draftedMs,
 		Payload:       &tallypb.Event_EvaluationRecorded{EvaluationRecorded: payload},

@@ -38,6 +38,18 @@ func TestLargeDatasetsAreComparedWhole(t *testing.T) {
 	seen.TestedOn = []string{"large"}
 	wantNote(t, need(f.alice.Evaluate(ctx, seen)).Notes, "counts as training data")
 
+	t.Run("a folder of tests is compared", func(t *testing.T) {
+		mixed := other
+		mixed.Tests, mixed.TestsDir = Hash{}, f.writeFolder("mixed", unlisted[1], "fresh.jsonl")
+		_, err := f.alice.Evaluate(ctx, mixed)
+		wantRefusal(err, "a file of dataset/large")
+		mixed.TestsDir = f.writeFolder("unseen", "fresh.jsonl", "further.jsonl")
+		recorded := need(f.alice.Evaluate(ctx, mixed)).Event.GetEvaluationRecorded()
+		if root := need(ManifestRoot(ctx, mixed.TestsDir)); asHash(recorded.SuiteDigest) != root {
+			t.Errorf("the test digest is %x, not %s", recorded.SuiteDigest, root)
+		}
+	})
+
 	t.Run("a pass needs the server's comparison", func(t *testing.T) {
 		f.alter(t, "/v1/dry-runs/warnings", func(r *httptest.ResponseRecorder) { r.Code = http.StatusForbidden })
 		if _, err := f.alice.Evaluate(ctx, other); err == nil {

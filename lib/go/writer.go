@@ -124,7 +124,7 @@ type draft struct {
 	companions  []Result // that are recorded
 
 	heedsObjection   bool // a typed call has built an event that the command can refuse
-	allowsUncompared bool // see DatasetRegistration
+	allowsUncompared bool // see DatasetRegistration and Evaluation
 	ranAgain         bool // see Evaluation
 
 	once      bool

@@ -281,8 +281,10 @@ enum tally_err remote_admit(struct workflow_run *run)
 
     if (confined == NULL || options == NULL)
         return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    const bool is_optional = remote_takes_tests(run->row) || register_is_hosted(context);
+
     if (context->directory != NULL ||
-        (wanted != (context->remote->artifact != NULL) && !register_is_hosted(context)))
+        (wanted != (context->remote->artifact != NULL) && !is_optional))
         return context_failf(context, TALLY_E_INVALID, "%s %s", run->row->name,
                              wanted ? "needs an artifact: a list of files or a manifest root"
                                     : "takes no artifact");

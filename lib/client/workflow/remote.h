@@ -82,6 +82,12 @@ enum remote_form remote_form(const struct workflow *row, const struct workflow_o
 /* Returns false if the row requires an option that is refused. */
 bool remote_offers(const struct workflow *row);
 
+/* Returns whether the row's artifact is the folder of its tests, which is optional. */
+static inline bool remote_takes_tests(const struct workflow *row)
+{
+    return row->type == EVENT_EVALUATION_RECORDED;
+}
+
 /* Checks the options, and replaces run->context with the confined one, which lives in
  * run->arena. Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those of
  * documents_get(). */

@@ -183,6 +183,7 @@ static enum tally_err take_event(struct workflow_run *run, const struct warnings
     artifact = json_array_get(json_object_get(run->event, "artifacts"), 0);
     (void)out_hash_in(artifact, "manifest_root", &run->manifest.root);
     if (query->files == NULL) return TALLY_OK;
+    if (event->type == EVENT_EVALUATION_RECORDED) return take_test_list(run, query->files);
     if (!hash_equal(&query->files->root, &run->manifest.root))
         return context_failf(run->context, TALLY_E_INVALID,
                              "'files' does not have the root of the event's artifact; list "

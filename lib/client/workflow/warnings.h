@@ -10,7 +10,7 @@
 
 struct warnings_query {
     const struct event *event;
-    const struct tally_manifest *files; /* of the event's artifact; or NULL */
+    const struct tally_manifest *files; /* of the event's artifact or tests; or NULL */
     const char *config_file;            /* the path of a version's configuration; or NULL */
     bool is_recorded;                   /* the ledger has allowed the event */
     bool ran_again;                     /* the statement of ran_again.h */

@@ -112,6 +112,8 @@ def every_training_file_is_found(chats: list[Path]) -> None:
     check(not counts(trained, chats[0], "--tested-on=other"), "another name hides the tests")
     check(not counts("--trained-on=other", folder([next(other.iterdir())], 1)), "a small training set is missed")
 
+    do(evaluation(version("--trained-on=other"), next(other.iterdir())), "overlap dataset/other")
+
     name = version(trained)
     for options in "--once", "--once --tested-on=other":
         do(f"{evaluation(name, chats[0])} {options}", "overlap dataset/chats")
@@ -166,6 +168,9 @@ def a_pass_needs_the_list(chats: list[Path]) -> None:
     name, measured = version("--trained-on=chats"), version("--trained-on=chats", "risky")
     do(f"{evaluation(name, chats[0])} {ELSEWHERE}", UNREAD, "--allow-uncompared", fails=True)
     do(f"{evaluation(measured, chats[0], '--metrics=acc=0.9')} {ELSEWHERE}", UNREAD, fails=True)
+    Path("scores.json").write_text('{"acc": 0.91}')
+    do(evaluation(version("--trained-on=chats", "risky"), chats[0], "--report=scores.json"))
+    do(f"{evaluation(measured, chats[0], '--report=scores.json')} {ELSEWHERE}", UNREAD, fails=True)  # a reused report
     do(f"{evaluation(measured, chats[0], '--metrics=acc=0.1')} {ELSEWHERE}")
     do(f"{evaluation(measured, chats[0], '--result=failed')} {ELSEWHERE}")
     check(counts("--trained-on=other", chats[0], ELSEWHERE), "the list of other data is needed")
@@ -200,12 +205,16 @@ def a_server_compares(chats: list[Path]) -> None:
     bearer = token("job", "full")
     options = {"version": name, "category": "quality", "suite": "s", "tests": sha256(chats[0]), "result": "passed"}
 
-    def ask(address: str, status: int, change: dict) -> str:
-        request = {"event_id": f"019b7a3e-5c00-7d41-8a55-{next(NUMBERS):012}", "options": options | change}
+    def ask(address: str, status: int, change: dict, **members: dict) -> str:
+        request = {"event_id": f"019b7a3e-5c00-7d41-8a55-{next(NUMBERS):012}", "options": options | change, **members}
         return Client(address, bearer).ask("/v1/commands/evaluate", request, status).body.decode()
 
     with serve("--tokens=tokens", "--key=keys/ada", "--state=state", "--documents=documents") as address:
         ask(address, 200, {})
+        listed = run("tally", "adapter", "root", "--json", "--files", folder([chats[1]], fresh=2)).json()
+        artifact = {"files": listed["files"]}
+        ask(address, 200, {"tests": listed["manifest_root"], "suite": "folder"}, artifact=artifact)
+        check("must be its manifest root" in ask(address, 400, {}, artifact=artifact), "other files are accepted")
     check(not is_promoted(name), "the server misses the training data")
     with serve("--tokens=tokens", "--key=keys/ada", "--state=state", ELSEWHERE) as address:
         check(UNREAD in ask(address, 400, {}), "the server names no cause")

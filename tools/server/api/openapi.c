@@ -165,9 +165,10 @@ static json_t *describe_request(const struct workflow *row, const struct api_sch
         json_object_get(components, strrchr(out_text_or_null(options, "$ref"), '/') + 1);
 
     out_put(properties, "options", options);
-    if (event_type_info(row->type)->artifact == NULL)
-        (void)json_object_del(properties, "artifact");
-    else if (json_object_get(json_object_get(own, "properties"), "hosted") == NULL)
+    const bool registers = event_type_info(row->type)->artifact != NULL;
+
+    if (!registers && !remote_takes_tests(row)) (void)json_object_del(properties, "artifact");
+    if (registers && json_object_get(json_object_get(own, "properties"), "hosted") == NULL)
         out_append(request, "required", json_string("artifact"));
     out_putf(request, "description", "A request to %s.", write_command_summary(row));
     out_put(components, name, request);

@@ -87,7 +87,8 @@ SCHEMA(inspection_schema, "ArtifactInspection",
             .max = COUNT(content_kinds) - 1));
 
 SCHEMA(artifact_schema, "Artifact",
-       "The folder that a command registers. It needs `files` or `manifest_root`.",
+       "The folder that a command registers, which needs `files` or `manifest_root`. For "
+       "`evaluate`, the `files` of the folder whose root is the option `tests`.",
        LIST("files", &file_schema, "The files, in any order.", MAYBE, .min = 1),
        HASH("manifest_root", "The root, which must agree with `files`.", MAYBE),
        PART("weights", &weights_schema,
@@ -109,7 +110,7 @@ SCHEMA(artifact_schema, "Artifact",
          .example = "019b7a3e-5c00-7d41-8a55-0c6f2b9e1d37")
 #define OPTIONS PART("options", &options_schema, "The command's options.")
 #define ARTIFACT                                                                               \
-    PART("artifact", &artifact_schema, "The folder, if the command registers one.", MAYBE)
+    PART("artifact", &artifact_schema, "The folder that is registered, or the tests.", MAYBE)
 #define PUBLIC_KEY                                                                             \
     TEXT("public_key",                                                                         \
          "The key in hex: 32 bytes of Ed25519, 01 and a P-256 point, or a passkey as it "      \
@@ -156,7 +157,8 @@ SHARED_SCHEMA(dry_run_request_schema, "DryRunRequest", "An event to evaluate.",
 
 SHARED_SCHEMA(warnings_request_schema, "WarningsRequest", "An event to find warnings for.",
               BASE64("event", "The encoded event."),
-              LIST("files", &file_schema, "The files of a version or a data set, in any order.",
+              LIST("files", &file_schema,
+                   "The files of a version, a data set or an evaluation's tests, in any order.",
                    MAYBE, .min = 1),
               TEXT("config_file", "The path of the adapter's configuration file.", MAYBE),
               FLAG("recorded", "The ledger has already allowed the event.", MAYBE),

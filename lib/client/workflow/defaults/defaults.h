@@ -45,6 +45,8 @@ enum tally_err find_tested_on(struct workflow_run *run);
 /* The manifest root of the directory of --tests. It also sets run->test_folder. */
 enum tally_err take_test_folder(struct workflow_run *run, const char *path,
                                 struct tally_hash *ret_hash);
+/* The same for a folder that a remote caller has listed. Its root must be the test digest. */
+enum tally_err take_test_list(struct workflow_run *run, const struct tally_manifest *folder);
 /* Name the data sets that hold the evaluation's tests, or only warn of them. It refuses a pass
  * whose tests cannot be compared with the training data. */
 enum tally_err find_test_data(struct workflow_run *run);
@@ -53,10 +55,11 @@ enum tally_err find_test_data(struct workflow_run *run);
  * Errors are not reported, and their cause is in run->diag. */
 enum tally_err find_test_data_fault(struct workflow_run *run, const char **ret_unnamed,
                                     const char **ret_refusal);
-/* Warn if the evaluation's tests, or these test sets, are training data of the version. */
+/* Warn if the evaluation's tests, or these test sets, are training data of the version. `found`
+ * is a training set that is already known to have some of them, or NULL. */
 void find_warn_of_training_data(struct workflow_run *run,
                                 const struct tally_approvals_result *version,
-                                const struct history *sets);
+                                const struct history *sets, const char *found);
 /* The evaluation that --suite or --event selects. */
 enum tally_err find_retracted(struct workflow_run *run);
 

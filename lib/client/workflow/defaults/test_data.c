@@ -78,19 +78,39 @@ static enum tally_err mark_uncompared(struct workflow_run *run)
 
 /* ---- the look-ups ---- */
 
+static enum tally_err keep_test_files(struct workflow_run *run,
+                                      const struct tally_manifest *folder)
+{
+    struct data_files *files = arena_alloc(run->arena, sizeof *files);
+
+    if (files == nullptr || data_files_of(folder, run->arena, files) != TALLY_OK)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, nullptr);
+    run->test_folder = files;
+    return TALLY_OK;
+}
+
 enum tally_err take_test_folder(struct workflow_run *run, const char *path,
                                 struct tally_hash *ret_hash)
 {
     SCOPED(tally_manifest_free) struct tally_manifest manifest = {};
-    struct data_files *files = arena_alloc(run->arena, sizeof *files);
 
     TRY(folder_read(run->context, path, nullptr, &manifest));
     folder_tell(run->context, &manifest);
-    if (files == nullptr || data_files_of(&manifest, run->arena, files) != TALLY_OK)
-        return context_fail(run->context, TALLY_E_NO_MEMORY, nullptr);
-    run->test_folder = files;
     *ret_hash = manifest.root;
-    return TALLY_OK;
+    return keep_test_files(run, &manifest);
+}
+
+enum tally_err take_test_list(struct workflow_run *run, const struct tally_manifest *folder)
+{
+    struct tally_hash digest;
+
+    if (folder->files_count > 0 && out_hash_in(run->payload, "suite_digest", &digest) &&
+        hash_equal(&digest, &folder->root))
+        return keep_test_files(run, folder);
+    return context_failf(run->context, TALLY_E_INVALID,
+                         "'files' must list the folder of the tests, and the test digest must "
+                         "be its manifest root, %s",
+                         OUT_HEX(folder->root.bytes));
 }
 
 static void take_tests(struct examination *examination)
@@ -189,7 +209,7 @@ static void warn_of_training_data(const struct examination *examination)
 {
     if (examination->training.version != nullptr)
         find_warn_of_training_data(examination->run, examination->training.version,
-                                   &examination->tests.sets);
+                                   &examination->tests.sets, examination->overlap.known);
 }
 
 /* Returns null without memory. */
@@ -246,9 +266,7 @@ static enum outlook foresee(struct workflow_run *run)
     if (!may_pass(run)) return OUTLOOK_STOP;
     if (!workflow_has(run, "metrics")) return OUTLOOK_PASS;
     if (find_forecast(run, &result, nullptr) != TALLY_OK) return OUTLOOK_UNKNOWN;
-    /* The dry run of an allowed event has a reason only if a limit is missed. */
-    const bool misses = text_same(result->miss, MISS_KIND_FAILURE) ||
-                        (result->outcome.allowed && text_or_null(result->why) != nullptr);
+    const bool misses = text_same(result->miss, MISS_KIND_FAILURE);
 
     run->cluster.calls->free_result(result);
     return misses ? OUTLOOK_STOP : OUTLOOK_PASS;
@@ -365,7 +383,10 @@ enum tally_err find_test_data(struct workflow_run *run)
     SCOPED(end_examination) struct examination examination = {.run = run};
     const bool may_add = remote_may_add(run->context, REMOTE_ADDS_LINKS);
     const bool is_named = names_test_data(run);
+    const struct command_remote *remote = run->context->remote;
 
+    if (remote != nullptr && remote->artifact != nullptr)
+        TRY(take_test_list(run, &remote->artifact->manifest));
     take_tests(&examination);
     const bool is_retry =
         run->earlier != nullptr &&

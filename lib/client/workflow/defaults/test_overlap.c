@@ -15,17 +15,21 @@ struct comparison {
     const char *unread;
 };
 
+/* Does the ledger know that the tests have a file of this data set? */
+static bool has_listed_file(const struct tests *tests, const struct event *registration)
+{
+    for (uint32_t i = 0; i < tests->sets.count; i++)
+        if (training_sets_overlap(&tests->sets.events[i].event, registration)) return true;
+    return data_files_lists(event_artifact(registration, "data"), &tests->digest);
+}
+
 /* Does the ledger connect the tests with this data set by itself? */
 static bool is_connected(const struct tests *tests, const struct event *registration)
 {
-    for (uint32_t i = 0; i < tests->sets.count; i++) {
-        const struct event *set = &tests->sets.events[i].event;
-
-        if (training_sets_overlap(set, registration) ||
-            training_sets_derives(set, registration->subject))
+    for (uint32_t i = 0; i < tests->sets.count; i++)
+        if (training_sets_derives(&tests->sets.events[i].event, registration->subject))
             return true;
-    }
-    return data_files_lists(event_artifact(registration, "data"), &tests->digest);
+    return has_listed_file(tests, registration);
 }
 
 static enum tally_err note_unread(struct comparison *comparison,
@@ -112,9 +116,12 @@ enum tally_err test_overlap_find(struct training_sets *training, const struct te
     *ret_overlap = (struct test_overlap){};
     if (!may_hide_tests(training, tests)) return TALLY_OK;
     TRY(training_sets_classify(training));
-    MAP_EACH (&training->by_subject, set)
-        if (!set->is_source_only && is_connected(tests, set->registration)) return TALLY_OK;
-
+    MAP_EACH (&training->by_subject, set) {
+        if (set->is_source_only || !is_connected(tests, set->registration)) continue;
+        if (has_listed_file(tests, set->registration))
+            ret_overlap->known = set->registration->subject;
+        return TALLY_OK;
+    }
     data_lists_open(training->run, &comparison.lists);
     TRY(collect_files(&comparison, tests));
     MAP_EACH (&training->by_subject, set) {

@@ -16,10 +16,11 @@ struct tests {
     struct history sets; /* the registrations of the data sets that are all test data */
 };
 
-/* At most one member is set. If none is, the ledger will judge the evaluation rightly. */
+/* At most one member is set. Without the first two, the ledger will judge rightly. */
 struct test_overlap {
     const struct event *holder; /* the registration that the evaluation must also name */
     const char *unread;         /* a data set whose file list is needed, and out of reach */
+    const char *known; /* a training set of which the ledger knows the tests to have a file */
 };
 
 /* The sets must have been read. The result lives in the run's arena. */

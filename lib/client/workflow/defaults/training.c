@@ -99,12 +99,11 @@ static const char *training_like(const struct tally_approvals_result *version,
 /* The ledger decides this itself, and the warning only tells the user at once. */
 void find_warn_of_training_data(struct workflow_run *run,
                                 const struct tally_approvals_result *version,
-                                const struct history *sets)
+                                const struct history *sets, const char *found)
 {
-    const char *found = NULL;
     struct tally_hash tests;
 
-    if (out_hash_in(run->payload, "suite_digest", &tests))
+    if (found == NULL && out_hash_in(run->payload, "suite_digest", &tests))
         found = training_with(version, &tests);
     for (uint32_t i = 0; i < sets->count && found == NULL; i++)
         found = training_like(version, &sets->events[i].event);
