@@ -265,11 +265,12 @@ void supervisor_stop(struct supervisor *supervisor)
     tell(supervisor, KEEPER_STOP, 0);
 }
 
-bool supervisor_rest(struct supervisor *supervisor)
+bool supervisor_rest(struct supervisor *supervisor, bool defers)
 {
     if (asked_to_end || supervisor->end == SUPERVISOR_KEEPER_LOST) return false;
     for (size_t i = 0; i < COUNT(ending_signals); i++)
-        (void)sigaction(ending_signals[i], &resting_actions[i], NULL);
+        if (!defers || ending_signals[i] == SIGHUP)
+            (void)sigaction(ending_signals[i], &resting_actions[i], NULL);
     supervisor->end = SUPERVISOR_RUNNING;
     supervisor->signal = 0;
     return !asked_to_end;

@@ -81,8 +81,9 @@ void supervisor_stop(struct supervisor *supervisor);
 
 /* Prepares another start after the command has gone. Until then, the signals that end a process
  * act as they did before the first start. Returns false if SIGINT, SIGQUIT or SIGTERM has asked
- * this process to end, or if the keeper is lost. */
-bool supervisor_rest(struct supervisor *supervisor);
+ * this process to end, or if the keeper is lost. With `defers`, those three only ask, so the
+ * caller must repeat the call regularly, and before the start. */
+bool supervisor_rest(struct supervisor *supervisor, bool defers);
 
 /* Kills whatever still runs, and waits for it. Signals that were forwarded are then ignored. */
 void supervisor_close(struct supervisor *supervisor);

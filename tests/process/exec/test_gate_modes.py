@@ -187,7 +187,17 @@ def stop_in_outage(cluster: Cluster) -> None:
         gate.prints("waiting until")
     until(lambda: story("waiting")[:3] == ["enforce", "report", "enforce"], "the change is recorded")
     gate.stop()
-    check(not is_observed("waiting"), str(story("waiting")))
+    check(not is_observed("waiting"), f"{story('waiting')}\n{gate.log.read_text()}")
+
+
+def ended_while_waiting(cluster: Cluster) -> None:
+    """A gate whose stop is not recorded yet does not end silently."""
+    gate = Gate("impatient", "enforce", "--wait", "--max-age=5s", "kept")
+    expect("impatient", "enforce")
+    with outage(cluster):
+        gate.prints("waiting until")
+        gate.stop()
+    check("the stop may not have been recorded" in gate.log.read_text(), gate.log.read_text())
 
 
 def started_in_outage(cluster: Cluster) -> None:
@@ -245,4 +255,5 @@ with ledger(nodes=1) as running, STACK:
     renewals()
     late_changes(running)
     stop_in_outage(running)
+    ended_while_waiting(running)
     started_in_outage(running)

@@ -50,6 +50,7 @@ struct observer {
     pthread_cond_t changed;
     struct served wanted;
     bool outdated; /* `wanted` or the mode has changed since the thread took it */
+    bool busy;     /* the thread is recording a stop, or keeping a start current */
     bool stopping, abandoned, recorded;
 };
 
@@ -188,7 +189,9 @@ static void *run(void *context)
         observer->served = observer->wanted;
         observer->replica.roots_count = observer->served.count;
         observer->outdated = observer->recorded = false;
+        observer->busy = true;
         record(observer);
+        observer->busy = false;
     }
     (void)pthread_mutex_unlock(&observer->lock);
     return NULL;
@@ -342,6 +345,16 @@ void observer_stop(struct observer *observer)
     if (observer == NULL) return;
     observer_tolerate(observer, NULL, false);
     observer_serve(observer, NULL, 0, 0);
+}
+
+bool observer_owes_stop(struct observer *observer)
+{
+    if (observer == NULL) return false;
+    (void)pthread_mutex_lock(&observer->lock);
+    const bool owes = observer->outdated || observer->busy;
+
+    (void)pthread_mutex_unlock(&observer->lock);
+    return owes;
 }
 
 void observer_begin(struct observer *observer, struct bytes trust, const char *cache)

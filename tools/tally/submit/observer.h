@@ -50,6 +50,8 @@ void observer_tolerate(struct observer *observer, const struct tally_hash *root,
                        bool in_outage);
 /* Begins to record that the replica serves nothing. NULL is accepted. */
 void observer_stop(struct observer *observer);
+/* Would the ledger still list the replica if the process ended now? NULL is accepted. */
+bool observer_owes_stop(struct observer *observer);
 
 /* Records the stop, for at most 5 seconds. NULL is accepted. Returns false if the thread is
  * still waiting for a node or a signer. It then prints nothing more, but the process must end

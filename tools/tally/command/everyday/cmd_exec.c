@@ -182,7 +182,7 @@ static enum tally_err supervise(struct exec *exec)
 {
     exec->blocked = !follow_next(&exec->follow, 0);
     if (exec->blocked) return follow_report(&exec->follow);
-    const bool started = exec_start(&exec->server);
+    const bool started = exec_rest(&exec->server) && exec_start(&exec->server);
 
     if (started) observe(exec);
     while (started && !supervisor_wait(&exec->server.supervisor, 0)) {
@@ -208,11 +208,12 @@ static enum tally_err check_and_run(struct exec *exec)
 static bool await_restart(struct exec *exec)
 {
     if (!exec->blocked || !cli_flag(exec->cli, "wait") || !exec->follow.check.can_repeat ||
-        !supervisor_rest(&exec->server.supervisor))
+        !exec_rest(&exec->server))
         return false;
     cli_note(exec->cli, "waiting until '%s' may run", exec->cli->program[0]);
-    while (!follow_next(&exec->follow, EXEC_TURN_MS)) continue;
-    return true;
+    while (!follow_next(&exec->follow, EXEC_TURN_MS))
+        if (!exec_rest(&exec->server)) return false;
+    return exec_rest(&exec->server);
 }
 
 static enum tally_err run_exec(struct cli *cli)

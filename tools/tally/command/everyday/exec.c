@@ -165,6 +165,11 @@ enum tally_err exec_result(struct exec_server *server)
     return TALLY_OK;
 }
 
+bool exec_rest(struct exec_server *server)
+{
+    return supervisor_rest(&server->supervisor, observer_owes_stop(server->observer));
+}
+
 bool exec_close(struct exec_server *server)
 {
     supervisor_close(&server->supervisor);

@@ -34,6 +34,8 @@ bool exec_start(struct exec_server *server);
 void exec_stop(struct exec_server *server);
 /* Waits at most EXEC_TURN_MS. */
 bool exec_has_stopped(struct exec_server *server);
+/* supervisor_rest(), which defers signals for as long as the replica's stop is not recorded. */
+bool exec_rest(struct exec_server *server);
 /* Returns the result of a command that has ended without a block, and passes on its status. */
 enum tally_err exec_result(struct exec_server *server);
 /* Returns false if a thread is left, so that the process must end with _exit(). */

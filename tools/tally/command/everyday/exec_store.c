@@ -346,7 +346,7 @@ static enum tally_err take_turns_until(struct store_gate *gate,
     for (uint64_t turns = 0;; turns++) {
         const enum tally_err err = take_turn(gate);
 
-        if (err != TALLY_OK || is_done(gate)) return err;
+        if (err != TALLY_OK || is_done(gate) || !exec_rest(&gate->server)) return err;
         if (turns == NOTE_MS / EXEC_TURN_MS) cli_note(gate->cli, "%s", note);
         (void)poll(NULL, 0, EXEC_TURN_MS);
     }
@@ -399,10 +399,12 @@ static enum tally_err run_command(struct store_gate *gate, bool *ret_again)
 {
     struct cli *cli = gate->cli;
 
+    *ret_again = false;
+    if (!exec_rest(&gate->server)) return exec_result(&gate->server);
     if (!cli_flag(cli, "quiet"))
         cli_note(cli, "starting '%s' with %zu of %zu models", cli->program[0],
                  count_in_copy(&gate->view), gate->view.count);
-    gate->removed = *ret_again = false;
+    gate->removed = false;
     gate->added_ms = 0;
     /* Otherwise a server that lists its models once would stay incomplete after an outage. */
     gate->awaits_models =
@@ -418,7 +420,7 @@ static enum tally_err run_command(struct store_gate *gate, bool *ret_again)
         if (cause == NULL) continue;
         cli_note(cli, "stopping '%s', because %s", cli->program[0], cause);
         err = stop_command(gate, err);
-        *ret_again = err == TALLY_OK && supervisor_rest(&gate->server.supervisor);
+        *ret_again = err == TALLY_OK && exec_rest(&gate->server);
         if (err != TALLY_OK || *ret_again) return err;
     }
     return exec_result(&gate->server);
