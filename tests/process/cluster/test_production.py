@@ -160,11 +160,17 @@ def with_two_holders(line: str, pending: str) -> None:
     tally(line)
 
 
+def accepts_events() -> bool:
+    result = run("tally", "cluster", "status")
+    print(result.text)  # it explains a failure of the wait
+    return result.status == 0
+
+
 def ledger_works() -> None:
     shutil.copy("ledger.genesis", "../held")
     os.environ.update(TALLY_CLUSTER=f"tls+tcp://{NET}.1:7500", TALLY_TRUST="ledger.trust", TALLY_CERT="alice.pem")
     with running("tallyd run --config=../held/n1.yaml", "node.log"):
-        until(lambda: run("tally", "cluster", "status").status == 0, "the node runs")
+        until(accepts_events, "the node runs")
         check(run("env", "--unset=TALLY_CERT", "tally", "log").status == NO_ACCESS, "anyone may read")
         server_is_closed()
         with_two_holders("role grant --as-root --principal=bob --role=auditor --out=grant", "grant.pending")
