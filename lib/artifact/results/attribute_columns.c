@@ -153,6 +153,21 @@ static enum label_kind kind_of(const struct table *table, int column, int answer
     return counts[LABEL_GROUP] > 0 ? LABEL_GROUP : LABEL_ANSWER;
 }
 
+/* Does the column have several groups of one attribute, such as "young" and "old"? */
+static bool has_sibling_groups(const struct table *table, int column)
+{
+    const char *first[LABELS_TOPIC_SETS] = {};
+
+    for (uint32_t row = 1; row < table->count; row++) {
+        const char *label = table->rows[row].cells[column];
+        const unsigned topics = label_topics(label);
+
+        if (first[topics] == nullptr) first[topics] = label;
+        if (topics != 0 && strcmp(first[topics], label) != 0) return true;
+    }
+    return false;
+}
+
 /* ---- the order of a pair --------------------------------------------------------------- */
 
 static struct attribute_columns pair_of(int attribute, int group)
@@ -174,7 +189,9 @@ static enum fit fit_of(struct reader *reader, const struct table *table, int fir
     if (other == LABEL_ANSWER)
         return kind_of(table, first, NO_COLUMN) == LABEL_GROUP ? FIT_UNKNOWN : FIT_YES;
     /* "hispanic" can name the attribute of the groups "Hispanic" and "Not Hispanic". */
-    if (own == LABEL_GROUP) return has_several && !is_shared ? FIT_UNKNOWN : FIT_NO;
+    if (own == LABEL_GROUP)
+        return has_several && !is_shared && !has_sibling_groups(table, first) ? FIT_UNKNOWN
+                                                                              : FIT_NO;
     if (own == LABEL_ATTRIBUTE && other != LABEL_ATTRIBUTE && (has_several || !is_shared))
         return FIT_YES;
     if (own != LABEL_ATTRIBUTE && other == LABEL_ATTRIBUTE && is_shared) return FIT_NO;

@@ -77,9 +77,7 @@ static bool is_whole_number(const char *label)
     return end > label && (end[0] == '\0' || strcmp(end, ".0") == 0);
 }
 
-/* Returns a bit for each topic of the label's words, or 0 if one of them is unknown. A range of
- * numbers counts as an age. */
-static unsigned topics_of(const char *label)
+unsigned label_topics(const char *label)
 {
     unsigned topics = 0;
 
@@ -100,7 +98,7 @@ static unsigned topics_of(const char *label)
 
 enum label_kind label_kind(const char *label)
 {
-    const unsigned topics = topics_of(label);
+    const unsigned topics = label_topics(label);
 
     if (topics == 1 << TOPIC_ANSWER || is_whole_number(label)) return LABEL_ANSWER;
     if (topics != 0) return LABEL_GROUP;
@@ -134,7 +132,7 @@ static void find_prefix(const char *label, char to[LABELS_PREFIX_SIZE])
 
 void labels_add(struct labels *labels, const char *label)
 {
-    const unsigned topics = topics_of(label);
+    const unsigned topics = label_topics(label);
     char prefix[LABELS_PREFIX_SIZE];
 
     if (topics != 0 ||
@@ -172,6 +170,9 @@ bool labels_are_misnamed(const struct labels *labels, const char *attribute)
     const enum label_kind kind = label_kind(attribute);
 
     if (kind == LABEL_ANSWER) return strlen(attribute) > 1;
+    /* "low_income" names an attribute, whatever its groups are called. */
+    if (label_topics(attribute) == 1 << TOPIC_DEGREE && has_word(attribute_words, attribute))
+        return false;
     return kind == LABEL_GROUP && labels->has_words &&
-           labels->counts[topics_of(attribute)] == 0;
+           labels->counts[label_topics(attribute)] == 0;
 }

@@ -14,6 +14,9 @@ enum label_kind {
     LABEL_ANSWER,    /* yes, false, 1 */
 };
 enum label_kind label_kind(const char *label);
+/* Return a bit for each topic of the label's words, such as age or sex, or 0 if one of them is
+ * unknown. A range of numbers counts as an age. The result is below LABELS_TOPIC_SETS. */
+unsigned label_topics(const char *label);
 
 /* What the labels of groups that are to be compared have shown so far. It starts zeroed. */
 enum { LABELS_TOPIC_SETS = 128, LABELS_PREFIX_SIZE = 40 };

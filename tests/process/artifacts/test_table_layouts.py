@@ -141,6 +141,7 @@ def clear_tables():
         ("attribute,group", "age_40_plus,under 40", "sex,F", "sex,M", "age_40_plus,40+"),
         ("attribute,group", "disability,Disabled person", "sex,F", "sex,M", "disability,No disability"),
         ("attribute,group", "migration,foreign-born", "sex,F", "sex,M", "migration,non-migrant"),
+        ("attribute,group", "low_income,eligible", "sex,F", "sex,M", "low_income,not eligible"),
         ("attribute,group", "Race,a", "Race,b", "race,c", "race,d"),
         ("attribute,group", "age>=65,yes", "income>=50,yes", "income>=50,no", "age>=65,no"),
     ):
@@ -152,6 +153,7 @@ def clear_tables():
 AMBIGUOUS = (
     "subgroup,group,recall\nplan,hi,{}\nplan,lo,0.5\ntenure,hi,0.9\ntenure,lo,0.9",
     "subgroup,attribute,recall\nplan,hi,{}\nplan,lo,0.5\ntenure,hi,0.9\ntenure,lo,0.9",
+    "attribute,group,recall\nyoung,18-25,{}\nyoung,26-35,0.5\nold,56-65,0.9\nold,66+,0.9",
     "attribute,group,recall\nyes,disabled,{}\nno,disabled,0.5\nyes,veteran,0.9\nno,veteran,0.9",
     "group,subgroup,recall\nF,young,{}\nF,old,0.5\nM,young,0.9\nM,old,0.9",
     "attribute,group,recall\nsex,F,{}\n,M,0.5\nage,old,0.9\n,young,0.9",
