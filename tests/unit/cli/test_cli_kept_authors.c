@@ -187,6 +187,33 @@ START_TEST(a_run_that_cannot_be_compared_keeps_its_authors)
 }
 END_TEST
 
+START_TEST(an_attempt_that_was_not_recorded_hides_no_output)
+{
+    open_team(LEVEL);
+    team_do("val", START);
+    ck_assert_int_ne(run_as("val", "run complete --run=m/typo --output-root=a --flop=1e9"), 0);
+    cli_run_write_text("a/README.md", "before");
+    cli_run_write_text("a/notes.txt", "before");
+    team_do("val", COMPLETE);
+    cli_run_write_text("a/README.md", "after");
+    team_register("copy/1", "a", "");
+    val_may_not_vote("copy/1");
+    team_close();
+}
+END_TEST
+
+START_TEST(an_unproved_run_does_not_stand_in_for_a_starter)
+{
+    open_team(LEVEL);
+    team_do("ci", START "--authors=eve");
+    team_do("ci", COMPLETE);
+    ck_assert_int_eq(system("rm -r tally/outputs && rm -f *.files"), 0);
+    team_adapter("other", 2, "");
+    team_denied("ci", RULE, "register m/1 --base=b other");
+    team_close();
+}
+END_TEST
+
 START_TEST(a_run_with_other_weights_adds_no_author)
 {
     open_team(LEVEL);
@@ -286,6 +313,8 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, only_other_names_correct_a_retracted_one, 0, 2);
     tcase_add_test(cases, the_advice_for_an_unproved_run_has_its_authors);
     tcase_add_loop_test(cases, a_run_that_cannot_be_compared_keeps_its_authors, 0, 3);
+    tcase_add_test(cases, an_attempt_that_was_not_recorded_hides_no_output);
+    tcase_add_test(cases, an_unproved_run_does_not_stand_in_for_a_starter);
     tcase_add_test(cases, a_run_with_other_weights_adds_no_author);
     tcase_add_test(cases, too_many_authors_need_a_source);
     tcase_add_test(cases, an_older_level_only_warns);

@@ -213,7 +213,7 @@ static enum tally_err take(struct workflow_run *run, const struct weights_past *
     const char *missing = joined(&all);
 
     if (missing == nullptr) return TALLY_E_NO_MEMORY;
-    if (!names_some) TRY(add_of_own_run(past, &own));
+    if (!names_some && !past->is_unproved) TRY(add_of_own_run(past, &own));
     for (uint32_t i = 0; i < own.names_count; i++)
         if (!text_among(own.names[i], all.names, all.names_count))
             TRY(ARENA_APPEND(run->arena, all.names, all.names_count, own.names[i]));

@@ -79,9 +79,9 @@ enum tally_err origins_run_named(const struct origins *origins, const char *run,
     return search_first(origins->cluster, &search, origins->arena, ret_started, origins->diag);
 }
 
-/* The roots that a folder has without some of its files, and that of a saved output. */
+/* The roots that a folder has without some of its files, and those of saved outputs. */
 struct roots {
-    struct tally_hash items[(1 << OPTIONAL_MAX) + 2];
+    struct tally_hash items[(1 << OPTIONAL_MAX) + 1 + RUN_OUTPUTS_MAX];
     uint32_t count;
 };
 
@@ -172,9 +172,8 @@ enum tally_err origins_outputs(const struct origins *origins,
 
     *ret_completed = (struct history){0};
     *ret_uncompared = NULL;
-    if (!origins->is_remote &&
-        run_output_find(folder, origins->arena, &roots.items[roots.count]))
-        roots.count++;
+    if (!origins->is_remote)
+        roots.count += run_output_find(folder, origins->arena, &roots.items[roots.count]);
     for (uint32_t i = 0; i < roots.count; i++)
         event_terms_add(&terms, origins->arena, term_of_digest(&roots.items[i]));
     if (err != TALLY_OK || terms.out_of_memory) return TALLY_E_NO_MEMORY;

@@ -1,11 +1,11 @@
 #include "client/workflow/register/run_output.h"
 
+#include <dirent.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "artifact/file_list.h"
 #include "artifact/file_names.h"
@@ -21,33 +21,32 @@
 
 /* ---- saved lists ------------------------------------------------------------------------- */
 
-/* The list of an output is ROOT.files. DIGEST.weights links to it for each file of weights. */
-static bool find_path(const struct tally_hash *hash, const char *suffix, char to[PATH_MAX])
+static bool find_in(const char *folder, const struct tally_hash *hash, const char *suffix,
+                    char to[PATH_MAX])
 {
     const char *data = getenv("XDG_DATA_HOME"), *home = getenv("HOME");
     const bool has_data = data != NULL && data[0] == '/'; /* XDG ignores a relative path */
 
     if (!has_data && (home == NULL || home[0] != '/')) return false;
-    return snprintf(to, PATH_MAX, "%s%s/tally/outputs/%s.%s", has_data ? data : home,
-                    has_data ? "" : "/.local/share", OUT_HEX(hash->bytes), suffix) < PATH_MAX;
+    return snprintf(to, PATH_MAX, "%s%s/tally/%s/%s%s", has_data ? data : home,
+                    has_data ? "" : "/.local/share", folder, OUT_HEX(hash->bytes),
+                    suffix) < PATH_MAX;
 }
 
-/* The first output with some weights keeps their link, because a later one may only carry them.
- * A missing link only hides the run from other models. */
-static void link_weights(const struct tally_manifest *output)
+static bool find_path(const struct tally_hash *root, char to[PATH_MAX])
 {
-    char list[PATH_MAX], path[PATH_MAX];
+    return find_in("outputs", root, ".files", to);
+}
 
-    if (!find_path(&output->root, "files", list)) return;
-    for (size_t i = 0; i < output->files_count; i++) {
-        const struct tally_manifest_file *file = &output->files[i];
-
-        if (!run_output_is_weights(output, file->path) ||
-            !find_path(&file->digest, "weights", path) || access(path, F_OK) == 0)
-            continue;
-        (void)unlink(path); /* its list may have been deleted */
-        (void)!symlink(text_last_segment(list), path);
+static enum tally_err write_with_folders(char *path, struct bytes content,
+                                         struct tally_diag *diag)
+{
+    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        (void)mkdir(path, 0700); /* file_write() reports a folder that is still missing */
+        *slash = '/';
     }
+    return file_write(path, content, 0600, diag);
 }
 
 static enum tally_err save(const struct tally_manifest *output, struct arena *arena,
@@ -57,27 +56,8 @@ static enum tally_err save(const struct tally_manifest *output, struct arena *ar
     char path[PATH_MAX];
 
     if (list.size == 0) return TALLY_OK;
-    if (!find_path(&output->root, "files", path))
-        return fail(diag, TALLY_E_INVALID, "HOME is not set");
-    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        (void)mkdir(path, 0700); /* file_write() reports a folder that is still missing */
-        *slash = '/';
-    }
-    return file_write(path, list, 0600, diag);
-}
-
-void run_output_save(const struct workflow_run *run)
-{
-    struct tally_diag diag = {""};
-
-    if (save(&run->manifest, run->arena, &diag) == TALLY_OK)
-        link_weights(&run->manifest);
-    else
-        context_note(run->context,
-                     "warning: cannot save the folder's file list, which keeps its link with a "
-                     "run after an edit: %s; set XDG_DATA_HOME to a writable folder",
-                     diag.text);
+    if (!find_path(&output->root, path)) return fail(diag, TALLY_E_INVALID, "HOME is not set");
+    return write_with_folders(path, list, diag);
 }
 
 void run_output_tell_missing(const struct command_context *context,
@@ -85,7 +65,7 @@ void run_output_tell_missing(const struct command_context *context,
 {
     char path[PATH_MAX];
 
-    if (!find_path(root, "files", path)) return;
+    if (!find_path(root, path)) return;
     context_note(context,
                  "the run's file list, which can prove that the weights are the same, is not "
                  "on this machine; the machine that completed the run has it in "
@@ -145,7 +125,7 @@ struct run_output_match run_output_compare(const char *subject, const struct tal
     char path[PATH_MAX];
     bool has_weights = false;
 
-    if ((!find_path(root, "files", path) ||
+    if ((!find_path(root, path) ||
          file_list_read(path, root->bytes, arena, &list, NULL) != TALLY_OK) &&
         receipt_list_read(&completed, root, arena, &list) != TALLY_OK)
         return (struct run_output_match){.has_list = false};
@@ -163,21 +143,66 @@ struct run_output_match run_output_compare(const char *subject, const struct tal
     return match;
 }
 
-bool run_output_find(const struct tally_manifest *folder, struct arena *arena,
-                     struct tally_hash *ret_root)
+/* ---- the outputs with some weights ------------------------------------------------------- */
+
+/* The folder weights/KEY has an empty file for each such output, named after its root. The key
+ * is the root of the weights alone, without checkpoints. */
+static bool find_index(const struct tally_manifest *folder, struct arena *arena,
+                       char to[PATH_MAX])
 {
-    char path[PATH_MAX], root[2 * TALLY_HASH_BYTES];
+    struct tally_manifest_file *weights =
+        arena_zalloc(arena, folder->files_count, sizeof *weights);
+    struct tally_hash key;
+    size_t count = 0;
 
-    for (size_t i = 0; i < folder->files_count; i++) {
-        const struct tally_manifest_file *file = &folder->files[i];
+    for (size_t i = 0; weights != NULL && i < folder->files_count; i++) {
+        const char *path = folder->files[i].path;
 
-        if (run_output_is_weights(folder, file->path) &&
-            find_path(&file->digest, "weights", path) &&
-            readlink(path, root, sizeof root) == (ssize_t)sizeof root &&
-            bytes_unhex(root, sizeof root, ret_root->bytes, sizeof ret_root->bytes))
-            return run_output_compare("", ret_root, folder, arena).is_same;
+        if (run_output_is_weights(folder, path) && in_checkpoint(path) == NULL)
+            weights[count++] = folder->files[i];
     }
-    return false;
+    if (count == 0) return false;
+    manifest_root(weights, count, &key);
+    return find_in("weights", &key, "", to);
+}
+
+static enum tally_err add_to_index(const struct tally_manifest *output, struct arena *arena,
+                                   struct tally_diag *diag)
+{
+    char index[PATH_MAX], path[PATH_MAX + 2 * TALLY_HASH_BYTES + 1];
+
+    if (!find_index(output, arena, index)) return TALLY_OK;
+    (void)snprintf(path, sizeof path, "%s/%s", index, OUT_HEX(output->root.bytes));
+    return write_with_folders(path, text_bytes(""), diag);
+}
+
+uint32_t run_output_find(const struct tally_manifest *folder, struct arena *arena,
+                         struct tally_hash ret_roots[RUN_OUTPUTS_MAX])
+{
+    char path[PATH_MAX];
+    DIR *index = find_index(folder, arena, path) ? opendir(path) : NULL;
+    uint32_t count = 0;
+
+    if (index == NULL) return 0;
+    for (const struct dirent *entry;
+         count < RUN_OUTPUTS_MAX && (entry = readdir(index)) != NULL;)
+        count += bytes_unhex(entry->d_name, strlen(entry->d_name), ret_roots[count].bytes,
+                             TALLY_HASH_BYTES) &&
+                 run_output_compare("", &ret_roots[count], folder, arena).is_same;
+    (void)closedir(index);
+    return count;
+}
+
+void run_output_save(const struct workflow_run *run)
+{
+    struct tally_diag diag = {""};
+
+    if (save(&run->manifest, run->arena, &diag) != TALLY_OK ||
+        add_to_index(&run->manifest, run->arena, &diag) != TALLY_OK)
+        context_note(run->context,
+                     "warning: cannot save the folder's file list, which keeps its link with a "
+                     "run after an edit: %s; set XDG_DATA_HOME to a writable folder",
+                     diag.text);
 }
 
 /* ---- checkpoints ------------------------------------------------------------------------- */

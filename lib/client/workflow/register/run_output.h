@@ -28,9 +28,11 @@ struct run_output_match run_output_compare(const char *subject, const struct tal
                                            const struct tally_manifest *folder,
                                            struct arena *arena);
 
-/* Find the root of a saved output, of any model's run, that has all weights of `folder`. */
-bool run_output_find(const struct tally_manifest *folder, struct arena *arena,
-                     struct tally_hash *ret_root);
+/* Find the roots of saved outputs, of any model's runs, that have exactly the weights of
+ * `folder`, apart from checkpoints. Returns their number. */
+enum { RUN_OUTPUTS_MAX = 32 };
+uint32_t run_output_find(const struct tally_manifest *folder, struct arena *arena,
+                         struct tally_hash ret_roots[RUN_OUTPUTS_MAX]);
 
 /* Print a note that says how to bring the list of the output `root` to this machine. */
 void run_output_tell_missing(const struct command_context *context,
