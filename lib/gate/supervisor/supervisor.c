@@ -22,6 +22,8 @@ enum { RENEW_MS = 500, SEARCH_MS = 20 };
 
 static atomic_int signal_socket = -1; /* for the signal handler */
 static atomic_bool asked_to_end;
+static atomic_bool is_resting;     /* from supervisor_rest() to the next start */
+static atomic_int deferred_signal; /* that arrived meanwhile, or 0 */
 
 static const int ending_signals[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 static struct sigaction resting_actions[COUNT(ending_signals)];
@@ -48,7 +50,10 @@ static void forward_signal(int number, siginfo_t *info, void *context)
         KEEPER_SIGNAL, number, info->si_code == SI_KERNEL ? KEEPER_FROM_KERNEL : info->si_pid};
 
     (void)context;
-    if (number == SIGINT || number == SIGQUIT || number == SIGTERM) asked_to_end = true;
+    if (number == SIGINT || number == SIGQUIT || number == SIGTERM) {
+        if (is_resting) deferred_signal = number;
+        asked_to_end = true;
+    }
     (void)send(signal_socket, &message, sizeof message, MSG_NOSIGNAL | MSG_DONTWAIT);
     errno = saved;
 }
@@ -216,6 +221,7 @@ int supervisor_start(struct supervisor *supervisor)
     /* Otherwise supervisor_wait() would report the end of a command that runs. */
     ASSERT(supervisor->end == SUPERVISOR_RUNNING);
     tell(supervisor, KEEPER_START, 0);
+    is_resting = false;
     forward_signals(supervisor);
     if (!receive(supervisor, &message)) return ECHILD;
     ASSERT(message.kind == KEEPER_STARTED); /* the end of an earlier run has been read */
@@ -268,12 +274,22 @@ void supervisor_stop(struct supervisor *supervisor)
 bool supervisor_rest(struct supervisor *supervisor, bool defers)
 {
     if (asked_to_end || supervisor->end == SUPERVISOR_KEEPER_LOST) return false;
+    is_resting = true;
     for (size_t i = 0; i < COUNT(ending_signals); i++)
         if (!defers || ending_signals[i] == SIGHUP)
             (void)sigaction(ending_signals[i], &resting_actions[i], NULL);
     supervisor->end = SUPERVISOR_RUNNING;
     supervisor->signal = 0;
     return !asked_to_end;
+}
+
+void supervisor_obey_deferred(void)
+{
+    for (size_t i = 0; i < COUNT(ending_signals); i++) {
+        if (ending_signals[i] != deferred_signal) continue;
+        (void)sigaction(ending_signals[i], &resting_actions[i], NULL);
+        (void)raise(ending_signals[i]);
+    }
 }
 
 void supervisor_close(struct supervisor *supervisor)

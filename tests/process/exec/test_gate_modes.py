@@ -8,6 +8,7 @@ import contextlib
 import datetime
 import json
 import os
+import signal
 import subprocess
 import sys
 import time
@@ -198,6 +199,7 @@ def ended_while_waiting(cluster: Cluster) -> None:
         gate.prints("waiting until")
         gate.stop()
     check("the stop may not have been recorded" in gate.log.read_text(), gate.log.read_text())
+    check(gate.process.returncode == -signal.SIGTERM, f"the status {gate.process.returncode} hides the signal")
 
 
 def started_in_outage(cluster: Cluster) -> None:

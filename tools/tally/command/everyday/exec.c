@@ -173,5 +173,8 @@ bool exec_rest(struct exec_server *server)
 bool exec_close(struct exec_server *server)
 {
     supervisor_close(&server->supervisor);
-    return observer_close(server->observer);
+    const bool closed = observer_close(server->observer);
+
+    supervisor_obey_deferred();
+    return closed;
 }
