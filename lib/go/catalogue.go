@@ -3,6 +3,7 @@ package tally
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"path"
 	"strings"
 
@@ -14,15 +15,22 @@ import (
 // set or GGUF model that is one file. It needs no server. Like a registration, it ignores the
 // files that other programs leave in a folder.
 func ManifestRoot(ctx context.Context, dir string) (Hash, error) {
+	root, _, err := listFolder(ctx, dir)
+	return root, err
+}
+
+// listFolder also returns the files, in the form that the server takes. It does not inspect them.
+func listFolder(ctx context.Context, dir string) (Hash, json.RawMessage, error) {
 	dir, err := verifier.Path(dir)
 	if err != nil {
-		return Hash{}, pathError("the folder", err)
+		return Hash{}, nil, pathError("the folder", err)
 	}
 	var out struct {
-		Root Hash `json:"manifest_root"`
+		Root  Hash `json:"manifest_root"`
+		Files json.RawMessage
 	}
 	err = runVerifier(ctx, verifier.Call{Args: []string{"root", dir}, Host: true}, &out)
-	return out.Root, err
+	return out.Root, out.Files, err
 }
 
 // A Model is a series of versions. Model, Owner and RiskTier are required.

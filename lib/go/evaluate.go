@@ -68,11 +68,9 @@ func (w *Writer) Evaluate(ctx context.Context, e Evaluation, opts ...WriteOption
 	}
 	var files json.RawMessage
 	if e.TestsDir != "" {
-		folder, _, err := w.describe(ctx, e.TestsDir, []string{"--describe=dataset"})
-		if err != nil {
+		if e.Tests, files, err = listFolder(ctx, e.TestsDir); err != nil {
 			return Result{}, err
 		}
-		e.Tests, files = asHash(folder.event.Artifacts[0].ManifestRoot), folder.files
 	}
 	payload := &tallypb.EvaluationRecorded{
 		Category:      e.Category,

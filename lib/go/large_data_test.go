@@ -43,7 +43,7 @@ func TestLargeDatasetsAreComparedWhole(t *testing.T) {
 		mixed.Tests, mixed.TestsDir = Hash{}, f.writeFolder("mixed", unlisted[1], "fresh.jsonl")
 		_, err := f.alice.Evaluate(ctx, mixed)
 		wantRefusal(err, "a file of dataset/large")
-		mixed.TestsDir = f.writeFolder("unseen", "fresh.jsonl", "further.jsonl")
+		mixed.TestsDir = f.writeFolder("unseen", "fresh.jsonl", "damaged.zip")
 		recorded := need(f.alice.Evaluate(ctx, mixed)).Event.GetEvaluationRecorded()
 		if root := need(ManifestRoot(ctx, mixed.TestsDir)); asHash(recorded.SuiteDigest) != root {
 			t.Errorf("the test digest is %x, not %s", recorded.SuiteDigest, root)

@@ -65,7 +65,8 @@ enum tally_err registration_root(struct cli *cli, const char *path)
     enum tally_err err = folder_or_file_read(&cli->output->reporter, path, &manifest);
 
     if (err == TALLY_OK)
-        err = cli_json(cli, "{s:o}", "manifest_root", out_json_hash(manifest.root.bytes));
+        err = cli_json(cli, "{s:o, s:o}", "manifest_root", out_json_hash(manifest.root.bytes),
+                       "files", description_files(&manifest));
     tally_manifest_free(&manifest);
     return err;
 }

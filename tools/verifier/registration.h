@@ -8,7 +8,7 @@
  * folder; they end with NULL, and are changed. Errors, reported: CLI_USAGE, and those of
  * description_make(). */
 TALLY_NODISCARD enum tally_err registration_describe(struct cli *cli, char **words);
-/* Print the manifest root of a folder, or of one file. Errors are reported. */
+/* Print the manifest root and the files of a folder, or of one file. Errors are reported. */
 TALLY_NODISCARD enum tally_err registration_root(struct cli *cli, const char *path);
 
 #endif

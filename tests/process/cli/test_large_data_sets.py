@@ -215,6 +215,8 @@ def a_server_compares(chats: list[Path]) -> None:
         artifact = {"files": listed["files"]}
         ask(address, 200, {"tests": listed["manifest_root"], "suite": "folder"}, artifact=artifact)
         check("must be its manifest root" in ask(address, 400, {}, artifact=artifact), "other files are accepted")
+        for described in artifact, {"manifest_root": listed["manifest_root"]}:
+            ask(address, 200, {"version": version(""), "result": "failed"}, artifact=described)
     check(not is_promoted(name), "the server misses the training data")
     with serve("--tokens=tokens", "--key=keys/ada", "--state=state", ELSEWHERE) as address:
         check(UNREAD in ask(address, 400, {}), "the server names no cause")

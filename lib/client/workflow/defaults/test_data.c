@@ -104,7 +104,8 @@ enum tally_err take_test_list(struct workflow_run *run, const struct tally_manif
 {
     struct tally_hash digest;
 
-    if (folder->files_count > 0 && out_hash_in(run->payload, "suite_digest", &digest) &&
+    if (folder->files_count == 0 || !may_pass(run)) return TALLY_OK;
+    if (out_hash_in(run->payload, "suite_digest", &digest) &&
         hash_equal(&digest, &folder->root))
         return keep_test_files(run, folder);
     return context_failf(run->context, TALLY_E_INVALID,
