@@ -84,7 +84,7 @@ void supervisor_stop(struct supervisor *supervisor);
  * this process to end, or if the keeper is lost. With `defers`, those three only ask, so the
  * caller must repeat the call regularly, and before the start. */
 bool supervisor_rest(struct supervisor *supervisor, bool defers);
-/* Lets a signal that was deferred act now. */
+/* Lets a signal that was deferred act now. Call it after the last output is written. */
 void supervisor_obey_deferred(void);
 
 /* Kills whatever still runs, and waits for it. Signals that were forwarded are then ignored. */

@@ -249,6 +249,7 @@ static enum tally_err run_exec(struct cli *cli)
     const bool server_closed = exec_close(&exec.server);
     const bool closed = follow_close(&exec.follow) && server_closed;
 
+    supervisor_obey_deferred();
     if (err == TALLY_OK) supervisor_pass_on_interrupt(&exec.server.supervisor);
     if (!closed) _exit(err != TALLY_OK ? (int)err : cli->program_status);
     return err;

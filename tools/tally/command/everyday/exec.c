@@ -173,8 +173,5 @@ bool exec_rest(struct exec_server *server)
 bool exec_close(struct exec_server *server)
 {
     supervisor_close(&server->supervisor);
-    const bool closed = observer_close(server->observer);
-
-    supervisor_obey_deferred();
-    return closed;
+    return observer_close(server->observer);
 }

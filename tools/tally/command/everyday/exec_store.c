@@ -465,6 +465,7 @@ enum tally_err exec_store(struct cli *cli, const char *base)
     if (err == TALLY_OK) err = serve(&gate);
     (void)!exec_close(&gate.server);
     relay_finish(gate.relay);
+    supervisor_obey_deferred();
     if (err == TALLY_OK) supervisor_pass_on_interrupt(&gate.server.supervisor);
     _exit(err != TALLY_OK ? (int)err : cli->program_status);
 }
