@@ -271,6 +271,11 @@ static enum tally_err admit_inspection(const struct workflow_run *run)
     return TALLY_OK;
 }
 
+bool remote_takes_tests(const struct workflow *row)
+{
+    return row->type == EVENT_EVALUATION_RECORDED;
+}
+
 enum tally_err remote_admit(struct workflow_run *run)
 {
     const struct command_context *context = run->context;

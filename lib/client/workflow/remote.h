@@ -83,10 +83,7 @@ enum remote_form remote_form(const struct workflow *row, const struct workflow_o
 bool remote_offers(const struct workflow *row);
 
 /* Returns whether the row's artifact is the folder of its tests, which is optional. */
-static inline bool remote_takes_tests(const struct workflow *row)
-{
-    return row->type == EVENT_EVALUATION_RECORDED;
-}
+bool remote_takes_tests(const struct workflow *row);
 
 /* Checks the options, and replaces run->context with the confined one, which lives in
  * run->arena. Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those of
