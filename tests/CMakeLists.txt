@@ -15,6 +15,7 @@ file(MAKE_DIRECTORY ${reports})
 set(environment CK_DEFAULT_TIMEOUT=150 "TALLY_BIN_DIR=${CMAKE_BINARY_DIR}/bin"
   "TALLY_SOURCE_DIR=${PROJECT_SOURCE_DIR}" "TALLY_BUILD_DIR=${CMAKE_BINARY_DIR}"
   "XDG_DATA_HOME=${CMAKE_BINARY_DIR}/data" TALLY_DOCUMENTS= TALLY_DIGESTS= # no test writes to the home folder
+  TALLY_CONTEXT=none # nor uses the ledger of whoever runs it
   TALLY_CHECK_CACHES=1 # each use of a cache of derived results is computed again
   TALLY_ASSERTIONS=abort # a node must not hide a failed assertion from a test
   PYTHONDONTWRITEBYTECODE= # or each process would compile MLflow, LiteLLM and pytest again

@@ -1,7 +1,7 @@
 /* The command-line parser, and the only file of tally that uses popt.
  *
  * A run finds the command by its one or two words, parses the options against its table,
- * fills absent ones from their environment variables, and calls the command. By then every
+ * fills absent ones from their environment variables and the saved context, and calls the command. By then every
  * required option is present, every number is in its range, and "~" in a path is expanded.
  *
  * A secret key is sometimes pasted where a path belongs. The parser refuses its text in any
@@ -19,11 +19,13 @@
 #include "base/assert.h"
 #include "base/os/clock.h"
 #include "base/os/home.h"
+#include "base/os/setting.h"
 #include "base/text/decimal.h"
 #include "base/text/duration.h"
 #include "base/text/leak.h"
 #include "base/text/redact.h"
 #include "base/text/text.h"
+#include "cli/cli_context.h"
 #include "cli/cli_help.h"
 #include "cli/cli_subject.h"
 #include "client/documents/documents_client.h"
@@ -34,9 +36,10 @@
 
 enum {
     WORDS_MAX = 256,
-    /* What popt returns: CODE_NAME plus the position of an option, or CODE_HELP. */
+    /* What popt returns: CODE_NAME plus the position of an option, or one of the others. */
     CODE_NAME = 1,
-    CODE_HELP = CODE_NAME + CLI_OPTIONS_MAX,
+    CODE_CONTEXT = CODE_NAME + CLI_OPTIONS_MAX,
+    CODE_HELP,
     TABLE_ROWS = CODE_HELP + 1, /* including the row that ends the table */
 };
 
@@ -166,6 +169,9 @@ static void popt_table(const struct cli_command *command, struct poptOption tabl
         table[count++] = (struct poptOption){
             .longName = option->name, .argInfo = kind, .val = CODE_NAME + (int)i};
     }
+    if (cli_takes_context(command))
+        table[count++] = (struct poptOption){
+            .longName = "context", .argInfo = POPT_ARG_STRING, .val = CODE_CONTEXT};
     table[count++] =
         (struct poptOption){.longName = "help", .argInfo = POPT_ARG_NONE, .val = CODE_HELP};
     table[count] = (struct poptOption){0};
@@ -226,12 +232,12 @@ static bool share_option(const char *variable, const char *value)
  * it, unless it would otherwise fail with a less helpful message. */
 static const char *variable_value(const struct cli *cli, const struct cli_option *option)
 {
-    const char *value = option->variable == NULL ? NULL : getenv(option->variable);
+    const char *value = option->variable == NULL ? NULL : setting(option->variable);
 
-    if (!text_same(option->variable, "TALLY_CLUSTER") || text_or_null(value) != NULL ||
+    if (!text_same(option->variable, "TALLY_CLUSTER") || value != NULL ||
         (cli->command->needs_nodes && !option->required))
         return value;
-    return getenv("TALLY_GATEWAY");
+    return setting("TALLY_GATEWAY");
 }
 
 /* Read absent options from their environment variables. Errors: TALLY_E_NO_MEMORY. */
@@ -249,18 +255,15 @@ static enum tally_err take_variables(struct cli *cli, struct texts *texts)
         if (text_same(variable, "TALLY_KEY") && cli_any(cli, "as-root")) continue;
         char *copy = strdup(value);
         if (copy == NULL) return TALLY_E_NO_MEMORY;
-        text_cut_end(copy);
-        text_unquote(copy);
         value = keep_text(texts, type, copy);
         if (value[0] != '\0') cli->options[i].value = value;
     }
     return TALLY_OK;
 }
 
-static const char *trust_path(const struct cli *cli, char to[PATH_MAX])
+static const char *trust_path(const struct cli *cli)
 {
-    return cli_has(cli, "trust") ? cli_text(cli, "trust")
-                                 : text_variable("TALLY_TRUST", to, PATH_MAX);
+    return cli_has(cli, "trust") ? cli_text(cli, "trust") : setting("TALLY_TRUST");
 }
 
 /* Returns true if `address` has the origin of `other`. */
@@ -280,17 +283,16 @@ static void choose_server(const struct cli *cli)
 {
     static const char *const owners[] = {"TALLY_CLUSTER", "TALLY_GATEWAY", "TALLY_DOCUMENTS"};
     const char *address = cli_text_if_any(cli, "cluster");
-    char path[PATH_MAX], named[LIMIT_URL_SIZE + 1];
+    char named[LIMIT_URL_SIZE + 1];
 
     if (!server_is_address(address)) return;
     if (text_same(cli->command->name, "export")) {
         for (size_t i = 0; i < COUNT(owners); i++) {
-            const char *value = getenv(owners[i]);
+            const char *value = setting(owners[i]);
 
             if (value != NULL && strstr(value, "://") != NULL) return;
         }
-        if (!server_address_of_trust(trust_path(cli, path), named) ||
-            !is_same_server(address, named))
+        if (!server_address_of_trust(trust_path(cli), named) || !is_same_server(address, named))
             return;
     }
     server_address_choose(address);
@@ -300,8 +302,8 @@ static void choose_server(const struct cli *cli)
  * Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err take_address_of_trust(struct cli *cli, struct texts *texts)
 {
-    char path[PATH_MAX], address[LIMIT_URL_SIZE + 1];
-    const char *trust = trust_path(cli, path);
+    char address[LIMIT_URL_SIZE + 1];
+    const char *trust = trust_path(cli);
 
     for (size_t i = 0; i < cli->command->options_count; i++) {
         const struct cli_option *option = &cli->command->options[i];
@@ -390,7 +392,8 @@ static void note_missing(struct cli *cli, const struct cli_option *option)
     struct text text = text_begin(advice, sizeof advice);
 
     if (option->variable != NULL)
-        text_put(&text, "; give the option or set $%s", option->variable);
+        text_put(&text, "; give the option or set $%s%s", option->variable,
+                 text_same(option->variable, "TALLY_CLUSTER") ? ", or run 'tally join'" : "");
     else if (option == cli_version_option(command))
         text_put(&text, "; give the option, or MODEL/VERSION as the first argument");
     else if (option == cli_subject_option(command))
@@ -561,6 +564,11 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
         const size_t position = (size_t)(value - CODE_NAME);
         char *text = poptGetOptArg(context);
 
+        if (value == CODE_CONTEXT) {
+            if (cli->context_option != NULL) status = usage(cli, "--context is given twice");
+            cli->context_option = text == NULL ? "" : keep_text(texts, CLI_TEXT, text);
+            continue;
+        }
         if (text != NULL) (void)keep_text(texts, cli->command->options[position].type, text);
         status = take_option(cli, position, text);
     }
@@ -568,6 +576,7 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
     if (status == 0 && cli->command->takes_program && cli->program_count == 0)
         return usage(cli, "no command was given; end the line with -- COMMAND...");
     if (status == 0) status = take_arguments(cli, context, texts);
+    if (status == 0) status = (int)cli_context_select(cli);
     if (status != 0) return status;
     if (take_variables(cli, texts) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     choose_server(cli);
@@ -616,15 +625,15 @@ void cli_expiry_warn(struct cli *cli)
 static const char *documents_address(const struct cli *cli)
 {
     const char *urls = cli_text_if_any(cli, "cluster");
-    char path[PATH_MAX], named[LIMIT_URL_SIZE + 1];
+    char named[LIMIT_URL_SIZE + 1];
     struct server_address given;
 
     if (urls != NULL && !text_same(cli->command->name, "export")) return urls;
-    if (urls == NULL) urls = text_or_null(getenv("TALLY_CLUSTER"));
-    if (urls == NULL) urls = getenv("TALLY_GATEWAY");
+    if (urls == NULL) urls = setting("TALLY_CLUSTER");
+    if (urls == NULL) urls = setting("TALLY_GATEWAY");
     if (!server_is_address(urls) || server_address_parse(urls, &given, NULL) != TALLY_OK)
         return NULL;
-    if (!server_address_of_trust(trust_path(cli, path), named)) return urls;
+    if (!server_address_of_trust(trust_path(cli), named)) return urls;
     return is_same_server(urls, named) ? urls : NULL;
 }
 
@@ -646,6 +655,7 @@ static enum tally_err run_parsed(struct cli *cli)
         return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     cli->region = region_open();
     cli_find_keys(cli);
+    cli_context_take_key(cli);
     /* Root keys are not enrolled, so the server does not know them. */
     if (!cli_any(cli, "as-root")) client.key_file = cli_text_if_any(cli, "key");
     cli->context.documents = &client;

@@ -78,12 +78,14 @@ struct cli_exit {
 };
 
 struct cli;
+struct saved_context;
 
 struct cli_command {
     const char *name;      /* "genesis new": one or two words */
     const char *arguments; /* as in the usage line, which cli_arity() reads; NULL for none */
     bool takes_program;    /* "--" and the command line of another program must follow */
     bool is_stop;          /* it always records a stop, so no key in --comment refuses it */
+    bool runs_long;        /* it may outlast the saved credential of a key, as --watch does */
     bool needs_nodes;      /* its --cluster cannot be a server's address */
     const struct cli_option *options;
     size_t options_count;
@@ -119,6 +121,8 @@ struct cli {
     int program_status;             /* the exit status if the command returns TALLY_OK */
     uint64_t expiry_look_ms;        /* monotonic: when cli_expiry_warn() next reads the files */
     struct command_context context; /* the same options, for lib/client/workflow */
+    const char *context_option;     /* the value of --context, or NULL */
+    const struct saved_context *saved; /* the context that supplies defaults, or NULL */
 
     /* What a command may acquire, mostly with command/options.h. It lasts until the return. */
     struct cluster cluster;      /* after options_connect() */

@@ -49,7 +49,7 @@ static const struct cli_section sections[] = {
      "report compromised, report compute, report exports, report times, "
      "report statement"},
     {"people", "Manage people, keys and roles",
-     "keygen, key passphrase, principal onboard, "
+     "invite, join, context, keygen, key passphrase, principal onboard, "
      "principal register, principal update, principal name, "
      "principal suspend, principal reinstate, principal offboard, "
      "organisation register, key invite, key show, "
@@ -102,6 +102,10 @@ static const char common_introduction[] =
     "Many commands share these options. Each command names those that it accepts, and marks "
     "the required ones. If a command describes an option of the same name itself, that "
     "description applies.\n\n"
+    "The current context supplies the address, the trust file and your key, unless an option "
+    "or "
+    "a variable gives an address or a trust file. --context=NAME or $TALLY_CONTEXT selects "
+    "another context, an absolute folder, or none. See 'tally help context'.\n\n"
     "A first argument MODEL/VERSION replaces --version or --subject, and in 'tally register' "
     "also --model. The only argument of check and exec, and each one of verify, is always a "
     "path, so that a missing directory is never taken for a version.\n\n"

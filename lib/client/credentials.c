@@ -1,6 +1,5 @@
 #include "client/credentials.h"
 
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -9,6 +8,7 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
+#include "base/os/setting.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "formats/receipt/trust_chain.h"
@@ -81,9 +81,7 @@ void expiry_notice_text(enum expiry_kind kind, const char *name, struct expiry e
 bool tally_expiry_warning(const struct tally_certificate *certificate, const void *trust,
                           size_t trust_size, struct tally_diag *ret_warning)
 {
-    char variable[PATH_MAX];
-    const char *path = certificate != NULL ? certificate->cert_file
-                                           : text_variable("TALLY_CERT", variable, PATH_MAX);
+    const char *path = certificate != NULL ? certificate->cert_file : setting("TALLY_CERT");
     const struct expiry reader = expiry_notice_read(EXPIRY_READER, path);
     const struct expiry file =
         trust == NULL ? (struct expiry){0} : of_trust(bytes_of(trust, trust_size));

@@ -66,7 +66,7 @@ struct reach {
     struct server_link *server; /* NULL unless the only node is a server */
     struct server_link_failure failure;
     struct identity *identity; /* of all dialers; it outlasts them */
-    char *cert, *key;          /* paths, or PEM texts; both NULL: no certificate */
+    char *cert, *key;          /* paths, or PEM texts; `key` alone is an enrolled key */
     struct watched_file cert_file;
     char trouble[DIALER_TROUBLE_SIZE];
     pthread_mutex_t lock;   /* also guards the fields below */
@@ -169,36 +169,27 @@ static enum tally_err add_url(struct reach *reach, const char *url, size_t size,
     return TALLY_OK;
 }
 
-/* Copies `given`, or $TALLY_CERT and $TALLY_CERT_KEY if it is NULL. The files are not read. */
-static enum tally_err take_certificate(struct reach *reach,
-                                       const struct tally_certificate *given,
-                                       struct tally_diag *diag)
+/* The files are not read. */
+static enum tally_err take_certificate(struct reach *reach, struct tally_certificate given)
 {
-    char values[2][PATH_MAX];
-    const char *cert =
-        given != NULL ? given->cert_file : text_variable("TALLY_CERT", values[0], PATH_MAX);
-    const char *key =
-        given != NULL ? given->key_file : text_variable("TALLY_CERT_KEY", values[1], PATH_MAX);
+    const char *key = given.key_file != NULL ? given.key_file : given.cert_file;
 
-    if (cert == NULL && key == NULL) return TALLY_OK;
-    if (cert == NULL)
-        return fail(diag, TALLY_E_INVALID,
-                    "a certificate's key was given without the certificate; set "
-                    "TALLY_CERT, or unset TALLY_CERT_KEY");
-    reach->cert = strdup(cert);
-    reach->key = strdup(key != NULL ? key : cert);
-    if (reach->cert == NULL || reach->key == NULL) return TALLY_E_NO_MEMORY;
+    if (key == NULL) return TALLY_OK;
+    reach->key = strdup(key);
+    if (reach->key == NULL) return TALLY_E_NO_MEMORY;
+    if (given.cert_file == NULL) return TALLY_OK;
+    reach->cert = strdup(given.cert_file);
+    if (reach->cert == NULL) return TALLY_E_NO_MEMORY;
     reach->cert_file.path = reach->cert;
     (void)watched_files_differ(&reach->cert_file, 1);
     return TALLY_OK;
 }
 
 static enum tally_err open_server(struct reach *reach, const char *address,
-                                  const struct tally_certificate *certificate,
-                                  struct tally_diag *diag)
+                                  struct tally_certificate certificate, struct tally_diag *diag)
 {
     struct node *node = &reach->nodes[0];
-    enum tally_err err = take_certificate(reach, certificate, diag);
+    enum tally_err err = take_certificate(reach, certificate);
 
     if (err == TALLY_OK)
         err = server_link_open(address, reach_certificate(reach), &reach->interrupted,
@@ -212,8 +203,7 @@ static enum tally_err open_server(struct reach *reach, const char *address,
 }
 
 static enum tally_err open_nodes(struct reach *reach, const char *urls, const char *ca_file,
-                                 const struct tally_certificate *certificate,
-                                 struct tally_diag *diag)
+                                 struct tally_certificate certificate, struct tally_diag *diag)
 {
     bool connected;
     enum tally_err err = TALLY_OK;
@@ -224,8 +214,8 @@ static enum tally_err open_nodes(struct reach *reach, const char *urls, const ch
         if (*end == '\0') break;
     }
     reach->named = reach->count;
-    if (err == TALLY_OK && wire_url_tls(urls)) err = take_certificate(reach, certificate, diag);
-    const struct wire_tls tls = {reach->cert, reach->key, ca_file};
+    if (err == TALLY_OK && wire_url_tls(urls)) err = take_certificate(reach, certificate);
+    const struct wire_tls tls = {reach->cert, reach->cert == NULL ? NULL : reach->key, ca_file};
 
     if (err == TALLY_OK)
         err = identity_open(false, reach->nodes[0].url, &tls, &reach->identity, diag);
@@ -233,7 +223,7 @@ static enum tally_err open_nodes(struct reach *reach, const char *urls, const ch
 }
 
 enum tally_err reach_open(const char *urls, const char *ca_file,
-                          const struct tally_certificate *certificate, struct reach **ret_reach,
+                          struct tally_certificate certificate, struct reach **ret_reach,
                           struct tally_diag *diag)
 {
     struct reach *reach = calloc(1, sizeof *reach);

@@ -31,7 +31,7 @@ struct server_link_failure;
  * tally/client.h. Errors: TALLY_E_INVALID (a bad URL, or a missing or unexpected `ca_file`),
  * TALLY_E_IO (an unusable file), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err reach_open(const char *urls, const char *ca_file,
-                                          const struct tally_certificate *certificate,
+                                          struct tally_certificate certificate,
                                           struct reach **ret_reach, struct tally_diag *diag);
 void reach_close(struct reach *reach); /* NULL is accepted */
 

@@ -12,6 +12,7 @@
 #include "base/text/text.h"
 #include "crypto/x509/reader_credential.h"
 #include "formats/note/tlogproof.h"
+#include "wire/http/key_login.h"
 #include "wire/http/server_credential.h"
 #include "wire/http/token_file.h"
 #include "wire/http/url.h"
@@ -27,9 +28,9 @@ enum {
 };
 
 struct remote_log {
-    char base[BASE_SIZE]; /* ends with a slash */
-    char ca_file[DISK_PATH_MAX];
-    char cert[DISK_PATH_MAX], key[DISK_PATH_MAX];       /* of the reader certificate, or "" */
+    char base[BASE_SIZE];                               /* ends with a slash */
+    const char *ca_file;                                /* or NULL */
+    char cert[DISK_PATH_MAX], key[DISK_PATH_MAX];       /* as in tally_certificate, or "" */
     char authorization[sizeof BEARER + HTTP_TOKEN_MAX]; /* the header's value, or "" */
     struct http_field headers[2];                       /* further ones, if they have a name */
     uint32_t timeout_ms;
@@ -134,15 +135,18 @@ static bool token_was_replaced(struct remote_log *log)
 
 static void take_certificate(struct remote_log *log, const struct tally_certificate *given)
 {
-    if (given == NULL) {
-        (void)text_variable("TALLY_CERT", log->cert, sizeof log->cert);
-        (void)text_variable("TALLY_CERT_KEY", log->key, sizeof log->key);
-    } else if (given->cert_file != NULL) {
-        (void)snprintf(log->cert, sizeof log->cert, "%s", given->cert_file);
-        if (given->key_file != NULL)
-            (void)snprintf(log->key, sizeof log->key, "%s", given->key_file);
-    }
+    const struct tally_certificate reader = given != NULL ? *given : server_reader(NULL);
+
+    if (reader.cert_file != NULL)
+        (void)snprintf(log->cert, sizeof log->cert, "%s", reader.cert_file);
+    if (reader.key_file != NULL)
+        (void)snprintf(log->key, sizeof log->key, "%s", reader.key_file);
     if (log->key[0] == '\0') memcpy(log->key, log->cert, sizeof log->key);
+}
+
+static bool sends_key(const struct remote_log *log)
+{
+    return text_begins(log->authorization, BEARER READ_CREDENTIAL_PREFIX);
 }
 
 static bool sends_certificate(const struct remote_log *log)
@@ -195,7 +199,6 @@ enum tally_err remote_log_open(const char *url, const struct tally_certificate *
                                uint32_t timeout_ms, struct remote_log **ret_log,
                                struct tally_diag *diag)
 {
-    const char *ca_file = getenv("TALLY_LOG_CA");
     struct http_url parsed;
 
     if (parse_url(url, &parsed, diag) != TALLY_OK) return TALLY_E_INVALID;
@@ -204,7 +207,7 @@ enum tally_err remote_log_open(const char *url, const struct tally_certificate *
     log->timeout_ms = timeout_ms;
     format_base(&parsed, log->base);
     take_certificate(log, certificate);
-    (void)snprintf(log->ca_file, sizeof log->ca_file, "%s", ca_file == NULL ? "" : ca_file);
+    log->ca_file = server_authority(&parsed);
     const enum tally_err err = read_token(log, &parsed, diag);
     if (err == TALLY_OK)
         *ret_log = log;
@@ -272,9 +275,9 @@ static enum tally_err refused(const struct remote_log *log, const char *path,
     char reason[HTTP_REASON_SIZE] = "";
 
     if (status / 100 != 3 && status != 404) http_reply_reason(&log->reply, secrets, reason);
-    if ((status == 401 || status == 403) && sends_certificate(log))
-        return fail(diag, TALLY_E_ACCESS, "%.100s refused the reader certificate (%u): %s",
-                    log->base, status, reason);
+    if ((status == 401 || status == 403) && (sends_certificate(log) || sends_key(log)))
+        return fail(diag, TALLY_E_ACCESS, "%.100s refused %s (%u): %s", log->base,
+                    sends_key(log) ? "your key" : "the reader certificate", status, reason);
     if (status == 404 || status == 410) {
         err = TALLY_E_NOT_FOUND;
         meaning = ": the server does not have this file";
@@ -322,7 +325,7 @@ static enum tally_err get_once(struct remote_log *log, const char *path, size_t 
         .method = "GET",
         .url = url,
         .headers = {headers, count},
-        .ca_file = log->ca_file[0] == '\0' ? NULL : log->ca_file,
+        .ca_file = log->ca_file,
         .timeout_ms = log->timeout_ms,
         .body_max = size_max > ERROR_BODY_SIZE ? size_max : ERROR_BODY_SIZE,
         .kept = &log->connection,
@@ -347,6 +350,30 @@ static enum tally_err get_once(struct remote_log *log, const char *path, size_t 
                                        : unusable(log, path, "it is too large", diag);
 }
 
+/* Answers a refusal with the enrolled key's saved credential, and then with a new one. */
+static enum tally_err get_by_key(struct remote_log *log, const char *path, size_t size_max,
+                                 struct tally_diag *diag)
+{
+    const char *key =
+        server_reader_key((struct tally_certificate){text_or_null(log->cert), log->key});
+    char credential[CREDENTIAL_TEXT_SIZE];
+    enum tally_err err = TALLY_E_ACCESS;
+    struct tally_hash ledger_id;
+    struct http_url url;
+
+    if (key == NULL || !http_url_parse_base(log->base, &url)) return err;
+    key_login_saved(&url, key, credential);
+    for (bool renewed = false; !renewed && key_login_is_offered(&log->reply, &ledger_id);) {
+        renewed = credential[0] == '\0';
+        if (renewed && key_login_renew(&url, key, &ledger_id, credential, diag) != TALLY_OK)
+            break;
+        (void)snprintf(log->authorization, sizeof log->authorization, BEARER "%s", credential);
+        explicit_bzero(credential, sizeof credential);
+        err = get_once(log, path, size_max, diag);
+    }
+    return err;
+}
+
 /* Fetches a path into `reply`. Only status 200 is a success. */
 static enum tally_err get_path(struct remote_log *log, const char *path, size_t size_max,
                                struct tally_diag *diag)
@@ -359,6 +386,8 @@ static enum tally_err get_path(struct remote_log *log, const char *path, size_t 
         (log->authorization[0] == '\0' || log->sends_server_token) && log->cert[0] == '\0' &&
         take_server_token(log))
         return get_once(log, path, size_max, diag);
+    if (log->cert[0] == '\0' && (log->authorization[0] == '\0' || sends_key(log)))
+        return get_by_key(log, path, size_max, diag);
     if (log->reply.status != 401 || log->cert[0] == '\0' ||
         (log->authorization[0] != '\0' && !sends_certificate(log)))
         return err;

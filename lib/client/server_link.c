@@ -3,7 +3,6 @@
 #include "client/server_link.h"
 
 #include <jansson.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +19,7 @@
 #include "crypto/secret.h"
 #include "wire/http/client.h"
 #include "wire/http/job_token.h"
+#include "wire/http/key_login.h"
 #include "wire/http/server_credential.h"
 
 #define RPC_PATH    "/v1/rpc"
@@ -36,11 +36,12 @@ enum {
 struct server_link {
     struct server_address address;
     char url[LIMIT_URL_SIZE + sizeof RPC_PATH];
-    char ca_file[PATH_MAX]; /* or "" */
+    const char *ca_file; /* or NULL */
     struct tally_certificate certificate;
     const atomic_bool *cancelled;
     struct http_client_connection *connection;
     char authorization[sizeof BEARER + HTTP_TOKEN_MAX]; /* the header's value, or "" */
+    char by_key[CREDENTIAL_TEXT_SIZE]; /* the enrolled key's credential, or "" */
 };
 
 enum tally_err server_link_open(const char *address, struct tally_certificate certificate,
@@ -52,7 +53,6 @@ enum tally_err server_link_open(const char *address, struct tally_certificate ce
     if (link == NULL) return TALLY_E_NO_MEMORY;
     link->certificate = certificate;
     link->cancelled = cancelled;
-    (void)text_variable("TALLY_LOG_CA", link->ca_file, sizeof link->ca_file);
     enum tally_err err = server_address_parse(address, &link->address, diag);
 
     (void)snprintf(link->url, sizeof link->url, "%s" RPC_PATH, link->address.text);
@@ -62,6 +62,9 @@ enum tally_err server_link_open(const char *address, struct tally_certificate ce
         server_link_close(link);
         return err;
     }
+    link->ca_file = server_authority(&link->address.url);
+    if (server_reader_key(certificate) != NULL)
+        key_login_saved(&link->address.url, certificate.key_file, link->by_key);
     *ret_link = link;
     return TALLY_OK;
 }
@@ -129,9 +132,14 @@ static void copy_detail(const struct http_reply *reply, const char *absent,
 
 /* Returns what the client knows better than the server about a refusal, or NULL. The text may
  * be in `scratch`. */
-static const char *own_advice(const struct server_link *link, unsigned status,
+static const char *own_advice(const struct server_link *link, const struct http_reply *reply,
                               struct tally_diag *scratch)
 {
+    const unsigned status = reply->status;
+    struct tally_hash ledger_id;
+
+    if (link->authorization[0] == '\0' && key_login_is_offered(reply, &ledger_id))
+        return "it needs a credential; run 'tally join', or set TALLY_KEY to an enrolled key";
     if (status == 401 && link->authorization[0] == '\0') {
         if (link->address.from_trust)
             return "run 'tally login' or set TALLY_CERT; TALLY_TOKEN is sent only if you also "
@@ -170,7 +178,7 @@ static void describe_reply(const struct server_link *link, const struct http_rep
         [SERVER_LINK_REFUSED] = "it refuses the request; check the address and your credential",
     };
     struct tally_diag detail = {""}, scratch = {""};
-    const char *advice = own_advice(link, reply->status, &scratch);
+    const char *advice = own_advice(link, reply, &scratch);
 
     failure->cause = cause_of(reply->status);
     failure->err = reply->status == 413 ? TALLY_E_TOO_LARGE : TALLY_E_ACCESS;
@@ -182,14 +190,38 @@ static void describe_reply(const struct server_link *link, const struct http_rep
 
 /* ---- requests ---- */
 
-/* Sets `authorization`. Tokens and certificates are short-lived, so each POST looks again. */
-static bool authorise(struct server_link *link, struct server_link_failure *failure)
+/* Another process may have saved a newer credential, which needs no passphrase. */
+static enum tally_err renew_by_key(struct server_link *link, const struct http_reply *refusal,
+                                   struct tally_diag *diag)
+{
+    const char *key = server_reader_key(link->certificate);
+    char saved[CREDENTIAL_TEXT_SIZE];
+    struct tally_hash ledger_id;
+
+    if (key == NULL || !key_login_is_offered(refusal, &ledger_id)) {
+        link->by_key[0] = '\0';
+        return TALLY_OK;
+    }
+    key_login_saved(&link->address.url, key, saved);
+    if (saved[0] == '\0' || strcmp(saved, link->by_key) == 0)
+        return key_login_renew(&link->address.url, key, &ledger_id, link->by_key, diag);
+    memcpy(link->by_key, saved, sizeof saved);
+    return TALLY_OK;
+}
+
+/* Sets `authorization`. Tokens and certificates are short-lived, so each POST looks again.
+ * `refusal` is the reply to the last credential, or NULL. */
+static bool authorise(struct server_link *link, const struct http_reply *refusal,
+                      struct server_link_failure *failure)
 {
     char credential[HTTP_TOKEN_MAX + 1];
     struct tally_diag why = {"the process is out of memory"};
-    const enum tally_err err =
-        server_credential(&link->address, link->certificate, credential, &why);
+    enum tally_err err = server_credential(&link->address, link->certificate, credential, &why);
 
+    if (err == TALLY_OK && credential[0] == '\0') {
+        if (refusal != NULL) err = renew_by_key(link, refusal, &why);
+        memcpy(credential, link->by_key, sizeof link->by_key);
+    }
     link->authorization[0] = '\0';
     if (err == TALLY_OK && credential[0] != '\0')
         (void)snprintf(link->authorization, sizeof link->authorization, BEARER "%s",
@@ -213,7 +245,7 @@ static bool post(struct server_link *link, struct bytes body, uint64_t until_ms,
         .url = link->url,
         .headers = {headers, link->authorization[0] == '\0' ? 1 : COUNT(headers)},
         .body = body,
-        .ca_file = text_or_null(link->ca_file),
+        .ca_file = link->ca_file,
         .timeout_ms = until_ms > now_ms ? (uint32_t)(until_ms - now_ms) : 1,
         .body_max = REPLY_SIZE_MAX,
         .kept = &link->connection,
@@ -243,20 +275,32 @@ static bool post_authorised(struct server_link *link, struct bytes body, uint64_
 {
     char refused[sizeof link->authorization];
 
-    if (!authorise(link, failure) || !post(link, body, until_ms, ret_reply, failure))
+    if (!authorise(link, NULL, failure) || !post(link, body, until_ms, ret_reply, failure))
         return false;
     if (ret_reply->status != 401) return true;
     memcpy(refused, link->authorization, sizeof refused);
-    const bool authorised = authorise(link, failure);
+    const uint64_t began_ms = clock_monotonic_ms();
+    const bool authorised = authorise(link, ret_reply, failure);
     const bool same = strcmp(refused, link->authorization) == 0;
 
     secret_wipe(refused, sizeof refused);
     if (authorised && same) return true;
     free(ret_reply->body);
+    until_ms += clock_monotonic_ms() - began_ms; /* a person may have typed a passphrase */
     if (authorised && post(link, body, until_ms, ret_reply, failure)) return true;
     /* The server has refused this caller, so it is not absent. */
     if (failure->cause == SERVER_LINK_OUTAGE) failure->cause = SERVER_LINK_FAULT;
     return false;
+}
+
+/* A server takes a large body from a key only after a small one, so this prepares the retry. */
+static void introduce_key(struct server_link *link, uint64_t until_ms)
+{
+    struct server_link_failure ignored;
+    struct http_reply reply;
+
+    if (link->by_key[0] != '\0' && post(link, text_bytes(""), until_ms, &reply, &ignored))
+        free(reply.body);
 }
 
 bool server_link_ask(struct server_link *link, const struct bytes *requests, size_t count,
@@ -277,6 +321,7 @@ bool server_link_ask(struct server_link *link, const struct bytes *requests, siz
         answered = reply.status == 200 && split_frames(&reply, count, ret_answers);
         if (!answered) describe_reply(link, &reply, &failure);
         free(reply.body);
+        if (reply.status == 503) introduce_key(link, until_ms);
     }
     buffer_release(body);
     if (!answered) *ret_failure = failure;

@@ -4,6 +4,7 @@
 #include <pthread.h>
 
 #include "base/os/clock.h"
+#include "base/os/setting.h"
 #include "base/text/text.h"
 
 static struct expiry find(const struct expiring *expiring, enum expiry_kind kind,
@@ -14,10 +15,9 @@ static struct expiry find(const struct expiring *expiring, enum expiry_kind kind
     ret_name[0] = '\0';
     if (kind == EXPIRY_TOKEN && expiring->token != NULL)
         return expiring->token(expiring->context, ret_name, PATH_MAX);
-    if (path != NULL)
-        (void)snprintf(ret_name, PATH_MAX, "%s", path);
-    else if (kind == EXPIRY_READER && expiring->reads_nodes)
-        path = text_variable("TALLY_CERT", ret_name, PATH_MAX);
+    if (path == NULL && kind == EXPIRY_READER && expiring->reads_nodes)
+        path = setting("TALLY_CERT");
+    if (path != NULL) (void)snprintf(ret_name, PATH_MAX, "%s", path);
     return expiry_notice_read(kind, path);
 }
 

@@ -28,6 +28,7 @@ os.environ["PATH"] = os.pathsep.join([*filter(None, [os.environ.get("TALLY_COMMA
 # The default document store must not be in the home folder.
 DATA = tempfile.TemporaryDirectory(prefix="tally-data-")
 os.environ["XDG_DATA_HOME"] = DATA.name
+os.environ.update(XDG_CONFIG_HOME=DATA.name + "/config", TALLY_CONTEXT="none")
 os.environ.pop("TALLY_DOCUMENTS", None)
 os.environ.pop("TALLY_DIGESTS", None)
 

@@ -16,6 +16,8 @@ int check_main(Suite *suite)
     /* The default document store must not be in the home folder. */
     folder_make(data, sizeof data);
     (void)setenv("XDG_DATA_HOME", data, 1);
+    (void)setenv("XDG_CONFIG_HOME", data, 1);
+    (void)setenv("TALLY_CONTEXT", "none", 1);
     (void)unsetenv("TALLY_DIGESTS");
     (void)unsetenv("TALLY_DOCUMENTS");
     (void)unsetenv("TALLY_KEY");

@@ -5,6 +5,7 @@
 
 #include "base/fail.h"
 #include "base/limits.h"
+#include "base/os/setting.h"
 #include "base/text/text.h"
 #include "wire/http/server_address.h"
 
@@ -33,8 +34,7 @@ struct tally_client_options cluster_client(const struct cluster_options *options
 enum tally_err cluster_check_ca(const struct cluster_options *options, struct tally_diag *diag)
 {
     if (server_is_address(options->urls)) {
-        if (options->trust_file != NULL || text_or_null(getenv("TALLY_TRUST")) != NULL)
-            return TALLY_OK;
+        if (options->trust_file != NULL || setting("TALLY_TRUST") != NULL) return TALLY_OK;
         return fail(diag, TALLY_E_INVALID,
                     "a server's address requires the ledger's trust file, with which its "
                     "answers are verified; set $TALLY_TRUST");

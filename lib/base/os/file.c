@@ -258,6 +258,17 @@ bool file_resolve(const char *path, bool keep_name, char *ret_path)
     return (size_t)snprintf(ret_path + used, left, "/%s", basename(strcpy(given, path))) < left;
 }
 
+void file_make_parents(const char *path)
+{
+    char folder[PATH_MAX];
+
+    for (const char *slash = strchr(path + 1, '/'); slash != NULL;
+         slash = strchr(slash + 1, '/')) {
+        (void)snprintf(folder, sizeof folder, "%.*s", (int)(slash - path), path);
+        (void)mkdir(folder, 0700);
+    }
+}
+
 bool file_unsupported(int error)
 {
     return error == ENOSYS || error == EOPNOTSUPP || error == EINVAL || error == EPERM;

@@ -45,6 +45,9 @@ TALLY_NODISCARD enum tally_err file_write(const char *path, struct bytes data, u
 /* The same without fsync, for a set of files that the caller syncs before relying on them. */
 TALLY_NODISCARD enum tally_err file_write_unsynced(const char *path, struct bytes data,
                                                    uint32_t mode, struct tally_diag *diag);
+/* Create the missing folders above `path`, for the user alone. A later write reports a folder
+ * that is still missing. */
+void file_make_parents(const char *path);
 /* As file_write, for a file that must not exist yet. Errors: TALLY_E_CONFLICT, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err file_create(const char *path, struct bytes data, uint32_t mode,
                                            struct tally_diag *diag);

@@ -8,6 +8,36 @@
 #include "base/os/disk.h"
 #include "base/text/text.h"
 
+/* XDG ignores a variable with a relative path. */
+static bool find_top(const char *variable, const char *usual, struct text *ret_path)
+{
+    const char *chosen = getenv(variable), *home = getenv("HOME");
+
+    if (chosen != NULL && chosen[0] == '/')
+        text_put(ret_path, "%s/tally", chosen);
+    else if (home != NULL && home[0] == '/')
+        text_put(ret_path, "%s/%s/tally", home, usual);
+    return ret_path->at > 0;
+}
+
+bool home_config(const char *name, char ret_path[PATH_MAX])
+{
+    struct text path = text_begin(ret_path, PATH_MAX);
+
+    if (!find_top("XDG_CONFIG_HOME", ".config", &path)) return false;
+    text_put(&path, "/%s", name);
+    return strlen(ret_path) < PATH_MAX - 1;
+}
+
+bool home_data(const char *folder, const char *name, char ret_path[PATH_MAX])
+{
+    struct text path = text_begin(ret_path, PATH_MAX);
+
+    if (!find_top("XDG_DATA_HOME", ".local/share", &path)) return false;
+    text_put(&path, "/%s/%s", folder, name);
+    return strlen(ret_path) < PATH_MAX - 1;
+}
+
 /* Append the first `size` characters of `path`. `home` may be NULL. */
 static enum tally_err put_path(struct text *to, const char *path, size_t size, const char *home,
                                struct tally_diag *diag)

@@ -14,6 +14,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
+#include "base/os/home.h"
 #include "base/os/timed_call.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -88,18 +89,15 @@ static enum tally_err check_length(const struct documents *store, int size,
 enum tally_err documents_open_default(const struct tally_hash *ledger_id,
                                       struct documents *ret_store, struct tally_diag *diag)
 {
-    const char *data = getenv("XDG_DATA_HOME"), *home = getenv("HOME");
-    const bool has_data = data != NULL && data[0] == '/'; /* XDG ignores a relative path */
+    char path[PATH_MAX];
 
     *ret_store = (struct documents){.configured = false};
-    if (ledger_id == NULL || (!has_data && (home == NULL || home[0] != '/')))
+    if (ledger_id == NULL || !home_data("documents", OUT_HEX(ledger_id->bytes), path))
         return fail(diag, TALLY_E_INVALID,
                     "there is no default document store, because %s; set %s",
                     ledger_id == NULL ? "the ledger's id is unknown" : "HOME is not set",
                     DOCUMENTS_VARIABLE);
-    const int size = snprintf(ret_store->path, sizeof ret_store->path,
-                              "%s%s/tally/documents/%s", has_data ? data : home,
-                              has_data ? "" : "/.local/share", OUT_HEX(ledger_id->bytes));
+    const int size = snprintf(ret_store->path, sizeof ret_store->path, "%s", path);
     return check_length(ret_store, size, diag);
 }
 

@@ -15,6 +15,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/os/setting.h"
 #include "base/text/base64.h"
 #include "base/text/inert.h"
 #include "base/text/json_tree.h"
@@ -26,6 +27,7 @@
 #include "crypto/secret.h"
 #include "formats/note/trust_edit.h"
 #include "wire/http/server_address.h"
+#include "wire/http/server_credential.h"
 #include "wire/http/session.h"
 #include "wire/http/token_file.h"
 #include "wire/trust_holder.h"
@@ -48,6 +50,7 @@ struct documents_server {
     struct ledger ledger;
 
     char authorization[sizeof "Bearer " + HTTP_TOKEN_MAX]; /* or "" */
+    const char *ca_file;                                   /* or NULL */
     uint64_t renew_ms;       /* the clock_boot_ms() at which `authorization` is made again */
     struct http_reply reply; /* to the latest request */
     bool given_up;           /* every further request repeats the client's failure */
@@ -137,6 +140,7 @@ static enum tally_err open_server(struct documents_client *client, const char *u
         (void)snprintf(client->server->health_url, sizeof client->server->health_url,
                        "%s" HTTP_HEALTH_PATH, base);
         (void)http_url_parse_base(base, &client->server->url);
+        client->server->ca_file = server_authority(&client->server->url);
     }
     if (ledger->has_id) client->server->ledger = *ledger;
     ret_store->server = client->server;
@@ -150,13 +154,11 @@ static enum tally_err choose_store(struct documents_client *client, const char *
                                    struct documents *ret_store, struct tally_diag *diag)
 {
     struct ledger ledger = {.has_id = ledger_id != NULL};
-    char path[DISK_PATH_MAX];
 
     *ret_store = (struct documents){.configured = true};
     if (ledger_id != NULL) ledger.id = *ledger_id;
     enum tally_err err =
-        read_trust(client->trust_file != NULL ? client->trust_file
-                                              : text_variable("TALLY_TRUST", path, sizeof path),
+        read_trust(client->trust_file != NULL ? client->trust_file : setting("TALLY_TRUST"),
                    &ledger, diag);
     if (err == TALLY_E_NOT_FOUND) err = read_trust(client->ca_file, &ledger, diag);
     if (location != NULL) return open_server(client, location, false, &ledger, ret_store, diag);
@@ -198,11 +200,6 @@ struct http_session *documents_client_session(struct documents_client *client)
     return client->session;
 }
 
-static const char *log_ca(void)
-{
-    return text_or_null(getenv("TALLY_LOG_CA"));
-}
-
 /* The ledger's id is not known yet, so a second client makes the choice. */
 void documents_client_prepare(struct documents_client *client, const char *location)
 {
@@ -216,7 +213,7 @@ void documents_client_prepare(struct documents_client *client, const char *locat
 
     if (choose_store(&own, location, NULL, &store, NULL) == TALLY_OK && store.server != NULL &&
         documents_client_session(client) != NULL)
-        http_session_prepare(client->session, store.server->health_url, log_ca());
+        http_session_prepare(client->session, store.server->health_url, store.server->ca_file);
     documents_client_close(&own);
 }
 
@@ -291,19 +288,27 @@ static struct store_access access_of(const struct documents_server *server)
                                  server->ledger.has_id ? &server->ledger.id : NULL};
 }
 
-/* Sets server->authorization, unless it is current. It stays empty without a token or a key. */
-static enum tally_err server_authorise(struct documents_server *server, struct tally_diag *diag)
+static bool only_reads(const struct documents_server *server)
+{
+    return text_begins(server->authorization, "Bearer " READ_CREDENTIAL_PREFIX);
+}
+
+/* Sets server->authorization, unless it is current. It stays empty without a token or a key.
+ * `reads`: a credential that only reads is enough. */
+static enum tally_err server_authorise(struct documents_server *server, bool reads,
+                                       struct tally_diag *diag)
 {
     char text[HTTP_TOKEN_MAX + 1] = "";
     const struct store_access access = access_of(server);
 
-    if (clock_boot_ms() < server->renew_ms) return TALLY_OK;
+    if (clock_boot_ms() < server->renew_ms && (reads || !only_reads(server))) return TALLY_OK;
     enum tally_err err = store_access_token(&access, text, diag);
 
     server->renew_ms = UINT64_MAX;
     if (err == TALLY_OK && text[0] == '\0') {
         server->renew_ms = clock_boot_ms() + UINT64_C(1000) * CREDENTIAL_LIFE_S / 2;
-        err = store_access_sign(&access, text, diag);
+        if (reads) err = store_access_login(&access, text, diag);
+        if (err == TALLY_OK && text[0] == '\0') err = store_access_sign(&access, text, diag);
     }
     if (err == TALLY_OK && text[0] != '\0')
         (void)snprintf(server->authorization, sizeof server->authorization, "Bearer %s", text);
@@ -367,7 +372,7 @@ static enum tally_err send_once(struct documents_server *server, const struct re
     struct http_call call = {.method = request->method,
                              .url = url,
                              .headers = {.items = fields},
-                             .ca_file = log_ca(),
+                             .ca_file = server->ca_file,
                              .timeout_ms = timeout_ms,
                              .body_max = is_json ? JSON_REPLY_MAX : DOCUMENT_SIZE_MAX,
                              .liveness = {.health_url = server->health_url,
@@ -475,7 +480,9 @@ static enum tally_err exchange(struct documents_server *server, const struct req
     struct tally_diag cause = {""}, why;
 
     if (server->given_up) return documents_client_failure(server->client, diag);
-    enum tally_err err = server_authorise(server, &cause);
+    const bool reads = request->document == NULL ? !text_same(request->method, "POST")
+                                                 : text_same(request->route, "documents/batch");
+    enum tally_err err = server_authorise(server, reads, &cause);
     if (err != TALLY_OK) return fail_request(server, err, true, &cause, diag);
     const uint64_t began_ms = clock_monotonic_ms();
 
@@ -484,7 +491,9 @@ static enum tally_err exchange(struct documents_server *server, const struct req
 
         err = introduce_key(server, request, attempt, timeout_ms, &cause);
         if (err == TALLY_OK) err = send_once(server, request, timeout_ms, &cause);
-        if (server->reply.status == 401 && token_was_replaced(server))
+        if (server->reply.status == 401 &&
+            (only_reads(server) ? server_authorise(server, false, NULL) == TALLY_OK
+                                : token_was_replaced(server)))
             err = send_once(server, request, timeout_ms, &cause);
         pause_ms = max_u64(pause_ms, UINT64_C(1000) * server->reply.retry_after_s);
         const uint64_t next_ms = clock_monotonic_ms() + pause_ms - began_ms;

@@ -22,8 +22,8 @@
 #include <tally/client.h>
 #include <tally/event.h>
 
-#include "client/documents/credential.h"
 #include "client/documents/documents.h"
+#include "wire/http/key_credential.h"
 
 /* Zero it and set the public members, which are borrowed and optional. */
 struct documents_client {
@@ -33,7 +33,7 @@ struct documents_client {
     /* The URLs with which the caller reaches the ledger. If they are a server's address
      * (wire/http/server_address.h), that server takes the place of the trust file's. */
     const char *address;
-    struct tally_certificate certificate; /* without `cert_file`, $TALLY_CERT applies */
+    struct tally_certificate certificate; /* without `key_file`, the settings apply */
     const struct tally_signer *signer;
     const char *key_file; /* is loaded if there is no `signer`; NULL: $TALLY_KEY; "": none */
     uint32_t timeout_ms;  /* of a request with its retries, plus time for its bytes; 0: 30 s */

@@ -9,6 +9,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/os/setting.h"
 #include "base/text/text.h"
 #include "crypto/secret.h"
 
@@ -55,8 +56,10 @@ enum tally_err job_upload_open(struct bytes content, struct job_upload **ret_upl
         free(upload);
         return err;
     }
-    if (text_variable("TALLY_CLUSTER", upload->destination.address, DISK_PATH_MAX) == NULL)
-        upload->destination.address[0] = '\0';
+    const char *address = setting("TALLY_CLUSTER");
+
+    if (address != NULL)
+        (void)snprintf(upload->destination.address, DISK_PATH_MAX, "%s", address);
     pthread_mutex_init(&upload->lock, NULL);
     clock_condition_init(&upload->changed);
     *ret_upload = upload;

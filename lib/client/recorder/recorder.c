@@ -18,8 +18,10 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/scoped.h"
 #include "base/text/json_tree.h"
 #include "client/recorder/recorder_internal.h"
+#include "client/settings.h"
 #include "client/sign_batch.h"
 #include "client/stops.h"
 #include "client/workflow/offline/offline.h"
@@ -500,6 +502,9 @@ enum tally_err tally_service_open_as(const struct tally_service_options *options
                                                .ca_file = options->ca_file,
                                                .timeout_ms = CALL_MS,
                                                .fresh = true};
+    struct client_settings found;
+
+    TRY(client_settings_find(&nodes, certificate, &found, diag));
     struct tally_service *service = calloc(1, sizeof *service);
 
     if (service == NULL) return TALLY_E_NO_MEMORY;
@@ -522,11 +527,11 @@ enum tally_err tally_service_open_as(const struct tally_service_options *options
     enum tally_err err = take_trust(service, options, diag);
     if (err == TALLY_OK) err = take_signers(service, options, diag);
     if (err == TALLY_OK)
-        err = tally_client_open_as(&nodes, certificate, &service->sender, diag);
+        err = tally_client_open_as(&found.options, &found.certificate, &service->sender, diag);
     if (err == TALLY_OK)
-        err = tally_client_open_as(&nodes, certificate, &service->prover, diag);
+        err = tally_client_open_as(&found.options, &found.certificate, &service->prover, diag);
     if (err == TALLY_OK)
-        err = tally_client_open_as(&nodes, certificate, &service->reader, diag);
+        err = tally_client_open_as(&found.options, &found.certificate, &service->reader, diag);
     if (err == TALLY_OK) err = take_outbox(service, options, diag);
     if (err == TALLY_OK) err = start_threads(service);
     if (err != TALLY_OK) {

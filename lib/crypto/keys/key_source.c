@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/queue.h>
 
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -28,7 +29,14 @@ struct key_source {
     struct sign_key pair;
     enum tally_err final; /* the error that is not retried, or TALLY_OK */
     struct tally_diag why;
+    LIST_ENTRY(key_source) link; /* in `unlocked`, once an encrypted key is `ready` */
 };
+
+/* The open signers whose keys were decrypted. */
+static struct {
+    pthread_mutex_t lock;
+    LIST_HEAD(, key_source) sources;
+} unlocked = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 static struct {
     pthread_mutex_t lock; /* also held during a prompt */
@@ -130,7 +138,12 @@ static enum tally_err unlock(struct key_source *source, struct bytes passphrase,
         struct key_spec spec = source->spec;
 
         source->final = key_source_decrypt(&spec, source->path, passphrase, &source->why);
-        if (source->final == TALLY_OK) set_secret(source, spec.secret);
+        if (source->final == TALLY_OK) {
+            set_secret(source, spec.secret);
+            pthread_mutex_lock(&unlocked.lock);
+            LIST_INSERT_HEAD(&unlocked.sources, source, link);
+            pthread_mutex_unlock(&unlocked.lock);
+        }
         secret_wipe(&spec, sizeof spec);
     }
     const enum tally_err err = source->final;
@@ -143,6 +156,20 @@ enum tally_err key_source_unlock(const struct tally_signer *signer, struct bytes
                                  struct tally_diag *diag)
 {
     return unlock(signer->context, passphrase, diag);
+}
+
+void key_source_borrow_secret(struct key_spec *spec)
+{
+    const struct key_source *source = NULL;
+
+    pthread_mutex_lock(&unlocked.lock);
+    LIST_FOREACH(source, &unlocked.sources, link)
+    {
+        if (!bytes_equal(pubkey_bytes(&source->spec.key), pubkey_bytes(&spec->key))) continue;
+        memcpy(spec->secret, source->secret, KEY_SECRET_BYTES);
+        spec->custody = KEY_PLAIN;
+    }
+    pthread_mutex_unlock(&unlocked.lock);
 }
 
 static enum tally_err sign_here(struct key_source *source, struct bytes message,
@@ -270,6 +297,11 @@ void key_source_close(struct tally_signer *signer)
         *signer = (struct tally_signer){0};
     }
     if (signer->sign != sign) return;
+    if (source->spec.custody == KEY_ENCRYPTED && source->ready) {
+        pthread_mutex_lock(&unlocked.lock);
+        LIST_REMOVE(source, link);
+        pthread_mutex_unlock(&unlocked.lock);
+    }
     pthread_mutex_destroy(&source->lock);
     pthread_cond_destroy(&source->idle);
     secret_wipe(source, sizeof *source);

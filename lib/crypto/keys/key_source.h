@@ -33,6 +33,9 @@ TALLY_NODISCARD enum tally_err key_source_decrypt(struct key_spec *spec, const c
                                                   struct bytes passphrase,
                                                   struct tally_diag *diag);
 
+/* Makes `spec` KEY_PLAIN if an open signer of this process has decrypted the same key. */
+void key_source_borrow_secret(struct key_spec *spec);
+
 /* Allows prompts on the terminal, and keeps decrypted keys until the process ends, so that each
  * key causes one prompt. Only the main function of a program calls this. */
 void key_source_allow_prompts(void);

@@ -33,16 +33,21 @@ size_t public_file_format(const char *name, struct bytes key,
     return (size_t)snprintf(ret_text, PUBLIC_FILE_TEXT_MAX, "%s\n", line);
 }
 
+const char *public_code_of(const struct tally_hash *hash, char to[PUBLIC_FILE_CODE_SIZE])
+{
+    for (size_t group = 0; group < PUBLIC_FILE_CODE_SIZE / 5; group++) {
+        if (group > 0) to[5 * group - 1] = ' ';
+        bytes_hex(hash->bytes + 2 * group, 2, to + 5 * group);
+    }
+    return to;
+}
+
 const char *public_file_code(const struct public_file *file, char to[PUBLIC_FILE_CODE_SIZE])
 {
     struct tally_hash id;
 
     pubkey_id(pubkey_bytes(&file->key), &id);
-    for (size_t group = 0; group < PUBLIC_FILE_CODE_SIZE / 5; group++) {
-        if (group > 0) to[5 * group - 1] = ' ';
-        bytes_hex(id.bytes + 2 * group, 2, to + 5 * group);
-    }
-    return to;
+    return public_code_of(&id, to);
 }
 
 /* Computes the challenge of the file's trial assertion. */

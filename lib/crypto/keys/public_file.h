@@ -32,7 +32,9 @@ struct public_file {
     const char *prefix_fault, *json_fault;
 };
 
-/* Writes the start of the key id in groups, for people to compare aloud. Returns `to`. */
+/* These write the start of a hash, or of the key's id, in groups, for people to compare aloud.
+ * They return `to`. */
+const char *public_code_of(const struct tally_hash *hash, char to[PUBLIC_FILE_CODE_SIZE]);
 const char *public_file_code(const struct public_file *file, char to[PUBLIC_FILE_CODE_SIZE]);
 
 /* Writes the whole text with a NUL, and returns its length. `name` must pass

@@ -53,11 +53,14 @@ struct tally_client_options {
      * Or the address of one Tally server: "https://host[:port][/path]", or "http://" for this
      * machine. The client then honours HTTPS_PROXY, and TALLY_LOG_CA names a private authority.
      * Its credential is the token in TALLY_TOKEN or TALLY_TOKEN_FILE, or else the reader
-     * certificate, or else the token of the job's platform. Put "trust+" before an address that
+     * certificate, or else the token of the job's platform, or else the enrolled key. Put "trust+" before an address that
      * the user did not give, so that it gets only a token that is bound to it. Checks with
      * tally/gate.h then require a trust file, and a yes always needs a proof. The calls in this
      * header verify nothing, as with nodes. A server that refuses the caller, is not trusted or
-     * is too old gives TALLY_E_ACCESS, and tally_client_transfer() is refused. */
+     * is too old gives TALLY_E_ACCESS, and tally_client_transfer() is refused.
+     *
+     * Or NULL, for the address and the credentials of the user's context (tally/settings.h). A
+     * client that gets URLs or `ca_file` never uses the current context. */
     const char *urls;
     /* A PEM file with the certificates of the nodes or of their issuer, or a trust file that
      * lists the nodes' keys. A node's certificate must have the name "tally". The file is
@@ -78,7 +81,8 @@ struct tally_client_options {
 struct tally_certificate {
     /* A PEM file with the certificate and any intermediate ones; NULL presents none. */
     const char *cert_file;
-    /* A PEM file with the private key; NULL if the key is in `cert_file`. */
+    /* A PEM file with the private key; NULL if the key is in `cert_file`. Without `cert_file`,
+     * it is the file of an enrolled key, with which the client reads through a server. */
     const char *key_file;
 };
 
@@ -92,6 +96,7 @@ enum tally_ack {
 
 /* Creates a client. No request is sent, and no node needs to be running. The client presents
  * the certificate that the environment variables TALLY_CERT and TALLY_CERT_KEY name, if any.
+ * Otherwise it reads through a server with the key in TALLY_KEY. `options` may be NULL.
  *
  * Errors:
  *   TALLY_E_INVALID    An option is invalid; `diag` names it.
@@ -101,8 +106,8 @@ TALLY_API TALLY_NODISCARD enum tally_err
 tally_client_open(const struct tally_client_options *options, struct tally_client **ret_client,
                   struct tally_diag *diag);
 
-/* Works like tally_client_open(), but presents `certificate` and ignores TALLY_CERT and
- * TALLY_CERT_KEY. If `certificate` is NULL, the variables apply. */
+/* Works like tally_client_open(), but presents `certificate` and ignores those
+ * variables. If `certificate` is NULL, the variables apply. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_client_open_as(
     const struct tally_client_options *options, const struct tally_certificate *certificate,
     struct tally_client **ret_client, struct tally_diag *diag);

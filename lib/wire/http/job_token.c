@@ -370,7 +370,7 @@ enum tally_err job_token_get(enum job_token_use use, const char *url,
         is_protected(&parsed))
         err = from_platform(use, url, ret_token, diag);
     if (err == TALLY_OK && ret_token[0] == '\0' && use == JOB_TOKEN_SERVER && discovers)
-        err = saved_login_read(&parsed, ret_token, diag);
+        err = saved_login_read(&parsed, NULL, ret_token, diag);
     if (err != TALLY_OK) secret_wipe(ret_token, HTTP_TOKEN_MAX + 1);
     return err;
 }

@@ -5,8 +5,8 @@
 #include <strings.h>
 
 #include "base/arena.h"
-#include "base/count.h"
 #include "base/fail.h"
+#include "base/os/setting.h"
 #include "base/text/text.h"
 #include "formats/note/trust_edit.h"
 #include "wire/trust_holder.h"
@@ -76,8 +76,8 @@ void server_address_choose(const char *address)
     if (strlen(address) < sizeof chosen) (void)snprintf(chosen, sizeof chosen, "%s", address);
 }
 
-static bool has_origin(const char *address, const struct http_url *url,
-                       struct server_address *ret_address)
+bool server_address_has_origin(const char *address, const struct http_url *url,
+                               struct server_address *ret_address)
 {
     return server_is_address(address) &&
            server_address_parse(address, ret_address, NULL) == TALLY_OK &&
@@ -86,13 +86,7 @@ static bool has_origin(const char *address, const struct http_url *url,
 
 bool server_address_of_user(const struct http_url *url, struct server_address *ret_address)
 {
-    static const char *const variables[] = {"TALLY_CLUSTER", "TALLY_GATEWAY"};
-
-    for (size_t i = 0; i < COUNT(variables); i++) {
-        char value[2 * LIMIT_URL_SIZE];
-
-        if (has_origin(text_variable(variables[i], value, sizeof value), url, ret_address))
-            return true;
-    }
-    return has_origin(chosen, url, ret_address);
+    return server_address_has_origin(setting("TALLY_CLUSTER"), url, ret_address) ||
+           server_address_has_origin(setting("TALLY_GATEWAY"), url, ret_address) ||
+           server_address_has_origin(chosen, url, ret_address);
 }

@@ -38,6 +38,9 @@ TALLY_NODISCARD enum tally_err server_address_parse(const char *address,
 /* Writes the address, with its prefix, of the server that a trust file names. Returns false if
  * the file cannot be read or names none. */
 bool server_address_of_trust(const char *trust_file, char ret_address[LIMIT_URL_SIZE + 1]);
+/* Returns true if `address`, which may be NULL, is a server's with the origin of `url`. */
+bool server_address_has_origin(const char *address, const struct http_url *url,
+                               struct server_address *ret_address);
 /* Remembers the address that the user has given as an option. Call it before threads start. */
 void server_address_choose(const char *address);
 /* Returns true if that address, $TALLY_CLUSTER or $TALLY_GATEWAY has the origin of `url`. */

@@ -165,6 +165,8 @@ static void set_authorities(struct transfer *transfer)
     SET(PROXY_CAINFO, file);
     if (own != nullptr || folder != nullptr) SET(CAPATH, own != nullptr ? nullptr : folder);
     if (folder != nullptr) SET(PROXY_CAPATH, folder);
+    SET(SSL_VERIFYPEER, transfer->exchange->call->trusts_anyone ? 0L : 1L);
+    SET(SSL_VERIFYHOST, transfer->exchange->call->trusts_anyone ? 0L : 2L);
     SET(SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     SET(SSL_OPTIONS, (long)CURLSSLOPT_NO_PARTIALCHAIN);
 }

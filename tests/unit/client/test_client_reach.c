@@ -76,7 +76,9 @@ START_TEST(another_node_is_dialled_without_the_file)
 
     for (unsigned i = 0; i < 3; i++)
         fake_node_open(&nodes[i], 1 + i, 7310, i == 1 ? &other : &cert);
-    ck_assert_int_eq(reach_open(nodes[0].url, cert.cert, NULL, &reach, NULL), TALLY_OK);
+    ck_assert_int_eq(
+        reach_open(nodes[0].url, cert.cert, (struct tally_certificate){0}, &reach, NULL),
+        TALLY_OK);
     fake_node_close(&nodes[0]);
     ck_assert_int_eq(unlink(cert.cert), 0);
     reach_learn(reach, nodes[1].url);
@@ -115,7 +117,8 @@ START_TEST(a_dead_leader_is_not_waited_for)
     ck_assert_uint_eq(atomic_load(&node.requests), FAKE_SCRIPT_MAX);
     tally_client_close(client);
 
-    ck_assert_int_eq(reach_open(urls, NULL, NULL, &reach, NULL), TALLY_OK);
+    ck_assert_int_eq(reach_open(urls, NULL, (struct tally_certificate){0}, &reach, NULL),
+                     TALLY_OK);
     ck_assert(!reach_connect(reach, clock_monotonic_ms() + LONG_MS, &connected, NULL));
     ck_assert(connected && !reach_want(reach, node.leader));
     ck_assert(!reach_connect(reach, 0, &connected, NULL));

@@ -205,7 +205,8 @@ START_TEST(unreachable_members_make_way_in_a_full_list)
     char url[64];
 
     add_mock(SILENT, "");
-    ck_assert_int_eq(reach_open(mocks[0].url, NULL, NULL, &reach, NULL), TALLY_OK);
+    ck_assert_int_eq(
+        reach_open(mocks[0].url, NULL, (struct tally_certificate){0}, &reach, NULL), TALLY_OK);
     for (unsigned host = 100; host < 100 + REACH_NODES_MAX; host++) {
         endpoints_url("tcp://", host, port, url, sizeof url);
         reach_learn(reach, url);

@@ -235,6 +235,7 @@ struct api *api_open(struct output *output, const struct api_settings *settings)
     *api = (struct api){.output = output,
                         .settings = *settings,
                         .erased = {PTHREAD_MUTEX_INITIALIZER, json_object()},
+                        .key_readers = {PTHREAD_MUTEX_INITIALIZER, json_object()},
                         .known_keys = {PTHREAD_MUTEX_INITIALIZER, json_object()},
                         .uploads = {PTHREAD_MUTEX_INITIALIZER, json_object()},
                         .lock = PTHREAD_MUTEX_INITIALIZER,
@@ -302,6 +303,7 @@ void api_close(struct api *api)
 {
     if (api == NULL) return;
     while (api->idle_count > 0) cluster_calls->close(api->clients[--api->idle_count]);
+    json_decref(api->key_readers.entries);
     json_decref(api->known_keys.entries);
     json_decref(api->uploads.entries);
     json_decref(api->erased.entries);

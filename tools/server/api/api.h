@@ -68,13 +68,16 @@ struct api {
     uint64_t upload_quota, upload_size;
     bool key_access;    /* enrolled keys give access to documents */
     bool keys_read_all; /* such a key is not limited to the subjects of its roles */
+    /* The id of the ledger if enrolled keys also read its records (key_readers.h), or zeros. */
+    struct tally_hash keys_ledger;
     const struct route *console_queries;  /* further rows of the route table, or NULL */
     struct erasure_position last_erasure; /* guarded by the lock of `erased` */
     /* The hashes that the erasures up to there list, in hex. The value is true, or the last
      * finding: [records, api_generation(), the plain form is erased, the salted form is]. */
     struct api_table erased;
-    struct api_table known_keys; /* a set of enrolled keys, by id in hex */
-    struct api_table uploads;    /* in memory only: caller -> [end of its day, bytes used] */
+    struct api_table known_keys;  /* a set of enrolled keys, by id in hex */
+    struct api_table key_readers; /* private to key_readers.c */
+    struct api_table uploads;     /* in memory only: caller -> [end of its day, bytes used] */
     struct signature_requests *signature_requests; /* borrowed; must be set */
     struct http_server *server;                    /* must be set before requests are served */
     struct writer *writer; /* the state of the routes that record events, or NULL */

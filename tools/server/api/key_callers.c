@@ -66,8 +66,7 @@ static enum tally_err read_credential(struct call *call, struct credential *ret_
     if (!credential_verify(http_bearer(call->request), ret_credential))
         return call_refuse(call, 401,
                            "the credential is malformed, or its signature is invalid");
-    if (ret_credential->until_s <= now_s ||
-        ret_credential->until_s > now_s + UINT64_C(2) * CREDENTIAL_LIFE_S)
+    if (ret_credential->until_s <= now_s || ret_credential->from_s > now_s + CREDENTIAL_LIFE_S)
         return call_refuse(call, 401,
                            "the credential has expired or is not valid yet; check the clocks "
                            "of both machines");
@@ -78,11 +77,24 @@ static enum tally_err read_credential(struct call *call, struct credential *ret_
                        http_server_url(call->api->server));
 }
 
+static bool offers(const struct http_request *head, const char *prefix)
+{
+    const char *text = http_bearer(head);
+
+    return text != NULL && text_begins(text, prefix);
+}
+
+bool key_callers_reads(const struct api *api, const struct http_request *head)
+{
+    return api != NULL && !hash_is_zero(&api->keys_ledger) &&
+           offers(head, READ_CREDENTIAL_PREFIX);
+}
+
 bool key_callers_offered(const struct api *api, const struct http_request *head)
 {
-    const char *text = api == NULL || !api->key_access ? NULL : http_bearer(head);
-
-    return text != NULL && text_begins(text, CREDENTIAL_PREFIX);
+    return key_callers_reads(api, head) ||
+           (api != NULL && api->key_access &&
+            (offers(head, CREDENTIAL_PREFIX) || offers(head, READ_CREDENTIAL_PREFIX)));
 }
 
 bool key_callers_known(struct api *api, const struct http_request *head)
@@ -98,6 +110,7 @@ bool key_callers_known(struct api *api, const struct http_request *head)
 /* A full batch of downloads can be a key's first request, and so can a signature request. */
 static size_t first_body_max(const struct route *route)
 {
+    if (route == NULL || !route->takes_keys) return HTTP_SMALL_BODY;
     if (route == &route_request_signatures) return (size_t)2 * SIGNATURE_REQUEST_SIZE_MAX;
     return route == &route_document_batch ? route->request_max : DOCUMENTS_STRANGER_BODY_MAX;
 }
@@ -115,6 +128,19 @@ enum tally_err key_callers_admit(struct call *call)
     struct credential credential;
 
     if (read_credential(call, &credential) != TALLY_OK) return TALLY_E_ACCESS;
+    if (credential.use == CREDENTIAL_FOR_READING && call->route != NULL &&
+        call->route->takes_keys && call->route->writes)
+        return call_refuse(
+            call, 401, "this credential only reads; sign one for documents, or use a token");
+    if (key_callers_reads(call->api, call->request) &&
+        !hash_equal(&credential.ledger_id, &call->api->keys_ledger))
+        return call_refuse(call, 401, "the credential is for another ledger");
+    call->key_id = id_of(&credential);
+    call->caller =
+        (struct caller){.access = ACCESS_FULL,
+                        .by_roles = call->api->key_access && !call->api->keys_read_all,
+                        .name = "an unconfirmed key"};
+    if (!call->api->key_access) memcpy(call->caller.scope, SCOPE_NONE, sizeof SCOPE_NONE);
     if (!may_be_large(call) || is_known(&call->api->known_keys, &credential)) return TALLY_OK;
     return call_fail(call, TALLY_E_BUSY,
                      "this server has not yet looked up the key; send a request without a "
@@ -171,8 +197,13 @@ enum tally_err key_callers_confirm(struct call *call)
     if (err == TALLY_E_UNKNOWN_KEY) fault = "the key is not enrolled";
     if (err == TALLY_E_WRONG_LEDGER) fault = "the credential is for another ledger";
     if (fault != NULL) {
+        const char *remedy =
+            err == TALLY_E_UNKNOWN_KEY && credential.use == CREDENTIAL_FOR_READING
+                ? "an administrator must run 'tally principal onboard' for it"
+                : "use a valid key of this ledger, or a token";
+
         if (err != TALLY_E_WRONG_LEDGER) set_known(&call->api->known_keys, &credential, false);
-        return call_refuse(call, 401, "%s; use a valid key of this ledger, or a token", fault);
+        return call_refuse(call, 401, "%s; %s", fault, remedy);
     }
     if (err == TALLY_OK) set_known(&call->api->known_keys, &credential, true);
     return err;

@@ -13,6 +13,7 @@
 #include "base/text/moment.h"
 #include "base/text/text.h"
 #include "server/api/key_callers.h"
+#include "server/api/key_readers.h"
 #include "server/api/resources/resource.h"
 
 static const struct route *const routes[] = {
@@ -199,9 +200,12 @@ static enum tally_err admit_body(struct call *call, size_t *ret_body_max)
     return route->admit_content == NULL ? TALLY_OK : route->admit_content(call, ret_body_max);
 }
 
+/* A route that takes keys admits every enrolled one, and limits it by itself. */
 static bool is_by_key(const struct call *call)
 {
-    return call->route->takes_keys && key_callers_offered(call->api, call->request);
+    return call->route->takes_keys ? key_callers_offered(call->api, call->request)
+                                   : call->route->access > ACCESS_NONE &&
+                                         key_callers_reads(call->api, call->request);
 }
 
 static enum tally_err refuse_caller(struct call *call)
@@ -209,19 +213,11 @@ static enum tally_err refuse_caller(struct call *call)
     return call_refuse(call, caller_refusal_status(&call->caller), "%s", call->caller.refusal);
 }
 
-static enum tally_err admit_caller(struct call *call)
+static enum tally_err admit_level(struct call *call)
 {
     const struct route *route = call->route;
-    struct caller *caller = &call->caller;
+    const struct caller *caller = &call->caller;
 
-    if (is_by_key(call)) {
-        const enum tally_err err = key_callers_admit(call);
-
-        if (err != TALLY_OK) return err;
-        *caller = (struct caller){.access = ACCESS_FULL,
-                                  .by_roles = !call->api->keys_read_all,
-                                  .name = "an unconfirmed key"};
-    }
     if (caller->access >= route->access) return TALLY_OK;
     if (caller->may_stop && route->takes_stops) return TALLY_OK; /* the writer decides */
     if (caller->refusal != NULL) return refuse_caller(call);
@@ -238,7 +234,7 @@ static enum tally_err admit_caller(struct call *call)
 static bool admit(struct call *call, size_t *ret_body_max)
 {
     if (!find_route(call)) return false;
-    enum tally_err err = admit_caller(call);
+    enum tally_err err = is_by_key(call) ? key_callers_admit(call) : admit_level(call);
 
     if (err == TALLY_OK) err = take_parameters(call);
     if (err == TALLY_OK) err = admit_body(call, ret_body_max);
@@ -275,8 +271,11 @@ struct http_response routes_serve(struct api *api, const struct caller *caller,
 
     if (err != TALLY_OK) return call_end(&call, err);
     if (!admit(&call, &body_max)) return call_end(&call, TALLY_OK);
-    if (is_by_key(&call)) err = key_callers_confirm(&call);
-    if (err == TALLY_OK && request->body.size > body_max)
+    if (is_by_key(&call))
+        err = call.route->takes_keys ? key_callers_confirm(&call) : key_readers_confirm(&call);
+    if (err == TALLY_OK) err = admit_level(&call);
+    if (err != TALLY_OK) return call_end(&call, err);
+    if (request->body.size > body_max)
         err = call_fail(&call, TALLY_E_TOO_LARGE,
                         "the body has %zu bytes, but the limit of %s is %zu",
                         request->body.size, call.route->path, body_max);

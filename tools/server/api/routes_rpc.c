@@ -10,6 +10,7 @@
 #include "client/rpc/relayed.h"
 #include "server/api/caller_workers.h"
 #include "server/api/forward.h"
+#include "server/api/key_callers.h"
 #include "server/api/routes.h"
 #include "server/api/writer.h"
 
@@ -56,6 +57,11 @@ static enum tally_err refuse_level(struct call *call, enum rpc_kind kind)
     if (call->caller.refusal != NULL)
         return call_fail(call, call->caller.undecided ? TALLY_E_BUSY : TALLY_E_ACCESS,
                          "access refused: %s", call->caller.refusal);
+    if (key_callers_reads(call->api, call->request))
+        return call_fail(call, TALLY_E_ACCESS,
+                         "access refused: %.80s has no current role that permits the request "
+                         "'%s', so it can only check; ask an administrator",
+                         call->caller.name, rpc_kind_name(kind));
     return call_fail(call, TALLY_E_ACCESS,
                      "access refused: %.80s has the access level '%s', which does not permit "
                      "the request '%s'; use a credential with the level 'full'",
@@ -130,6 +136,11 @@ static enum tally_err take_requests(struct post *post)
 
         if (err == TALLY_OK) err = admit(call, &item->request, &post->is_stop[i]);
         if (err != TALLY_OK && call->caller.access == ACCESS_NONE) return err;
+        /* A client signs with its key only after this status. */
+        if (err == TALLY_E_ACCESS && call->caller.anonymous &&
+            !hash_is_zero(&call->api->keys_ledger))
+            return call_refuse(call, 401, "the request '%s' needs a credential",
+                               rpc_kind_name(item->request.kind));
         if (err == TALLY_OK)
             remove_wait(post, &item->request);
         else

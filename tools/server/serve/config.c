@@ -37,7 +37,7 @@ struct tls_keys {
 };
 struct access_keys {
     struct config_location location;
-    struct config_number log_readers, document_readers;
+    struct config_number enrolled_keys, log_readers, document_readers;
     struct config_text tokens, proxy_secret, proxy, anonymous, default_scope;
     struct config_texts links_by, full_clients, gate_clients;
     struct sign_in_settings oidc;
@@ -94,6 +94,7 @@ static const struct config_field tls_keys_fields[] = {
 TABLE(tls_keys);
 static const struct config_field access_keys_fields[] = {
     {TEXT(access_keys, tokens, CONFIG_PATH)},
+    {KEY(access_keys, enrolled_keys, CONFIG_BOOL)},
     {KEY(access_keys, log_readers, CONFIG_BOOL)},
     {KEY(access_keys, document_readers, CONFIG_BOOL)},
     {KEY(access_keys, links_by, CONFIG_PATHS), .max = READERS_LINKERS_MAX},
@@ -342,6 +343,7 @@ static void take_settings(struct server_config *config)
                    .full_clients = joined(config, &access->full_clients),
                    .gate_clients = joined(config, &access->gate_clients),
                    .proxy_secret_file = access->proxy_secret.text,
+                   .enrolled_keys = access->enrolled_keys.value != 0,
                    .log_readers = access->log_readers.value != 0,
                    .document_readers = access->document_readers.value != 0,
                    .proxy = access_named(access->proxy.text),
@@ -456,6 +458,8 @@ static void check_access(struct config *file, const struct keys *keys,
     config_require(file, keys->access.location,
                    !access->document_readers || access->log_readers,
                    "'document_readers' requires 'log_readers'");
+    config_require(file, keys->access.location, !access->enrolled_keys || settings->gateway,
+                   "'enrolled_keys' requires the part 'api'");
     config_require(file, keys->access.proxy.location, access->proxy_secret_file != NULL,
                    "'proxy' requires 'proxy_secret'");
     config_require(
@@ -473,9 +477,9 @@ static void check_access(struct config *file, const struct keys *keys,
         "for people and 'tokens' for programs");
     config_require(
         file, keys->location,
-        access->tokens != NULL || access->links_by != NULL || clients || access->oidc != NULL ||
-            access->proxy != ACCESS_NONE || access->anonymous != ACCESS_NONE ||
-            (!settings->console && !settings->gateway),
+        access->enrolled_keys || access->tokens != NULL || access->links_by != NULL ||
+            clients || access->oidc != NULL || access->proxy != ACCESS_NONE ||
+            access->anonymous != ACCESS_NONE || (!settings->console && !settings->gateway),
         "nobody could use the console or the API; add 'access' with 'links_by' for people "
         "and 'tokens' for programs, or with 'anonymous: full' for a trial on one machine");
 }

@@ -1,7 +1,7 @@
 /* Runs the parts of a server, and routes each request to a part that its caller may use.
  *
  * /v1/ belongs to the API, which includes documents. The tile server has the paths of
- * tile_server_owns(), and the console has all others.
+ * tile_server_owns(), /join/ has the invitations, and the console has all others.
  *
  * If only one part is switched on, it also answers the paths of the others.
  *
@@ -16,6 +16,7 @@
 #include "auditor/log/cluster.h"
 #include "auditor/log/mirror/follow.h"
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "bucket/diagnosis.h"
 #include "client/documents/inventory.h"
@@ -26,6 +27,7 @@
 #include "server/api/api_mirror.h"
 #include "server/api/caller_workers.h"
 #include "server/api/key_callers.h"
+#include "server/api/key_readers.h"
 #include "server/api/routes.h"
 #include "server/api/signature_sweep.h"
 #include "server/api/writer.h"
@@ -35,12 +37,14 @@
 #include "server/console/readers.h"
 #include "server/serve/access_watch.h"
 #include "server/serve/callers.h"
+#include "server/serve/invitation.h"
 #include "server/serve/log_readers.h"
 #include "server/serve/readiness.h"
 #include "server/sign_in/rule_warnings.h"
 #include "server/sign_in/sign_in.h"
 #include "server/signatures/signature_requests.h"
 #include "server/tiles/read.h"
+#include "wire/http/key_credential.h"
 
 /* ---- the parts ------------------------------------------------------------------------- */
 
@@ -49,10 +53,12 @@ enum {
     TILES_BODY_MAX = 64 * 1024, /* no path takes a body, but a POST should get status 405 */
 };
 
-enum part { PART_API, PART_TILES, PART_CONSOLE };
+enum part { PART_INVITATIONS, PART_API, PART_TILES, PART_CONSOLE };
 
 static enum part part_of(const struct server *server, const char *path)
 {
+    if (server->settings->gateway && text_begins(path, INVITATION_PATH))
+        return PART_INVITATIONS;
     if (server->tiles != NULL && (server->api == NULL || tile_server_owns(path)))
         return PART_TILES;
     return server->settings->console && !routes_own(path) ? PART_CONSOLE : PART_API;
@@ -169,13 +175,34 @@ static bool screen_body(const struct server *server, struct http_request *reques
 
 /* ---- tiles ----------------------------------------------------------------------------- */
 
+/* Returns false and a refusal unless the request's key reads. */
+static bool identify_key(const struct server *server, const struct http_request *request,
+                         bool final, struct caller *caller, struct http_response *ret_response)
+{
+    struct call call;
+    enum tally_err err = call_begin(&call, server->api, &(struct caller){}, request);
+
+    if (err == TALLY_OK) err = key_callers_admit(&call);
+    if (err == TALLY_OK && final) err = key_readers_confirm(&call);
+    *caller = call.caller;
+    struct http_response problem = call_end(&call, err == TALLY_OK ? TALLY_E_ACCESS : err);
+
+    if (err != TALLY_OK) *ret_response = tiles_refuse(NULL, problem.status, call.diag.text);
+    http_response_free(&problem);
+    return err == TALLY_OK;
+}
+
 /* A gate may read proofs and hashes, but no records. */
 static bool refuse_tiles(const struct server *server, const struct http_request *request,
                          bool final, struct http_response *ret_response)
 {
     if (!server->settings->tiles->is_private) return false;
-    const struct caller caller = (final ? callers_identify : callers_presume)(server, request);
+    struct caller caller;
 
+    if (!key_callers_reads(server->api, request))
+        caller = (final ? callers_identify : callers_presume)(server, request);
+    else if (!identify_key(server, request, final, &caller, ret_response))
+        return true;
     if (caller.access == ACCESS_FULL ||
         (caller.access == ACCESS_GATE && !text_begins(request->path, "/tile/entries")))
         return false;
@@ -213,11 +240,9 @@ static bool answer_health(void *context, const struct http_request *request,
     return true;
 }
 
-static bool screen(void *context, struct http_request *request,
-                   struct http_response *ret_response)
+static bool screen_part(const struct server *server, struct http_request *request,
+                        struct http_response *ret_response)
 {
-    const struct server *server = context;
-
     const enum part part = part_of(server, request->path);
 
     if (sign_in_hold(server->sign_in, request, ret_response)) return true;
@@ -225,21 +250,51 @@ static bool screen(void *context, struct http_request *request,
         return screen_api(server, request, ret_response) ||
                screen_body(server, request, ret_response);
     request->body_max = min_u64(request->body_max, HTTP_SMALL_BODY);
-    if (sign_in_owns(server->sign_in, request->path)) return false;
+    if (part == PART_INVITATIONS || sign_in_owns(server->sign_in, request->path)) return false;
     return part == PART_TILES ? refuse_tiles(server, request, false, ret_response)
                               : screen_console(server, request, ret_response);
 }
 
-static struct http_response handle(void *context, const struct http_request *request)
+static struct http_response handle_part(const struct server *server,
+                                        const struct http_request *request)
 {
-    const struct server *server = context;
+    const enum part part = part_of(server, request->path);
 
+    if (part == PART_INVITATIONS) return invitation_handle(server, request);
     if (sign_in_owns(server->sign_in, request->path))
         return sign_in_handle(server->sign_in, request);
-    if (part_of(server, request->path) == PART_TILES) return handle_tiles(server, request);
+    if (part == PART_TILES) return handle_tiles(server, request);
     const struct caller caller = callers_identify(server, request);
 
     return routes_serve(server->api, &caller, request);
+}
+
+/* Tells a client whether to sign with its key. */
+static void offer_keys(const struct server *server, const struct http_request *request,
+                       struct http_response *response)
+{
+    if (server->settings->access.enrolled_keys &&
+        (response->status == 401 ||
+         (response->status == 200 && text_begins(request->path, INVITATION_PATH))))
+        http_response_header(response, READ_CREDENTIAL_OFFER,
+                             OUT_HEX(server->api->keys_ledger.bytes));
+}
+
+static bool screen(void *context, struct http_request *request,
+                   struct http_response *ret_response)
+{
+    const bool answered = screen_part(context, request, ret_response);
+
+    if (answered) offer_keys(context, request, ret_response);
+    return answered;
+}
+
+static struct http_response handle(void *context, const struct http_request *request)
+{
+    struct http_response response = handle_part(context, request);
+
+    offer_keys(context, request, &response);
+    return response;
 }
 
 static size_t body_max(const struct server_settings *settings)
@@ -337,6 +392,17 @@ static enum tally_err open_writer(struct server *server)
     return TALLY_OK;
 }
 
+static enum tally_err let_keys_read(struct server *server)
+{
+    struct source source = {.directory = NULL};
+    const enum tally_err err =
+        source_load_trust(server->output, server->settings->api.cluster.trust_file, &source);
+
+    if (err == TALLY_OK) server->api->keys_ledger = source.trust->ledger_id;
+    source_close(&source);
+    return err;
+}
+
 static enum tally_err open_api(struct server *server)
 {
     const struct server_settings *settings = server->settings;
@@ -350,6 +416,7 @@ static enum tally_err open_api(struct server *server)
     api->upload_size = settings->upload_size;
     api->key_access = api->documents != NULL && settings->key_access;
     api->keys_read_all = settings->keys_read_all;
+    if (err == TALLY_OK && settings->access.enrolled_keys) err = let_keys_read(server);
     if (err == TALLY_OK && !settings->read_only && settings->api.cluster.trust_file != NULL)
         err = open_writer(server);
     api->read_only = settings->read_only || (settings->console && api->writer == NULL);

@@ -34,6 +34,7 @@ struct access_settings {
     char default_scope[SCOPE_SIZE]; /* of callers without one, other than keys; or empty */
     bool log_readers;               /* reader certificates open the log and /v1/rpc, */
     bool document_readers;          /* and also the documents */
+    bool enrolled_keys;             /* an enrolled key reads as far as its roles allow */
     bool ignores_tokens;            /* a proxy may use the header Authorization as it likes */
 };
 

@@ -28,7 +28,7 @@
     X(documents_get) X(documents_check) X(documents_add) X(documents_upload) \
     X(documents_restore) X(documents_purge) X(trust) X(trust_update) X(trust_require) \
     X(trust_documents) X(trust_witness) X(serve_init) X(reader_init) X(reader_issue) X(login) \
-    X(account_bind) X(account_erase) X(account_block) \
+    X(context) X(invite) X(join) X(account_bind) X(account_erase) X(account_block) \
     X(reader_renew) X(reader_revoke) X(reader_list) X(reader_restrict) X(reader_open) \
     X(report_access) X(report_approvals) X(report_breakglass) X(report_bundle) \
     X(report_changes) X(report_compromised) X(report_compute) X(report_denied) \

@@ -9,6 +9,7 @@
 #include "auditor/log/audit/audit.h"
 #include "base/assert.h"
 #include "base/os/file.h"
+#include "base/os/setting.h"
 #include "base/text/duration.h"
 #include "base/text/spelling.h"
 #include "base/text/text.h"
@@ -82,14 +83,6 @@ enum tally_err options_use_key(struct cli *cli)
 
 /* ---- the cluster ---- */
 
-/* The result lives as long as the calling thread. */
-static const char *trust_variable(void)
-{
-    static _Thread_local char path[PATH_MAX];
-
-    return text_variable("TALLY_TRUST", path, PATH_MAX);
-}
-
 struct cluster_options options_cluster(struct cli *cli)
 {
     struct cluster_options options = {.urls = cli_text(cli, "cluster"),
@@ -98,7 +91,7 @@ struct cluster_options options_cluster(struct cli *cli)
                                       .timeout_ms = options_timeout_ms(cli, CLUSTER_TIMEOUT_S)};
 
     if (options.ca_file == NULL && !cli_has(cli, "trust"))
-        options.trust_file = trust_variable();
+        options.trust_file = setting("TALLY_TRUST");
     /* The variable may hold the seed of a key by mistake, and messages shorten only the values
      * of options. */
     cli_default(cli, "ca", cluster_ca(&options));
@@ -122,12 +115,15 @@ const char *options_repeat_connection(struct cli *cli, const char *command)
                                              {"cert-key", "TALLY_CERT_KEY"},
                                              {"documents", "TALLY_DOCUMENTS"}};
 
+    if (cli->context_option != NULL)
+        command = region_printf(cli->region, "%s --context=%s", command,
+                                shell_word(cli->region, cli->context_option));
     for (size_t i = 0; i < COUNT(options); i++) {
         const char *value = cli_text_if_any(cli, options[i][0]);
 
         /* The trust file is the default of --ca, and may have supplied the address. */
-        if (value != NULL && !text_same(value, getenv(options[i][1])) &&
-            !text_same(value, getenv("TALLY_TRUST")) && !text_begins(value, SERVER_FROM_TRUST))
+        if (value != NULL && !text_same(value, setting(options[i][1])) &&
+            !text_same(value, setting("TALLY_TRUST")) && !text_begins(value, SERVER_FROM_TRUST))
             command = region_printf(cli->region, "%s --%s=%s", command, options[i][0],
                                     shell_word(cli->region, value));
     }
@@ -147,8 +143,8 @@ struct source_options options_source(struct cli *cli, const char *location)
     /* Without --trust, $TALLY_TRUST still authenticates the nodes, but verifies no log. */
     if (cli_has(cli, "ca") && !cli_has(cli, "trust"))
         cli_default(cli, "ca",
-                    cluster_ca(&(struct cluster_options){.urls = location,
-                                                         .trust_file = trust_variable()}));
+                    cluster_ca(&(struct cluster_options){
+                        .urls = location, .trust_file = setting("TALLY_TRUST")}));
     return (struct source_options){.location = location,
                                    .trust_file = cli_text_if_any(cli, "trust"),
                                    .ca_file = cli_text_if_any(cli, "ca"),
@@ -188,9 +184,11 @@ static bool may_resume(struct cli *cli, const char *path, enum event_type type)
 
 /* Creates $TALLY_RECEIPTS, and returns it or "". If it is unusable, only a stop goes on: the
  * folder may hold an earlier attempt, and another event must not be recorded twice. */
-static const char *receipts_folder(struct cli *cli, enum event_type type, char to[PATH_MAX])
+static const char *receipts_folder(struct cli *cli, enum event_type type)
 {
-    if (text_variable("TALLY_RECEIPTS", to, PATH_MAX) == NULL) return "";
+    const char *to = setting("TALLY_RECEIPTS");
+
+    if (to == NULL) return "";
     if (mkdir(to, 0777) == 0) (void)!file_sync_directory(to, NULL);
     if (access(to, W_OK | X_OK) == 0 || !may_stop(type)) return to;
     cli_note(cli, "warning: cannot write to %s, so the working directory gets the receipt", to);
@@ -201,11 +199,11 @@ void options_name_receipt(struct cli *cli, const char *subject, enum event_type 
                           uint32_t skip)
 {
     char *to = cli->receipt;
-    char name[LIMIT_SUBJECT_SIZE + 1], pending[DISK_PATH_MAX + 16], variable[PATH_MAX];
+    char name[LIMIT_SUBJECT_SIZE + 1], pending[DISK_PATH_MAX + 16];
 
     if (text_same(cli_text_if_any(cli, "ack"), "committed")) return;
     if (cli_any(cli, "out") && cli_text(cli, "out") != to) return; /* not an earlier default */
-    const char *folder = receipts_folder(cli, type, variable);
+    const char *folder = receipts_folder(cli, type);
 
     (void)snprintf(name, sizeof name, "%.150s", subject); /* a file name is at most 255 long */
     for (char *c = name; *c != '\0'; c++)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "auditor/status/identity.h"
+#include "base/os/setting.h"
 #include "base/text/text.h"
 #include "command/shell_word.h"
 #include "output/out.h"
@@ -100,7 +101,7 @@ static const char *command_for_hash(const struct submit *submit, const struct ba
     const char *command =
         region_printf(region, "tally sign %s", OUT_HEX(file->events[0].hash.bytes));
 
-    if (cluster != NULL && !text_same(cluster, getenv("TALLY_CLUSTER")) &&
+    if (cluster != NULL && !text_same(cluster, setting("TALLY_CLUSTER")) &&
         !text_begins(cluster, SERVER_FROM_TRUST))
         command =
             region_printf(region, "%s --cluster=%s", command, shell_word(region, cluster));

@@ -11,6 +11,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/os/setting.h"
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
 #include "client/workflow/make.h"
@@ -40,7 +41,7 @@ json_t *document_spool_destination(const struct command_context *context)
     return json_pack(
         "{s:s*, s:s*}", "documents",
         absolute(documents_configured(context_text(context, "documents")), store_path), "trust",
-        absolute(trust != NULL ? trust : getenv("TALLY_TRUST"), trust_path));
+        absolute(trust != NULL ? trust : setting("TALLY_TRUST"), trust_path));
 }
 
 /* Returns JSON for free(), or NULL without memory. */

@@ -5,13 +5,13 @@
 
 #include "artifact/file_list.h"
 #include "base/os/disk.h"
-#include "base/text/text.h"
+#include "base/os/setting.h"
 
 enum tally_err receipt_list_read(const struct event *event, const struct tally_hash *root,
                                  struct arena *arena, struct tally_manifest *ret_list)
 {
-    char name[NAME_MAX + 1], folder[PATH_MAX], path[PATH_MAX + NAME_MAX + 1];
-    const char *receipts = text_variable("TALLY_RECEIPTS", folder, PATH_MAX);
+    char name[NAME_MAX + 1], path[PATH_MAX + NAME_MAX + 1];
+    const char *receipts = setting("TALLY_RECEIPTS");
 
     (void)snprintf(name, sizeof name, "%.150s.%.64s.tlog-proof.files", event->subject,
                    event_type_name(event->type));

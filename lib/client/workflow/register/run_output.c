@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "artifact/file_list.h"
 #include "artifact/file_names.h"
@@ -14,6 +13,7 @@
 #include "artifact/weights/classify.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/os/home.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/workflow/register/receipt_list.h"
@@ -24,13 +24,10 @@
 static bool find_in(const char *folder, const struct tally_hash *hash, const char *suffix,
                     char to[PATH_MAX])
 {
-    const char *data = getenv("XDG_DATA_HOME"), *home = getenv("HOME");
-    const bool has_data = data != NULL && data[0] == '/'; /* XDG ignores a relative path */
+    char name[OUT_HEX_SIZE + 16];
 
-    if (!has_data && (home == NULL || home[0] != '/')) return false;
-    return snprintf(to, PATH_MAX, "%s%s/tally/%s/%s%s", has_data ? data : home,
-                    has_data ? "" : "/.local/share", folder, OUT_HEX(hash->bytes),
-                    suffix) < PATH_MAX;
+    (void)snprintf(name, sizeof name, "%s%s", OUT_HEX(hash->bytes), suffix);
+    return home_data(folder, name, to);
 }
 
 static bool find_path(const struct tally_hash *root, char to[PATH_MAX])
@@ -38,14 +35,10 @@ static bool find_path(const struct tally_hash *root, char to[PATH_MAX])
     return find_in("outputs", root, ".files", to);
 }
 
-static enum tally_err write_with_folders(char *path, struct bytes content,
+static enum tally_err write_with_folders(const char *path, struct bytes content,
                                          struct tally_diag *diag)
 {
-    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        (void)mkdir(path, 0700); /* file_write() reports a folder that is still missing */
-        *slash = '/';
-    }
+    file_make_parents(path);
     return file_write(path, content, 0600, diag);
 }
 

@@ -6,7 +6,7 @@ import contextlib
 import re
 from typing import TYPE_CHECKING
 
-from ._calls import setting
+from ._calls import saved, setting
 from ._receipt import last_trusted
 from .errors import TallyError
 
@@ -23,10 +23,13 @@ def is_server(urls: str) -> bool:
     return _SERVER.match(urls) is not None
 
 
-def default_address(trust: str | os.PathLike[str] | None = None) -> str | None:
+def default_address(
+    trust: str | os.PathLike[str] | None = None, context: str | None = None
+) -> str | None:
     """Return TALLY_CLUSTER, or else TALLY_GATEWAY, or else the trust file's server."""
-    if configured := setting("TALLY_CLUSTER") or setting("TALLY_GATEWAY"):
+    if configured := saved("TALLY_CLUSTER", context) or setting("TALLY_GATEWAY"):
         return configured
+    trust = trust or saved("TALLY_TRUST", context)
     with contextlib.suppress(TallyError, OSError):
         if line := _TRUST_LINE.search(last_trusted(trust)):
             return _FROM_TRUST + line[1].decode()

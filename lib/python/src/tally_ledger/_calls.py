@@ -76,6 +76,14 @@ def setting(name: str) -> str | None:
     return value or None
 
 
+def saved(name: str, context: str | None = None) -> str | None:
+    """Read a setting from the environment, or else from a context; see tally/settings.h."""
+    keep: list[Any] = []
+    value = ffi.new("const char **")
+    call(lib.tally_setting, chars(context, keep), chars(name, keep), value)
+    return setting(name) or (os.fsdecode(ffi.string(value[0])) if value[0] else None)
+
+
 def digest(data: Any) -> str:
     """Format 32 bytes as hexadecimal digits."""
     return bytes(ffi.buffer(data, 32)).hex()

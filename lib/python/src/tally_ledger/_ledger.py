@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 from . import _companions, _decision, _deployments, _forms, _recording
 from ._address import default_address, is_server
 from ._arguments import prepared
-from ._calls import ask, call, chars, closing, enter_network, setting, text, waits
+from ._calls import ask, call, chars, closing, enter_network, saved, setting, text, waits
 from ._command_types import Command, commands
 from ._documents import Store
 from ._dry_run import DryRun, dry_run_of, records
@@ -84,6 +84,7 @@ class Ledger:
         cert_key: str | os.PathLike[str] | None = None,
         witness_wait: float | None = None,
         max_proof_age: timedelta | None = None,
+        default_key: str | None = None,
     ) -> None:
         self._max_proof_age = max_proof_age
         self._documents = documents
@@ -93,7 +94,7 @@ class Ledger:
         self._outbox, self._left_over = outbox, left_over
         self._witness_wait = witness_wait and max(0, min(witness_wait, timeout_s * 2 / 3))
         self._timeout_s, self._timeout_ms = timeout_s, max(1, round(timeout_s * 1000))
-        self._signers = Signers(keys, documents, cluster, trust)
+        self._signers = Signers(keys, documents, cluster, trust, default_key)
         self._idle: dict[bool, list[Any]] = {True: [], False: []}  # clients that no thread uses
         self._idle_brief: list[Any] = []  # the same with a short time limit
         self._lock = threading.Lock()
@@ -1016,7 +1017,8 @@ class Ledger:
     def _certificate(self, keep: list[Any]) -> Any:
         certificate = ffi.new("struct tally_certificate *")
         certificate.cert_file = chars(rereadable(self._cert), keep)
-        certificate.key_file = chars(rereadable(self._cert_key), keep)
+        key = rereadable(self._cert_key) if self._cert else self._signers.reading_key
+        certificate.key_file = chars(key, keep)
         return certificate
 
     def _options(self, keep: list[Any], *, fresh: bool) -> Any:
@@ -1131,11 +1133,15 @@ def connect(
     No node needs to be running. Without an outbox, no connection is opened until the first call
     that needs one.
 
+    Without `cluster` and `trust`, your context supplies what no argument or variable gives; see
+    `tally help context`. With either, only a context that TALLY_CONTEXT selects does.
+
     Args:
         cluster: The server's address, such as "https://tally.example", or the URLs of one or more
             nodes, such as "tls+tcp://host:port", separated by commas. The default is TALLY_CLUSTER,
             then TALLY_GATEWAY, and then the server that the trust file names. A server requires
-            the trust file, and gets TALLY_TOKEN, the job's token or the reader certificate.
+            the trust file. It gets TALLY_TOKEN, the job's token, the reader certificate, or a
+            credential that the file of the first key signs.
         ca: A file with the nodes' TLS certificates. The default is TALLY_CA. It is not needed if
             the trust file lists the nodes' keys.
         trust: The trust file against which receipts are verified. The default is TALLY_TRUST.
@@ -1165,22 +1171,34 @@ def connect(
     """
     if max_proof_age is not None and not 1 <= max_proof_age.total_seconds() <= 600:
         raise InvalidError(f"max_proof_age is {max_proof_age}", "pass 1 second to 10 minutes")
-    cluster = cluster or default_address(trust)
+    context = "none" if (cluster or trust) and not setting("TALLY_CONTEXT") else None
+    context = saved("TALLY_CONTEXT", context)
+    cluster = cluster or default_address(trust, context)
     if not cluster:
-        raise InvalidError("no node URL was given", "pass cluster=URL, or set TALLY_CLUSTER")
+        raise InvalidError(
+            "no node URL was given", "run `tally join`, pass cluster=URL, or set TALLY_CLUSTER"
+        )
     cluster = ",".join(re.findall(r"[^\s,;]+", cluster))
+    if not setting("TALLY_TRUST"):  # the variable is read again for each call
+        trust = trust or saved("TALLY_TRUST", context)
     if is_server(cluster) and not (trust or setting("TALLY_TRUST")):
         raise InvalidError(
             "a server's address requires the ledger's trust file",
             "pass trust=FILE, or set TALLY_TRUST",
         )
     keys = [key] if isinstance(key, str | os.PathLike | EncryptedKey | Signer) else key
-    ca = ca or setting("TALLY_CA")
+    ca = ca or saved("TALLY_CA", context)
     if not ca and cluster.startswith("tls+"):
         ca = os.fspath(trust or setting("TALLY_TRUST") or "") or None
     if not cert:
-        cert, cert_key = setting("TALLY_CERT"), cert_key or setting("TALLY_CERT_KEY")
+        cert, cert_key = saved("TALLY_CERT", context), cert_key or saved("TALLY_CERT_KEY", context)
+    if cert_key and not cert and not cluster.startswith("tcp:"):
+        raise InvalidError(
+            "a certificate's key was given without the certificate",
+            "set TALLY_CERT, or unset TALLY_CERT_KEY",
+        )
     reader = cert, cert_key
     timeout, witness_wait = seconds(timeout), plain(witness_wait)
     limits = witness_wait, max_proof_age
-    return Ledger(cluster, ca, trust, keys, outbox, timeout, left_over, documents, *reader, *limits)
+    places = outbox, timeout, left_over, documents
+    return Ledger(cluster, ca, trust, keys, *places, *reader, *limits, saved("TALLY_KEY", context))

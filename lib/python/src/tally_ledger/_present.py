@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
-from ._calls import call, chars, digest, text, waits
+from ._calls import call, chars, digest, saved, text, waits
 from ._cause import Cause, cause_of, deadline_of
 from ._files import read
 from ._folder import Files, Manifest, Resolved, base_folder, manifests
@@ -483,7 +483,7 @@ def check_proof(
         root: The manifest root, instead of `folder`. `version` alone is not enough.
         hosted: As in `Ledger.check()`, together with `any_prompt`.
         max_age: The age of the oldest proof to accept. The default is one day.
-        trust: The trust file. The default is the environment variable TALLY_TRUST.
+        trust: The trust file. The default is TALLY_TRUST, or that of your context.
 
     Raises:
         StaleError: The proof is older than `max_age` or dated more than five minutes in the future,
@@ -495,7 +495,7 @@ def check_proof(
     if folder is None and root is ... and hosted is None:
         raise InvalidError("no artifact was given", "pass a folder, root=HEX or hosted=PROVIDER:ID")
     data = proof if isinstance(proof, bytes) else read(proof)
-    trust_data = ffi.from_buffer(trusted(trust))
+    trust_data = ffi.from_buffer(trusted(trust or saved("TALLY_TRUST")))
     gate = ffi.new("struct tally_gate *", {"trust": trust_data, "trust_size": len(trust_data)})
     question = Question(
         environment=environment, endpoint=endpoint, model=model, version=version, strict=strict

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
-from ._calls import UnreachableError, call, chars, digest, setting, text, waits
+from ._calls import UnreachableError, call, chars, digest, saved, setting, text, waits
 from ._effects import Effects
 from ._files import read, replace_file, rereadable, save_receipt
 from ._folder import data_manifests
@@ -210,7 +210,7 @@ def refresh(
     Args:
         receipt: A `Receipt`, the contents of a .tlog-proof file, or the path of such a file. A
             file is replaced atomically, and only by a better receipt.
-        trust: The trust file. The default is the environment variable TALLY_TRUST.
+        trust: The trust file. The default is TALLY_TRUST, or that of your context.
         log: The URL of any copy of the log. The default is the URL in the trust file.
         wait: How long to wait for a witnessed checkpoint, in seconds.
         cert: A reader certificate for the log, as for `connect()`. The default is TALLY_CERT.
@@ -223,17 +223,20 @@ def refresh(
     """
     given = receipt.data if isinstance(receipt, Receipt) else receipt
     old = given if isinstance(given, bytes) else read(given)
-    policy, found = trusted(trust), ffi.new("char **")
+    policy, found = trusted(trust or saved("TALLY_TRUST")), ffi.new("char **")
     files = policy, len(policy), old, len(old)
     url = log.encode() if log else ffi.NULL
     keep: list[Any] = []
     reader = ffi.new("struct tally_certificate *")
+    if not cert:
+        context = "none" if trust and not setting("TALLY_CONTEXT") else None
+        cert = saved("TALLY_CERT", context)
+        cert_key = saved("TALLY_CERT_KEY" if cert else "TALLY_KEY", context)
     reader.cert_file = chars(rereadable(cert), keep)
-    reader.key_file = chars(rereadable(cert_key), keep)
+    reader.key_file = chars(rereadable(cert_key) if cert else cert_key, keep)
     wait_ms = round(seconds(wait) * 1000)
-    certificate = reader if cert else ffi.NULL
     try:
-        call(lib.tally_receipt_refresh_as, *files, url, certificate, wait_ms, found)
+        call(lib.tally_receipt_refresh_as, *files, url, reader, wait_ms, found)
     except DeadlineError as outage:
         raise UnreachableError(outage.why) from None
     new = bytes(ffi.string(ffi.gc(found[0], lib.tally_receipt_refresh_free)))
@@ -257,7 +260,7 @@ def verify(
     Args:
         receipt: A `Receipt`, the contents of a .tlog-proof file, or the path of such a file.
         folder: If given, the folder must contain the artifact that the event is about.
-        trust: The trust file. The default is the environment variable TALLY_TRUST.
+        trust: The trust file. The default is TALLY_TRUST, or that of your context.
 
     Raises:
         DeniedError: The receipt is valid, but the event was denied or the record is void.
@@ -268,7 +271,7 @@ def verify(
     if isinstance(receipt, Receipt):
         receipt = receipt.data
     data = receipt if isinstance(receipt, bytes) else read(receipt)
-    proven = prove(data, trusted(trust))
+    proven = prove(data, trusted(trust or saved("TALLY_TRUST")))
     if folder is not None and not any(
         one.root in _recorded(proven) for one in data_manifests(folder)
     ):

@@ -218,7 +218,7 @@ class Replica:
         with self._changed:
             self._open_modes()
         hashes = ffi.from_buffer("struct tally_hash[]", bytes.fromhex("".join(roots)))
-        gate = Gate(None)
+        gate = Gate(self._ledger._trust)
         replica.name, replica.signer = chars(self._name, keep), self._ledger._signers.array
         replica.roots, replica.roots_count = hashes, len(roots)
         replica.trust, replica.trust_size = gate.struct.trust, gate.struct.trust_size

@@ -97,6 +97,18 @@ def _open_encrypted(key: EncryptedKey, signer: Any) -> None:
     call(lib.tally_signer_open_passphrase, chars(key.path, []), secret, len(secret), signer)
 
 
+def _anchored(path: str | None) -> str | None:
+    """The program may change its working directory before it signs."""
+    return os.path.abspath(path) if path and os.path.lexists(path) else path  # noqa: PTH100
+
+
+def _file_of(given: Key | Meant) -> str | None:
+    key = given[0] if isinstance(given, tuple) else given
+    if isinstance(key, Signer):
+        return None
+    return os.fspath(key.path if isinstance(key, EncryptedKey) else key)
+
+
 class Signers:
     """An array of struct tally_signer, and what it points to.
 
@@ -110,12 +122,12 @@ class Signers:
         documents: str | os.PathLike[str] | None = None,
         cluster: str | None = None,
         trust: str | os.PathLike[str] | None = None,
+        default: str | None = None,
     ) -> None:
         self._store = (documents, cluster, trust)
         self._uses_variable, self._lock = keys is None, threading.Lock()
-        path = setting("TALLY_KEY") if keys is None else None
-        # The program may change its working directory before it signs.
-        self._path = os.path.abspath(path) if path and os.path.lexists(path) else path  # noqa: PTH100
+        self._path = _anchored(default) if keys is None else None
+        self.reading_key = _anchored(_file_of(keys[0]) if keys else default)
         keys = keys or ()
         self.count = len(keys)
         self.keep: list[Any] = []

@@ -29,7 +29,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from . import _vllm_interface
-from ._calls import setting
+from ._calls import saved, setting
 from ._enforcement import Enforcement
 from ._replica import Replica
 from ._serving import Gate, Settings, candidates_of, file_states, is_copy, roots_of, verify_copy
@@ -114,7 +114,7 @@ def _served_files(name: str, folder: str | None) -> list[Files]:
 
 def _replica(settings: Settings, parallel: Any) -> Replica | None:
     """Return the replica that this executor records, if any. Each data-parallel rank is one."""
-    key = setting("TALLY_KEY")
+    key = saved("TALLY_KEY")
     if settings.endpoint is None:
         return None
     if key is None:

@@ -18,7 +18,7 @@ from collections import Counter, defaultdict
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn, TextIO
 
-from ._calls import setting
+from ._calls import saved
 from ._command import run_process
 from ._import import drift, sources
 from ._import.plan import COLUMNS, Plan
@@ -247,7 +247,7 @@ def _import(options: argparse.Namespace, progress: _Progress) -> int:
     plan = Plan(options.plan, for_excel=options.excel)
     if not plan.rows and not options.source:
         raise NotFoundError(f"{plan.path} is missing or has no rows", "create it with --from")
-    key = (options.key or setting("TALLY_KEY")) if options.apply else ()
+    key = (options.key or saved("TALLY_KEY")) if options.apply else ()
     if key is None:
         raise InvalidError("--apply needs a key", "pass --key, or set TALLY_KEY")
     given = {name: getattr(options, name) or "" for name in ("owner", "risk_tier", "base")}

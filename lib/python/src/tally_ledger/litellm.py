@@ -22,7 +22,7 @@ import litellm
 from litellm.integrations.custom_logger import CustomLogger
 
 from ._address import default_address
-from ._calls import setting
+from ._calls import saved, setting
 from ._enforcement import Enforcement
 from ._litellm import ANY_TYPE, models_of
 from ._serving import Settings, cache_settings, seconds
@@ -62,7 +62,7 @@ class _Hook(CustomLogger):  # type: ignore[misc]
     def __init__(self) -> None:
         super().__init__()
         for name in ("TALLY_ENVIRONMENT", "TALLY_CLUSTER", "TALLY_TRUST"):
-            if not (default_address() if name == "TALLY_CLUSTER" else setting(name)):
+            if not (default_address() if name == "TALLY_CLUSTER" else saved(name)):
                 raise InvalidError(f"{name} is not set", "set it in the proxy's environment")
         for name in _HOOKS:
             if not hasattr(CustomLogger, name):

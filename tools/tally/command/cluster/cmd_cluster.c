@@ -17,6 +17,7 @@
 #include "auditor/cluster/link_view.h"
 #include "auditor/log/recoveries.h"
 #include "base/os/clock.h"
+#include "base/os/setting.h"
 #include "base/text/text.h"
 #include "command/options.h"
 
@@ -35,7 +36,7 @@ static struct cluster_options cluster_and_trust(struct cli *cli)
 {
     struct cluster_options cluster = options_cluster(cli);
 
-    if (cluster.trust_file == NULL) cluster.trust_file = text_or_null(getenv("TALLY_TRUST"));
+    if (cluster.trust_file == NULL) cluster.trust_file = setting("TALLY_TRUST");
     return cluster;
 }
 

@@ -286,6 +286,7 @@ static const struct cli_exit exec_exits[] = {
 };
 const struct cli_command command_exec = {
     .name = "exec",
+    .runs_long = true,
     .arguments = "[DIR] -- COMMAND...",
     .takes_program = true,
     CLI_OPTIONS(exec_options),

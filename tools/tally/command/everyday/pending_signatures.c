@@ -6,6 +6,7 @@
 
 #include "auditor/report/rows/event_details.h"
 #include "base/count.h"
+#include "base/os/setting.h"
 #include "base/text/text.h"
 #include "command/options.h"
 #include "command/shell_word.h"
@@ -29,7 +30,7 @@ static bool lacks_key(const struct cli *cli, const struct pending *pending)
     const uint32_t count = pending_missing(pending, missing);
     struct tally_hash own;
 
-    if (!cli_flag(cli, "key")) return text_or_null(getenv("TALLY_KEY")) == NULL;
+    if (!cli_flag(cli, "key")) return setting("TALLY_KEY") == NULL;
     pubkey_id(pubkey_unwrap(cli->key.signer.public_key), &own);
     for (uint32_t i = 0; i < count; i++)
         if (hash_equal(&missing[i].key_id, &own)) return false;

@@ -13,6 +13,7 @@
 #include "base/os/file_replace.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
+#include "command/people/new_key.h"
 #include "crypto/keys/key_source.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/log_key_file.h"
@@ -26,29 +27,6 @@ static const char *const custody_names[] = {[KEY_PLAIN] = "file",
                                             [KEY_ENCRYPTED] = "encrypted-file",
                                             [KEY_SSH_AGENT] = "ssh-agent",
                                             [KEY_PROGRAM] = "signer"};
-
-/* Encrypts a plain key with the passphrase in `file`, or with one that is typed twice. `remedy`
- * says how to name a file. */
-static enum tally_err encrypt_key(struct key_spec *spec, const char *file, const char *remedy,
-                                  struct tally_diag *diag)
-{
-    struct passphrase typed[2] = {0};
-    const bool from_file = file != NULL && file[0] != '\0';
-    enum tally_err err = from_file ? passphrase_read(file, &typed[0], diag)
-                                   : passphrase_ask("New passphrase: ", &typed[0], diag);
-
-    if (!from_file && err == TALLY_OK)
-        err = passphrase_ask("Repeat the new passphrase: ", &typed[1], diag);
-    if (!from_file && err == TALLY_E_NOT_FOUND)
-        err = fail(diag, TALLY_E_INVALID,
-                   "there is no terminal on which to ask for the new passphrase; %s", remedy);
-    if (!from_file && err == TALLY_OK &&
-        !bytes_equal(passphrase_bytes(&typed[0]), passphrase_bytes(&typed[1])))
-        err = fail(diag, TALLY_E_INVALID, "the two passphrases differ, so nothing was written");
-    if (err == TALLY_OK) err = key_spec_encrypt(spec, passphrase_bytes(&typed[0]));
-    secret_wipe(typed, sizeof typed);
-    return err;
-}
 
 /* ---- keygen -------------------------------------------------------------------------- */
 
@@ -165,8 +143,8 @@ static enum tally_err make_key(struct cli *cli, struct key_spec *spec, struct ta
     }
     err = key_spec_generate(spec, p256 ? PUBKEY_P256 : PUBKEY_ED25519);
     if (err != TALLY_OK || !cli_flag(cli, "passphrase")) return err;
-    return encrypt_key(spec, getenv("TALLY_PASSPHRASE_FILE"),
-                       "set TALLY_PASSPHRASE_FILE to a file that contains it", diag);
+    return new_key_encrypt(spec, getenv("TALLY_PASSPHRASE_FILE"),
+                           "set TALLY_PASSPHRASE_FILE to a file that contains it", diag);
 }
 
 static enum tally_err run(struct cli *cli)
@@ -280,8 +258,8 @@ static enum tally_err rewrite(struct cli *cli, const char *real, struct key_spec
     (void)snprintf(data, sizeof data, "%s", named);
     if (in_data) keyfile_node_derive(spec->name, spec->incarnation, spec->secret, &keys);
     if (!cli_flag(cli, "remove"))
-        err = encrypt_key(spec, cli_text(cli, "new-passphrase-file"),
-                          "use --new-passphrase-file", diag);
+        err = new_key_encrypt(spec, cli_text(cli, "new-passphrase-file"),
+                              "use --new-passphrase-file", diag);
     if (err == TALLY_OK)
         err = in_data ? replace_in_data(dirname(data), real, spec, &keys.log, diag)
                       : replace_file(real, spec, diag);

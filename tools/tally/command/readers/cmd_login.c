@@ -16,6 +16,7 @@
 #include "wire/http/client.h"
 #include "wire/http/saved_login.h"
 #include "wire/http/server_address.h"
+#include "wire/http/server_credential.h"
 
 enum { TYPED_SIZE = PASSPHRASE_SIZE_MAX + 1 };
 
@@ -31,7 +32,7 @@ static enum tally_err ask_status(struct cli *cli, const struct server_address *s
         .method = "GET",
         .url = region_printf(cli->region, "%s" SIGN_IN_STATUS_PATH, server->text),
         .headers = {&header, token == NULL ? 0 : 1},
-        .ca_file = text_or_null(getenv("TALLY_LOG_CA")),
+        .ca_file = server_authority(&server->url),
         .timeout_ms = options_timeout_ms(cli, CLUSTER_TIMEOUT_S),
         .ret_untrusted = &untrusted};
     struct tally_diag diag = {""};
@@ -103,7 +104,7 @@ static enum tally_err save(struct cli *cli, const struct server_address *server,
     if (!out_true_in(status, "admitted") || name == NULL || expires_ms <= 0)
         return cli_failf(cli, TALLY_E_ACCESS, "nothing was saved: %s",
                          refusal != NULL ? refusal : "the server does not accept the token");
-    err = saved_login_write(&server->url, token, &diag);
+    err = saved_login_write(&server->url, NULL, token, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     json_t *account = json_object_get(status, "account");
 
@@ -124,7 +125,7 @@ static enum tally_err save(struct cli *cli, const struct server_address *server,
 static enum tally_err forget(struct cli *cli, const struct server_address *server)
 {
     struct tally_diag diag = {""};
-    const enum tally_err err = saved_login_remove(&server->url, &diag);
+    const enum tally_err err = saved_login_remove(&server->url, NULL, &diag);
 
     if (err != TALLY_OK && err != TALLY_E_NOT_FOUND) return cli_fail(cli, err, &diag);
     if (cli->output->json)

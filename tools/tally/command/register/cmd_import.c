@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/os/saved_context.h"
 #include "cli/cli.h"
 
 static enum tally_err run(struct cli *cli)
@@ -25,6 +26,9 @@ static enum tally_err run(struct cli *cli)
     }
     words[count++] = "--";
     words[count] = cli->arguments[0];
+    /* The context also has settings that are no options. */
+    if (cli->saved != NULL && setenv("TALLY_CONTEXT", cli->saved->folder, 1) != 0)
+        return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     /* A wheel installs both programs in one folder, which need not be on PATH. */
     if (realpath("/proc/self/exe", self) != NULL) {
         memcpy(strrchr(self, '/'), "/tally-import", sizeof "/tally-import");

@@ -105,6 +105,7 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_console = {
     .name = "console",
+    .runs_long = true,
     .needs_nodes = true,
     CLI_OPTIONS(options),
     .summary = "serve a web console for the ledger",

@@ -190,6 +190,7 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_gateway = {
     .name = "gateway",
+    .runs_long = true,
     .needs_nodes = true,
     CLI_OPTIONS(options),
     .summary = "serve the ledger as a JSON API over HTTP",

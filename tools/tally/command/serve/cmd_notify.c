@@ -89,6 +89,7 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_notify = {
     .name = "notify",
+    .runs_long = true,
     .needs_nodes = true,
     CLI_OPTIONS(options),
     .summary = "send messages about requests, findings and deadlines to webhooks and commands",

@@ -64,6 +64,7 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_tiles = {
     .name = "tiles",
+    .runs_long = true,
     .needs_nodes = true,
     .arguments = "DIR",
     CLI_OPTIONS(options),

@@ -9,12 +9,15 @@
 #include "auditor/log/snapshot_manifest.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
+#include "base/os/saved_context.h"
+#include "base/os/setting.h"
 #include "base/text/text.h"
 #include "command/options.h"
 #include "command/sandbox/sandbox.h"
 #include "command/snapshot/server_state.h"
 #include "formats/event/member_line.h"
 #include "formats/receipt/trust_file.h"
+#include "program/allocated.h"
 #include "program/region.h"
 #include "submit/recovery_build.h"
 
@@ -51,6 +54,8 @@ static void forget_variables(void)
         (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(entry, "="), entry);
         if (!text_begins(name, "TALLY_") || unsetenv(name) != 0 || environ[i] == entry) i++;
     }
+    ALLOCATED(setenv("TALLY_CONTEXT", SAVED_CONTEXT_NONE, 1) == 0);
+    setting_use(NULL, NULL);
 }
 
 /* Only the drill may read from the node, because other users can reach a loopback address. */

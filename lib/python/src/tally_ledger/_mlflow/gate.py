@@ -16,7 +16,7 @@ from mlflow.prompt.constants import _PROMPT_SOURCE_PLACEHOLDERS
 from mlflow.protos.databricks_pb2 import PERMISSION_DENIED, TEMPORARILY_UNAVAILABLE
 
 from .._assessment import Assessment
-from .._calls import chars, digest, setting, text
+from .._calls import chars, digest, saved, text
 from .._cause import Cause
 from .._enforcement import Enforcement
 from .._folder import Files as Known
@@ -132,7 +132,7 @@ class Gate:
     def __init__(self, files: Files, memory: Memory) -> None:
         self._files, self._memory = files, memory
         self._enforcement = Enforcement(*cache_settings())
-        self._ledger: Ledger = connect(key=SharedKey(setting("TALLY_KEY")), timeout=TIMEOUT_S)
+        self._ledger: Ledger = connect(key=SharedKey(saved("TALLY_KEY")), timeout=TIMEOUT_S)
         self._failure = (0.0, TallyError(""))  # the end of the pause, and the cause
         self._weights: dict[str, bytes] = {}  # the digests that registrations lack, by root
         self._behaviours: dict[str, bytes] = {}  # the behaviour keys of files, by root
@@ -344,7 +344,7 @@ class Gate:
 
     def _demand_ledger(self) -> None:
         """No proof shows that a name is unregistered, but another ledger's claim must not count."""
-        ours = ledger_id(None)
+        ours = ledger_id(self._ledger._trust)
         theirs = self._ledger._ask(lambda s: digest(s.ledger_id), lib.tally_client_status)
         if ours not in (None, theirs):
             self._enforcement.note_other_ledger()
@@ -360,7 +360,7 @@ class Gate:
         event = ledger.draft("alias set", model=model, version=version, alias="tally.probe")
         # The rules apply every finding only in an environment, which need not be registered.
         event["alias_set"]["environment"] = "tally.probe"
-        batch = ledger._sign(event, trusted(setting("TALLY_TRUST")))
+        batch = ledger._sign(event, trusted(ledger._trust))
         rules = ledger._ask(
             _rules, lib.tally_client_ask, batch.events[0].data, batch.events[0].size
         )

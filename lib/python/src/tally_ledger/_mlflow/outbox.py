@@ -30,7 +30,7 @@ from sqlalchemy import delete, func, insert, select, update
 from sqlalchemy.schema import CreateTable
 
 from .._address import default_address
-from .._calls import setting
+from .._calls import saved, setting
 from .._effects import refusals
 from .._ledger import connect
 from .._recording import Attempts
@@ -84,7 +84,7 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
         if MLFLOW_ENABLE_WORKSPACES.get():
             raise MlflowException("tally: models in workspaces are not supported")
         for name in ("TALLY_KEY", "TALLY_CLUSTER", "TALLY_TRUST"):
-            if not (default_address() if name == "TALLY_CLUSTER" else setting(name)):
+            if not (default_address() if name == "TALLY_CLUSTER" else saved(name)):
                 raise MlflowException(f"tally: {name} is not set; see docs/guides/mlflow.md")
         environments()
         stages()
@@ -372,7 +372,7 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
 
     def _ledger(self, person: str | None) -> Ledger:
         """Connect with the server's key and, unless it has a delegation, with the user's key."""
-        keys: list[Any] = [SharedKey(setting("TALLY_KEY"))]
+        keys: list[Any] = [SharedKey(saved("TALLY_KEY"))]
         # A delegated event does not name the user, so the operator must opt in.
         if person and (setting("TALLY_DELEGATED") or "").lower() not in ("1", "true"):
             file = Path(setting("TALLY_USERS") or "", person)
@@ -402,7 +402,7 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
                 return _reported(change, ledger.record(event, record_denial=False))
             except ConflictError:
                 # Another process has sent the saved event, which then named its own job document.
-                if not is_job_key(setting("TALLY_KEY")):
+                if not is_job_key(saved("TALLY_KEY")):
                     raise
             except DeniedError as denial:
                 ended = {"subject_absent", "subject_ended"}.issuperset(denial.rules)
