@@ -7,6 +7,7 @@ Run cluster/verifier first. With a folder as its argument, the test saves screen
 import base64
 import contextlib
 import datetime
+import json
 import re
 import shutil
 import sys
@@ -19,6 +20,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "process"))
 from runner.downloads import fetch
 from runner.evidence import read_folder, write
 from runner.http_api import Client, serve, token
+from runner.rpc_route import server
 from runner.signed_logs import Logs, tree_root
 from runner.soft_passkey import SoftPasskey, sha256
 from runner.verifier_page import Inputs, Page, Shown, built, opened
@@ -317,8 +319,11 @@ def passkeys_and_readers(page: Page) -> None:
         good("tally", "reader", "issue", "auditor", "--access=full")
         good("tally", "reader", "restrict", "--key=keys/admin", "--cert=auditor.pem", *nodes)
         good("tally", "export", "--cert=auditor.pem", *nodes, log)
-        with serve("--cert=auditor.pem", *nodes, command="console") as address:
-            log.with_suffix(".zip").write_bytes(fetch(Client(address), "log")[1])
+        config = {"cluster": cluster.urls, "trust": str(trust), "reader_certificate": "auditor.pem"}
+        config |= {"state": "state", "listen": address, "access": {"tokens": "tokens"}}
+        Path("server.yaml").write_text(json.dumps(config))
+        with server("serve", "--config=server.yaml"):
+            log.with_suffix(".zip").write_bytes(fetch(Client(address, secret), "log")[1])
     files = check_equal(page, page.audit(trust, log), trust, log)
     check(check_equal(page, page.audit(trust, log.with_suffix(".zip")), trust, log) == files, "the console's zip")
     check(page.audit(*resigned(log, trust, "unchanged")).statement, "signing again is enough to spoil the log")

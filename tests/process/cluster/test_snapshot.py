@@ -86,7 +86,7 @@ reader_certificate: reader.pem
 state: state
 listen: 10.0.0.1:7700
 monitoring: 10.0.0.1:7790
-access: {{anonymous: full}}
+access: {{tokens: tokens, log_readers: true, document_readers: true}}
 notify: {{targets: [{{name: desk, types: [record], command: [/bin/sh, -c, "{deliver}"]}}]}}
 """)
     )

@@ -57,7 +57,8 @@ def running(*words):
         subprocess.Popen(["tally", *words], stdout=subprocess.PIPE, stderr=log) as process,
     ):
         try:
-            check(process.stdout.readline(), Path("server.log").read_text())
+            process.url = process.stdout.readline().decode().strip()
+            check(process.url, Path("server.log").read_text())
             yield process
         finally:
             process.terminate()
@@ -235,25 +236,25 @@ def explain_at_once(client, index):
 
 def the_parts_share_one_copy():
     shutil.copy("ledger.trust", "members.trust")
-    index, client = record("first"), Log(f"http://{HOST}:7700/")
+    index, client = record("first"), Log(f"http://{HOST}:7700/", token("copy", "full"))
     Path("tmp").mkdir()
     os.environ["TMPDIR"] = str(Path("tmp").resolve())
-    with running("console", f"--listen={HOST}:7700"):
-        check(len(explain_at_once(client, index)) == 1, "the console does not have one temporary copy")
+    with running("console", f"--listen={HOST}:7700") as console:
+        check(len(explain_at_once(Log(console.url), index)) == 1, "the console does not have one temporary copy")
     check(not list(Path("tmp").glob("tally-mirror.*")), "the temporary copy outlives the console")
     shutil.rmtree("state")
-    with serving("access: {anonymous: full}\ntiles: {enabled: false}\n"):
+    with serving("access: {tokens: tokens}\ntiles: {enabled: false}\n"):
         wait_for_readiness(200, "ready")
         check(Path("state/log/latest").exists(), "the server is ready without a copy")
         check(not explain_at_once(client, index), "the server has a second copy")
-    Path("server.yaml").write_text(LEDGER + LISTENERS + "access: {anonymous: full}\ntiles: {public: true}\n")
+    Path("server.yaml").write_text(LEDGER + LISTENERS + "access: {tokens: tokens}\ntiles: {public: true}\n")
     refused = run("tally", "serve", "--config=server.yaml")
     check(refused.status == INVALID and not refused.out, f"a restricted copy was served: {refused.text}")
 
 
 def the_copy_follows_clients_and_the_trust_file():
     """With this interval, only requests start rounds."""
-    client, members = Log(f"http://{HOST}:7700/"), Path("ledger.trust").read_text()
+    client, members = Log(f"http://{HOST}:7700/", token("tiles", "full")), Path("ledger.trust").read_text()
     witness = MockWitness(".", "auditor")
 
     def grow(model):
@@ -265,7 +266,7 @@ def the_copy_follows_clients_and_the_trust_file():
         path = "status?environment=production&root=" + "0" * 64
         return until(lambda: (got := client.get(path)).status == http.HTTPStatus.OK and got.body, path)
 
-    with serving("access: {anonymous: full}\ntiles: {interval: 1h}\n"):
+    with serving("access: {tokens: tokens}\ntiles: {interval: 1h}\n"):
         wait_for_readiness(200, "ready")
         grow("second")
         check(client.get("tile/0/000").status == http.HTTPStatus.NOT_FOUND, "a tile that nobody has")

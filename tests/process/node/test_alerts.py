@@ -41,7 +41,7 @@ state: state
 listen: {NET}.8:7700
 tls: {{certificate: https.crt, key: https.key}}
 monitoring: {NET}.8:7790
-access: {{tokens: tokens, anonymous: full}}
+access: {{tokens: tokens}}
 tiles: {{interval: 100ms, resubmit: 1s}}
 notify: {{targets: [{{name: chat, command: [/bin/true]}}]}}
 """
@@ -174,6 +174,8 @@ def set_up(system: System) -> None:
          f"--log-url=https://{NET}.8:7700")  # fmt: skip
     tally("reader issue server --access=full")
     tally("gateway token --tokens=tokens --name=lasting --access=gate --expires=400d")
+    Path("log.token").touch(0o600)
+    Path("log.token").write_text(good(*"tally gateway token --tokens=tokens --name=witness --access=full".split()).out)
     https_certificate(365)
     Path("server.yaml").write_text(SERVER)
     record("first")
@@ -185,6 +187,7 @@ def set_up(system: System) -> None:
         f"tally witness run --from-log=https://{NET}.8:7700 --listen={NET}.9:7901 "
         f"--monitoring={NET}.9:7790 --interval=100ms witness",
         SSL_CERT_FILE="https.ca",
+        TALLY_LOG_TOKEN_FILE="log.token",
     )
 
 

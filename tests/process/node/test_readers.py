@@ -169,12 +169,12 @@ def commands_of_a_gate(machines):
         refused(machines, f"TALLY_CERT= {command}", "requires a reader certificate")
 
 
-def every_query_blames_the_server(address):
+def every_query_blames_the_server(address, base):
     """The nodes refuse the console, which is not the fault of a page's request."""
 
     def get(path):
         connection = http.client.HTTPConnection(address, timeout=60)
-        connection.request("GET", "/api/" + path)
+        connection.request("GET", base + "/api/" + path)
         response = connection.getresponse()
         return response.status, json.loads(response.read())
 
@@ -202,7 +202,7 @@ def a_server_renews_its_certificate(machines):
 
     def get(path):
         connection = http.client.HTTPConnection(address, timeout=60)
-        connection.request("GET", path)
+        connection.request("GET", base + path)
         return connection.getresponse()
 
     def statuses():
@@ -221,7 +221,8 @@ def a_server_renews_its_certificate(machines):
 
     with subprocess.Popen(words, cwd=machines.path("n1"), env=machines.environment, stdout=subprocess.PIPE) as console:
         try:
-            check(console.stdout.readline(), "the console did not start")
+            base = console.stdout.readline().decode().partition(address)[2].rstrip("/\n")
+            check(base, "the console did not start")
             check(statuses() == [200] * 3, "the first certificate is refused")
             until(copy_follows, "the server has a copy of the log")
             machines.type("n1", "echo damaged >console.pem")
@@ -230,7 +231,7 @@ def a_server_renews_its_certificate(machines):
             machines.type("n1", "cp serving.pem console.pem")
             check(statuses() == [502] * 3, f"the previous certificate is in use: {statuses()}")
             check(not any(copy_follows() for _ in range(3)), "the copy uses the previous certificate")
-            every_query_blames_the_server(address)
+            every_query_blames_the_server(address, base)
             machines.type("n1", "cp server.pem console.pem")
             check(statuses() == [200] * 3, "the renewed certificate is not in use")
 

@@ -31,6 +31,7 @@ struct caller {
     /* These describe a credential that gives no access now. */
     const char *refusal; /* the cause and the remedy, which outlive the request; or NULL */
     bool undecided;      /* it may be valid, but the server cannot tell: status 503 */
+    bool nodes_refuse;   /* it cannot tell because the nodes refuse it: status 502 */
     bool may_stop;       /* the caller may still submit a signed stop */
     char detail[CALLER_DETAIL_SIZE]; /* more about the refusal, for the log alone; or empty */
 };
@@ -38,6 +39,7 @@ struct caller {
 /* Returns the HTTP status of a caller's refusal. */
 static inline unsigned caller_refusal_status(const struct caller *caller)
 {
+    if (caller->nodes_refuse) return 502;
     return caller->undecided ? 503 : 401;
 }
 

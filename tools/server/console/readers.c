@@ -293,7 +293,8 @@ struct http_response console_readers_refuse(struct console_readers *readers,
     if (readers == NULL)
         return http_response_text(
             403, "The console needs full access, and this server accepts no access links. Its "
-                 "operator can allow them with the key 'links_by'.\n");
+                 "operator can allow them with the key 'links_by'. With a reader certificate, "
+                 "you can run 'tally console' on your own machine.\n");
     const enum tally_err err = check_cookie(readers, request, &link);
 
     return explain_refusal(readers, err, &link, strcmp(request->path, "/") == 0);

@@ -11,6 +11,7 @@
 #include "http_server/bearer.h"
 #include "server/console/readers.h"
 #include "server/serve/access_watch.h"
+#include "server/serve/anonymous.h"
 #include "server/serve/log_readers.h"
 #include "server/sign_in/sign_in.h"
 
@@ -143,6 +144,7 @@ static struct caller identify(const struct server *server, const struct http_req
     struct caller caller = judged(server, caller_by_credentials(server, request), final);
     struct caller session;
 
+    anonymous_limit(server->anonymous, request, final, &caller);
     if (caller.access < ACCESS_FULL && sign_in_by_session(server->sign_in, request, &session))
         caller = better_of(caller, judged(server, session, final));
     if (server->settings->console && caller.access < ACCESS_FULL && server->readers != NULL) {

@@ -27,6 +27,7 @@ struct server {
     struct http_secrets *plain_tokens;
     struct console_readers *readers; /* of access links */
     struct access_watch *watch;      /* NULL if no credential can be a person's */
+    struct anonymous *anonymous;     /* NULL if a restriction takes nothing from such callers */
     struct api *api;                 /* for the console, the gateway and documents */
     struct user_key key;             /* of a sidecar */
     struct mirror *mirror;           /* NULL unless the settings have its directory */

@@ -34,6 +34,7 @@
 #include "server/console/queries.h"
 #include "server/console/readers.h"
 #include "server/serve/access_watch.h"
+#include "server/serve/anonymous.h"
 #include "server/serve/callers.h"
 #include "server/serve/log_readers.h"
 #include "server/serve/readiness.h"
@@ -218,6 +219,7 @@ static bool screen(void *context, struct http_request *request,
 {
     const struct server *server = context;
 
+    anonymous_take_secret(server->anonymous, request);
     const enum part part = part_of(server, request->path);
 
     if (sign_in_hold(server->sign_in, request, ret_response)) return true;
@@ -458,7 +460,7 @@ static void announce(const struct server *server, const char *url, char to[URL_S
             start = "http://localhost:";
             url += strlen(local[i]);
         }
-    (void)snprintf(to, URL_SIZE, "%s%s", start, url);
+    (void)snprintf(to, URL_SIZE, "%s%s%s", start, url, anonymous_secret(server->anonymous));
     (void)fprintf(out, "%s\n", to);
     (void)fflush(out);
 }
@@ -507,6 +509,7 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
         return err;
     }
     if (server.api != NULL) server.api->server = listener;
+    if (listener != NULL) server.anonymous = anonymous_start(&server);
     if (server.mirror != NULL) follow_nodes(&server);
     if (listener != NULL && settings->access.log_readers)
         server.log_readers = log_readers_start(output, settings, http_server_url(listener));

@@ -30,11 +30,12 @@ struct access_settings {
     const struct sign_in_settings *oidc;
 
     enum access proxy;              /* of a request with only the proxy's secret */
-    enum access anonymous;          /* of a request without credentials */
+    enum access anonymous;          /* of a request without credentials; see anonymous.h */
     char default_scope[SCOPE_SIZE]; /* of callers without one, other than keys; or empty */
     bool log_readers;               /* reader certificates open the log and /v1/rpc, */
     bool document_readers;          /* and also the documents */
     bool ignores_tokens;            /* a proxy may use the header Authorization as it likes */
+    bool secret_path;               /* a printed secret lifts the limits of anonymous.h */
 };
 
 /* The server's copy of the log, which all parts share. */

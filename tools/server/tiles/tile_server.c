@@ -63,6 +63,14 @@ static bool has_marker(const struct tiles_site *site, char ret_path[DISK_PATH_MA
     return access(ret_path, F_OK) == 0;
 }
 
+bool tiles_were_open(struct tile_folder *folder)
+{
+    char path[DISK_PATH_MAX];
+
+    return tile_folder_size(folder, TILE_LATEST) > 0 &&
+           !has_marker(&(struct tiles_site){.folder = folder}, path);
+}
+
 static enum tally_err note_restriction(const struct tiles_site *site, bool restricted,
                                        struct tally_diag *diag)
 {

@@ -34,6 +34,8 @@ struct follower_hooks tile_server_hooks(struct tile_server *server);
 /* Returns the hooks for a copy that is not served now, but may be after a restart. They only
  * record whether the nodes restrict readers. */
 struct follower_hooks tiles_follow_unserved(struct tile_folder *folder);
+/* Returns whether the nodes let anyone read when such hooks last updated this copy. */
+bool tiles_were_open(struct tile_folder *folder);
 /* Starts the threads. */
 void tile_server_start(struct tile_server *server, struct follower *follower);
 /* Closes a server that has not been started. NULL is accepted. */

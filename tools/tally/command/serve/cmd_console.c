@@ -64,6 +64,8 @@ static enum tally_err run(struct cli *cli)
     settings.access.anonymous = settings.access.links_by == NULL ? ACCESS_FULL : ACCESS_NONE;
     settings.access.proxy = settings.access.anonymous;
     settings.access.ignores_tokens = true;
+    settings.access.secret_path =
+        cli_flag(cli, "cert") && !cli_any(cli, "links-by", "proxy-secret-file");
     const enum tally_err err = check_options(cli, &settings);
 
     return err == TALLY_OK ? server_run(cli->output, &settings) : err;
@@ -78,7 +80,7 @@ static const struct cli_option options[] = {
     OPTION_TEXT("tls-key", "FILE", "private key of the certificate, in PEM format"),
     OPTION_TEXT("links-by", "FILE[,FILE]",
                 "require an access link signed by one of these public keys, such as alice.pub "
-                "(default: anyone who can connect has access)"),
+                "(default: anyone who can connect may read an open ledger)"),
     OPTION_TEXT("documents", "DIR",
                 "show the model cards, reports, comments and names in this document store to "
                 "every reader of the console (default: none); serving other machines then "
@@ -111,7 +113,9 @@ const struct cli_command command_console = {
     .description =
         "Prints the URL of the console and serves it until you press Ctrl-C. The console shows "
         "pending requests, live deployments and the history of each model. The browser "
-        "verifies the receipts of the displayed records against the trust file.\n\n"
+        "verifies the receipts of the displayed records against the trust file. With a reader "
+        "certificate, the URL contains a secret, without which the console shows nothing of a "
+        "restricted ledger.\n\n"
         "People can approve, reject, quarantine and revoke with their passkeys. The console "
         "holds no signing key, and only forwards the events that they sign. With --read-only, "
         "or without a trust file, it forwards nothing.\n\n"

@@ -148,7 +148,7 @@ static const struct cli_option options[] = {
     OPTION_TEXT(
         "anonymous", "gate|full",
         "access level of a request without credentials (default: none); full requires a "
-        "loopback address"),
+        "loopback address. On a restricted ledger, such a request can only check"),
     OPTION_TEXT("documents", "DIR", "serve the documents of this store (default: none)"),
     OPTION_FLAG("enrolled-keys",
                 "let every person or service with an enrolled key use the documents without a "
