@@ -53,7 +53,7 @@ def write_folder(url):
     file = pathlib.Path("etc/server.yaml")
     targets = pathlib.Path("notify.yaml").read_text().partition("targets:")[2]
     targets = targets.replace("events:", "types: [record], events:")
-    file.write_text(file.read_text().replace("anonymous: full", "") + "notify:\n  targets:" + targets)
+    file.write_text(file.read_text().replace("scope: none", "scope: all") + "notify:\n  targets:" + targets)
     pathlib.Path("etc/state").mkdir()
 
 

@@ -12,7 +12,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from machines import Machines
 from support import check, until
 
-SETUP = "tally setup --name=acme --policy=none --people=alice:admin"
+SETUP = "tally setup --open-reading --name=acme --policy=none --people=alice:admin"
 SITES = "berlin", "paris", "oslo", "oslo"
 INVALID, UNSIGNED, CONFLICT = 1, 25, 13
 

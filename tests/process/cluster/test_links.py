@@ -39,7 +39,7 @@ def set_up(machines, sites, listening=(1,)):
         text += f"watch: {machines.net}.{number}:7600\nleader_priority: {100 if number == 1 else 50}\n"
         path.write_text(text, encoding="utf-8")
     lines = " ".join(f"LINE{number}" for number in range(1, len(sites) + 1))
-    machines.type("n1", f"tally setup --name=acme --policy=none --people=alice:admin {lines}")
+    machines.type("n1", f"tally setup --open-reading --name=acme --policy=none --people=alice:admin {lines}")
     for number in range(2, len(sites) + 1):
         machines.type("n1", f"cp ledger.genesis ../n{number}")
     machines.environment["TALLY_CLUSTER"] = f"tls+tcp://{machines.net}.1:7500"

@@ -36,7 +36,7 @@ def reaches_n2(machines: Machines, url: str) -> bool | None:
 def main() -> None:
     with Machines() as machines:
         lines = f"{line(machines, 1)} {line(machines, 2)}"
-        machines.type("n1", f"tally setup --name=acme --policy=none --people=alice:admin {lines}")
+        machines.type("n1", f"tally setup --open-reading --name=acme --policy=none --people=alice:admin {lines}")
         start(machines, "n1")
         start(machines, "n2")
         machines.environment["TALLY_CLUSTER"] = machines.here("tls+tcp://10.0.0.1:7500,tls+tcp://10.0.1.1:7500")

@@ -89,6 +89,7 @@ def refusals_leave_nothing() -> None:
     refused(INVALID, "also a root key", root_keys="../r1.pub,../alice.pub")
     refused(NOT_FOUND, "r9.pub", root_keys="../r1.pub,../r9.pub")
     refused(INVALID, "feature level 5", feature_level="4")
+    refused(INVALID, "cannot be used with --production", flags="--production --open-reading")
     refused(INVALID, "not the URL", server="nonsense")
     refused(INVALID, "'boss'", people="../alice.pub:boss")
     words = "setup --production --name=a --people=carol:admin --root-keys=../r1.pub,../r2.pub --root-threshold=2 LINE"
@@ -98,7 +99,7 @@ def refusals_leave_nothing() -> None:
 
 def plain_setup_names_its_defaults() -> None:
     said = setup(0, "", root_keys="", root_threshold="")
-    for text in "--production", "not encrypted", "one root key", "anyone who reaches", "never expire":
+    for text in "--production", "not encrypted", "one root key", "no access log":
         check(text in said, said)
     check("access_log" not in Path("server/server.yaml").read_text(), "a default has changed")
 
@@ -118,7 +119,7 @@ def only_the_same_draft_continues() -> None:
     sign_draft("r2")
     refused(CONFLICT, "other options", root_threshold="3")
     refused(CONFLICT, "other options", people="../alice.pub:admin+author,../bob.pub:admin")
-    refused(CONFLICT, "other options", flags="")
+    refused(CONFLICT, "other options", flags="--open-reading")
     Path("readers").rename("moved")
     refused(NOT_FOUND, "put it back")
     Path("moved").rename("readers")
@@ -142,7 +143,7 @@ def server_is_closed() -> None:
 
 
 def later_tokens_expire() -> None:
-    tally(f"serve init --production --server={URL} --out=replica")
+    tally(f"serve init --server={URL} --out=replica")
     for path in Path("server/tokens"), Path("replica/tokens"):
         issue = f"gateway token --tokens={path} --access=gate"
         for options, days in ("--name=usual", 365), ("--name=brief --expires=2d", 2):

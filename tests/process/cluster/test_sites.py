@@ -68,7 +68,7 @@ def warns_of_an_ignored_priority(level, priority, warnings):
         prepare(machines, 1, "berlin")
         with Path(machines.path("n1", "n1.yaml")).open("a", encoding="utf-8") as file:
             file.write(f"leader_priority: {priority}\n")
-        machines.type("n1", f"tally setup --name=acme --policy=none --people=alice:admin --feature-level={level} LINE1")
+        machines.type("n1", f"tally setup --open-reading --name=acme --policy=none --people=alice:admin --feature-level={level} LINE1")
         start(machines, 1)
         machines.type("n1", "tally cluster status")
         log = Path(machines.path("n1", "log")).read_text(encoding="utf-8")
@@ -78,7 +78,7 @@ def warns_of_an_ignored_priority(level, priority, warnings):
 def main():
     for level, priority, warnings in (5, 100, 1), (5, 0, 1), (5, 50, 0), (6, 100, 0):
         warns_of_an_ignored_priority(level, priority, warnings)
-    setup = "setup --name=acme --policy=none --people=alice:admin"
+    setup = "setup --open-reading --name=acme --policy=none --people=alice:admin"
     with Machines() as machines:
         for number, site in enumerate(("berlin", "berlin", "paris", "oslo", None, None), 1):
             prepare(machines, number, site)

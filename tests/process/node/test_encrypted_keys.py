@@ -101,7 +101,7 @@ def creation() -> None:
     line = good(*setup(1, OPTION)).out.strip()
     check(encrypted("n1.key"), "setup wrote a plain key")
     check("\npassphrase_file: " in good("tallyd", "config", "--config=n1.yaml").out, "the path is not shown")
-    good("tally", "setup", "--name=acme", "--policy=none", "--people=admin:admin", line)
+    good("tally", "setup", "--open-reading", "--name=acme", "--policy=none", "--people=admin:admin", line)
     os.environ.update(TALLY_TRUST="ledger.trust", TALLY_CLUSTER=f"tls+tcp://{NET}.1:7500")
     mount_secret("..2")
 

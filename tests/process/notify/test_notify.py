@@ -513,7 +513,7 @@ def recovery(machines):
         return [m["data"]["record"]["subject"].split("/")[1] for m in lines(name + ".out")]
 
     machines.type("n1", "tallyd setup --name=n1 --site=a --address=10.0.0.1")
-    machines.type("n9", "tally setup --name=acme --people=alice:admin+author+deployer,bob:admin LINE1")
+    machines.type("n9", "tally setup --open-reading --name=acme --people=alice:admin+author+deployer,bob:admin LINE1")
     machines.type("n9", "scp ledger.genesis 10.0.0.1:")
     machines.type("n1", "tallyd run --config=n1.yaml")
     machines.type("n9", "tally cluster status")

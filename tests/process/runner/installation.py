@@ -188,7 +188,7 @@ class Installation:
     def issue_token(self, machine: str) -> None:
         """Give a machine a new token."""
         self.tokens[machine] = "token-" + secrets.token_hex(4)
-        options = f"--name={self.tokens[machine]} --access={self.TOKENS[machine]}"
+        options = f"--name={self.tokens[machine]} --access={self.TOKENS[machine]} --scope=all"
         install(f"{machine}/token", f"{self.url} " + tally(f"gateway token --tokens=server/tokens {options}").out)
 
     def visitor(self, token: str = "") -> Log:

@@ -70,7 +70,8 @@ class Ledger:
         self.machines, self.models = machines, 0
         flags = " ".join(options)
         machines.type("n1", f"tallyd setup --name=n1 --site=a --address=10.0.0.1 {flags}")
-        machines.type("n1", f"tally setup --name=acme --people=alice:admin+author,bob:admin {flags} LINE1")
+        reading = flags or "--open-reading"
+        machines.type("n1", f"tally setup --name=acme --people=alice:admin+author,bob:admin {reading} LINE1")
         os.chdir(machines.path("n1"))
 
     def start(self, node="n1"):

@@ -126,8 +126,11 @@ START_TEST(older_level)
     struct store *store = NULL;
     uint32_t level = 0;
 
-    ck_assert_msg(setup("--feature-level=1 --policy=none --name=acme --people=a:admin,b:") == 0,
-                  "%s", cli_run_err);
+    ck_assert_msg(
+        setup(
+            "--feature-level=1 --open-reading --policy=none --name=acme --people=a:admin,b:") ==
+            0,
+        "%s", cli_run_err);
     ck_assert_int_eq(store_mem_open(&store), TALLY_OK);
     ck_assert_int_eq(ledger_create(store, cli_run_read("ledger.genesis"), NULL), TALLY_OK);
     ck_assert_int_eq(ledger_read_level(store, &level, NULL), TALLY_OK);
@@ -145,7 +148,8 @@ START_TEST(variant_for_the_level)
     char options[128];
 
     (void)snprintf(options, sizeof options,
-                   "--feature-level=%d --name=acme --people=a:admin,b:admin", _i);
+                   "--feature-level=%d --open-reading --name=acme --people=a:admin,b:admin",
+                   _i);
     ck_assert_msg(setup(options) == 0, "%s", cli_run_err);
     ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
     ck_assert_int_eq(genesis_decode(cli_run_read("ledger.genesis"), arena, &genesis, NULL),
@@ -163,14 +167,16 @@ START_TEST(policy_above_the_level)
                        "name: p\nroles: [admin]\nrules:\n"
                        "  - {id: 1100, permit: all}\n"
                        "  - {id: 1101, require: expires, clauses: [{valid_for: 1d}]}\n");
-    ck_assert_int_eq(setup("--feature-level=3 --policy=p.yaml --name=acme --people=a:admin"),
-                     TALLY_E_INVALID);
+    ck_assert_int_eq(
+        setup("--feature-level=3 --open-reading --policy=p.yaml --name=acme --people=a:admin"),
+        TALLY_E_INVALID);
     ck_assert_ptr_nonnull(
         strstr(cli_run_err,
                "requires feature level 4, but the ledger starts at level 3; raise the level"));
     ck_assert(!cli_run_exists("ledger.genesis") && !cli_run_exists("a"));
-    ck_assert_int_eq(setup("--feature-level=4 --policy=p.yaml --name=acme --people=a:admin"),
-                     0);
+    ck_assert_int_eq(
+        setup("--feature-level=4 --open-reading --policy=p.yaml --name=acme --people=a:admin"),
+        0);
 }
 END_TEST
 
@@ -217,6 +223,10 @@ static const struct {
      "cannot read a PEM certificate from gone", TALLY_E_INVALID},
     {"--name=acme --people=alice:admin,bob:admin --tls-cert=gone", "require --server",
      TALLY_E_INVALID},
+    {"--name=acme --people=alice:admin,bob:admin --feature-level=4",
+     "cannot record who may read", TALLY_E_INVALID},
+    {"--name=acme --people=alice:admin,bob:admin --open-reading --restrict-reading",
+     "cannot be used with --restrict-reading", TALLY_E_INVALID},
     {"--name=acme --people=alice:admin,server:admin --server=https://t.example/",
      "server already exists", TALLY_E_CONFLICT},
 };
@@ -239,7 +249,7 @@ static bool has(const char *path, const char *text)
 START_TEST(with_a_server)
 {
     ck_assert_msg(setup("--name=acme --people=alice:admin,bob:admin,carol:author "
-                        "--restrict-reading --server=https://t.example:7700/") == 0,
+                        "--server=https://t.example:7700/") == 0,
                   "%s", cli_run_err);
     ck_assert_ptr_nonnull(strstr(cli_run_out, "Save an HTTPS certificate for t.example as"));
     ck_assert_ptr_null(strstr(cli_run_out, "readers.ca"));
@@ -254,8 +264,30 @@ START_TEST(with_a_server)
     ck_assert_int_eq(cli_run("%s", init), TALLY_E_CONFLICT);
     ck_assert_int_eq(cli_run("%s --out=trial --authority=gone", init), TALLY_E_NOT_FOUND);
     ck_assert_msg(cli_run("%s --out=trial", init) == 0, "%s", cli_run_err);
-    ck_assert(cli_run_exists("trial/reader.pem"));
+    ck_assert(cli_run_exists("trial/reader.pem") && !has("trial/server.yaml", "anonymous"));
+    ck_assert(has("trial/server.yaml", "default_scope: none") && has("trial/tokens", "365d"));
     ck_assert_msg(cli_run("serve --config=trial/server.yaml --check") == 0, "%s", cli_run_err);
+}
+END_TEST
+
+START_TEST(a_port_without_tls_needs_open_reading)
+{
+    char *scheme = strstr(lines[1], "tls+tcp://10.0.0.1:7500");
+
+    memmove(scheme, scheme + strlen("tls+"), strlen(scheme + strlen("tls+")) + 1);
+    ck_assert_int_eq(setup("--name=acme --people=a:admin,b:admin"), TALLY_E_INVALID);
+    ck_assert_msg(strstr(cli_run_err, "n2 serves clients without TLS") != NULL, "%s",
+                  cli_run_err);
+    ck_assert_int_eq(setup("--name=acme --people=a:admin,b:admin --open-reading"), 0);
+    ck_assert(!cli_run_exists("readers") && !cli_run_exists("a.pem"));
+}
+END_TEST
+
+START_TEST(an_unrecorded_restriction_is_not_claimed)
+{
+    ck_assert_int_eq(
+        setup("--name=acme --people=a:admin,b:admin --feature-level=4 --restrict-reading"), 0);
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "anyone can read from a node that"));
 }
 END_TEST
 
@@ -280,6 +312,8 @@ static Suite *make_suite(void)
     tcase_add_test(all, policy_above_the_level);
     tcase_add_test(all, json);
     tcase_add_test(all, with_a_server);
+    tcase_add_test(all, a_port_without_tls_needs_open_reading);
+    tcase_add_test(all, an_unrecorded_restriction_is_not_claimed);
     tcase_add_loop_test(all, nothing_is_left, 0, (int)(sizeof wrong / sizeof wrong[0]));
     suite_add_tcase(suite, all);
     return suite;

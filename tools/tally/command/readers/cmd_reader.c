@@ -602,7 +602,7 @@ const struct cli_command command_reader_init = {
     .description =
         "Creates a directory with the authority's key, its certificate readers.ca and its "
         "revocation list readers.crl. 'tally reader restrict' then restricts the ledger to the "
-        "authority's readers. 'tally setup --restrict-reading' does both for a new ledger.",
+        "authority's readers. 'tally setup' does both for a new ledger.",
     .examples = "tally reader init",
     CLI_EXITS(init_exits),
     .run = run_init,

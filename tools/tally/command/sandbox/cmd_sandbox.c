@@ -343,11 +343,14 @@ static enum tally_err set_up_ledger(const struct sandbox *sandbox)
     char line[LINE_SIZE];
     struct text text = text_begin(line, sizeof line);
 
-    text_put(&text, "setup --name=sandbox --policy=policy.yaml --people=");
+    text_put(&text, "setup --open-reading --name=sandbox --policy=policy.yaml --people=");
     for (size_t i = 0; i < COUNT(people); i++)
         text_put(&text, "%s%s:%s+%s", i == 0 ? "" : ",", people[i].name, people[i].roles[0],
                  people[i].roles[1]);
     text_put(&text, " %s", sandbox->member_line);
+    /* This step and the later ones neither write nor use a context of the caller. */
+    if (setenv("TALLY_CONTEXT", "none", 1) != 0)
+        return cli_fail(sandbox->cli, TALLY_E_NO_MEMORY, NULL);
     return sandbox_node_run(sandbox, sandbox->tally, line);
 }
 

@@ -174,6 +174,8 @@ const struct cli_command command_genesis_new = {
                    "Instead of 'members', the file may have 'nodes', a list of the lines that "
                    "'tallyd setup' printed. Create member keys with 'tallyd keygen' and all "
                    "other keys with 'tally keygen'. Paths are relative to the YAML file.\n\n"
+                   "Unlike 'tally setup', this command issues no reader certificates, so "
+                   "anyone can read the ledger until 'tally reader restrict'.\n\n"
                    "docs/reference/configuration.md describes every key of the file.",
     .examples = "tally genesis new --config=genesis.yaml --stolen-keys=1 --out=genesis",
     CLI_EXITS(new_exits),

@@ -170,12 +170,12 @@ static enum tally_err put_access(const struct server_files *files, const struct 
     struct vkey vkey;
 
     text_put(yaml, "\naccess:\n  # `tally gateway token` adds the tokens of programs.\n"
-                   "  tokens: tokens\n");
-    if (files->production)
-        text_put(yaml, "  # A token or link reads documents only if it has a --scope.\n"
-                       "  default_scope: none\n");
-    else if (!url->tls)
-        text_put(yaml, "  # Every user of this machine may read.\n  anonymous: full\n");
+                   "  tokens: tokens\n"
+                   "  # A token or link reads documents only if it has a --scope.\n"
+                   "  default_scope: none\n");
+    if (files->is_open && !url->tls)
+        text_put(yaml, "  # The records need no credential while the nodes let anyone read "
+                       "them.\n  anonymous: full\n");
     if (files->authority != NULL)
         text_put(
             yaml,
@@ -215,8 +215,7 @@ static enum tally_err fill(const struct server_files *files, struct text *yaml,
     text_put(yaml, "# notify: {targets: [...]}     see docs/guides/notify.md\n");
     if (err == TALLY_OK) err = put(files, "ledger.trust", files->trust, diag);
     if (err == TALLY_OK)
-        err = put(files, "tokens",
-                  text_bytes(files->production ? TOKENS_LIFETIME " 365d\n" : ""), diag);
+        err = put(files, "tokens", text_bytes(TOKENS_LIFETIME " 365d\n"), diag);
     if (err == TALLY_OK && files->certificate != NULL)
         err = copy(files, files->certificate, "https.crt", diag);
     if (err == TALLY_OK && files->key != NULL) err = copy(files, files->key, "https.key", diag);
@@ -240,6 +239,18 @@ enum tally_err server_files_write(const struct server_files *files, struct tally
 
 /* ---- the next steps ---- */
 
+static void print_ways_in(const struct server_files *files, struct output *output)
+{
+    out_line(output, NULL, "A program needs a reader certificate or a token:");
+    out_line(output, NULL,
+             "    tally gateway token --tokens=%s/tokens --name=NAME --access=full --scope=all",
+             files->folder);
+    out_line(
+        output, NULL,
+        "A browser needs an access link, which requires an https URL, or its own console:");
+    out_line(output, NULL, "    tally console --listen=127.0.0.1:0");
+}
+
 void server_files_print_steps(const struct server_files *files, struct output *output)
 {
     struct http_url url;
@@ -250,17 +261,10 @@ void server_files_print_steps(const struct server_files *files, struct output *o
             output, NULL,
             "Save an HTTPS certificate for %s as %s/https.crt, and its key as %s/https.key.",
             url.host, files->folder, files->folder);
-    if (!url.tls && files->authority != NULL && !files->production) {
-        (void)fputs("The nodes restrict reading, but this server lets every user of its "
-                    "machine read.\n",
-                    output->out);
-        out_line(output, NULL,
-                 "To prevent that, delete the line 'anonymous' from %s/server.yaml.",
-                 files->folder);
-    }
     if (http_host_is_loopback(url.host)) {
         out_line(output, NULL, "Start the server:");
         out_line(output, NULL, "    tally serve --config=%s/server.yaml", files->folder);
+        if (!url.tls && !files->is_open) print_ways_in(files, output);
         return;
     }
     const bool six = strchr(url.host, ':') != NULL;
@@ -349,10 +353,7 @@ static const struct cli_option options[] = {
     OPTION_TEXT("authority", "DIR",
                 "certificate authority that issues the server's reader certificate "
                 "(default: " READER_FOLDER ", if it exists)"),
-    OPTION_FLAG(
-        "production",
-        "turn on the access log and monitoring, admit no anonymous caller, "
-        "let tokens expire after 365 days, and give tokens and links the default scope 'none'"),
+    OPTION_FLAG("production", "turn on the access log and monitoring"),
     OPTION_TEXT("out", "DIR", "the folder to create (default: " SERVER_FOLDER ")"),
     CLI_JSON,
 };
@@ -370,7 +371,9 @@ const struct cli_command command_serve_init = {
         "Creates a folder with the configuration server.yaml and the files that it names, and "
         "prints the commands that start the server. The command contacts no node. 'tally setup "
         "--server' does the same for a new ledger.\n\nThe server listens on the port of its "
-        "URL. Obtain its HTTPS certificate from an authority that your browsers trust.",
+        "URL. Obtain its HTTPS certificate from an authority that your browsers trust. It "
+        "admits no anonymous caller, its tokens expire after 365 days, and tokens and links "
+        "read documents only if they have a scope.",
     .examples = "tally serve init --server=https://tally.acme.example/ --tls-cert=https.crt "
                 "--tls-key=https.key --links-by=alice.pub,bob.pub",
     CLI_EXITS(exits),

@@ -56,7 +56,7 @@ struct setup {
     struct server_files server; /* its URL is NULL without --server */
     char cluster[LIMIT_VOTERS * (LIMIT_URL_SIZE + 1)]; /* the nodes' URLs, with commas */
     char admins[PEOPLE_MAX * (SETUP_WORD_SIZE + 8)]; /* the paths of their keys, with commas */
-    struct issuer_files authority; /* of the readers; empty without --restrict-reading */
+    struct issuer_files authority; /* of the readers; empty with --open-reading */
     struct genesis genesis;
     struct bytes file;
     struct genesis_trust trust;
@@ -65,7 +65,13 @@ struct setup {
 
 static bool is_restricted(const struct setup *setup)
 {
-    return cli_any(setup->cli, "restrict-reading", "production");
+    return !cli_flag(setup->cli, "open-reading");
+}
+
+static bool records_readers(struct cli *cli)
+{
+    return level_has((uint32_t)cli_number(cli, "feature-level", LEVEL_NEWEST),
+                     FEATURE_RECORDED_READERS);
 }
 
 /* ---- the result and the next steps ----------------------------------------------------- */
@@ -107,8 +113,7 @@ static void print_starts(const struct setup *setup)
     const struct ledger_config *config = &setup->genesis.config;
     struct cli *cli = setup->cli;
     const bool restricted = is_restricted(setup);
-    const bool recorded = level_has((uint32_t)cli_number(cli, "feature-level", LEVEL_NEWEST),
-                                    FEATURE_RECORDED_READERS);
+    const bool recorded = records_readers(cli);
     char path[LIMIT_NAME_SIZE + 8];
 
     cli_printf(
@@ -140,9 +145,10 @@ static void print_left_open(const struct setup *setup)
         cli_line(cli, "", "one root key alone controls the ledger");
     if (!is_restricted(setup))
         cli_line(cli, "", "anyone who reaches a node can read the ledger");
-    if (setup->server.url != NULL)
+    else if (!records_readers(cli))
         cli_line(cli, "",
-                 "the server has no access log; tokens never expire, and read all documents");
+                 "anyone can read from a node that was set up without --restrict-reading");
+    if (setup->server.url != NULL) cli_line(cli, "", "the server has no access log");
 }
 
 /* Prints the files and the next steps, or their JSON. */
@@ -317,7 +323,8 @@ static enum tally_err plan_authority(struct setup *setup)
     if (!disk_exists(READER_FOLDER))
         return cli_failf(setup->cli, TALLY_E_NOT_FOUND,
                          "the folder '" READER_FOLDER
-                         "' of the first run is missing; put it back, or delete " DRAFT_FILE
+                         "' of the first run is missing; put it back, add --open-reading if "
+                         "that run restricted nothing, or delete " DRAFT_FILE
                          "* to start again");
     /* Nobody could read a ledger whose authority has lost its key. */
     enum tally_err err = reader_folder_open(READER_FOLDER, &folder, &diag);
@@ -404,6 +411,7 @@ static enum tally_err plan_server(struct setup *setup)
     server->key = cli_text(setup->cli, "tls-key");
     server->cluster = setup->cluster;
     server->production = cli_flag(setup->cli, "production");
+    server->is_open = !is_restricted(setup);
     server->authority = is_restricted(setup) ? READER_FOLDER : NULL;
     if (server->url != NULL)
         return cli_status(setup->cli, server_files_check(server, &diag), &diag);
@@ -556,6 +564,21 @@ static enum tally_err build_genesis(struct setup *setup)
     return cli_status(setup->cli, err, &diag);
 }
 
+/* A port without TLS cannot receive a certificate, so it would admit nobody. */
+static enum tally_err check_client_ports(const struct setup *setup)
+{
+    const struct ledger_config *config = &setup->genesis.config;
+
+    for (uint32_t i = 0; i < config->members_count; i++)
+        if (!wire_url_tls(config->members[i].client_url))
+            return cli_invalid(
+                setup->cli,
+                "the node %s serves clients without TLS, so it cannot check reader "
+                "certificates; give it a tls+tcp:// address, or add --open-reading",
+                config->members[i].name);
+    return TALLY_OK;
+}
+
 /* ---- signing, sealing and writing ------------------------------------------------------ */
 
 static enum tally_err seal(struct setup *setup)
@@ -589,20 +612,39 @@ static enum tally_err save_draft(struct setup *setup)
     return cli_fail(setup->cli, err, &diag);
 }
 
+/* Below that level, only the nodes' own files restrict reading, and this command cannot see
+ * them. The user must therefore choose. */
+static enum tally_err check_reading(struct cli *cli)
+{
+    const char *restricting = cli_first_given(cli, "production", "restrict-reading");
+
+    if (restricting != NULL && cli_flag(cli, "open-reading"))
+        return cli_invalid(cli,
+                           "--open-reading cannot be used with --%s, which restricts reading; "
+                           "omit one of them",
+                           restricting);
+    if (records_readers(cli) || cli_flag(cli, "open-reading")) return TALLY_OK;
+    if (cli_flag(cli, "production"))
+        return cli_invalid(cli,
+                           "--production requires feature level %d or later, at which the "
+                           "ledger records who may read; raise --feature-level",
+                           FEATURE_LEVEL(FEATURE_RECORDED_READERS));
+    if (restricting != NULL) return TALLY_OK;
+    return cli_invalid(
+        cli,
+        "below feature level %d, the ledger cannot record who may read; add "
+        "--open-reading, or add --restrict-reading here and to 'tallyd setup' on every node",
+        FEATURE_LEVEL(FEATURE_RECORDED_READERS));
+}
+
 /* Writes nothing, and asks for no passphrase. */
 static enum tally_err check_options(struct setup *setup)
 {
     struct cli *cli = setup->cli;
     enum tally_err err = root_holders_read(cli, &setup->roots);
 
+    if (err == TALLY_OK) err = check_reading(cli);
     if (err != TALLY_OK) return err;
-    if (cli_flag(cli, "production") &&
-        !level_has((uint32_t)cli_number(cli, "feature-level", LEVEL_NEWEST),
-                   FEATURE_RECORDED_READERS))
-        return cli_invalid(cli,
-                           "--production requires feature level %d or later, at which the "
-                           "ledger records who may read; raise --feature-level",
-                           FEATURE_LEVEL(FEATURE_RECORDED_READERS));
     setup->resumed = setup->roots.count > 0 && disk_exists(DRAFT_ORIGINAL);
     if (!setup->resumed) err = check_absent(setup, DRAFT_FILE);
     return err == TALLY_OK ? plan_server(setup) : err;
@@ -641,6 +683,7 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK && setup->server.url != NULL) err = check_absent(setup, SERVER_FOLDER);
     if (err == TALLY_OK && is_restricted(setup)) err = plan_authority(setup);
     if (err == TALLY_OK) err = build_genesis(setup);
+    if (err == TALLY_OK && is_restricted(setup)) err = check_client_ports(setup);
     if (err == TALLY_OK && setup->resumed)
         err = root_holders_resume(cli, &setup->genesis, &setup->file);
     if (err == TALLY_OK)
@@ -664,9 +707,8 @@ static const struct cli_option options[] = {
                 "initial people and their roles; a new key is written to the file WHO. Write "
                 "WHO.pub to use an existing key, or 'WHO:' to assign no role",
                 .required = true),
-    OPTION_FLAG("production",
-                "require several root keys, encrypt new keys, restrict reading, and configure "
-                "the server as 'tally serve init --production' does"),
+    OPTION_FLAG("production", "require several root keys, encrypt new keys, and configure "
+                              "the server as 'tally serve init --production' does"),
     OPTION_FLAG("founder",
                 "let the first person start alone: accept a policy that needs one more "
                 "administrator, whom the root key then adds, and with --production accept a "
@@ -690,10 +732,9 @@ static const struct cli_option options[] = {
         "feature-level", "N", 1, LEVEL_NEWEST,
         "start at an older feature level, for example to rehearse an upgrade (default: "
         "the newest level)"),
-    OPTION_FLAG("restrict-reading",
-                "admit only clients that have a reader certificate; creates their authority in "
-                "the directory 'readers', and a certificate WHO.pem for each person. Below "
-                "feature level 5, also use 'tallyd setup --restrict-reading'"),
+    OPTION_FLAG("open-reading", "let anyone who can reach a node read the whole ledger"),
+    OPTION_FLAG("restrict-reading", "restrict reading, which is the default; below feature "
+                                    "level 5, give this option here and to 'tallyd setup'"),
     OPTION_TEXT(
         "server", "URL",
         "also write the folder 'server' for a 'tally serve' at this address, name it in the "
@@ -718,6 +759,9 @@ const struct cli_command command_setup = {
         "signs the genesis. Then prints the commands that start the nodes. With --server, the "
         "administrators may sign access links for the console. The script tally-bootstrap runs "
         "all these steps over SSH.\n\n"
+        "The nodes admit only clients that have a reader certificate, unless you give "
+        "--open-reading. The command creates the certificates' authority in the directory "
+        "'readers', and a certificate WHO.pem for each person.\n\n"
         "Every key in --root-keys must sign the genesis. If some are held elsewhere, the "
         "command writes " DRAFT_FILE
         " for 'tally genesis sign', and finishes when you repeat it. With --production, it "

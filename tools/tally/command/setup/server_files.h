@@ -27,6 +27,7 @@ struct server_files {
     const char *authority;         /* the folder that issues the reader certificate, or NULL */
     struct bytes trust;
     bool production; /* see `tally help serve init` */
+    bool is_open;    /* the ledger is known to let anyone read */
 };
 
 /* Checks the folder, the URL, the certificate and the keys, and writes nothing.
