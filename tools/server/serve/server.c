@@ -36,6 +36,7 @@
 #include "server/console/queries.h"
 #include "server/console/readers.h"
 #include "server/serve/access_watch.h"
+#include "server/serve/anonymous.h"
 #include "server/serve/callers.h"
 #include "server/serve/invitation.h"
 #include "server/serve/log_readers.h"
@@ -243,6 +244,7 @@ static bool answer_health(void *context, const struct http_request *request,
 static bool screen_part(const struct server *server, struct http_request *request,
                         struct http_response *ret_response)
 {
+    anonymous_take_secret(server->anonymous, request);
     const enum part part = part_of(server, request->path);
 
     if (sign_in_hold(server->sign_in, request, ret_response)) return true;
@@ -525,7 +527,7 @@ static void announce(const struct server *server, const char *url, char to[URL_S
             start = "http://localhost:";
             url += strlen(local[i]);
         }
-    (void)snprintf(to, URL_SIZE, "%s%s", start, url);
+    (void)snprintf(to, URL_SIZE, "%s%s%s", start, url, anonymous_secret(server->anonymous));
     (void)fprintf(out, "%s\n", to);
     (void)fflush(out);
 }
@@ -574,6 +576,7 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
         return err;
     }
     if (server.api != NULL) server.api->server = listener;
+    if (listener != NULL) server.anonymous = anonymous_start(&server);
     if (server.mirror != NULL) follow_nodes(&server);
     if (listener != NULL && settings->access.log_readers)
         server.log_readers = log_readers_start(output, settings, http_server_url(listener));
