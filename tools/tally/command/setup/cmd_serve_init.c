@@ -169,7 +169,9 @@ static enum tally_err put_access(const struct server_files *files, const struct 
     enum tally_err err = TALLY_OK;
     struct vkey vkey;
 
-    text_put(yaml, "\naccess:\n  # `tally gateway token` adds the tokens of programs.\n"
+    text_put(yaml, "\naccess:\n  # Whoever has joined reads as far as their roles allow.\n"
+                   "  enrolled_keys: true\n"
+                   "  # `tally gateway token` adds the tokens of programs.\n"
                    "  tokens: tokens\n"
                    "  # A token or link reads documents only if it has a --scope.\n"
                    "  default_scope: none\n");

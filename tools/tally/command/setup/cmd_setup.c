@@ -20,6 +20,8 @@
 #include "base/os/scratch.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
+#include "command/contexts/context_folder.h"
+#include "command/contexts/founder.h"
 #include "command/readers/reader_folder.h"
 #include "command/setup/root_holders.h"
 #include "command/setup/server_files.h"
@@ -57,6 +59,8 @@ struct setup {
     char cluster[LIMIT_VOTERS * (LIMIT_URL_SIZE + 1)]; /* the nodes' URLs, with commas */
     char admins[PEOPLE_MAX * (SETUP_WORD_SIZE + 8)]; /* the paths of their keys, with commas */
     struct issuer_files authority; /* of the readers; empty with --open-reading */
+    struct founder founder;
+    const char *context; /* the founder's folder, or NULL */
     struct genesis genesis;
     struct bytes file;
     struct genesis_trust trust;
@@ -87,7 +91,7 @@ static enum tally_err print_json(struct setup *setup)
     for (uint32_t i = 0; i < setup->genesis.config.members_count; i++)
         out_push(members, json_string(setup->genesis.config.members[i].name));
     return cli_json(
-        setup->cli, "{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o, s:o, s:s*, s:b, s:s*, s:s*}",
+        setup->cli, "{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o, s:o, s:s*, s:b, s:s*, s:s*, s:s*}",
         "name", setup->genesis.event.genesis.name, "ledger_id",
         out_json_hash(setup->trust.ledger_id.bytes), "genesis", SETUP_GENESIS, "trust",
         SETUP_TRUST, "members", members, "keys", keys, "cluster", setup->cluster, "receipts",
@@ -95,7 +99,8 @@ static enum tally_err print_json(struct setup *setup)
         "authority", is_restricted(setup) ? READER_FOLDER : NULL, REQUIREMENT_KEY,
         setup->trust.trust->needs_proofs, "server_config",
         setup->server.url != NULL ? SERVER_FOLDER "/server.yaml" : NULL, "leader_site",
-        text_or_null(setup->genesis.leader_site));
+        text_or_null(setup->genesis.leader_site), "context",
+ setup->context == NULL ? NULL : context_word(setup->context));
 }
 
 /* Was the node set up with `tallyd setup --restrict-reading`? */
@@ -151,6 +156,20 @@ static void print_left_open(const struct setup *setup)
     if (setup->server.url != NULL) cli_line(cli, "", "the server has no access log");
 }
 
+static void print_variables(const struct setup *setup)
+{
+    struct cli *cli = setup->cli;
+
+    if (setup->server.url != NULL) {
+        cli_line(cli, NULL, "    . ./%s.env", setup->people.names[0]);
+        return;
+    }
+    cli_line(cli, NULL, "    export TALLY_CLUSTER=%s TALLY_TRUST=$PWD/" SETUP_TRUST, setup->cluster);
+    cli_line(cli, NULL, "    export TALLY_RECEIPTS=$PWD/receipts");
+    if (is_restricted(setup))
+        cli_line(cli, NULL, "    export TALLY_CERT=$PWD/%s.pem", setup->people.names[0]);
+}
+
 /* Prints the files and the next steps, or their JSON. */
 static enum tally_err print_result(struct setup *setup)
 {
@@ -161,6 +180,8 @@ static enum tally_err print_result(struct setup *setup)
     struct text key = text_begin(keys, sizeof keys);
 
     publication_margin(config, setup->genesis.event.genesis.stolen_keys, NULL, &setup->margin);
+    const char *advice = setup->context == NULL ? NULL : context_offer(cli, setup->context);
+
     if (cli_flag(cli, "json")) return print_json(setup);
     for (size_t i = setup->makes_root ? 1 : 0; i < setup->made.count; i++)
         text_put(&key, "%s%s", key.at == 0 ? "" : ", ", setup->made.names[i]);
@@ -180,26 +201,23 @@ static enum tally_err print_result(struct setup *setup)
         cli_line(cli, "authority", READER_FOLDER " (store it securely, not on a node)");
     }
     if (setup->server.url != NULL) {
-        cli_line(cli, "settings", "NAME.env (each person keeps it beside their other files)");
+        cli_line(cli, "settings", "NAME.env (for the nodes' own addresses, beside the person's other files)");
         cli_line(cli, "server", SERVER_FOLDER " (the configuration and secrets of %s)",
                  setup->server.url);
     }
+    if (setup->context != NULL)
+        cli_line(cli, "context", "%s (the first person's settings, saved in %s)", context_word(setup->context), setup->context);
+    if (advice != NULL) cli_line(cli, "", "%s", advice);
     if (leader_site != NULL) cli_line(cli, "leader", "preferably at %s", leader_site);
     publication_print(cli->output, &setup->margin);
     if (!cli_flag(cli, "production")) print_left_open(setup);
     print_starts(setup);
     if (setup->server.url != NULL) server_files_print_steps(&setup->server, cli->output);
     (void)fputs("Then check the state of the cluster:\n", cli->output->out);
-    if (setup->server.url != NULL) {
-        cli_line(cli, NULL, "    . ./%s.env", setup->people.names[0]);
-    } else {
-        cli_line(cli, NULL, "    export TALLY_CLUSTER=%s TALLY_TRUST=$PWD/" SETUP_TRUST,
-                 setup->cluster);
-        cli_line(cli, NULL, "    export TALLY_RECEIPTS=$PWD/receipts");
-        if (is_restricted(setup))
-            cli_line(cli, NULL, "    export TALLY_CERT=$PWD/%s.pem", setup->people.names[0]);
-    }
+    if (setup->context == NULL || advice != NULL) print_variables(setup);
     cli_line(cli, NULL, "    tally cluster status");
+    if (setup->server.url != NULL)
+        (void)fputs("Colleagues and services join with the link that 'tally invite' prints.\n", cli->output->out);
     return TALLY_OK;
 }
 
@@ -444,6 +462,20 @@ static void put_quoted(struct text *yaml, const char *before, struct bytes text)
     text_put(yaml, "'");
 }
 
+/* The first person's secret key is beside the public one, or on another computer. */
+static void note_founder(struct setup *setup, const char *public_path, const char *name)
+{
+    struct region *region = setup->cli->region;
+    const char *key = region_printf(region, "%.*s", (int)(strlen(public_path) - strlen(".pub")), public_path);
+
+    setup->founder = (struct founder){
+        .ledger = cli_text(setup->cli, "name"),
+        .cluster = setup->cluster,
+        .key = disk_exists(key) ? key : NULL,
+        .cert = is_restricted(setup) ? region_strdup(region, FILE_OF(name, ".pem")) : NULL,
+        .https = setup->server.certificate};
+}
+
 /* Adds one entry of --people: "alice:admin+author" generates a key, "alice.pub:admin" uses an
  * existing key, and "alice:" assigns no role. */
 static enum tally_err put_person(struct setup *setup, const char *word)
@@ -476,6 +508,7 @@ static enum tally_err put_person(struct setup *setup, const char *word)
                            "--people: '%s' is also a root key; a root key stays offline, so "
                            "create a separate one",
                            path);
+    if (setup->founder.ledger == NULL) note_founder(setup, path, vkey.name);
     if (is_restricted(setup) || setup->server.url != NULL) err = plan_person(setup, vkey.name);
     if (err != TALLY_OK) return err;
     text_put(&setup->yaml, "  - {id: '%s', kind: human, keys: [", vkey.name);
@@ -658,7 +691,10 @@ static enum tally_err finish(struct setup *setup)
     }
     const enum tally_err err = write_other_files(setup);
 
-    return err == TALLY_OK ? print_result(setup) : err;
+    if (err != TALLY_OK) return err;
+    setup->founder.trust = setup->trust.text;
+    setup->context = founder_save(setup->cli, &setup->founder);
+    return print_result(setup);
 }
 
 static enum tally_err run(struct cli *cli)
@@ -756,7 +792,8 @@ const struct cli_command command_setup = {
     .description =
         "Writes these files to the current directory: ledger.genesis for the nodes, "
         "ledger.trust for verifiers, a key for each person, and the root key 'root', which "
-        "signs the genesis. Then prints the commands that start the nodes. With --server, the "
+        "signs the genesis. It saves the first person's settings as a new context, unless "
+        "$TALLY_CONTEXT is 'none'. Then prints the commands that start the nodes. With --server, the "
         "administrators may sign access links for the console. The script tally-bootstrap runs "
         "all these steps over SSH.\n\n"
         "The nodes admit only clients that have a reader certificate, unless you give "
