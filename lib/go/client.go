@@ -27,6 +27,7 @@ type Client struct {
 	url   string
 	trust *Trust
 	token func() ([]byte, error) // or nil
+	key   *userKey               // or nil
 	http  http.Client
 	now   func() time.Time
 	hub   watchHub
@@ -68,7 +69,8 @@ func WithMaxProofAge(age time.Duration) Option {
 }
 
 // NewClient returns a client of the server at serverURL, such as
-// "https://tally.acme.example". It sends no request.
+// "https://tally.acme.example". It sends no request. Unlike [Connect], it takes no settings
+// from a context or the environment.
 func NewClient(serverURL string, trust *Trust, options ...Option) (*Client, error) {
 	parsed, err := url.Parse(serverURL)
 	if err != nil || parsed.Host == "" || strings.ContainsAny(serverURL, "?#") ||
@@ -100,17 +102,13 @@ func NewClient(serverURL string, trust *Trust, options ...Option) (*Client, erro
 	return c, nil
 }
 
-// call sends one request. The body in is nil, raw bytes, or a value to encode as JSON.
+// call sends one request. The body in is nil, an upload, or a value to encode as JSON.
 // Unless out is nil, it receives the JSON response, even that of an error.
 // A *[]byte receives the body as it is.
 func (c *Client) call(ctx context.Context, method, path string, in, out any) error {
-	request, err := c.newRequest(ctx, method, path, in)
+	response, err := c.send(ctx, method, path, in)
 	if err != nil {
-		return errorf(ErrInvalid, "cannot make the request for %s: %w", path, err)
-	}
-	response, err := c.http.Do(request)
-	if err != nil {
-		return transportError(err)
+		return err
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseSize+1))
@@ -137,10 +135,32 @@ func (c *Client) call(ctx context.Context, method, path string, in, out any) err
 	return nil
 }
 
+// send repeats the request once with a new credential, if the server refuses that of the key.
+func (c *Client) send(ctx context.Context, method, path string, in any) (*http.Response, error) {
+	for isFirst := true; ; isFirst = false {
+		request, err := c.newRequest(ctx, method, path, in)
+		if errors.As(err, new(*Error)) {
+			return nil, err
+		}
+		if err != nil {
+			return nil, errorf(ErrInvalid, "cannot make the request for %s: %w", path, err)
+		}
+		response, err := c.http.Do(request)
+		if err != nil {
+			return nil, transportError(err)
+		}
+		if response.StatusCode != http.StatusUnauthorized || !isFirst || !c.key.discard(request.Header.Get("Authorization")) {
+			return response, nil
+		}
+		response.Body.Close()
+	}
+}
+
 func (c *Client) newRequest(ctx context.Context, method, path string, in any) (*http.Request, error) {
 	header := http.Header{}
-	body, raw := in.([]byte)
-	if raw {
+	var body []byte
+	if raw, ok := in.(upload); ok {
+		body = raw.content
 		header.Set("Content-Type", "application/octet-stream")
 	} else if in != nil {
 		var err error
@@ -149,14 +169,12 @@ func (c *Client) newRequest(ctx context.Context, method, path string, in any) (*
 		}
 		header.Set("Content-Type", "application/json")
 	}
-	if c.token != nil {
-		token, err := c.token()
-		if err != nil {
-			return nil, err
-		}
-		if token = bytes.TrimSpace(token); len(token) > 0 {
-			header.Set("Authorization", "Bearer "+string(token))
-		}
+	credential, err := c.credential(in)
+	if err != nil {
+		return nil, err
+	}
+	if credential != "" {
+		header.Set("Authorization", "Bearer "+credential)
 	}
 	request, err := http.NewRequestWithContext(ctx, method, c.url+path, bytes.NewReader(body))
 	if err != nil {
@@ -164,6 +182,23 @@ func (c *Client) newRequest(ctx context.Context, method, path string, in any) (*
 	}
 	request.Header = header
 	return request, nil
+}
+
+// credential returns the token, or else a credential of a key, or "", for a request with the body in.
+func (c *Client) credential(in any) (string, error) {
+	if c.token != nil {
+		token, err := c.token()
+		if token = bytes.TrimSpace(token); err != nil || len(token) > 0 {
+			return string(token), err
+		}
+	}
+	if c.key == nil {
+		return "", nil
+	}
+	if raw, ok := in.(upload); ok {
+		return c.key.sign(uploadCredential, raw.by, c.now())
+	}
+	return c.key.forReading(c.now())
 }
 
 func transportError(err error) error {

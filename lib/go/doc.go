@@ -1,7 +1,8 @@
 // Package tally is a client of Tally, an audit ledger for changes to AI models.
 //
 // A [Client] asks a server whether an artifact may run, records events and follows the
-// log. A [Trust] verifies saved receipts and status proofs without a network.
+// log. [Connect] returns one with the settings that "tally join" saved. A [Trust] verifies
+// saved receipts and status proofs without a network.
 //
 // The package does not trust the server. Every yes comes from Tally's own verifier, which
 // is embedded as WebAssembly, so the package needs neither cgo nor the tally command.

@@ -51,7 +51,7 @@ func (w *Writer) attach(ctx context.Context, d *draft, event *tallypb.Event) []a
 		if len(doc.content) <= space {
 			space -= len(doc.content)
 			attached = append(attached, attachment{salt, doc.content})
-		} else if chosen, err := w.client.upload(ctx, doc); err == nil {
+		} else if chosen, err := w.store(ctx, doc); err == nil {
 			salt = chosen
 		} else { // the event may be a stop, which must be recorded
 			d.notef("warning: a document of %d bytes was not stored: %v", len(doc.content), err)
@@ -92,15 +92,23 @@ func (d *draft) salt(doc document, event *tallypb.Event) (salt Hash) {
 	return salt
 }
 
-// upload stores a document, and returns the salt that the server chose for it.
-func (c *Client) upload(ctx context.Context, doc document) (Hash, error) {
+// An upload is the body of a request to the document store. Without a token, the writer's key signs
+// its credential, because that key can sign even if the client's is encrypted.
+type upload struct {
+	content []byte
+	by      signer
+}
+
+// store uploads a document, and returns the salt that the server chose for it.
+func (w *Writer) store(ctx context.Context, doc document) (Hash, error) {
 	var stored struct{ Salt Hash }
 	path := fmt.Sprint("/v1/documents?salted=", doc.kind != "")
-	err := retry(ctx, func() error { return c.call(ctx, http.MethodPost, path, doc.content, &stored) })
+	err := retry(ctx, func() error { return w.client.call(ctx, http.MethodPost, path, upload{doc.content, w.signer}, &stored) })
 	return stored.Salt, err
 }
 
 // lacksStore reports whether the server says that it has no document store.
-func (c *Client) lacksStore(ctx context.Context) bool {
-	return errors.Is(c.call(ctx, http.MethodPost, "/v1/dry-runs/documents", []byte("probe"), nil), ErrNotFound)
+func (w *Writer) lacksStore(ctx context.Context) bool {
+	probe := upload{[]byte("probe"), w.signer}
+	return errors.Is(w.client.call(ctx, http.MethodPost, "/v1/dry-runs/documents", probe, nil), ErrNotFound)
 }

@@ -12,6 +12,22 @@ import (
 	"tally.example/tally.git/lib/go/internal/tallytest"
 )
 
+func ExampleConnect() {
+	ctx := context.Background()
+	client, err := tally.Connect(ctx) // with the settings that "tally join" saved
+	if err != nil {
+		log.Fatal(err)
+	}
+	writer, err := client.Writer()
+	if err != nil {
+		log.Fatal(err)
+	}
+	version := tally.Registration{Version: "scorer/1", Base: "tiny-llama", Dir: "adapter"}
+	if _, err := writer.Register(ctx, version, tally.Once()); err != nil {
+		log.Fatal(err)
+	}
+}
+
 func ExampleClient_Check() {
 	ledger, err := tallytest.New() // a sandbox with a gateway
 	if err != nil {

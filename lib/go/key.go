@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -19,36 +20,47 @@ import (
 // keyTypeP256 is the first byte of a P-256 public key in the ledger's encoding.
 const keyTypeP256 = 1
 
+var errKeyLocked = errors.New("the key is encrypted or held by another program")
+
 // LoadKey reads a key file and calls [ParseKey].
 func LoadKey(path string) (crypto.Signer, error) {
+	key, _, err := loadNamedKey(path)
+	return key, err
+}
+
+func loadNamedKey(path string) (key crypto.Signer, name string, err error) {
 	if path == "" {
-		return nil, errorf(ErrInvalid, "the path of the key file is empty; if it comes from TALLY_KEY, export that variable")
+		return nil, "", errorf(ErrInvalid, "the path of the key file is empty; if it comes from TALLY_KEY, export that variable")
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, pathError("the key file", err)
+		return nil, "", pathError("the key file", err)
 	}
-	key, err := ParseKey(text)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+	if key, err = ParseKey(text); err != nil {
+		return nil, "", fmt.Errorf("%s: %w", path, err)
 	}
-	return key, nil
+	return key, keyFields(text)["name"], nil
 }
 
-// ParseKey parses a user's unencrypted key file. For a key in a key service or a device, use that
-// service's own [crypto.Signer].
-func ParseKey(text []byte) (crypto.Signer, error) {
+func keyFields(text []byte) map[string]string {
 	fields := map[string]string{}
 	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		fields[name] = value
 	}
+	return fields
+}
+
+// ParseKey parses a user's unencrypted key file. For a key in a key service or a device, use that
+// service's own [crypto.Signer].
+func ParseKey(text []byte) (crypto.Signer, error) {
+	fields := keyFields(text)
 	version := fields["tally-key"]
 	if version != "v1" && version != "v2" || fields["kind"] != "user" {
 		return nil, errorf(ErrMalformed, "the text is not a user's secret key file; give the key itself, and not its .pub file")
 	}
 	if fields["seed"] == "" {
-		return nil, errorf(ErrInvalid, "the key is encrypted or held by another program; use an unencrypted key file or another crypto.Signer")
+		return nil, errorf(ErrInvalid, "%w; use an unencrypted key file or another crypto.Signer", errKeyLocked)
 	}
 	seed, err := hex.DecodeString(fields["seed"])
 	if err != nil || len(seed) != ed25519.SeedSize {
@@ -96,8 +108,14 @@ func newSigner(key crypto.Signer) (signer, error) {
 // sign signs an event as a batch of one. The server converts an ECDSA signature from DER.
 func (s signer) sign(ledger, event Hash) ([]byte, error) {
 	batchSize := [8]byte{7: 1}
-	message := slices.Concat([]byte("tally/sign/v1\n"), ledger[:], []byte{byte(s.meaning)}, batchSize[:], event[:])
-	if len(s.public) == ed25519.PublicKeySize {
+	return s.signMessage(slices.Concat([]byte("tally/sign/v1\n"), ledger[:], []byte{byte(s.meaning)}, batchSize[:], event[:]))
+}
+
+func (s signer) isP256() bool { return len(s.public) != ed25519.PublicKeySize }
+
+// signMessage returns an Ed25519 signature, or an ECDSA signature in DER.
+func (s signer) signMessage(message []byte) ([]byte, error) {
+	if !s.isP256() {
 		return s.key.Sign(rand.Reader, message, crypto.Hash(0))
 	}
 	digest := sha256.Sum256(message)

@@ -116,7 +116,7 @@ func (w *Writer) send(ctx context.Context, d *draft, event *tallypb.Event) (Resu
 	}
 	signed.batch.Documents = documents
 	result, err := w.saveAndSubmit(ctx, d, signed)
-	if httpStatus(err) == http.StatusBadRequest && len(documents) > 0 && d.isReproducible() && w.client.lacksStore(ctx) {
+	if httpStatus(err) == http.StatusBadRequest && len(documents) > 0 && d.isReproducible() && w.lacksStore(ctx) {
 		d.notef("warning: the server has no document store, so approvers cannot read the event's documents; supply them with 'tally documents add'")
 		bare := *signed
 		bare.batch.Documents = nil

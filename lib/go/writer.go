@@ -33,7 +33,7 @@ type Writer struct {
 }
 
 // NewWriter returns a Writer for a principal, such as "alice". The key is an Ed25519 or ECDSA
-// P-256 key that is enrolled for that principal. The client's token needs full access.
+// P-256 key that is enrolled for that principal. The client needs full access.
 func (c *Client) NewWriter(principal string, key crypto.Signer) (*Writer, error) {
 	if principal == "" {
 		return nil, errorf(ErrInvalid, "the writer has no principal; give the id for which the key is enrolled")

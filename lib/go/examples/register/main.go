@@ -1,10 +1,10 @@
 // Register makes sure that a folder is registered as a version, and checks whether it may run in
 // production. It exits with status 0 only for a verified yes, and can be run again at any time.
 //
-//	register PRINCIPAL MODEL/VERSION BASE DIR [AUTHOR...]
+//	register MODEL/VERSION BASE DIR [AUTHOR...]
 //
 // A service names as AUTHOR the person who started its job, or who is responsible for it.
-// The program reads TALLY_GATEWAY (a URL), TALLY_TOKEN, TALLY_TRUST and TALLY_KEY from the environment.
+// The program uses the server, the trust file and the key that "tally join" saved.
 package main
 
 import (
@@ -18,30 +18,22 @@ import (
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) < 5 {
-		log.Fatal("usage: register PRINCIPAL MODEL/VERSION BASE DIR [AUTHOR...]")
+	if len(os.Args) < 4 {
+		log.Fatal("usage: register MODEL/VERSION BASE DIR [AUTHOR...]")
 	}
-	version := tally.Registration{Version: os.Args[2], Base: os.Args[3], Dir: os.Args[4], Authors: os.Args[5:]}
-	if err := run(context.Background(), os.Args[1], version); err != nil {
+	version := tally.Registration{Version: os.Args[1], Base: os.Args[2], Dir: os.Args[3], Authors: os.Args[4:]}
+	if err := run(context.Background(), version); err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println("approved for production")
 }
 
-func run(ctx context.Context, principal string, version tally.Registration) error {
-	trust, err := tally.LoadTrust(ctx, os.Getenv("TALLY_TRUST"))
+func run(ctx context.Context, version tally.Registration) error {
+	client, err := tally.Connect(ctx)
 	if err != nil {
 		return err
 	}
-	client, err := tally.NewClient(os.Getenv("TALLY_GATEWAY"), trust, tally.WithToken(os.Getenv("TALLY_TOKEN")))
-	if err != nil {
-		return err
-	}
-	key, err := tally.LoadKey(os.Getenv("TALLY_KEY"))
-	if err != nil {
-		return err
-	}
-	writer, err := client.NewWriter(principal, key)
+	writer, err := client.Writer()
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ func TestApprovalAndRevocation(t *testing.T) {
 	expect := func(want error) {
 		t.Helper()
 		version := tally.Registration{Version: "scorer/1", Base: "tiny-llama", Dir: l.Path("adapter")}
-		if err := run(t.Context(), "alice", version); !errors.Is(err, want) {
+		if err := run(t.Context(), version); !errors.Is(err, want) {
 			t.Fatalf("got %v, want %v", err, want)
 		}
 	}

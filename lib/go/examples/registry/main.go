@@ -4,9 +4,9 @@
 //
 //	registry KEY_DIR BASE_DIR DATA_DIR ADAPTER_DIR CANDIDATE_DIR
 //
-// It reads TALLY_GATEWAY (a URL), TALLY_TOKEN and TALLY_TRUST from the environment. KEY_DIR has
-// the keys alice, bob and carol of "tally sandbox start". In production, each key is held by
-// another process.
+// It connects with the current context, or with TALLY_GATEWAY (a URL), TALLY_TOKEN and TALLY_TRUST.
+// KEY_DIR has the keys alice, bob and carol of "tally sandbox start". In production, each key is
+// held by another process.
 package main
 
 import (
@@ -115,12 +115,8 @@ func (r *registry) followStops(ctx context.Context) iter.Seq2[tally.StoppedList,
 	}
 }
 
-func (r *registry) connect(ctx context.Context) error {
-	trust, err := tally.LoadTrust(ctx, os.Getenv("TALLY_TRUST"))
-	if err != nil {
-		return err
-	}
-	if r.client, err = tally.NewClient(os.Getenv("TALLY_GATEWAY"), trust, tally.WithToken(os.Getenv("TALLY_TOKEN"))); err != nil {
+func (r *registry) connect(ctx context.Context) (err error) {
+	if r.client, err = tally.Connect(ctx); err != nil {
 		return err
 	}
 	for name, writer := range map[string]**tally.Writer{"alice": &r.alice, "bob": &r.bob, "carol": &r.carol} {

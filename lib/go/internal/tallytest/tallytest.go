@@ -99,7 +99,7 @@ func (l *Ledger) startGateway() error {
 	l.Token = strings.TrimSpace(token)
 	address := fmt.Sprintf("127.%d.%d.1:7800", 1+rand.N(254), rand.N(256))
 	gateway := l.Command("gateway", "--listen="+address, "--tokens=tokens",
-		"--documents=documents", "--upload-quota=64", "--key=alice", "--state=sidecar")
+		"--documents=documents", "--upload-quota=64", "--enrolled-keys", "--key=alice", "--state=sidecar")
 	var log strings.Builder
 	gateway.Stderr = &log
 	stdout, err := gateway.StdoutPipe()
