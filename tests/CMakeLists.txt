@@ -247,7 +247,7 @@ set(main
   disk_fault five_voters follower halt health kill9 links local_cluster log_key_change readers recover setup single snapshot
   trust unit watch
   # approvals, stops, documents and keys
-  behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted job_keys
+  behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted job_keys join
   mistakes onboard policy_report prompts repeated_jobs root signer_add signers silent_server stops workflow
   # gates and libraries
   enforcement exec known_links library lost_stops observer old_node python refused_stops round_trips static store store_distance

@@ -3,6 +3,7 @@
 package tally
 
 import (
+	"bufio"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/elliptic"
@@ -17,6 +18,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	mathrand "math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -27,6 +29,7 @@ import (
 	"time"
 
 	"tally.example/tally.git/lib/go/internal/tallytest"
+	"tally.example/tally.git/lib/go/tallypb"
 )
 
 const (
@@ -235,4 +238,27 @@ func TestUploadByKey(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAJoinedKeyOpensTheServer(t *testing.T) {
+	l := tallytest.Start(t)
+	url := fmt.Sprintf("http://127.%d.%d.2:7700/", 1+mathrand.N(254), mathrand.N(256))
+	l.Run(t, "trust", "documents", url)
+	l.Run(t, "serve", "init", "--server="+url, "--out=joined")
+	server := l.Command("serve", "--config=joined/server.yaml")
+	stdout := need(server.StdoutPipe())
+	if err := server.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { server.Process.Kill(); server.Wait() })
+	bufio.NewScanner(stdout).Scan() // the server prints its URL once it listens
+	l.Run(t, "join", strings.TrimSpace(l.Run(t, "invite")), "--key=alice", "--context="+l.Path("context"))
+
+	isolate(t)
+	t.Setenv("TALLY_CONTEXT", l.Path("context"))
+	c := need(Connect(t.Context()))
+	model := Model{Model: "joined", Owner: "alice", RiskTier: tallypb.RiskTier_RISK_TIER_LOW}
+	need(need(c.Writer()).CreateModel(t.Context(), model))
+	_, err := need(need(NewClient(url, c.trust)).NewWriter("alice", need(LoadKey(l.Path("alice"))))).CreateModel(t.Context(), model)
+	wantError(t, err, ErrAccess)
 }

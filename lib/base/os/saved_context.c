@@ -81,8 +81,9 @@ static enum tally_err check_owner(const char *path, struct tally_diag *diag)
                 path);
 }
 
-static enum tally_err check_anchor(const char *path, struct tally_diag *diag)
+static enum tally_err check_anchor(const struct saved_context *context, size_t i, struct tally_diag *diag)
 {
+    const char *path = setting_in(nullptr, names[i]) == nullptr ? context->values[i] : nullptr;
     struct stat status;
 
     if (path == nullptr || stat(path, &status) != 0 || (status.st_mode & S_IWOTH) == 0)
@@ -129,7 +130,7 @@ enum tally_err saved_context_current(char ret_name[SAVED_CONTEXT_NAME_MAX + 1],
     if (!home_config(SAVED_CONTEXT_CURRENT, path) || access(path, F_OK) != 0) return TALLY_OK;
     TRY(read_text(path, &text, diag));
     const char *name = trim(text);
-    const bool valid = name[0] == '\0' || saved_context_is_name(name);
+    const bool valid = saved_context_is_name(name);
 
     if (valid) (void)snprintf(ret_name, SAVED_CONTEXT_NAME_MAX + 1, "%s", name);
     free(text);
@@ -146,15 +147,15 @@ static enum tally_err take_value(struct saved_context *context, size_t i, const 
     const bool is_path = i != CLUSTER && (i != KEY || strstr(value, "://") == nullptr);
     char *expanded = nullptr, path[2 * PATH_MAX];
 
-    if (is_path) {
+    if (is_path && text_begins(value, "~/")) {
         TRY(home_expand(value, false, &expanded, diag));
-        const bool relative = expanded[0] != '/';
-
-        (void)snprintf(path, sizeof path, "%s%s%s", relative ? context->folder : "",
-                       relative ? "/" : "", expanded);
-        free(expanded);
+        value = expanded;
+    } else if (is_path && value[0] != '/') {
+        (void)snprintf(path, sizeof path, "%s/%s", context->folder, value);
+        value = path;
     }
-    context->values[i] = setting_keep(is_path ? path : value);
+    context->values[i] = setting_keep(value);
+    free(expanded);
     return context->values[i] == nullptr ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
@@ -196,8 +197,8 @@ static enum tally_err read_settings(struct saved_context *context, struct tally_
         err = take_line(context, trim(strsep(&rest, "\n")), &seen, &why);
     free(text);
     if (err != TALLY_OK) return fail(diag, err, "%.120s:%u: %s", path, number, why.text);
-    TRY(check_anchor(context->values[TRUST], diag));
-    return check_anchor(context->values[LOG_CA], diag);
+    TRY(check_anchor(context, TRUST, diag));
+    return check_anchor(context, LOG_CA, diag);
 }
 
 /* Equal texts are kept once, so their addresses are equal too. */

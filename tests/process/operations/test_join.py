@@ -33,7 +33,7 @@ HOST = f"127.{20 + secrets.randbelow(200)}.{secrets.randbelow(250)}.1"
 PORT, IMPOSTOR_PORT = 7700, 7701
 SITE = f"https://{HOST}:{PORT}"
 ALL = "admin+author+evaluator+approver+deployer"
-INVALID, NOT_FOUND, OUTAGE, WAITING, NO_ACCESS, USAGE = 1, 2, 10, 25, 32, 64
+INVALID, WAITING, NO_ACCESS, USAGE = 1, 25, 32, 64
 OK, UNAUTHORISED, FORBIDDEN = 200, 401, 403
 HOURS = 3600
 LEDGER_PATHS = ["/v1/records", "/v1/people", "/tile/entries/000.p/1"]
@@ -181,9 +181,9 @@ def a_script_borrows_nothing(_):
         ("", {"TALLY_GATEWAY": SITE, "TALLY_TRUST": "ledger.trust"}),
     ):
         check("--key=FILE is missing" in tally("bob", f"{create} {options}", USAGE, **own, **variables).text, options)
-        tally("bob", f"status {options}", NO_ACCESS, **own, **variables)
-    tally("bob", "status --trust=ledger.trust", TALLY_KEY="bob", **own)
-    tally("bob", "status --key=root", NO_ACCESS)
+        tally("bob", "audit " + options.replace("--cluster", "--from-log"), NO_ACCESS, **own, **variables)
+    tally("bob", "audit --trust=ledger.trust", TALLY_KEY="bob", **own)
+    tally("bob", "whoami --key=root", NO_ACCESS)
 
 
 def only_what_matches_the_link_is_saved(world):
@@ -259,7 +259,7 @@ def a_credential_opens_one_server_for_a_time(world):
     check("no current role" in tally("dave", "log", NO_ACCESS).text, "the relay ignores the roles")
     tally("alice", "role grant dave --role=evaluator --with=./bob")
     check(statuses(held, everything) == {OK}, "a new role does not apply at once")
-    for cause, revived in (("leave", {OK}), ("compromise", {UNAUTHORISED})):
+    for cause, revived in (("investigation", {OK}), ("compromise", {UNAUTHORISED})):
         tally("alice", f"principal suspend dave --cause={cause} --with=./bob")
         check(statuses(held, everything) == {UNAUTHORISED}, "a suspended person reads")
         tally("alice", "principal reinstate dave --with=./bob")
@@ -324,7 +324,6 @@ def main():
     os.environ["no_proxy"] = "*"
     with tempfile.TemporaryDirectory(prefix="tally-join-") as folder, contextlib.chdir(folder), contextlib.ExitStack() as stack:
         world = World(stack)
-        Path("keys").mkdir()
         for step in (
             a_person_joins,
             the_founders_context_stays,
