@@ -4,28 +4,30 @@ tests/release/bootstrap runs this file. The ledger's machine reboots before the 
 first node, and then that whole machine.
 """
 
+import itertools
 import re
 import shutil
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "process"))
-from runner.growth import GROWTH, NEW_NODES, SIGN, SIGNATURE, check_three_nodes, sign_meanwhile
+from runner.growth import CONTEXT, GROWTH, NEW_NODES, SIGN, SIGNATURE, URLS, check_three_nodes, sign_meanwhile
 from runner.pages import Shell, Step, fits, steps_of
 from support import SOURCE, check, good, until
 
 from booted_machines import UID, Machine, create_network
 
 FIRST, LAPTOP = "tally.acme.example", "laptop.acme.example"
-COMPUTERS = {"alice": FIRST, "bob": "bob.acme.example", "carol": "carol.acme.example"}
+COMPUTERS = {"alice": FIRST} | {name: f"{name}.acme.example" for name in ("bob", "carol", "registry", "spare")}
+PEOPLE = ("alice", "bob", "spare")  # at the end, Carol uses the spare laptop
 HOSTS = {FIRST: "10.0.0.1", COMPUTERS["bob"]: "10.0.5.1", COMPUTERS["carol"]: "10.0.6.1", LAPTOP: "10.0.4.1"}
-HOSTS |= NEW_NODES
+HOSTS |= NEW_NODES | {COMPUTERS["registry"]: "10.0.7.1", COMPUTERS["spare"]: "10.0.8.1"}
 RESTORE = "Restore a lost machine"  # test_one_machine.py runs it
 STEPS = [step for step in steps_of(Path(SOURCE, "docs/operations/one-machine.md")) if step.heading != RESTORE]
 QUESTION = next(step for step in STEPS if step.command.startswith("tally check"))
 SET_UP, GROW = [step for step in STEPS if step.program == "tally-bootstrap"]
 PASSPHRASE = "remembered"
-PROMPTS = ("for root: ", "for alice: ", "/alice: ", "new passphrase: ")
+PROMPTS = ("for root: ", "for alice: ", "/alice: ", "/key: ", "new passphrase: ")
 REPLIES = {"[fingerprint])? ": "yes\n", "[Y/n] ": "y\n", **dict.fromkeys(PROMPTS, f"{PASSPHRASE}\n")}
 CONTROL_C = "\x03"
 CARD = "Answers questions in German."
@@ -64,8 +66,8 @@ class Story:
             echo '/srv/share /mnt/backup none bind' >>/etc/fstab
             systemctl daemon-reload; systemctl start mnt-backup.mount""")
 
-    def at_terminal(self, step: Step, settings: str = "") -> str:
-        result = self.machines[COMPUTERS[step.prompt]].at_terminal(settings + step.command, REPLIES)
+    def at_terminal(self, step: Step) -> str:
+        result = self.machines[COMPUTERS[step.prompt]].at_terminal(step.command, REPLIES)
         check(result.status == step.status, f"{step.where}: exit status {result.status}")
         check(not step.shown or fits(step.shown, result.out), f"{step.where}: the page shows other output")
         return result.out
@@ -78,39 +80,47 @@ class Story:
             elif step.command == SIGNATURE:
                 self.shells[step.prompt].type(re.findall(SIGN, printed)[0])
             else:
+                if "--restore" in step.command:
+                    self.restore_copy()
                 printed = self.shells[step.prompt].follow(step)
+
+    def restore_copy(self) -> None:
+        """Stand in for Carol's password manager."""
+        key = self.shells["carol"].type(f"cat {CONTEXT}/key")
+        self.shells["spare"].type(f"(umask 077; printf %s '{key}' >copy)")
 
     def everyone_works(self, note: str) -> None:
         """Everyone gets a yes, and records a document, which the next backup saves."""
-        for name, shell in self.shells.items():
+        for name in PEOPLE:
+            shell = self.shells[name]
             shell.follow(QUESTION)
             shell.type(f"echo {note}-{name} >note; tally annotate --subject=model/assistant --kind=note --file=note")
         self.first.as_root("systemctl is-active tally-backup.timer; systemctl start tally-backup")
-        for text in (CARD, *(f"{note}-{name}" for name in self.shells)):
+        for text in (CARD, *(f"{note}-{name}" for name in PEOPLE)):
             self.first.as_root(f"grep -rF '{text}' {SNAPSHOT}/documents")
 
     def the_ledger_survives_a_reboot(self) -> None:
         self.first.shut_down()
         self.first.boot()
         self.first.await_login()
-        self.log_in("alice").type(". ./alice.env")
+        self.log_in("alice")
         self.await_the_server()
         self.everyone_works("rebooted")
 
     def await_the_server(self) -> None:
-        ask = f"{QUESTION.command} --cluster=https://{FIRST} || true"
+        ask = f"{QUESTION.command} || true"
         until(lambda: self.shells["bob"].type(ask).startswith("yes"), "the server answers", seconds=120)
 
     def the_ledger_grows(self) -> None:
         """Alice interrupts the first run while it waits for Bob."""
-        steps, settings = [step for step in STEPS if step.heading == GROWTH], ". ./alice.env; "
-        result = self.first.at_terminal(settings + GROW.command, {**REPLIES, "if you interrupt this": CONTROL_C})
+        steps = [step for step in STEPS if step.heading == GROWTH]
+        result = self.first.at_terminal(GROW.command, {**REPLIES, "if you interrupt this": CONTROL_C})
         check("interrupted; run" in result.out, "the script does not say how to continue")
-        sign_meanwhile(lambda: self.at_terminal(GROW, settings), self.shells["bob"])
+        sign_meanwhile(lambda: self.at_terminal(GROW), self.shells["bob"])
         self.follow([step for step in steps if step is not GROW and step.command != SIGNATURE])
         files = [self.first.as_root(f"cat /etc/tally-server/{name}") for name in ("server.yaml", "ledger.trust")]
-        check_three_nodes(list(self.shells.values()), *files)
-        self.shells["alice"].type("for receipt in receipts/model-*.tlog-proof; do tally verify --proof=$receipt; done")
+        check_three_nodes([self.shells[name] for name in (*PEOPLE, "registry")], *files)
+        self.shells["alice"].type(f"for receipt in {CONTEXT}/receipts/model-*.tlog-proof; do tally verify --proof=$receipt; done")
 
     def the_first_node_fails(self) -> None:
         self.first.as_root("systemctl stop tallyd@n1")
@@ -118,9 +128,13 @@ class Story:
         self.everyone_works("without-n1")
 
     def the_first_machine_fails(self) -> None:
-        """The other two nodes have the history, and record a stop."""
+        """The other two nodes have the history, and record a stop from people with reader certificates."""
+        alice, bob, carol = (self.shells[name] for name in PEOPLE)
+        for name, shell in (("bob", bob), ("carol", carol)):
+            certificate = alice.type(f"tally reader issue {name} --access=full >/dev/null 2>&1; cat {name}.pem")
+            shell.type(f"(umask 077; printf %s '{certificate}' >reader.pem)")
+            shell.type(f"export TALLY_CONTEXT=acme TALLY_CERT=reader.pem TALLY_CLUSTER={','.join(URLS)}")
         self.first.shut_down()
-        bob, carol = self.shells["bob"], self.shells["carol"]
         carol.follow(QUESTION)
         bob.type("tally audit")
         bob.type("tally quarantine assistant/1 --cause=safety")
@@ -141,6 +155,8 @@ def main() -> None:
         for name in (FIRST, *NEW_NODES):
             print(f"---- {name}\n{story.machines[name].try_as_root('journalctl --unit=tally* --lines=25').text}")
         raise
+    for heading, steps in itertools.groupby(STEPS, lambda step: step.heading):
+        print(f"{heading}: {sum(step.program != 'sudo' for step in steps)} commands, apart from installing")
     print(f"the first yes takes {STEPS.index(QUESTION) + 1} commands")
 
 

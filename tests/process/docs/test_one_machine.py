@@ -16,7 +16,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.debian_machines import DEBIAN, ISOLATION, Network
-from runner.growth import GROWTH, NEW_NODES, SIGNATURE, check_three_nodes, sign_meanwhile
+from runner.growth import CONTEXT, GROWTH, NEW_NODES, SIGN, SIGNATURE, check_three_nodes, sign_meanwhile
 from runner.pages import Shell, Step, steps_of
 from runner.process_tree import unshare
 from support import SOURCE, check, good
@@ -27,8 +27,9 @@ RESTORE = "Restore a lost machine"
 SKIPPED, NO_ACCESS, USAGE = 77, 32, 64
 MACHINE, LAPTOP = "tally.acme.example", "laptop.acme.example"
 HOSTS = {MACHINE: "10.0.0.1", "bob.acme.example": "10.0.5.1", "carol.acme.example": "10.0.6.1", LAPTOP: "10.0.4.1"}
-HOSTS |= NEW_NODES
-COMPUTERS = {"alice": MACHINE, "new": MACHINE, "bob": "bob.acme.example", "carol": "carol.acme.example"}
+HOSTS |= NEW_NODES | {"registry.acme.example": "10.0.7.1", "spare.acme.example": "10.0.8.1"}
+COMPUTERS = {"alice": MACHINE, "new": MACHINE}
+COMPUTERS |= {name: f"{name}.acme.example" for name in ("bob", "carol", "registry", "spare")}
 TYPED = Path("/mnt/typed")  # stands for a passphrase that people type
 CARD = "Answers questions in German."
 BACKUP = "bash /mnt/tally-backup /var/lib/tally-backup --server-config=/etc/tally-server/server.yaml"
@@ -79,21 +80,21 @@ def check_failed_runs(network: Network, alice: Shell, bootstrap: str) -> None:
 
 
 def check_printed(printed: str, steps: list[Step]) -> None:
-    """The page adds the second person with the commands and the files that the set-up printed."""
+    """The page adds the second person with the commands that the set-up printed. Only the root key's backup is copied."""
     for step in steps:
         words = step.command.replace("\\\n", " ").split()
-        if step.heading == SECOND and step.program == "scp":
-            check(all(file in printed for file in words[1:-1]), f"{step.where}: the set-up does not name these files")
-        elif step.heading == SECOND and step.program != "sudo":
+        check(step.program != "scp" or step.heading == "Put the root key away", f"{step.where}: a file is copied")
+        if step.heading == SECOND and step.program != "sudo":
             check(f" {' '.join(words)}\n" in printed, f"{step.where}: the set-up prints another command")
 
 
 def check_installation(network: Network, shells: dict[str, Shell], bootstrap: str) -> None:
     alice, bob, home = shells["alice"], shells["bob"], network.disk(MACHINE) / "home"
-    check(bob.type("echo $TALLY_CLUSTER") == f"https://{MACHINE}\n", "Bob does not connect through the server")
-    for shell in (alice, bob):
-        shell.type("TALLY_CERT= tally log", NO_ACCESS)
-    check("bbo.pem is missing" in bob.type(". ./team.env bbo", 1), "a wrong id is accepted")
+    check(f"https://{MACHINE}" in bob.type("tally context"), "Bob does not connect through the server")
+    alice.type("tally log --cluster=tls+tcp://10.0.0.1:7500 --ca=ledger.trust", NO_ACCESS)
+    alice.type("TALLY_TRUST=ledger.trust TALLY_LOG_CA=server-ca.crt tally log", NO_ACCESS)
+    check("revoked" in shells["carol"].type("tally log", NO_ACCESS), "the lost laptop still reads")
+    check("bbo.pem is missing" in alice.type(". ./team.env bbo", 1), "a wrong id is accepted")
     check((network.disk(MACHINE) / "tmp/tally-backup.timer.log").exists(), "the backup timer was not started")
     check(not (home / "self-signed.key").exists(), "a copy of the HTTPS key is left")
     before = alice.type("tally log; cat alice.env team.env server-ca.crt")
@@ -106,15 +107,23 @@ def check_installation(network: Network, shells: dict[str, Shell], bootstrap: st
 
 
 def check_gate(shells: dict[str, Shell]) -> None:
-    shells["alice"].type("tally reader issue gate --access=gate; scp -r gate.pem live-adapter bob.acme.example:")
-    shells["bob"].type("(. ./team.env gate && tally check --environment=production live-adapter)")
-    shells["bob"].type("(. ./team.env gate && tally log)", NO_ACCESS)
+    """A gate joins as docs/guides/check.md says, or has a reader certificate."""
+    alice, bob = shells["alice"], shells["bob"]
+    ask = "tally check --environment=production live-adapter"
+    alice.type("tally reader issue gate --access=gate")
+    alice.type("scp -r gate.pem team.env ledger.trust server-ca.crt live-adapter bob.acme.example:")
+    bob.type("tally join LINK --as=serving --service --context=/home/serving")
+    waiting = alice.type("tally principal onboard serving --public-key=LINE --kind=service --with=bob", 25)
+    bob.type(re.findall(SIGN, waiting)[0])
+    for settings in ("export TALLY_CONTEXT=/home/serving", ". ./team.env gate"):
+        bob.type(f"({settings} && {ask})")
+        bob.type(f"({settings} && tally log)", NO_ACCESS)
 
 
 def check_options(carol: Shell) -> None:
     """Set up another ledger on Carol's computer, with her existing key, a private authority, a port and no storage."""
     host = COMPUTERS["carol"]
-    carol.type("mkdir own; cp carol carol.pub own; cd own; tally keygen dave --out=dave")
+    carol.type(f"mkdir own; cp {CONTEXT}/key own/carol; cp {CONTEXT}/key.pub own/carol.pub; cd own; tally keygen dave --out=dave")
     carol.type(
         "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout https.key -out https.crt"
         f" -subj /CN={host} -addext subjectAltName=DNS:{host}"
@@ -124,6 +133,7 @@ def check_options(carol: Shell) -> None:
         f" --server=https://{host}:8443/ --tls-cert=https.crt --tls-key=https.key"
     )
     check("warning: the backup is on the server's own disk" in printed, "no warning")
+    carol.type(re.findall("tally context own", printed)[-1] + "; tally invite")
     carol.type("cmp https.crt server-ca.crt; . ./team.env dave; tally model create m --owner=dave --risk-tier=low")
 
 
@@ -132,7 +142,7 @@ def lose_machine(network: Network) -> None:
     saved = network.shell(MACHINE, BACKUP)
     check(saved.status == 0, saved.text)
     script = """for pid in $(cat /tmp/*.pid); do kill -9 $pid; tail --pid=$pid -s 0.05 -f /dev/null; done
-        rm -rf /tmp/*.pid /etc/tally* /var/lib/tally* /usr/local/bin/* /home/* /home/.cache /home/.local"""
+        rm -rf /tmp/*.pid /etc/tally* /var/lib/tally* /usr/local/bin/* /home/* /home/.cache /home/.config /home/.local"""
     check(network.shell(MACHINE, script).status == 0, "the machine was not emptied")
     shutil.copytree(network.disk(LAPTOP) / "home", network.disk(MACHINE) / "home", dirs_exist_ok=True)
 
@@ -142,9 +152,9 @@ def check_growth(network: Network, shells: dict[str, Shell], bootstrap: str) -> 
     alice, bob = shells["alice"], shells["bob"]
     grow, *steps = [step for step in steps_of(PAGE) if step.heading == GROWTH and step.command != SIGNATURE]
     for command, status, cause in (
-        (f"TALLY_TRUST= {grow.command}", USAGE, "load your settings"),
+        (f"TALLY_TRUST=other {grow.command}", USAGE, "unset the TALLY_ variables"),
         (f"{grow.command} --name=acme", USAGE, "takes only"),
-        (f"{grow.command} --with=bbo.pub", USAGE, "no key file"),
+        (f"{grow.command} --with=bbo", USAGE, "no key file"),
         (f"{grow.command} --nodes=main=10.0.0.1,paris=10.0.1.1", USAGE, "list only the new ones"),
         (f"{grow.command} --nodes=paris=10.0.1.1,madrid=10.0.9.1", 1, "cannot log in to 10.0.9.1"),
     ):
@@ -157,10 +167,9 @@ def check_growth(network: Network, shells: dict[str, Shell], bootstrap: str) -> 
     alice.type(bootstrap)
     folder = network.disk(MACHINE) / "etc/tally-server"
     files = [(folder / name).read_text() for name in ("server.yaml", "ledger.trust")]
-    check_three_nodes([alice, bob, shells["carol"]], *files)
+    check_three_nodes([alice, bob, shells["spare"], shells["registry"]], *files)
     alice.type(f"systemctl stop tallyd@n1; tally model create third --owner=alice --risk-tier=low; {BACKUP}")
-    for cluster in ("$TALLY_CLUSTER", f"https://{MACHINE}"):
-        bob.type(f"tally check --cluster={cluster} --environment=production live-adapter")
+    bob.type("tally check --environment=production live-adapter")
 
 
 def on_machines(network: Network) -> None:
@@ -174,14 +183,16 @@ def on_machines(network: Network) -> None:
             check_failed_runs(network, shells["alice"], step.command)
         if step.command == SIGNATURE:
             [step.command] = set(re.findall(r"tally sign [0-9a-f]{64}.*", printed))
+        if "--restore" in step.command:  # from her password manager
+            shutil.copy(network.disk(COMPUTERS["carol"]) / "home/.config/tally/acme/key", network.disk(COMPUTERS["spare"]) / "home/copy")
         printed = shells[step.prompt].follow(step)
         if step is bootstrap:
             check_printed(printed, steps)
-            shells["alice"].type(". ./alice.env; tally status; " + re.findall("tally console link.*", printed)[0])
+            shells["alice"].type("tally status; " + re.findall("tally console link.*", printed)[0])
             check("argon2id" in shells["alice"].type("cat root"), "the root key is not encrypted")
-            shells["alice"].type("tally key passphrase root --remove")
-        if step.command.startswith("tally keygen") or step is bootstrap:  # an encrypted key takes a second to open
-            shells[step.prompt].type(f"tally key passphrase {step.prompt} --remove")
+            shells["alice"].type("tally key passphrase root --remove; tally key passphrase alice --remove")
+        if step is bootstrap or (step.command.startswith("tally join") and step.prompt != "registry"):
+            shells[step.prompt].type(f"tally key passphrase {CONTEXT}/key --remove")  # it takes a second to open
     check_installation(network, shells, bootstrap.command)
     check_gate(shells)
     lose_machine(network)
@@ -190,7 +201,7 @@ def on_machines(network: Network) -> None:
             shells[step.prompt].follow(step)
     check(shells["bob"].type("tally check --environment=production live-adapter").startswith("yes"), "no yes")
     shells["new"].type("tally documents check")
-    shells["carol"].type("tally model create second --owner=carol --risk-tier=low")
+    shells["spare"].type("tally model create second --owner=carol --risk-tier=low")
     saved = network.shell(MACHINE, f"{BACKUP} && grep -rqF '{CARD}' /var/lib/tally-server")
     check(saved.status == 0, f"the restored machine lacks backups or documents: {saved.text}")
     check_growth(network, {**shells, "alice": shells["new"]}, bootstrap.command)

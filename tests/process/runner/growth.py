@@ -8,6 +8,7 @@ from runner.pages import Shell
 from support import check, until
 
 GROWTH = "Grow to three sites"
+CONTEXT = "~/.config/tally/acme"
 SIGNATURE = "tally sign HASH"
 SIGN = r"tally sign [0-9a-f]+\b"
 QUORUM = "group members 2 n1 n[0-9] n[0-9]"
@@ -35,9 +36,9 @@ def sign_meanwhile(grow: Callable[[], str], bob: Shell) -> None:
 
 
 def check_three_nodes(shells: list[Shell], server_config: str, server_trust: str) -> None:
-    """Every client names all nodes, and needs two cosignatures."""
+    """Every client needs two cosignatures, and the first names all nodes."""
+    check(shells[0].type(f"grep CLUSTER {CONTEXT}/settings").strip() == "TALLY_CLUSTER=" + ",".join(URLS), "a node is missing")
     for shell in shells:
-        check(shell.type("echo $TALLY_CLUSTER").strip().split(",") == URLS, "the settings lack a node")
-        shell.type(f"grep -x '{QUORUM}' $TALLY_TRUST")
+        shell.type(f"grep -x '{QUORUM}' {CONTEXT}/ledger.trust")
     check(all(server_config.count(url) == 1 for url in URLS), f"the server lacks a node:\n{server_config}")
     check(re.search(f"^{QUORUM}$", server_trust, re.MULTILINE), "the server accepts a single cosignature")

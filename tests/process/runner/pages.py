@@ -3,7 +3,8 @@
 In a `console` block, "$ " or "NAME$ " begins a command, two spaces continue it, and "[16]" is its exit status. Other
 lines are its output. A `python` block begins with "# NAME.py", and is saved as that file. A `yaml` block that begins
 with "# Append to FILE" is appended to that file, at the prompt of the preceding command. The HASH of
-"tally sign HASH" is the one that the shell's last command printed.
+"tally sign HASH" is the one that the shell's last command printed. The words LINK and LINE are messages between people:
+the last link of `tally invite` and the last line of `tally join`, in any shell.
 """
 
 import contextlib
@@ -24,6 +25,8 @@ END = "the end of a command"
 BEGIN = "set -Eo pipefail; trap 'status=$?' ERR\n"
 STEP = "status=0\n{ %s\n} </dev/null\nprintf '\\n%s: %%d\\n' $status\n"
 APPEND = "# Append to "
+MESSAGES = {"LINK": ("tally invite", r"\S+/join/[0-9a-f]{64}"), "LINE": ("tally join", r"\S+\+[0-9a-f]{8}\+\S+")}
+sent: dict[str, str] = {}
 
 
 @dataclass
@@ -114,6 +117,8 @@ class Shell:
         begun, printed, status = time.monotonic(), "", None
         suggested = re.search(r"tally sign [0-9a-f]{64}", self.printed)
         command = step.command.replace("tally sign HASH", suggested[0]) if suggested else step.command
+        for word, message in sent.items():
+            command = re.sub(rf"\b{word}\b", message, command)
         self.process.stdin.write(STEP % (command, END))
         self.process.stdin.flush()
         for line in self.process.stdout:
@@ -125,6 +130,9 @@ class Shell:
         check(status == step.status, f"{step.where}: exit status {status} instead of {step.status}")
         check(not step.shown or fits(step.shown, printed), "\n".join([f"{step.where}: the page shows", *step.shown]))
         self.printed = printed
+        for word, (sender, pattern) in MESSAGES.items():
+            if command.startswith(sender) and (found := re.search(pattern, printed)):
+                sent[word] = found[0]
         return printed
 
     def type(self, command: str, status: int = 0) -> str:

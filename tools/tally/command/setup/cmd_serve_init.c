@@ -149,7 +149,8 @@ static void put_addresses(const struct server_files *files, const struct http_ur
     text_put(yaml, "tls: {certificate: https.crt, key: https.key}\n");
 }
 
-/* The server fetches witnesses' cosignatures from its own URL, so it must trust that. */
+/* The server fetches witnesses' cosignatures from its own URL, so it must trust that. Its
+ * invitations carry the authority too. */
 static enum tally_err put_log_ca(const struct server_files *files, struct text *yaml,
                                  struct tally_diag *diag)
 {
@@ -209,7 +210,7 @@ static enum tally_err fill(const struct server_files *files, struct text *yaml,
     put_addresses(files, &url, yaml);
     enum tally_err err = put_access(files, &url, yaml, diag);
 
-    if (err == TALLY_OK && url.tls && files->production) err = put_log_ca(files, yaml, diag);
+    if (err == TALLY_OK && url.tls) err = put_log_ca(files, yaml, diag);
     text_put(yaml, "\n# Optional settings:\n");
     if (!files->production)
         text_put(yaml,
