@@ -6,8 +6,10 @@
 
 #include "base/assert.h"
 #include "base/fail.h"
+#include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/secret.h"
@@ -177,25 +179,61 @@ enum tally_err public_file_parse(struct bytes text, struct public_file *ret_file
     return err;
 }
 
+/* Parses a text as an editor or a chat may have left it. */
+static enum tally_err parse_untidy(struct bytes untidy, struct public_file *ret_file,
+                                   struct tally_diag *diag)
+{
+    uint8_t text[PUBLIC_FILE_SIZE_MAX + 1]; /* lines_tidy() may add a newline */
+    size_t size = untidy.size;
+
+    if (size > PUBLIC_FILE_SIZE_MAX) return fail(diag, TALLY_E_MALFORMED, "it is too long");
+    memcpy(text, untidy.data, size);
+    enum tally_err err = lines_tidy(text, &size, true, diag);
+
+    if (err == TALLY_OK) err = public_file_parse(bytes_of(text, size), ret_file, diag);
+    secret_wipe(text, sizeof text);
+    return err;
+}
+
+/* The test is loose, so that a damaged line is not reported as a missing file. */
+static bool is_text(const char *path)
+{
+    return (path[strcspn(path, "+/")] == '+' || text_begins(path, "tally-public ")) &&
+           !text_ends(path, ".pub") && !disk_exists(path);
+}
+
+/* The message omits the text, which may be a secret key. It also omits the parser's detail,
+ * whose checksum would make a changed key look intact. */
+static enum tally_err load_text(const char *text, struct public_file *ret_file,
+                                struct tally_diag *diag)
+{
+    const enum tally_err err =
+        parse_untidy(text_bytes(text + strspn(text, " \t\r\n")), ret_file, NULL);
+
+    if (err != TALLY_E_MALFORMED) return err;
+    return fail(diag, err,
+                "the key's line is cut or changed, and no file has that name; ask the key's "
+                "owner to send the whole line again, which has the form NAME+8 digits+44 "
+                "characters");
+}
+
 enum tally_err public_file_load(const char *path, struct public_file *ret_file,
                                 struct tally_diag *diag)
 {
-    uint8_t text[PUBLIC_FILE_SIZE_MAX + 1]; /* lines_tidy() may add a newline */
     struct tally_diag detail = {""};
     uint8_t *data = NULL;
     size_t size = 0;
+
+    if (is_text(path)) return load_text(path, ret_file, diag);
     enum tally_err err = file_read_input(path, PUBLIC_FILE_SIZE_MAX, &data, &size, diag);
 
     if (err == TALLY_E_TOO_LARGE)
         return fail(diag, TALLY_E_MALFORMED, "%s: the file is too large to be a key file",
                     path);
     if (err != TALLY_OK) return err;
-    memcpy(text, data, size);
+    err = parse_untidy(bytes_of(data, size), ret_file, &detail);
     secret_wipe(data, size); /* the user may have named a secret key file */
     free(data);
-    err = lines_tidy(text, &size, true, &detail);
-    if (err == TALLY_OK) err = public_file_parse(bytes_of(text, size), ret_file, &detail);
     if (err != TALLY_OK) tally_diag_set(diag, "%s: %s", path, detail.text);
-    secret_wipe(text, sizeof text);
     return err;
 }

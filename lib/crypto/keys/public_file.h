@@ -46,8 +46,8 @@ TALLY_NODISCARD enum tally_err public_file_parse(struct bytes text,
                                                  struct public_file *ret_file,
                                                  struct tally_diag *diag);
 
-/* Reads and parses a file; the diag names it. Errors: as above, and those of
- * file_read_input(). */
+/* Reads and parses a file; the diag names it. Unless such a file exists, `path` may also be the
+ * file's text. Errors: as above, and those of file_read_input(). */
 TALLY_NODISCARD enum tally_err public_file_load(const char *path, struct public_file *ret_file,
                                                 struct tally_diag *diag);
 

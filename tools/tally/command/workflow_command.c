@@ -327,9 +327,9 @@ static const char *argument_of(const struct event_message *message,
         if (text_ends(field->name, "digest")) return "FILE";
         if (workflow_word_in("from_root to_root", field->name)) return "MODEL/VERSION";
         if (text_ends(field->name, "root")) return "DIR|ROOT";
-        return text_ends(field->name, "key_id") ? "FILE.pub" : "HASH";
+        return text_ends(field->name, "key_id") ? "LINE|FILE.pub" : "HASH";
     case FORM_KEY:
-        return event_field_is_list(message, field) ? "FILE.pub[,FILE.pub]" : "FILE.pub";
+        return event_field_is_list(message, field) ? "FILE.pub[,FILE.pub]" : "LINE|FILE.pub";
     case FORM_ENUM:
         return event_field_is_list(message, field) ? "WORD[,WORD]" : "WORD";
     case FORM_SEGMENT:
