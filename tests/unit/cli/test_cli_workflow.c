@@ -274,7 +274,7 @@ static const struct {
     {"evaluate --version=m/1 --category=quality --suite=s --tests=report --result=passed "
      "--metrics=x=1.",
      "such as accuracy=0.93", TALLY_E_INVALID},
-    {"model archive --model=m --cause=unused --with=missing", "--with: missing",
+    {"model archive --model=m --cause=unused --with=missing", "--with=missing names no file",
      TALLY_E_NOT_FOUND},
 };
 

@@ -141,9 +141,9 @@ TALLY_NODISCARD enum tally_err options_open_quiet(struct cli *cli, const char *s
                      "is recorded unless only a precondition failed"}
 
 #define SIGNERS_WITH                                                                           \
-    OPTION_TEXT("with", "FILE[,FILE]",                                                         \
-                "keys of additional signers: a secret key signs immediately, and the owner "   \
-                "of a FILE.pub, or principal/NAME, signs later; FILE:MEANING sets the "        \
+    OPTION_TEXT("with", "NAME[,NAME]",                                                         \
+                "additional signers, who sign later; if a key file has that name, it is used " \
+                "instead, and a secret key signs immediately; NAME:MEANING sets the "          \
                 "signature's meaning (default approve)")
 
 #define SIGNERS_AS_ROOT                                                                        \

@@ -1,6 +1,7 @@
 /* The part of submit.h that loads the keys of --key and --with. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "auditor/status/staff.h"
 #include "base/fail.h"
@@ -55,7 +56,8 @@ static enum tally_err find_only_key(struct cluster cluster, const char *subject,
         return fail(diag, TALLY_E_SIGNERS, "it has no valid key; name another signer");
     if (count > 1)
         return fail(diag, TALLY_E_INVALID,
-                    "it has %u keys; give the FILE.pub of the key that will sign", count);
+                    "it has %u keys; give the line or the FILE.pub of the key that will sign",
+                    count);
     err = identity_read(cluster, &id, region, &identity, diag);
     if (err != TALLY_OK) return err;
     if (pubkey_type(identity.public_key) == PUBKEY_UNKNOWN)
@@ -65,19 +67,33 @@ static enum tally_err find_only_key(struct cluster cluster, const char *subject,
 }
 
 static enum tally_err load_principal(struct output *output, struct tally_client *client,
-                                     const char *option, const char *subject,
+                                     const char *option, const char *text,
                                      struct signer *signer)
 {
     struct region *region = region_open();
+    const bool is_bare = !text_begins(text, "principal/");
+    const char *subject = is_bare ? region_printf(region, "principal/%s", text) : text;
     struct tally_diag diag = {""};
     struct bytes key = {0};
     const enum tally_err err = find_only_key(cluster_of(client), subject, region, &key, &diag);
 
     if (err == TALLY_OK) pubkey_wrap(key, &signer->public_key);
     region_close(region);
-    return err == TALLY_OK
-               ? err
-               : output_failf(output, err, "--%s=%s: %s", option, subject, diag.text);
+    if (err == TALLY_OK) return err;
+    if (!is_bare) return output_failf(output, err, "--%s=%s: %s", option, text, diag.text);
+    return output_failf(output, err, "--%s=%s names no file, so it means principal/%s: %s",
+                        option, text, text, diag.text);
+}
+
+/* A file keeps its meaning. A folder cannot be a key, and is often named after a person. */
+static bool names_principal(const char *text)
+{
+    struct stat status;
+
+    if (disk_exists(text) && (stat(text, &status) != 0 || !S_ISDIR(status.st_mode)))
+        return false;
+    return text_begins(text, "principal/") ||
+           (keyfile_name_valid(text) && !text_ends(text, ".pub"));
 }
 
 enum tally_err signers_load(struct output *output, struct tally_client *client,
@@ -96,16 +112,17 @@ enum tally_err signers_load(struct output *output, struct tally_client *client,
         return output_failf(output, TALLY_E_INVALID,
                             "--%s: a signer for jobs signs only as the actor; give it as --key",
                             option);
-    const bool may_ask = client != NULL && !disk_exists(text);
-
-    if (may_ask && text_begins(text, "principal/"))
+    if (client != NULL && names_principal(text))
         return load_principal(output, client, option, text, signer);
     enum tally_err err = public_file_load(text, &file, &diag);
+    const bool may_ask = client != NULL && err == TALLY_E_NOT_FOUND;
+
     if (err == TALLY_OK) {
         pubkey_wrap(pubkey_bytes(&file.key), &signer->public_key);
         return TALLY_OK;
     }
-    if (err == TALLY_E_MALFORMED) err = keyfile_user_load(text, &signer->key, &other);
+    if (err == TALLY_E_MALFORMED && disk_exists(text))
+        err = keyfile_user_load(text, &signer->key, &other);
     if (err != TALLY_OK)
         return output_failf(
             output, err, "--%s: %s%s", option, err == TALLY_E_INVALID ? other.text : diag.text,

@@ -182,9 +182,9 @@ enum tally_err signers_fail(struct output *output, enum tally_err err,
 TALLY_NODISCARD enum tally_err signers_load_own(const char *path, struct user_key *ret_key,
                                                 struct tally_diag *diag);
 /* Opens one FILE or FILE:MEANING of `option` into a zeroed struct, and may shorten `text`. A
- * public key lists a signer; a secret key also signs. Unless `client` is NULL, principal/<id>
- * stands for that principal's only public key. Errors: those of loading key files and of the
- * client, and TALLY_E_SIGNERS. */
+ * public key lists a signer; a secret key also signs. Unless `client` is NULL or such a file
+ * exists, <id> or principal/<id> stands for that principal's only public key. Errors: those of
+ * loading key files and of the client, and TALLY_E_SIGNERS. */
 TALLY_NODISCARD enum tally_err signers_load(struct output *output, struct tally_client *client,
                                             const char *option, char *text,
                                             struct signer *signer);
