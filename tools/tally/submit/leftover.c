@@ -37,11 +37,14 @@ bool leftover_drop_completed(struct submit *submit)
     const struct pending *pending = &submit->pending;
     struct record record;
 
-    if (submit->options.names_out || submit->options.dry_run ||
-        pending->signers_count == pending->event.signers_count ||
-        !submit_find_record(submit, &record) ||
-        disk_remove(submit->pending_path, NULL) != TALLY_OK)
+    if (submit->options.names_out || pending->signers_count == pending->event.signers_count ||
+        !submit_find_record(submit, &record))
         return false;
+    if (submit->options.dry_run) {
+        submit->passed_over = submit->options.restarts;
+        return submit->passed_over;
+    }
+    if (disk_remove(submit->pending_path, NULL) != TALLY_OK) return false;
     submit->has_pending = false;
     submit->passed_over = submit->options.restarts;
     output_note(submit->output,
@@ -168,12 +171,16 @@ enum tally_err leftover_check(struct submit *submit, const struct tally_outcome 
     /* A new event can be a repeat only through the client's own retry. */
     if (!submit->resumed && !submit->has_own_id) return TALLY_OK;
     if (!stop_must_stand(&submit->pending.event)) {
+        if (!outcome->allowed || !outcome->repeated || !is_undone(submit, outcome->index))
+            return TALLY_OK;
+        /* A dry run must show the new event that leftover_drop_undone() would lead to. */
+        if (submit->options.dry_run && !submit->has_own_id && leftover_drop_completed(submit))
+            return TALLY_E_CONFLICT;
         /* The command may only be a retry, which must not end the stop with a new event. */
-        if (outcome->allowed && outcome->repeated && is_undone(submit, outcome->index))
-            output_note(submit->output,
-                        "warning: this event is record %llu, and a later stop has undone it; "
-                        "only a new event takes effect",
-                        (unsigned long long)outcome->index);
+        output_note(submit->output,
+                    "warning: this event is record %llu, and a later stop has undone it; "
+                    "only a new event takes effect",
+                    (unsigned long long)outcome->index);
         return TALLY_OK;
     }
     if (outcome->allowed)

@@ -25,7 +25,7 @@ TALLY_NODISCARD enum tally_err leftover_check(struct submit *submit,
 bool leftover_rename(struct submit *submit);
 /* The actor's file outlives an event that the last signer has sent. If OUT.pending is such a
  * file under a default name, this removes it, says so and returns true. The command must then
- * return TALLY_E_CONFLICT, and starts again if it can. */
+ * return TALLY_E_CONFLICT, and starts again if it can. A dry run only passes over the file. */
 bool leftover_drop_completed(struct submit *submit);
 /* The same if the command repeats the file's event, and a stop has undone its `record`. */
 bool leftover_drop_undone(struct submit *submit, const struct record *record);
