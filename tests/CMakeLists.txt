@@ -247,7 +247,7 @@ set(main
   trust unit watch
   # approvals, stops, documents and keys
   behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted job_keys
-  mistakes onboard policy_report prompts repeated_jobs root signer_add signers silent_server stops workflow
+  mistakes onboard onboard_service policy_report prompts repeated_jobs root signer_add signers silent_server stops workflow
   # gates and libraries
   enforcement exec known_links library lost_stops observer old_node python refused_stops round_trips static store store_distance
   store_ollama switch

@@ -14,6 +14,7 @@
 #include "client/workflow/register/links.h"
 #include "client/workflow/register/register.h"
 #include "client/workflow/register/same_weights.h"
+#include "client/workflow/restored_roles.h"
 #include "client/workflow/result_limits.h"
 #include "crypto/hash.h"
 #include "formats/event/feature.h"
@@ -60,6 +61,7 @@ struct json_t *warnings_of_event(struct cluster cluster, const struct event *eve
 {
     if (event_rolls_back_for_harm(event) && foreseen != NULL)
         return warnings_of_rollback(cluster, event, foreseen);
+    if (event->type == EVENT_ROLE_GRANTED) return restored_roles_warnings(cluster, event);
     return open_stops_apply(event) ? open_stops_warnings(cluster, event)
                                    : units_warnings(cluster, event, foreseen);
 }

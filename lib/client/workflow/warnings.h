@@ -31,8 +31,8 @@ struct warnings_objection {
 TALLY_NODISCARD enum tally_err warnings_tell(struct workflow_run *run,
                                              const struct warnings_query *query,
                                              struct warnings_objection *ret_objection);
-/* Return open_stops_warnings(), the other endpoints that a rollback stops, or units_warnings(),
- * for an event and its dry run, which may be NULL. */
+/* Return open_stops_warnings(), restored_roles_warnings(), the other endpoints that a rollback
+ * stops, or units_warnings(), for an event and its dry run, which may be NULL. */
 struct json_t *warnings_of_event(struct cluster cluster, const struct event *event,
                                  const struct tally_ask_result *foreseen);
 /* Report those warnings. */

@@ -12,6 +12,7 @@
 #include "client/documents/documents_client.h"
 #include "client/read/units.h"
 #include "client/workflow/defaults/open_stops.h"
+#include "client/workflow/restored_roles.h"
 #include "client/workflow/warnings.h"
 #include "output/out.h"
 
@@ -42,6 +43,8 @@ json_t *preview_warnings(struct tally_client *client, const struct event *event,
     if (open_stops_apply(event) && failure != NULL)
         return json_pack("[o]", json_sprintf("the causes for which %s is stopped are unknown",
                                              event->subject));
+    if (event->type == EVENT_ROLE_GRANTED && failure != NULL)
+        return json_pack("[s]", RESTORED_ROLES_UNKNOWN);
     if (!concerns_apply(event)) return warnings_of_event(cluster_of(client), event, foreseen);
     struct region *region = region_open();
     struct dossier_texts warnings;

@@ -231,8 +231,11 @@ static enum tally_err run_dry(struct submit *submit)
         asked == TALLY_E_TIMEOUT ? diag.text : NULL);
     submit->expects_denial = asked == TALLY_OK && result->outcome.failed_rules_count > 0;
     const bool is_last = asked == TALLY_OK && warns_last(submit, result);
+    /* 'tally sign' has printed them before it signed. */
+    const bool is_told =
+        json_equal(submit->warnings, json_object_get(submit->extra, "warnings"));
 
-    if (!is_last) preview_print_warnings(submit->output, submit->warnings);
+    if (!is_last && !is_told) preview_print_warnings(submit->output, submit->warnings);
     preview_warn_of_documents(submit->output, &submit->pending.event,
                               submit->options.workflow->documents);
     json_decref(submit->effects);

@@ -21,6 +21,7 @@
 #include "pending/waiting.h"
 #include "submit/confirm.h"
 #include "submit/declaration.h"
+#include "submit/key_codes.h"
 #include "submit/members.h"
 #include "submit/preview.h"
 #include "submit/recovery_build.h"
@@ -201,8 +202,7 @@ static void print_event(struct cli *cli, const struct event *event, json_t *deta
         struct tally_hash id;
 
         pubkey_id(event->key_enrolled.public_key, &id);
-        cli_line(cli, "key id", "%s; compare it with the one that the owner was shown",
-                 OUT_HEX(id.bytes));
+        cli_line(cli, "key id", "%s", OUT_HEX(id.bytes));
     }
 }
 
@@ -264,6 +264,7 @@ static json_t *describe(struct cli *cli, const struct event *event)
 
     if (cli_keep(cli, object) == NULL) return NULL;
     if (!cli_flag(cli, "json")) print_event(cli, event, details);
+    key_codes_tell(cli->output, event, object);
     return object;
 }
 
@@ -279,6 +280,9 @@ static enum tally_err dry_run_several(struct cli *cli, const struct batch_file *
 
     if (err == TALLY_OK)
         err = admin_batch_foresee(cli, client, file->events, file->count, &diag);
+    if (err == TALLY_OK || err == TALLY_E_DENIED)
+        out_put(object, "warnings",
+                json_incref(admin_batch_warn(cli, client, file->events, file->count)));
     if (client != NULL) cluster_calls->close(client);
     if (err != TALLY_OK && err != TALLY_E_DENIED) {
         if (cli_flag(cli, "dry-run")) return cluster_fail(cli->output, err, &diag);
@@ -338,6 +342,8 @@ static enum tally_err show_several(struct cli *cli, const struct batch_file *fil
                    json_pack("{s:s, s:s, s:s, s:O}", "event", event_type_name(event->type),
                              "subject", event->subject, "actor", event->actor, "details",
                              json_object_get(described, "details")));
+        JSON_EACH (json_object_get(described, "key_codes"), code)
+            out_append(object, "key_codes", json_string(json_string_value(code)));
     }
     enum tally_err err = dry_run_several(cli, file, object);
 
@@ -750,7 +756,7 @@ const struct cli_command command_sign = {
     CLI_OPTIONS(options),
     .summary = "add a signature to an event that several keys must sign",
     .description =
-        "A command with --with=FILE.pub leaves its event on the server, and in a .pending "
+        "A command with --with=NAME leaves its event on the server, and in a .pending "
         "file. "
         "Each missing signer runs this command, on their own machine. Signing again with the "
         "same key has no effect. 'tally principal onboard' and 'tally signer add' leave a "
@@ -764,7 +770,9 @@ const struct cli_command command_sign = {
         "event. The " DROP_LEAVES_FILES ".\n\n"
         "Signing a file records nothing. The command lists the signers that are still missing, "
         "or prints the 'tally append' command that sends the file.\n\n"
-        "The command first prints the event's fields. For a policy, it prints the "
+        "The command first prints the event's fields, and the code of any new key, which you "
+        "compare with the key's owner by telephone. It warns if a grant restores a revoked "
+        "role. For a policy, it prints the "
         "rules, with long clauses shortened, and the digest, which you can compare "
         "with that of 'tally policy compile'. "
         "If it can reach a node, it also prints the decision that the "

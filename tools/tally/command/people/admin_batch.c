@@ -8,8 +8,10 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
+#include "client/workflow/warnings.h"
 #include "formats/event/draft.h"
 #include "submit/absent_signers.h"
+#include "submit/preview.h"
 #include "submit/submit_receipt.h"
 
 /* ---- the dry run ---- */
@@ -52,6 +54,21 @@ enum tally_err admin_batch_foresee(struct cli *cli, struct tally_client *client,
         if (err != TALLY_OK) return err;
     }
     return TALLY_OK;
+}
+
+json_t *admin_batch_warn(struct cli *cli, struct tally_client *client,
+                         const struct event *events, uint32_t count)
+{
+    json_t *warnings = cli_keep(cli, allocated(json_array()));
+
+    for (uint32_t i = 0; i < count; i++) {
+        json_auto_t *own = warnings_of_event(cluster_of(client), &events[i], NULL);
+
+        /* Grants for several scopes can undo the same revocation. */
+        JSON_EACH (own, each) (void)out_insert_sorted(warnings, json_string_value(each));
+    }
+    preview_print_warnings(cli->output, warnings);
+    return warnings;
 }
 
 /* ---- receipts ---- */
@@ -323,6 +340,9 @@ enum tally_err admin_batch_check(struct admin_batch *batch)
         return refuse_other_events(batch);
     err = admin_batch_foresee(cli, batch->submit.client, batch->events, batch->steps_count,
                               &diag);
+    if (err == TALLY_OK)
+        batch->warnings =
+            admin_batch_warn(cli, batch->submit.client, batch->events, batch->steps_count);
     if (err == TALLY_E_DENIED) cli_note(cli, "nothing was recorded");
     return err == TALLY_OK || err == TALLY_E_DENIED ? err
                                                     : cluster_fail(cli->output, err, &diag);
@@ -421,12 +441,14 @@ json_t *admin_batch_json(const struct admin_batch *batch)
                       step->action, "index",
                       step->index == 0 ? NULL : out_json_number(step->index));
     }
-    if (!admin_batch_waits(batch)) return json_pack("{s:o}", "events", events);
-    return absent_signers_json(&batch->submit,
-                               json_pack("{s:o, s:s, s:o, s:o}", "events", events, "pending",
-                                         batch->path, "event_hash",
-                                         out_json_hash(batch->file.events[0].hash.bytes),
-                                         "missing", submit_json_missing(&batch->file.signing)));
+    json_t *object = json_pack("{s:o, s:O*}", "events", events, "warnings", batch->warnings);
+
+    if (!admin_batch_waits(batch)) return object;
+    json_t *missing = json_pack("{s:s, s:o, s:o}", "pending", batch->path, "event_hash",
+                                out_json_hash(batch->file.events[0].hash.bytes), "missing",
+                                submit_json_missing(&batch->file.signing));
+
+    return absent_signers_json(&batch->submit, out_extended(object, missing));
 }
 
 /* ---- a batch that somebody else has drafted ---- */

@@ -32,15 +32,16 @@ struct admin_batch {
     const char *path;     /* of the pending file */
     struct admin_step *steps;
     uint32_t steps_count;
-    bool unwitnessed; /* a receipt lacks its outside cosignatures */
+    struct event *events;    /* of the steps, after admin_batch_check() */
+    struct json_t *warnings; /* about those events; or NULL */
+    bool unwitnessed;        /* a receipt lacks its outside cosignatures */
 
     struct batch_file file; /* the events that are being signed and sent */
 
     /* Private: */
     uint64_t now_ms;
-    struct event *events; /* of the steps, after admin_batch_check() */
-    bool has_file;        /* `path` holds `file` */
-    bool owns_file;       /* which is removed when the receipts are saved */
+    bool has_file;  /* `path` holds `file` */
+    bool owns_file; /* which is removed when the receipts are saved */
 };
 
 /* Opens the keys and the client. If an earlier attempt was recorded, it saves the receipts of
@@ -60,9 +61,9 @@ uint64_t admin_batch_time_ms(const struct admin_batch *batch, enum event_type ty
  * batch. */
 void admin_batch_add(struct admin_batch *batch, enum event_type type, struct json_t *payload,
                      const char *action);
-/* Encodes the events and asks a node about them; it signs and writes nothing. Errors:
- * TALLY_E_DENIED, TALLY_E_CONFLICT (the pending file has other events), TALLY_E_INVALID, and
- * those of draft_encode() and of the client. */
+/* Encodes the events, asks a node about them and prints their warnings; it signs and writes
+ * nothing. Errors: TALLY_E_DENIED, TALLY_E_CONFLICT (the pending file has other events),
+ * TALLY_E_INVALID, and those of draft_encode() and of the client. */
 TALLY_NODISCARD enum tally_err admin_batch_check(struct admin_batch *batch);
 /* Signs and sends the events that were checked, and saves their receipts. Errors:
  * TALLY_E_DENIED, TALLY_E_IO, those of the client, and TALLY_E_SIGNERS, above all if
@@ -72,8 +73,8 @@ TALLY_NODISCARD enum tally_err admin_batch_record(struct admin_batch *batch);
 bool admin_batch_waits(const struct admin_batch *batch);
 /* Prints each step as planned or done. */
 void admin_batch_print(const struct admin_batch *batch);
-/* Returns a new object with the steps as `events`, and with what is missing if the batch waits.
- * NULL: out of memory. */
+/* Returns a new object with the steps as `events`, any `warnings`, and what is missing if the
+ * batch waits. NULL: out of memory. */
 struct json_t *admin_batch_json(const struct admin_batch *batch);
 
 /* Records a batch that another command has drafted, saves its receipts and prints the result,
@@ -90,5 +91,8 @@ TALLY_NODISCARD enum tally_err admin_batch_submit(struct cli *cli,
 TALLY_NODISCARD enum tally_err admin_batch_foresee(struct cli *cli, struct tally_client *client,
                                                    const struct event *events, uint32_t count,
                                                    struct tally_diag *diag);
+/* Prints the warnings of the events, and returns their list, which the command keeps. */
+struct json_t *admin_batch_warn(struct cli *cli, struct tally_client *client,
+                                const struct event *events, uint32_t count);
 
 #endif

@@ -1,215 +1,80 @@
 /* The command 'tally principal onboard'.
  *
- * It compares the ledger with its options, and records only what is missing (admin_batch.h). An
- * id that is taken counts as an earlier attempt only if it has the same key, or has never had
- * one, so the command cannot give a second key, or roles, to somebody else. */
+ * It compares the ledger with its options, and records only what is missing (principal_plan.h).
+ * An id that is taken counts as an earlier attempt only if it has the same key, or has never
+ * had one, so the command cannot give a second key, or roles, to somebody else. */
 #include <jansson.h>
 #include <string.h>
 
-#include "auditor/status/staff.h"
-#include "base/os/clock.h"
-#include "base/text/duration.h"
-#include "base/text/spelling.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/notes.h"
 #include "client/workflow/workflow_documents.h"
-#include "command/people/admin_batch.h"
+#include "command/people/principal_plan.h"
 #include "crypto/keys/public_file.h"
-#include "governance/policy/policy.h"
-
-/* The registration, the key and the name are the other events. */
-enum { GRANTS_MAX = BATCH_FILE_EVENTS_MAX - 3 };
+#include "submit/key_codes.h"
 
 struct onboarding {
     struct cli *cli;
-    const char *id;          /* without "principal/" */
     struct workflow_run run; /* has the subject, and stages the name */
     struct public_file key;
-    json_t *roles, *scopes; /* sorted; without --scope, the one scope is "" */
-    uint64_t expires_ms;    /* 0: never */
-    json_t *already;        /* sentences about what the ledger has */
-    struct admin_batch batch;
+    struct principal_plan plan;
 };
 
-#define TEXT(onboarding, ...) region_printf((onboarding)->cli->region, __VA_ARGS__)
-
 /* ---- the options ---- */
-
-static enum tally_err read_grants(struct onboarding *onboarding)
-{
-    struct cli *cli = onboarding->cli;
-    const char *roles = cli_text(cli, "roles"), *scopes = cli_text(cli, "scope");
-    char part[2 * LIMIT_SUBJECT_SIZE];
-
-    while (text_part(&roles, part, sizeof part)) {
-        if (keyfile_name_check(part, NULL) != TALLY_OK)
-            return cli_invalid(cli, "--roles: '%.100s' is not the name of a role%s", part,
-                               NAME_REMEDY(part));
-        (void)out_insert_sorted(onboarding->roles, part);
-    }
-    while (text_part(&scopes, part, sizeof part)) {
-        if (part[0] == '\0' || !out_insert_sorted(onboarding->scopes, part))
-            return cli_invalid(cli, "--scope: '%.100s' is not a subject", part);
-    }
-    if (!cli_flag(cli, "scope")) out_push(onboarding->scopes, json_string(""));
-    const size_t count =
-        json_array_size(onboarding->roles) * json_array_size(onboarding->scopes);
-
-    if (count == 0 || count > GRANTS_MAX)
-        return cli_invalid(cli,
-                           "--roles and --scope give %zu grants, one for each role and scope; "
-                           "give 1 to %d",
-                           count, GRANTS_MAX);
-    if (!cli_flag(cli, "expires")) return TALLY_OK;
-    options_warn_of_minutes(cli, "expires");
-    return cli_time(cli, "expires", &onboarding->expires_ms);
-}
 
 static enum tally_err read_options(struct onboarding *onboarding)
 {
     struct cli *cli = onboarding->cli;
+    struct principal_plan *plan = &onboarding->plan;
+    const char *kind = cli_text_or(cli, "kind", "human"), *key = cli_text(cli, "public-key");
     struct tally_diag diag = {""};
-    enum tally_err err = workflow_subject(&cli->context, "principal", SUBJECT_PRINCIPAL,
-                                          cli_text(cli, "principal"), onboarding->run.subject);
 
-    if (err == TALLY_OK) err = read_grants(onboarding);
-    if (err != TALLY_OK) return err;
-    onboarding->id = text_last_segment(onboarding->run.subject);
-    err = public_file_load(cli_text(cli, "public-key"), &onboarding->key, &diag);
-    return err == TALLY_OK ? err : cli_failf(cli, err, "--public-key: %s", diag.text);
-}
+    plan->is_service = text_same(kind, "service");
+    if (!plan->is_service && !text_same(kind, "human"))
+        return cli_invalid(cli, "--kind=%s is invalid; use human or service", kind);
+    TRY(principal_plan_options(plan, "principal"));
+    (void)snprintf(onboarding->run.subject, sizeof onboarding->run.subject, "%s",
+                   plan->subject);
+    const enum tally_err err = public_file_load(key, &onboarding->key, &diag);
 
-/* ---- whether the person may join ---- */
+    if (err != TALLY_OK) return cli_failf(cli, err, "--public-key: %s", diag.text);
+    plan->key = onboarding->key.key;
+    const char *noun = pubkey_is_passkey(pubkey_bytes(&plan->key)) ? "passkey" : "key";
 
-/* Sets *ret_enrolled if the key is the person's current one. */
-static enum tally_err check_key(struct onboarding *onboarding, bool *ret_enrolled)
-{
-    struct cli *cli = onboarding->cli;
-    const char *path = cli_text(cli, "public-key");
-    struct tally_diag diag = {""};
-    struct identity known;
-    struct tally_hash id;
-
-    pubkey_id(pubkey_bytes(&onboarding->key.key), &id);
-    const enum tally_err err =
-        identity_read(onboarding->run.cluster, &id, cli->region, &known, &diag);
-
-    if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
-    if (known.owner != NULL && !text_same(known.owner, onboarding->run.subject))
-        return cli_invalid(cli,
-                           "the key in '%s' belongs to %s; ask the newcomer for a key of "
-                           "their own, from 'tally keygen --name=%s --out=%s'",
-                           path, known.owner, onboarding->id, onboarding->id);
-    if (known.owner != NULL && known.ended_index != 0)
-        return cli_invalid(cli,
-                           "%s is already registered, and record %llu revoked or replaced the "
-                           "key in '%s'; use 'tally key enrol' and 'tally role grant'",
-                           onboarding->run.subject, (unsigned long long)known.ended_index,
-                           path);
-    *ret_enrolled = known.owner != NULL;
+    plan->key_phrase = disk_exists(key) ? region_printf(cli->region, "%s in %s", noun, key)
+                                        : region_printf(cli->region, "given %s", noun);
     return TALLY_OK;
-}
-
-static enum tally_err check_person(struct onboarding *onboarding,
-                                   const struct staff_principal *person, bool *ret_enrolled)
-{
-    struct cli *cli = onboarding->cli;
-    const char *subject = onboarding->run.subject;
-
-    if (person->kind != 0 && person->kind != POLICY_ACTOR_HUMAN)
-        return cli_invalid(cli, "%s is a service or a robot; give the person another id",
-                           subject);
-    if (person->suspended)
-        return cli_invalid(cli,
-                           "%s was suspended or offboarded; if this person returns, begin with "
-                           "'tally principal reinstate', and give anybody else another id",
-                           subject);
-    const enum tally_err err = check_key(onboarding, ret_enrolled);
-
-    if (err != TALLY_OK || *ret_enrolled) return err;
-    MAP_EACH (&person->keys, is_current)
-        return cli_invalid(cli,
-                           "%s is already registered, and has %s key; give a newcomer another "
-                           "id, or add a key for this person with 'tally key enrol'",
-                           subject, *is_current ? "another" : "had another");
-    if (text_same(onboarding->key.name, onboarding->id)) return TALLY_OK;
-    return cli_invalid(cli,
-                       "the key in '%s' is named '%s', so it cannot sign as %s; give "
-                       "--principal=%s, or ask for a key with the right name",
-                       cli_text(cli, "public-key"), onboarding->key.name, subject,
-                       onboarding->key.name);
 }
 
 /* ---- what the ledger lacks ---- */
 
-static enum tally_err plan_key(struct onboarding *onboarding)
+/* Checks a key that is not enrolled, and leaves the further fields of its event in the run. */
+static enum tally_err take_new_key(struct onboarding *onboarding)
 {
-    struct workflow_run *run = &onboarding->run;
-    const struct bytes key = pubkey_bytes(&onboarding->key.key);
+    struct cli *cli = onboarding->cli;
+    struct principal_plan *plan = &onboarding->plan;
+    const char *owner = onboarding->key.name;
 
-    run->payload =
-        cli_keep(onboarding->cli,
-                 allocated(json_pack("{s:o}", "public_key", out_json_hex(key.data, key.size))));
-    const enum tally_err err = take_passkey(run);
-
-    if (err == TALLY_OK)
-        admin_batch_add(&onboarding->batch, EVENT_KEY_ENROLLED, json_incref(run->payload),
-                        TEXT(onboarding, "enrol the %s in %s",
-                             pubkey_is_passkey(key) ? "passkey" : "key",
-                             cli_text(onboarding->cli, "public-key")));
-    return err;
-}
-
-static const char *describe_grant(struct onboarding *onboarding, struct identity_role grant)
-{
-    return TEXT(onboarding, "the role %s%s%s%s%s", grant.name,
-                grant.scope[0] == '\0' ? "" : " for ", grant.scope,
-                grant.expires_ms == 0 ? "" : " until ",
-                grant.expires_ms == 0 ? "" : OUT_TIME_MS(grant.expires_ms));
-}
-
-static void plan_grant(struct onboarding *onboarding, const struct staff_principal *person,
-                       struct identity_role wanted)
-{
-    MAP_EACH (&person->roles, role) {
-        const struct identity_role *grant = &role->grant;
-
-        if (role->revoked || !text_same(grant->name, wanted.name) ||
-            !text_same(grant->scope, wanted.scope))
-            continue;
-        if (grant->expires_ms != 0 && grant->expires_ms <= clock_wall_ms()) continue;
-        out_pushf(onboarding->already, "%s has %s", onboarding->id,
-                  describe_grant(onboarding, *grant));
-        return;
-    }
-    admin_batch_add(
-        &onboarding->batch, EVENT_ROLE_GRANTED,
-        json_pack("{s:s, s:s*, s:o*}", "role", wanted.name, "scope", text_or_null(wanted.scope),
-                  "expires_ms",
-                  wanted.expires_ms == 0 ? NULL : out_json_number(wanted.expires_ms)),
-        TEXT(onboarding, "grant %s", describe_grant(onboarding, wanted)));
-}
-
-static void plan_grants(struct onboarding *onboarding, const struct staff_principal *person)
-{
-    const char *expires = cli_text(onboarding->cli, "expires");
-    uint64_t duration_ms = 0;
-
-    if (expires != NULL && duration_parse(expires, &duration_ms))
-        onboarding->expires_ms =
-            admin_batch_time_ms(&onboarding->batch, EVENT_ROLE_GRANTED) + duration_ms;
-    JSON_EACH (onboarding->roles, role)
-        JSON_EACH (onboarding->scopes, scope)
-            plan_grant(onboarding, person,
-                       (struct identity_role){json_string_value(role), json_string_value(scope),
-                                              onboarding->expires_ms});
+    MAP_EACH (&plan->present.keys, is_current)
+        return cli_invalid(cli,
+                           "%s is already registered, and has %s key; give a newcomer another "
+                           "id, or add a key for this principal with 'tally key enrol'",
+                           plan->subject, *is_current ? "another" : "had another");
+    if (!text_same(owner, plan->name))
+        return cli_invalid(cli,
+                           "the %s is named '%s', so it cannot sign as %s; give "
+                           "--principal=%s, or ask for a key with the right name",
+                           plan->key_phrase, owner, plan->subject, owner);
+    onboarding->run.payload = cli_keep(cli, allocated(json_object()));
+    return take_passkey(&onboarding->run);
 }
 
 static enum tally_err plan_name(struct onboarding *onboarding)
 {
     struct cli *cli = onboarding->cli;
-    struct admin_batch *batch = &onboarding->batch;
+    struct admin_batch *batch = &onboarding->plan.batch;
     struct workflow_run *run = &onboarding->run;
     struct history names;
     enum tally_err err = history_read(run->cluster, run->subject, EVENT_PRINCIPAL_NAMED,
@@ -217,8 +82,8 @@ static enum tally_err plan_name(struct onboarding *onboarding)
 
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &run->diag);
     if (names.count > 0) {
-        out_pushf(onboarding->already, "%s has a name, which 'tally principal name' changes",
-                  onboarding->id);
+        out_pushf(onboarding->plan.already,
+                  "%s has a name, which 'tally principal name' changes", onboarding->plan.name);
         return TALLY_OK;
     }
     run->event = cli_keep(cli, allocated(json_object()));
@@ -234,45 +99,25 @@ static enum tally_err plan_name(struct onboarding *onboarding)
     return workflow_screen_staged(run);
 }
 
-static enum tally_err plan(struct onboarding *onboarding)
+static enum tally_err make_plan(struct onboarding *onboarding)
 {
-    struct cli *cli = onboarding->cli;
-    const char *subject = onboarding->run.subject;
-    struct staff_principal person;
-    struct tally_diag diag = {""};
-    bool enrolled = false;
-    enum tally_err err =
-        staff_read_one(onboarding->run.cluster, subject, cli->region, &person, &diag);
+    struct principal_plan *plan = &onboarding->plan;
 
-    if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
-    err = check_person(onboarding, &person, &enrolled);
-    if (err != TALLY_OK) return err;
-    if (person.kind != 0)
-        out_pushf(onboarding->already, "%s is registered", subject);
-    else
-        admin_batch_add(&onboarding->batch, EVENT_PRINCIPAL_REGISTERED,
-                        json_pack("{s:s}", "kind", "PRINCIPAL_KIND_HUMAN"),
-                        TEXT(onboarding, "register the person %s", onboarding->id));
-    if (enrolled)
-        out_pushf(onboarding->already, "the key in %s is enrolled",
-                  cli_text(cli, "public-key"));
-    else
-        err = plan_key(onboarding);
-    if (err != TALLY_OK) return err;
-    plan_grants(onboarding, &person);
-    return cli_flag(cli, "name") ? plan_name(onboarding) : TALLY_OK;
+    TRY(principal_plan_read(plan));
+    if (!plan->is_enrolled) TRY(take_new_key(onboarding));
+    TRY(principal_plan_add(plan, onboarding->run.payload));
+    if (cli_flag(onboarding->cli, "name")) TRY(plan_name(onboarding));
+    TRY(principal_plan_delegate(plan));
+    return admin_batch_check(&plan->batch);
 }
 
 /* ---- the result ---- */
 
-/* Returns the URL of the ledger's server, or NULL if the command knows of none. */
-static const char *server_of(struct onboarding *onboarding)
+static bool knows_server(struct onboarding *onboarding)
 {
     struct documents store;
 
-    if (workflow_store(&onboarding->run, &store, NULL) != TALLY_OK || store.server == NULL)
-        return NULL;
-    return region_strdup(onboarding->cli->region, store.path);
+    return workflow_store(&onboarding->run, &store, NULL) == TALLY_OK && store.server != NULL;
 }
 
 static void advise_binding(json_t *steps, const char *id)
@@ -289,7 +134,8 @@ static json_t *first_steps(struct onboarding *onboarding)
 {
     struct cli *cli = onboarding->cli;
     const struct bytes origin = pubkey_origin(pubkey_bytes(&onboarding->key.key));
-    const char *id = onboarding->id, *server = server_of(onboarding);
+    const char *id = onboarding->plan.name;
+    const bool has_server = knows_server(onboarding);
     json_t *steps = cli_keep(cli, allocated(json_array()));
 
     if (origin.size > 0) {
@@ -302,24 +148,22 @@ static json_t *first_steps(struct onboarding *onboarding)
         advise_binding(steps, id);
         return steps;
     }
-    out_pushf(steps,
-              "%s needs a copy of the trust file, and sets TALLY_TRUST to it, TALLY_KEY to the "
-              "secret key, and TALLY_CLUSTER to %s",
-              id, server != NULL ? server : cli_text(cli, "cluster"));
-    if (server != NULL)
-        out_pushf(
-            steps,
-            "a key gives no read access; if the server is restricted, %s runs 'tally "
-            "login' with the company's provider, sets TALLY_CERT to a reader certificate "
-            "('tally reader issue %s --access=full'), or sets TALLY_TOKEN to a token from the "
-            "server's operator; 'tally help console link' explains access to the console",
-            id, id);
-    else
+    if (!has_server) {
+        out_pushf(steps,
+                  "%s needs a copy of the trust file, and sets TALLY_TRUST to it, TALLY_KEY to "
+                  "the secret key, and TALLY_CLUSTER to %s",
+                  id, cli_text(cli, "cluster"));
         out_pushf(steps,
                   "a key gives no read access; if the nodes are restricted, %s sets TALLY_CERT "
                   "to a reader certificate ('tally reader issue %s --access=full')",
                   id, id);
-    if (server != NULL) advise_binding(steps, id);
+    } else {
+        out_pushf(steps,
+                  "'tally join' has saved the settings of %s, and the key gives read access if "
+                  "the server has access.enrolled_keys",
+                  id);
+    }
+    if (has_server && !onboarding->plan.is_service) advise_binding(steps, id);
     out_pushf(steps, "'tally whoami' then shows the roles, and 'tally pending' what is due");
     return steps;
 }
@@ -327,48 +171,38 @@ static json_t *first_steps(struct onboarding *onboarding)
 static enum tally_err report(struct onboarding *onboarding)
 {
     struct cli *cli = onboarding->cli;
-    const struct admin_batch *batch = &onboarding->batch;
-    const bool dry_run = cli_flag(cli, "dry-run"), waits = admin_batch_waits(batch);
+    const struct principal_plan *plan = &onboarding->plan;
+    const struct admin_batch *batch = &plan->batch;
+    const bool is_later = cli_flag(cli, "dry-run") || admin_batch_waits(batch);
     json_t *steps = first_steps(onboarding);
+    json_t *object = cli_keep(
+        cli, allocated(json_pack("{s:s, s:O}", "principal", plan->subject, "newcomer", steps)));
 
-    if (cli->output->json) {
-        json_t *object =
-            json_pack("{s:s, s:b, s:b, s:O, s:O}", "principal", onboarding->run.subject,
-                      "dry_run", dry_run, "complete", !dry_run && !waits, "already",
-                      onboarding->already, "newcomer", steps);
-        const enum tally_err err =
-            out_json(cli->output, out_extended(object, admin_batch_json(batch)));
-
-        if (err != TALLY_OK) return err;
-    } else {
-        JSON_EACH (onboarding->already, each)
-            cli_line(cli, "already", "%s", json_string_value(each));
-        admin_batch_print(batch);
-        if (waits) submit_print_missing(cli->output, &batch->file.signing);
+    if (!cli->output->json) principal_plan_print(plan);
+    for (uint32_t i = 0; i < batch->steps_count; i++)
+        key_codes_tell(cli->output, &batch->events[i], object);
+    if (cli->output->json)
+        TRY(out_json(cli->output,
+                     out_extended(json_incref(object), principal_plan_json(plan))));
+    else
         JSON_EACH (steps, each)
-            cli_line(cli, dry_run || waits ? "afterwards" : "newcomer", "%s",
-                     json_string_value(each));
-    }
-    if (dry_run) cli_note(cli, "this was a dry run, so nothing was changed");
-    if (waits) return TALLY_E_SIGNERS;
-    return batch->unwitnessed ? TALLY_E_QUORUM : TALLY_OK;
+            cli_line(cli, is_later ? "afterwards" : "newcomer", "%s", json_string_value(each));
+    return principal_plan_conclude(plan);
 }
 
 /* ---- the command ---- */
 
 static enum tally_err onboard(struct onboarding *onboarding)
 {
-    struct admin_batch *batch = &onboarding->batch;
+    struct admin_batch *batch = &onboarding->plan.batch;
 
     onboarding->run.cluster = cluster_of(batch->submit.client);
     onboarding->run.ledger_id = &batch->submit.ledger_id;
-    enum tally_err err = plan(onboarding);
-
-    if (err == TALLY_OK) err = admin_batch_check(batch);
-    if (err != TALLY_OK) return err;
+    TRY(make_plan(onboarding));
     if (cli_flag(onboarding->cli, "dry-run")) return report(onboarding);
-    err = workflow_store_staged(&onboarding->run, false);
-    if (err == TALLY_OK) err = admin_batch_record(batch);
+    TRY(workflow_store_staged(&onboarding->run, false));
+    const enum tally_err err = admin_batch_record(batch);
+
     if (err == TALLY_E_SIGNERS && admin_batch_waits(batch)) return report(onboarding);
     return err == TALLY_OK ? report(onboarding) : err;
 }
@@ -376,36 +210,43 @@ static enum tally_err onboard(struct onboarding *onboarding)
 static enum tally_err run(struct cli *cli)
 {
     struct onboarding *onboarding = region_zalloc(cli->region, 1, sizeof *onboarding);
+    struct principal_plan *plan = &onboarding->plan;
 
-    onboarding->cli = cli;
+    onboarding->cli = plan->cli = cli;
     onboarding->run = (struct workflow_run){.context = &cli->context,
                                             .row = workflow_named("principal name"),
                                             .arena = region_arena(cli->region)};
-    onboarding->roles = cli_keep(cli, allocated(json_array()));
-    onboarding->scopes = cli_keep(cli, allocated(json_array()));
-    onboarding->already = cli_keep(cli, allocated(json_array()));
-    enum tally_err err = read_options(onboarding);
+    TRY(read_options(onboarding));
+    enum tally_err err = admin_batch_open(cli, plan->subject, "onboard", &plan->batch);
 
-    if (err != TALLY_OK) return err;
-    err = admin_batch_open(cli, onboarding->run.subject, "onboard", &onboarding->batch);
     if (err == TALLY_OK) err = onboard(onboarding);
     workflow_drop_staged(&onboarding->run);
-    admin_batch_close(&onboarding->batch);
+    admin_batch_close(&plan->batch);
     return err;
 }
 
 static const struct cli_option options[] = {
-    OPTION_TEXT("principal", "NAME", "id of the person, such as p7f3", .required = true),
-    OPTION_TEXT(
-        "public-key", "FILE.pub",
-        "the person's public key, from 'tally keygen' or the page of 'tally key invite'",
-        .required = true),
-    OPTION_TEXT("roles", "ROLE[,...]", "the person's roles, such as approver,deployer",
+    OPTION_TEXT("principal", "NAME", "id of the person or service, such as p7f3",
                 .required = true),
+    OPTION_TEXT("public-key", "LINE|FILE.pub",
+                "the line that 'tally join' printed, or the file from 'tally keygen' or the "
+                "page of 'tally key invite'",
+                .required = true),
+    OPTION_TEXT("roles", "ROLE[,...]", "the roles, such as approver,deployer",
+                .required = true),
+    OPTION_TEXT("kind", "WORD", "human or service (default: human)"),
     OPTION_TEXT("scope", "SCOPE[,...]",
-                "limit each role to these subjects, such as model/scorer (default: all)"),
+                "limit a person's roles (default: all), or a service's delegation, to these "
+                "subjects, such as model/scorer"),
+    OPTION_TEXT("events", "TYPE[,...]",
+                "what a service may record unattended: event types, or the tasks train, "
+                "evaluate, release, deploy, monitor and retire"),
     OPTION_TEXT("expires", "WHEN",
-                "the end of the roles, such as 365d or 2027-12-31 (default: never)"),
+                "the end of a person's roles (default: never), or of a service's delegation "
+                "(default: " PLAN_DELEGATION_LIFE "), such as 365d or 2027-12-31"),
+    OPTION_TEXT("responsible", "NAME",
+                "the person who is responsible for a service (default: the present one, or "
+                "else you)"),
     OPTION_TEXT("name", "TEXT",
                 "the name as people write it, which goes to the document store"),
     OPTION_FLAG("dry-run", "print the events, and change nothing"),
@@ -420,30 +261,42 @@ static const struct cli_option options[] = {
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "an option is invalid, the id is taken or suspended, or the key belongs "
                       "to somebody else"},
+    {TALLY_E_MALFORMED, "the key's line or file is damaged"},
     SUBMIT_TIMED_OUT,
     {TALLY_E_CONFLICT, "the pending file contains other events"},
     SUBMIT_NOT_COSIGNED,
     {TALLY_E_DENIED, "the rules deny an event, and the output names them"},
-    {TALLY_E_SIGNERS, "a signature is missing, and the output names the signer's command"},
+    {TALLY_E_SIGNERS, "a signature or the responsible person's delegation is missing, and the "
+                      "output names the next command"},
 };
 const struct cli_command command_principal_onboard = {
     .name = "principal onboard",
     CLI_OPTIONS(options),
-    .summary = "register a person who joins, with a key and roles",
+    .summary = "register a person or a service, with a key and roles",
     .description =
-        "Registers the person, enrols the key or passkey, grants the roles and records the "
-        "name. The output ends with what the newcomer does next. The id can never be removed "
-        "from the ledger, so use a random one.\n\n"
+        "Registers the newcomer, enrols the key or passkey, grants the roles and records the "
+        "name. It prints the key's code; compare that with the key's owner by telephone. The "
+        "id "
+        "can never be removed from the ledger, so use a random one for a person.\n\n"
         "The events form one batch, so the second administrator signs once. With "
-        "--with=FILE.pub, the batch waits on the server, and the command prints the 'tally "
+        "--with=NAME, the batch waits on the server, and the command prints the 'tally "
         "sign' command that records it. Without a server, pass on the file "
         "NAME.onboard.pending, which is in $TALLY_RECEIPTS or the working directory.\n\n"
+        "A service also gets a responsible person, and with --scope and --events a delegation. "
+        "That person counts as an author of what the service trains, and alone can grant the "
+        "delegation. If it is you, repeat the command after the second signature; otherwise "
+        "the "
+        "command prints the line for that person to run.\n\n"
         "The command records only what the ledger lacks, so it is safe to repeat, and it "
-        "changes no current role or name. It records nothing if a node would deny one of the "
+        "changes no current role, name or delegation. It warns if it restores a revoked role. "
+        "It records nothing if a node would deny one of the "
         "events. It refuses an id that is suspended or has had another key, and a key that "
         "belongs to somebody else.",
     .examples = "tally principal onboard p7f3 --public-key=p7f3.pub --roles=approver,deployer "
-                "--key=alice --with=bob.pub",
+                "--key=alice --with=bob\n"
+                "tally principal onboard registry --public-key=registry.pub --kind=service "
+                "--roles=author,evaluator --scope=model/scorer --events=train,evaluate "
+                "--key=alice --with=bob",
     CLI_EXITS(exits),
     .run = run,
 };
