@@ -83,7 +83,8 @@ def for_sandbox(steps: list[Step]) -> list[Step]:
         if (command, step.status) == ("wait $!", 22):  # no quarantine precedes a revocation that has both signatures
             changed.append(replace(step, status=21))
         elif not command.startswith(("scp ", "tally sign ")):
-            changed.append(step if command == step.command else replace(step, command=command, status=0))
+            waits = "--with=" in command and step.status == 25
+            changed.append(replace(step, command=command, status=0 if waits else step.status))
     return changed
 
 
