@@ -88,7 +88,7 @@ static const char *remedy_of(const struct policy_rule *rule, uint16_t id)
     if (rule == NULL) return rule_info(id)->remedy;
     if (policy_asks_approvals(rule))
         return "other people must approve: with 'tally approve' if there is a request, and "
-               "otherwise by co-signing the event (--with=FILE.pub)";
+               "otherwise by co-signing the event (--with=NAME)";
     for (uint32_t i = 0; rule->effect == POLICY_EFFECT_REQUIRE && i < rule->clauses_count; i++)
         if (policy_asks_authors(&rule->clauses[i])) return POLICY_AUTHORS_REMEDY;
     return NULL;

@@ -83,9 +83,9 @@ static const char *approvals_remedy(const struct denial_account *account,
                              "ask the missing voters to run 'tally approve %s'",
                              account->subject);
     if (accepts(need, POLICY_MEANING_APPROVE))
-        return "add each missing signer with --with=FILE.pub";
+        return "add each missing signer with --with=NAME";
     return region_printf(
-        account->region, "add each missing signer with --with=FILE.pub:%s",
+        account->region, "add each missing signer with --with=NAME:%s",
         policy_word_text(POLICY_WORD_MEANING, (uint32_t)__builtin_ctz(need->meanings)));
 }
 

@@ -126,7 +126,7 @@ static const struct wording {
     {RULE_QUORUM, "this change needs the signatures of enough people to publish a policy",
      NULL},
     {RULE_TWO_PERSONS, "two people must sign {type} of {subject}",
-     "add the signature of a second person with a role for it with --with=FILE.pub"},
+     "add the signature of a second person with a role for it with --with=NAME"},
     {RULE_RESPONSIBILITY,
      "{actor} is not a person, and no person has taken responsibility for this event", NULL},
     {RULE_SUSPENDED, "{actors} is suspended", NULL},

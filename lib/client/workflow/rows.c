@@ -239,7 +239,7 @@ static const struct workflow rows[] = {
          "From feature level 7 on, the policy replaces one that is not in force yet, and "
          "only its own --delay counts. To cancel such a pending policy, publish the policy "
          "in force again, which --cancel does without its file.",
-     .example = "default --file=default.yaml --delay=1d --with=bob.pub"},
+     .example = "default --file=default.yaml --delay=1d --with=bob"},
 
     /* ---- Operate a cluster ---- */
     {.name = "cluster acknowledge",
@@ -504,12 +504,12 @@ static const struct workflow rows[] = {
      .type = EVENT_VERSION_REVOKED,
      .found = "manifest_root",
      .summary = "revoke a version, which forbids the use of its weights",
-     .text = "Two people must sign; name the second with --with=FILE.pub. The version stays "
+     .text = "Two people must sign; name the second with --with=NAME. The version stays "
              "retired permanently. Only an override ('tally override') allows its weights to "
              "be used again.\n\nWhile the second signature is missing, the command records a "
              "quarantine if you may, which stops the version at once. If you abandon the "
              "revocation, end that quarantine with 'tally release'.",
-     .example = "credit-scorer/7 --cause=safety --with=bob.pub"},
+     .example = "credit-scorer/7 --cause=safety --with=bob"},
 
     /* ---- Approve versions automatically ---- */
     {.name = "recipe propose",

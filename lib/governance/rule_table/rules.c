@@ -132,7 +132,7 @@ static const struct rule_info rules[] = {
     {RULE_POLICY_ADMINS, "policy_admins", PRECONDITION,
      .text = "the first policy is not signed by two admins, or by the only admin",
      .unless = {RULE_POLICY_MALFORMED},
-     .remedy = "add the signature of another admin with --with=FILE.pub"},
+     .remedy = "add the signature of another admin with --with=NAME"},
     {RULE_POLICY_LOCK_OUT, "policy_lock_out", PRECONDITION,
      .text = "under the new policy, its signers or the policy administrators could not "
              "publish the next one",
@@ -147,13 +147,13 @@ static const struct rule_info rules[] = {
      .text = "the actor is a service or robot, no active person signed with the meaning "
              "'responsibility', and no delegation covers the event",
      .unless = {RULE_FACTS_LIMIT},
-     .remedy = "add the responsible person's signature with --with=FILE.pub:responsibility, or "
+     .remedy = "add the responsible person's signature with --with=NAME:responsibility, or "
                "ask that person for 'tally delegation grant'"},
     {RULE_QUORUM, "quorum", PRECONDITION,
      .text =
          "the event changes who can read, approve versions or publish policies, so its signers "
          "must together be able to publish a policy, and they are not",
-     .remedy = "add the signatures of other policy administrators with --with=FILE.pub"},
+     .remedy = "add the signatures of other policy administrators with --with=NAME"},
     {RULE_RESPONSIBLE_ABSENT, "responsible_absent", PRECONDITION,
      .text = "the principal named as responsible is not a registered person",
      .remedy = "register the person with 'tally principal register'"},
@@ -194,7 +194,7 @@ static const struct rule_info rules[] = {
     {RULE_KEY_UNASKED, "key_unasked", PRECONDITION,
      .text = "the event enrols another key for a person who has had a key before, but that "
              "person did not sign it, which is required while a policy is in force",
-     .remedy = "add a signature by one of the person's keys with --with=FILE.pub; if none is "
+     .remedy = "add a signature by one of the person's keys with --with=NAME; if none is "
                "left, use the root keys with --as-root"},
     {RULE_EMERGENCY_LIMIT, "emergency_limit", PRECONDITION,
      .text = "the emergency has already expired, lasts over 24 hours, allows over 16 uses, or "
@@ -275,7 +275,7 @@ static const struct rule_info rules[] = {
      .text = "the revocation, or the release of a base, is signed by fewer than two people; "
              "without a policy both need a role that permits the event, and for a release both "
              "always need some role that covers the base",
-     .remedy = "add the signature of a second person with --with=FILE.pub"},
+     .remedy = "add the signature of a second person with --with=NAME"},
     {RULE_NAMED_ABSENT, "named_absent", PRECONDITION,
      .text = "the named incident or successor version is not registered",
      .remedy = "record it first with 'tally incident open' or 'tally register'"},
@@ -382,7 +382,7 @@ static const struct rule_info rules[] = {
     {RULE_SET_ASIDE_BY_TWO, "set_aside_by_two", PRECONDITION,
      .text = "the override is signed by fewer than two people who may revoke versions of every "
              "model",
-     .remedy = "add the signature of a second such person with --with=FILE.pub",
+     .remedy = "add the signature of a second such person with --with=NAME",
      .since = FEATURE_LEVEL(FEATURE_OVERRIDES)},
     {RULE_OBJECTION_ABSENT, "objection_absent", PRECONDITION,
      .text = "the override names no finding that still applies, or is limited to a subject "
@@ -497,7 +497,7 @@ static const struct rule_info rules[] = {
     {RULE_CORRECTION_BY_TWO, "correction_by_two", PRECONDITION,
      .text = "the correction is signed by fewer than two people who may revoke versions of "
              "every model",
-     .remedy = "have two such people sign, with --key and --with=FILE.pub; the owner of --key "
+     .remedy = "have two such people sign, with --key and --with=NAME; the owner of --key "
                "needs that authority too in order to count",
      .since = FEATURE_LEVEL(FEATURE_CORRECTIONS)},
     {RULE_CORRECTION_TARGET, "correction_target", PRECONDITION,

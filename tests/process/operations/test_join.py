@@ -123,7 +123,7 @@ class World:
     def admit(self, who, options, join="--service"):
         """Join, and have both administrators sign. Each of the three sees the same code."""
         joined = tally(who, f"join {self.link} --as={who} {join} --json", **self.typed).json()
-        waiting = tally("alice", f"principal onboard {who} --public-key={joined['public_key']} {options} --with=bob", WAITING)
+        waiting = tally("alice", f"principal onboard {who} --public-key={joined['public_key']} {options} --with=principal/bob", WAITING)
         signed = tally("bob", re.search(r"tally (sign [0-9a-f]+)", waiting.text)[1])
         check(joined["key_code"] in waiting.text and joined["key_code"] in signed.text, "a signer sees no code")
 

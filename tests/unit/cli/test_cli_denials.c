@@ -79,7 +79,7 @@ static const struct {
     {"author", "retire m/1 --cause=age",
      "the policy requires 1 further signature by people with role evaluator; or else an actor "
      "with role approver",
-     "add each missing signer with --with=FILE.pub:review"},
+     "add each missing signer with --with=NAME:review"},
     {"author", "promote m/1 --environment=production",
      "the policy requires 1 vote by people with role approver, excluding any requester or "
      "author: 0 of 1 found",

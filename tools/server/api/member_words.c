@@ -35,12 +35,12 @@ static json_t *reword(const char *text, size_t size, const struct phrase *phrase
 json_t *member_words_remedy(const char *text)
 {
     static const struct phrase phrases[] = {
-        {"with --key and --with=FILE.pub; the owner of --key",
+        {"with --key and --with=NAME; the owner of --key",
          "as a draft's 'signers'; the 'actor'"},
-        {"with --with=FILE.pub:responsibility",
+        {"with --with=NAME:responsibility",
          "through a draft's 'signers' with the 'meaning' responsibility"},
-        {"with --with=FILE.pub", "through a draft's 'signers'"},
-        {"(--with=FILE.pub)", "(through a draft's 'signers')"},
+        {"with --with=NAME", "through a draft's 'signers'"},
+        {"(--with=NAME)", "(through a draft's 'signers')"},
         {"by passing --key=OLD", "as the first of a draft's 'signers'"},
         {"with --as-root", "on the command line"},
         {"the command with another --out", "the request with another 'event_id'"},

@@ -61,6 +61,7 @@ static enum tally_err run(struct cli *cli)
         return cli_json(cli, "{s:s, s:s}", "link", link_text(cli, link), "link_code",
                         link_code(cli, link));
     cli_line(cli, nullptr, "%s", link_text(cli, link));
+    (void)fflush(cli->output->out);
     cli_note(cli,
              "the link is no secret; a newcomer runs 'tally join LINK --as=NAME', and compares "
              "this code with you: %s",

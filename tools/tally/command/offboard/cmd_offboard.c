@@ -288,9 +288,9 @@ const struct cli_command command_principal_offboard = {
         "The suspension needs only the nodes. The output ends with what others must take over, "
         "what the command cannot check, and the steps that are left. The exit status is that "
         "of the first step that is left. Repeating the command is safe.\n\n"
-        "A signer in --with=FILE.pub is awaited only for the events that need that signature. "
+        "A signer in --with=NAME is awaited only for the events that need that signature. "
         "Each event's receipt or .pending file is in $TALLY_RECEIPTS or the working directory.",
-    .examples = "tally principal offboard carol --key=alice --with=bob.pub --dry-run\n"
+    .examples = "tally principal offboard carol --key=alice --with=bob --dry-run\n"
                 "tally principal offboard carol --key=alice --with=bob",
     CLI_EXITS(exits),
     .run = run,
