@@ -22,6 +22,7 @@
 #include "base/os/file.h"
 #include "base/os/watched_file.h"
 #include "crypto/hash.h"
+#include "crypto/x509/issuer.h"
 #include "crypto/x509/pem.h"
 
 /* ---- one rule -------------------------------------------------------------------------- */
@@ -492,6 +493,17 @@ static void find_name(const X509 *cert, struct reader *reader)
     GENERAL_NAMES_free(names);
 }
 
+static void describe(const X509 *cert, struct reader *reader)
+{
+    struct issued issued = {0};
+
+    find_name(cert, reader);
+    if (issuer_describe(cert, &issued))
+        (void)snprintf(reader->person, sizeof reader->person, "%s", issued.person);
+    reader->issued_ms = certificate_issued_ms(cert);
+    ERR_clear_error();
+}
+
 struct reader *reader_open(STACK_OF(X509) * chain, const char *address)
 {
     struct reader *reader = calloc(1, sizeof *reader);
@@ -502,7 +514,7 @@ struct reader *reader_open(STACK_OF(X509) * chain, const char *address)
     }
     (void)pthread_mutex_init(&reader->lock, NULL);
     reader->chain = chain;
-    if (chain != NULL) find_name(sk_X509_value(chain, 0), reader);
+    if (chain != NULL) describe(sk_X509_value(chain, 0), reader);
     if (reader->name[0] == '\0') reader->name[0] = '-';
     (void)snprintf(reader->address, sizeof reader->address, "%s", address);
     return reader;

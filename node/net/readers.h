@@ -54,6 +54,11 @@ struct reader {
     STACK_OF(X509) * chain; /* as presented; NULL: no certificate */
     char name[80];          /* from the certificate, in characters that are safe in a log */
     char address[64];
+    char person[65];    /* for whom the certificate was issued; or empty */
+    uint64_t issued_ms; /* see certificate_issued_ms() */
+    /* The owner's cache: the state in which no suspension ended the certificate, and the
+     * first record that it has not searched for one of `name` and of `person`. */
+    _Atomic uint64_t spared_in, unsearched[2];
     atomic_uint served, refused;   /* bit sets of request kinds, for the owner's log */
     _Atomic uint64_t noted_minute; /* when the owner last recorded its use */
 

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/text/decimal.h"
 #include "crypto/x509/pem.h"
 #include "crypto/x509/validity.h"
 
@@ -18,7 +19,9 @@
 enum { BACKDATE_S = 24 * 60 * 60, CERTIFICATE_SIZE_MIN = 256 };
 static const uint64_t never_s = 253402300799; /* the end of 9999; see RFC 5280 */
 static const char scheme[] = "tally:";
+#define READER_PREFIX "tally:reader:"
 #define PERSON_PREFIX "tally:person:"
+#define ISSUED_PREFIX "tally:issued:"
 
 struct issuer {
     EVP_PKEY *key;
@@ -109,9 +112,11 @@ bool issuer_issue(const struct issuer *issuer, struct issued *reader, uint64_t n
     X509 *cert = X509_new(), *parent = issuer->cert;
     char names[256];
 
-    (void)snprintf(names, sizeof names, "URI:%s%s,URI:%sreader:%s%s%s", scheme, reader->access,
-                   scheme, reader->name, reader->person[0] == '\0' ? "" : ",URI:" PERSON_PREFIX,
-                   reader->person);
+    (void)snprintf(names, sizeof names,
+                   "URI:%s%s,URI:" READER_PREFIX "%s%s%s,URI:" ISSUED_PREFIX "%llu", scheme,
+                   reader->access, reader->name,
+                   reader->person[0] == '\0' ? "" : ",URI:" PERSON_PREFIX, reader->person,
+                   (unsigned long long)reader->issued_ms);
     const bool good = key != NULL && cert != NULL && new_serial(&reader->serial) &&
                       begin(cert, parent, key, reader, now_s) &&
                       extend(cert, parent, NID_basic_constraints, "critical,CA:FALSE") &&
@@ -128,18 +133,41 @@ bool issuer_issue(const struct issuer *issuer, struct issued *reader, uint64_t n
     return good;
 }
 
-/* `name` may be NULL. */
-static void describe_person(const GENERAL_NAME *name, struct issued *reader)
+/* Copy the rest of the URI with this prefix. Returns false if there is none. */
+static bool find_name(const GENERAL_NAMES *names, const char *prefix, char *to, size_t size)
 {
-    const int prefix = sizeof PERSON_PREFIX - 1;
+    const size_t skipped = strlen(prefix);
 
-    if (name == NULL || name->type != GEN_URI) return;
-    const char *text = (const char *)ASN1_STRING_get0_data(name->d.ia5);
-    const int size = ASN1_STRING_length(name->d.ia5);
+    for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+        const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
 
-    if (size > prefix && memcmp(text, PERSON_PREFIX, (size_t)prefix) == 0)
-        (void)snprintf(reader->person, sizeof reader->person, "%.*s", size - prefix,
-                       text + prefix);
+        if (name->type != GEN_URI) continue;
+        const char *text = (const char *)ASN1_STRING_get0_data(name->d.ia5);
+        const size_t length = (size_t)ASN1_STRING_length(name->d.ia5);
+
+        if (length <= skipped || memcmp(text, prefix, skipped) != 0) continue;
+        (void)snprintf(to, size, "%.*s", (int)(length - skipped), text + skipped);
+        return true;
+    }
+    return false;
+}
+
+/* The certificates of release 0.8.0 state only their back-dated start. */
+uint64_t certificate_issued_ms(const X509 *cert)
+{
+    GENERAL_NAMES *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
+    char text[DECIMAL_TEXT_MAX + 1];
+    uint64_t issued_ms = 0;
+    int64_t start_s = 0;
+
+    if (find_name(names, ISSUED_PREFIX, text, sizeof text))
+        (void)decimal_parse(text, strlen(text), INT64_MAX, &issued_ms);
+    else if (validity_get(X509_get0_notBefore(cert), &start_s) && start_s > 0)
+        issued_ms =
+            1000 * ((uint64_t)start_s +
+                    (find_name(names, READER_PREFIX, text, sizeof text) ? BACKDATE_S : 0));
+    GENERAL_NAMES_free(names);
+    return issued_ms;
 }
 
 bool issuer_describe(const X509 *cert, struct issued *reader)
@@ -157,7 +185,8 @@ bool issuer_describe(const X509 *cert, struct issued *reader)
         validity_get(X509_get0_notAfter(cert), &end_s);
 
     if (good) {
-        describe_person(sk_GENERAL_NAME_value(names, 2), reader);
+        (void)find_name(names, PERSON_PREFIX, reader->person, sizeof reader->person);
+        reader->issued_ms = certificate_issued_ms(cert);
         reader->issued_s = (uint64_t)start_s + BACKDATE_S;
         reader->end_s = (uint64_t)end_s;
         (void)snprintf(reader->access, sizeof reader->access, "%.*s",

@@ -3,11 +3,11 @@
  * OpenSSL builds and signs the certificates and the revocation list. All keys are P-256, which
  * every TLS library accepts. A reader's certificate has the reader's name as its common name,
  * and the alternative names "tally:ACCESS" and "tally:reader:NAME". If it is issued for a
- * principal, "tally:person:NAME" follows them.
+ * principal, "tally:person:NAME" follows them. The last name is "tally:issued:MILLISECONDS".
  *
- * Times are seconds since 1970. Results are PEM texts in the arena, and the caller wipes those
- * that hold a key. Functions that return false have run out of memory. An issuer belongs to one
- * thread at a time. */
+ * Other times are seconds since 1970. Results are PEM texts in the arena, and the caller wipes
+ * those that hold a key. Functions that return false have run out of memory. An issuer belongs
+ * to one thread at a time. */
 #ifndef X509_ISSUER_H
 #define X509_ISSUER_H
 
@@ -31,6 +31,8 @@ struct issued {
     char person[65]; /* the principal for whom it is issued; or empty */
     uint64_t serial, end_s;
     uint64_t issued_s; /* only issuer_list() sets it */
+    /* The time of issue that is compared with suspensions; see certificate_issued_ms(). */
+    uint64_t issued_ms;
 };
 
 /* Create the files of a new authority. Its certificate and its list never expire. */
@@ -52,6 +54,9 @@ TALLY_NODISCARD enum tally_err issuer_list(struct bytes pem, struct arena *arena
                                            struct issued **ret_list, size_t *ret_count);
 /* Describe one in a zeroed `reader`. Returns false if it has another form. */
 TALLY_NODISCARD bool issuer_describe(const struct x509_st *cert, struct issued *reader);
+/* Return the earliest time at which a certificate of any authority can have been issued, in
+ * milliseconds, or 0. Thread-safe. */
+uint64_t certificate_issued_ms(const struct x509_st *cert);
 
 bool issuer_revoked(const struct issuer *issuer, uint64_t serial);
 /* Add a certificate to the revocation list in memory. */

@@ -3,7 +3,8 @@
  * The rules come from the configuration's files and from the ledger's state. Those in force are
  * never older than the state from which a response was read: while apply may have changed them,
  * a worker takes them again before it responds. A node that has not caught up may lack a
- * restriction, so it serves no records. A state that cannot be read admits nobody. */
+ * restriction, so it serves no records. A state that cannot be read admits nobody. A suspension
+ * leaves a reader the requests of a gate, which therefore never look for one, and its stops. */
 #include "run/serve/access.h"
 
 #include <pthread.h>
@@ -13,6 +14,7 @@
 #include "base/alloc.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "client/rpc/relayed.h"
 #include "crypto/sign.h"
@@ -24,6 +26,7 @@
 #include "ledger/views/records.h"
 #include "program/allocated.h"
 #include "run/run_internal.h"
+#include "run/serve/suspended_readers.h"
 #include "wire/timer.h"
 #include "wire/tls/session.h"
 
@@ -102,9 +105,10 @@ struct access {
     struct member_keys members;
     pthread_mutex_t taking; /* guards `arena` and `changes` */
     struct arena *arena;
-    uint64_t changes;     /* of the ledger's rules that are in force */
-    atomic_bool applying; /* the state may have newer rules than those in force */
-    atomic_bool joined;   /* the record that added this member is applied */
+    uint64_t changes;         /* of the ledger's rules that are in force */
+    atomic_bool applying;     /* the state may have newer rules than those in force */
+    _Atomic uint64_t applies; /* that have begun */
+    atomic_bool joined;       /* the record that added this member is applied */
     atomic_bool behind;
     uint64_t goal_block;  /* the commit index at the start */
     uint64_t goal_size;   /* the first known size of the leader's log, while `follows` */
@@ -207,6 +211,7 @@ static enum tally_err take_rules(struct access *access, struct tally_diag *diag)
 void access_applying(struct access *access)
 {
     atomic_store(&access->applying, true);
+    atomic_fetch_add(&access->applies, 1);
 }
 
 enum tally_err access_applied(struct access *access, struct tally_diag *diag)
@@ -252,6 +257,7 @@ enum tally_err access_open(struct run *run, struct access **ret_access, struct t
 
     if (access == NULL) return TALLY_E_NO_MEMORY;
     access->run = run;
+    atomic_init(&access->applies, 1);
     (void)pthread_mutex_init(&access->lock, NULL);
     (void)pthread_mutex_init(&access->taking, NULL);
     (void)pthread_mutex_init(&access->members.lock, NULL);
@@ -338,6 +344,15 @@ static bool is_first(atomic_uint *kinds, enum rpc_kind kind)
 
 #define UNCHECKED "this node cannot check the certificate, because "
 
+static void log_refusal(struct access *access, struct reader *reader, enum rpc_kind kind,
+                        const char *start, const char *why)
+{
+    if (is_first(&reader->refused, kind) && may_log(access, RUN_LOG_WARNING, "reader_refused"))
+        run_log(access->run, RUN_LOG_WARNING, "reader_refused",
+                "reader=%s from=\"%s\" request=%s why=\"%s%s\"", reader->name, reader->address,
+                rpc_kind_name(kind), start, why);
+}
+
 /* After TALLY_E_NOT_LEADER, a client knows that nothing was recorded, tries the
  * other nodes, and then times out as in an outage. */
 static enum tally_err report_own_fault(struct access *access, struct reader *reader,
@@ -345,18 +360,44 @@ static enum tally_err report_own_fault(struct access *access, struct reader *rea
                                        struct tally_diag *diag)
 {
     atomic_fetch_add(&access->run->counted.unchecked, 1);
-    if (is_first(&reader->refused, kind) && may_log(access, RUN_LOG_WARNING, "reader_refused"))
-        run_log(access->run, RUN_LOG_WARNING, "reader_refused",
-                "reader=%s from=\"%s\" request=%s why=\"" UNCHECKED "%s\"", reader->name,
-                reader->address, rpc_kind_name(kind), fault);
+    log_refusal(access, reader, kind, UNCHECKED, fault);
     return fail(diag, TALLY_E_NOT_LEADER, UNCHECKED "%s; tell the node's operator", fault);
 }
 
+/* The state is read once for each connection until the next block is applied. */
+static enum tally_err check_holder(struct access *access, struct reader *reader,
+                                   const struct rpc_request *request, struct tally_diag *diag)
+{
+    const struct run *run = access->run;
+    const uint64_t applies = atomic_load(&access->applies);
+    const bool settled = !atomic_load(&access->applying);
+    const char *why = NULL;
+
+    if (rpc_is_open_to_gates(request->kind) || atomic_load(&reader->spared_in) == applies)
+        return TALLY_OK;
+    const enum tally_err err = suspended_reader_judge(run->store, reader, &why);
+
+    if (err == TALLY_OK && why == NULL) {
+        if (settled) atomic_store(&reader->spared_in, applies);
+        return TALLY_OK;
+    }
+    if (request->kind == RPC_APPEND &&
+        suspended_reader_may_send(run->store, &run->publish.ledger_id, request->append.batch))
+        return TALLY_OK;
+    if (why == NULL)
+        return report_own_fault(access, reader, request->kind,
+                                "it cannot read the ledger's state", diag);
+    log_refusal(access, reader, request->kind, "the certificate ", why);
+    return fail(diag, TALLY_E_ACCESS, "access refused: the certificate of '%.40s' %s",
+                reader->name, why);
+}
+
 enum tally_err access_check(struct access *access, const struct client_request *client,
-                            enum rpc_kind kind, struct tally_diag *diag)
+                            const struct rpc_request *request, struct tally_diag *diag)
 {
     if (!readers_restricted(access->readers) || client_request_injected(client))
         return TALLY_OK;
+    const enum rpc_kind kind = request->kind;
     struct reader *reader = client_request_reader(client);
     const struct reader_verdict verdict =
         readers_judge(access->readers, reader, clock_wall_ms() / 1000);
@@ -364,6 +405,7 @@ enum tally_err access_check(struct access *access, const struct client_request *
     if (verdict.access != READER_NONE) run_reader_admitted(access->run, reader);
     if (verdict.access >= access_needed(kind) ||
         (kind == RPC_CONFIGS && is_member(access, reader))) {
+        TRY(check_holder(access, reader, request, diag));
         if (is_first(&reader->served, kind) && may_log(access, RUN_LOG_INFO, "reader_served"))
             run_log(access->run, RUN_LOG_INFO, "reader_served",
                     "reader=%s from=\"%s\" request=%s", reader->name, reader->address,
@@ -374,10 +416,7 @@ enum tally_err access_check(struct access *access, const struct client_request *
 
     if (level >= access_needed(kind))
         return report_own_fault(access, reader, kind, verdict.fault, diag);
-    if (is_first(&reader->refused, kind) && may_log(access, RUN_LOG_WARNING, "reader_refused"))
-        run_log(access->run, RUN_LOG_WARNING, "reader_refused",
-                "reader=%s from=\"%s\" request=%s why=\"the certificate %s\"", reader->name,
-                reader->address, rpc_kind_name(kind),
+    log_refusal(access, reader, kind, "the certificate ",
                 level == READER_NONE ? verdict.why : "has the access level gate");
     if (reader->chain == NULL)
         return fail(diag, TALLY_E_ACCESS,
@@ -397,13 +436,13 @@ enum tally_err access_check(struct access *access, const struct client_request *
 
 /* The rules are at least as new as any state that the response was read from. */
 enum tally_err access_check_answer(struct access *access, const struct client_request *client,
-                                   enum rpc_kind kind, struct tally_diag *diag)
+                                   const struct rpc_request *request, struct tally_diag *diag)
 {
-    if (kind == RPC_APPEND || kind == RPC_TRANSFER) return TALLY_OK;
+    if (request->kind == RPC_APPEND || request->kind == RPC_TRANSFER) return TALLY_OK;
     const enum tally_err err =
         atomic_load(&access->applying) ? take_rules(access, diag) : TALLY_OK;
 
-    return err == TALLY_OK ? access_check(access, client, kind, diag) : err;
+    return err == TALLY_OK ? access_check(access, client, request, diag) : err;
 }
 
 /* Operators need the status, and members need the Configs. Appends and transfers reveal no

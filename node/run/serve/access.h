@@ -43,13 +43,15 @@ TALLY_NODISCARD enum tally_err access_check_caught_up(struct access *access, enu
  * of this node, such as an expired revocation list, prevents the request. */
 TALLY_NODISCARD enum tally_err access_check(struct access *access,
                                             const struct client_request *client,
-                                            enum rpc_kind kind, struct tally_diag *diag);
+                                            const struct rpc_request *request,
+                                            struct tally_diag *diag);
 /* The same for a response that has been read from the state, which may have changed the rules
  * since the request arrived. An append or a transfer has already happened, and passes. Further
  * errors: those of reading the state. */
 TALLY_NODISCARD enum tally_err access_check_answer(struct access *access,
                                                    const struct client_request *client,
-                                                   enum rpc_kind kind, struct tally_diag *diag);
+                                                   const struct rpc_request *request,
+                                                   struct tally_diag *diag);
 /* Log which kinds of requests a closed connection made. */
 void access_left(struct access *access, const struct reader *reader);
 /* Return the first expiry of the readers' authorities. */

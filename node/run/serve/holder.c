@@ -170,7 +170,7 @@ static void respond(void *context, void *held)
     struct rpc_response response = {.kind = RPC_CHECK};
     struct tally_diag diag = {{0}};
     char urls[URLS_SIZE];
-    enum tally_err err = access_check(run->access, request->client, RPC_CHECK, &diag);
+    enum tally_err err = access_check(run->access, request->client, &request->rpc, &diag);
 
     if (serve_if_refused(request, err, &diag)) return;
     err = ledger_check(run->store, region_arena(request->region), &request->rpc.question,

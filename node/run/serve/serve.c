@@ -107,8 +107,7 @@ void serve_answer(struct served_request *request, const struct rpc_response *res
 
     sent.pipeline_max = response->code == TALLY_OK ? RPC_PIPELINE_MAX : 0;
     if (response->code == TALLY_OK)
-        err = access_check_answer(request->run->access, request->client, request->rpc.kind,
-                                  &diag);
+        err = access_check_answer(request->run->access, request->client, &request->rpc, &diag);
     if (err != TALLY_OK) sent = access_refusal(err, &diag);
     err = rpc_response_encode(&sent, &bytes, &diag);
     if (err == TALLY_OK && sent.code == TALLY_OK && sent.kind == RPC_CHECK)
@@ -759,12 +758,12 @@ void serve_request(struct run *run, struct client_request *client)
     request->region = region_open();
     enum tally_err err = rpc_request_decode(
         client_request_bytes(client), region_arena(request->region), &request->rpc, &diag);
-    const enum rpc_kind kind = err == TALLY_OK ? request->rpc.kind : RPC_NONE;
 
+    if (err != TALLY_OK) request->rpc.kind = RPC_NONE;
     request->reading = err == TALLY_OK && (request->rpc.fresh || request->rpc.hold_ms > 0);
     if (err == TALLY_OK && !request->reading)
-        err = access_check_caught_up(run->access, kind, &diag);
-    const enum tally_err refusal = access_check(run->access, client, kind, &diag);
+        err = access_check_caught_up(run->access, request->rpc.kind, &diag);
+    const enum tally_err refusal = access_check(run->access, client, &request->rpc, &diag);
 
     if (serve_if_refused(request, refusal, &diag)) return;
     if (err == TALLY_OK) err = check_pipelining(request, &diag);
@@ -806,7 +805,7 @@ void serve_wait_answer(struct run *run, const struct node_action *action)
     const enum tally_err refusal =
         request->rpc.kind == RPC_APPEND
             ? TALLY_OK
-            : access_check(run->access, request->client, request->rpc.kind, &diag);
+            : access_check(run->access, request->client, &request->rpc, &diag);
 
     if (serve_if_refused(request, refusal, &diag)) return;
     if (request->reading) {

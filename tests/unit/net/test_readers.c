@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "config/node_config.h"
+#include "crypto/x509/issuer.h"
 #include "net/readers.h"
 #include "run/serve/access.h"
 #include "support/check_main.h"
@@ -227,6 +228,25 @@ START_TEST(only_a_valid_certificate_meets_a_fault_of_the_node)
 }
 END_TEST
 
+/* The rows are another authority's certificate, one of release 0.8.0, and a current one. */
+START_TEST(the_time_of_issue_allows_for_back_dating)
+{
+    static const struct {
+        const char *names;
+        uint64_t issued_ms;
+    } rows[] = {
+        {"DNS:carol", (NOW - HOUR) * UINT64_C(1000)},
+        {"URI:tally:full,URI:tally:reader:pad", (NOW + 23 * HOUR) * UINT64_C(1000)},
+        {"URI:tally:full,URI:tally:reader:pad,URI:tally:issued:1234", 1234},
+        {"URI:tally:full,URI:tally:reader:pad,URI:tally:issued:soon", 0},
+    };
+
+    other = make("other", &root, NULL, NOW + 2 * HOUR);
+    extend(other.cert, NID_subject_alt_name, rows[_i].names);
+    ck_assert_uint_eq(certificate_issued_ms(other.cert), rows[_i].issued_ms);
+}
+END_TEST
+
 static enum tally_err ledger_says(void *context, uint64_t serial)
 {
     (void)serial;
@@ -329,6 +349,7 @@ int main(void)
     tcase_add_loop_test(tc, names_are_exact, 0, 6);
     tcase_add_test(tc, every_issuer_needs_a_current_list);
     tcase_add_loop_test(tc, only_a_valid_certificate_meets_a_fault_of_the_node, 0, 8);
+    tcase_add_loop_test(tc, the_time_of_issue_allows_for_back_dating, 0, 4);
     tcase_add_loop_test(tc, the_ledger_is_asked_too, 0, 2);
     tcase_add_loop_test(tc, no_other_rule_hides_a_revocation, 0, 4);
     tcase_add_test(tc, a_revoked_issuer_admits_nobody);

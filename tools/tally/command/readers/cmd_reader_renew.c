@@ -207,6 +207,7 @@ static enum tally_err renew(struct renewing *renewing, const struct holder *hold
     char draft[PATH_SIZE], path[PATH_SIZE];
     enum tally_err err = disk_remove(path_of(renewing, holder, ".new", draft), &renewing->diag);
 
+    reader.issued_ms = renewing->ledger.issued_ms;
     reader.end_s =
         clock_wall_ms() / 1000 + cli_duration_ms(renewing->cli, "valid", valid_s) / 1000;
     if (err == TALLY_OK)

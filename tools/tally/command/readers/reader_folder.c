@@ -291,6 +291,7 @@ enum tally_err reader_folder_issue(struct reader_folder *folder, struct issued *
     if (disk_exists(out))
         return fail(diag, TALLY_E_CONFLICT,
                     "%.140s already exists; choose another file with --out", out);
+    if (reader->issued_ms == 0) reader->issued_ms = clock_wall_ms();
     if (!issuer_issue(folder->issuer, reader, clock_wall_ms() / 1000, folder->arena,
                       &certificate, &key))
         return TALLY_E_NO_MEMORY;

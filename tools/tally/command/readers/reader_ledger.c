@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "client/read/search.h"
 #include "command/options.h"
 #include "governance/rule_table/rules.h"
 #include "server/api/key_trial.h"
@@ -27,6 +28,17 @@ static enum tally_err check_reinstatements(struct key_trial *trial, struct staff
     return err;
 }
 
+static enum tally_err read_time_of_issue(struct tally_client *client, struct arena *arena,
+                                         uint64_t *ret_ms, struct tally_diag *diag)
+{
+    const struct history_search search = {.types = SEARCH_TYPES(EVENT_PRINCIPAL_SUSPENDED)};
+    const struct history_event *newest = NULL;
+    const enum tally_err err = search_first(cluster_of(client), &search, arena, &newest, diag);
+
+    if (err == TALLY_OK) *ret_ms = (newest == NULL ? 0 : newest->time_ms) + 1;
+    return err;
+}
+
 struct reader_ledger reader_ledger_read(struct cli *cli, const struct reader_folder *folder)
 {
     struct cluster_options nodes = options_cluster(cli);
@@ -45,6 +57,8 @@ struct reader_ledger reader_ledger_read(struct cli *cli, const struct reader_fol
         if (err == TALLY_OK)
             err =
                 check_reinstatements(&(struct key_trial){client, .diag = &diag}, &ledger.staff);
+        if (err == TALLY_OK)
+            err = read_time_of_issue(client, cli->arena, &ledger.issued_ms, &diag);
         tally_client_close(client);
     }
     ledger.unknown = err == TALLY_OK ? NULL : region_strdup(cli->region, diag.text);
@@ -74,7 +88,7 @@ void reader_ledger_warn(struct cli *cli, const struct reader_ledger *ledger)
 }
 
 enum tally_err reader_ledger_check(struct cli *cli, const struct reader_folder *folder,
-                                   const struct issued *reader)
+                                   struct issued *reader)
 {
     const struct reader_ledger ledger = reader_ledger_read(cli, folder);
     const char *suspended = reader_ledger_suspended(&ledger, reader);
@@ -86,6 +100,7 @@ enum tally_err reader_ledger_check(struct cli *cli, const struct reader_folder *
                  suspended, suspended);
         return TALLY_E_DENIED;
     }
+    reader->issued_ms = ledger.issued_ms;
     reader_ledger_warn(cli, &ledger);
     if (ledger.unknown == NULL && cli_flag(cli, "for") &&
         MAP_GET(&ledger.staff.principals, reader->person) == NULL)

@@ -13,6 +13,9 @@ struct reader_ledger {
     const char *unknown; /* why the ledger could not be read; or NULL */
     struct recorded recorded;
     struct staff staff;
+    /* For a new certificate: just after the newest suspension, so that no clock decides which
+     * suspensions it outlasts. It is 0 if the ledger could not be read. */
+    uint64_t issued_ms;
 };
 
 /* Reads the ledger of --cluster, and warns if it admits only other authorities. */
@@ -22,9 +25,10 @@ const char *reader_ledger_suspended(const struct reader_ledger *ledger,
                                     const struct issued *reader);
 /* Warns if suspensions could not be checked. */
 void reader_ledger_warn(struct cli *cli, const struct reader_ledger *ledger);
-/* Checks the holder of a new certificate. Errors, printed: TALLY_E_DENIED (suspended). */
+/* Checks the holder of a new certificate, and sets its `issued_ms`. Errors, printed:
+ * TALLY_E_DENIED (suspended). */
 TALLY_NODISCARD enum tally_err reader_ledger_check(struct cli *cli,
                                                    const struct reader_folder *folder,
-                                                   const struct issued *reader);
+                                                   struct issued *reader);
 
 #endif
