@@ -18,7 +18,19 @@ from pathlib import Path
 sys.path[:0] = [str(Path(__file__).resolve().parents[2] / name) for name in ("process", "support")]
 from oidc_issuer import CLIENT, Fields, Issuer
 from runner.http_api import sandbox
-from runner.sign_in import FORBIDDEN, OK, STAFF, STAFF_RULE, UNAUTHORIZED, UNAVAILABLE, Server, Table, bearer, replace
+from runner.sign_in import (
+    FORBIDDEN,
+    FULL_ROUTE,
+    OK,
+    STAFF,
+    STAFF_RULE,
+    UNAUTHORIZED,
+    UNAVAILABLE,
+    Server,
+    Table,
+    bearer,
+    replace,
+)
 from support import Result, good, until
 
 DANA = STAFF | {"sub": "sub-of-dana", "preferred_username": "dana"}
@@ -224,6 +236,44 @@ def restore(site: Site, folder: str) -> None:
     good("tally", "snapshot", "restore", folder, site.config)
 
 
+def waiting(site: Site, server: Server, credentials: list[Headers]) -> None:
+    """The accounts can check, but read nothing until the operator has confirmed the file."""
+    site.wait("accounts that wait", credentials, UNAVAILABLE)
+    site.table.expect("a gate's request", server.status(credentials[-1], "v1/ledger"), OK)
+    told = server.visitor().ask(FULL_ROUTE, **credentials[-1]).body.decode(), server.log.read_text()
+    site.table.expect("the remedy", ["tally account block --confirm" in text for text in told], [True, True])
+    site.change("block", "--sub=repeated")
+    site.expect("after another change", credentials, UNAVAILABLE)
+    good("tally", "account", "block", "--confirm", f"--server-config={server.host}.yaml")
+    site.wait("the confirmation", credentials, OK)
+
+
+def lost_block(site: Site) -> None:
+    """The machine is lost with a block that is newer than the snapshot, which has no accounts at all."""
+    ACCOUNTS.unlink()
+    shutil.rmtree(site.first.host)
+    with site.first.running():
+        site.ready()
+        guest = site.sign_in(GUEST)
+        save(site, "empty")
+        site.change("block", "--sub=" + GUEST["sub"])
+    ACCOUNTS.unlink()
+    restore(site, "empty")
+    with site.first.running():
+        site.table.expect("a sign-in after the restore", site.login(GUEST), (UNAVAILABLE, ""))
+        waiting(site, site.first, guest)
+
+
+def new_issuer(site: Site) -> None:
+    """A block of the former issuer does not name the same person's new account."""
+    with Issuer() as successor:
+        site.first.oidc["issuers"] = [successor.settings([STAFF_RULE])]
+        site.first.log.unlink()
+        shutil.rmtree(site.first.host)
+        with site.first.running():
+            waiting(site, site.first, [successor.bearer(**STAFF)])
+
+
 def main() -> None:
     with sandbox(), Table() as table, Issuer() as issuer:
         site = Site(table, issuer)
@@ -259,9 +309,11 @@ def main() -> None:
         restore(site, "after-erasure")
         table.expect("the file on a new machine", ACCOUNTS.read_text(), current)
         with site.first.running():
-            site.ready()
+            waiting(site, site.first, others)
             site.expect("after a restore", dana, UNAUTHORIZED)
             binding_again(site, dana)
+        lost_block(site)
+        new_issuer(site)
 
 
 main()

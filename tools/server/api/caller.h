@@ -3,6 +3,7 @@
 #define API_CALLER_H
 
 #include <stdbool.h>
+#include <string.h>
 
 #include "crypto/hash.h"
 #include "server/api/scope.h"
@@ -28,9 +29,13 @@ struct caller {
     /* Of a credential that is older than its account's binding, the person that it names. */
     char former_person[CALLER_NAME_SIZE];
     struct tally_hash signer; /* the id of the key that signed an access link; or zero */
-    /* These describe a credential that gives no access now. */
+    /* When the credential was issued, since 1970. 0: unknown, so it counts as old. UINT64_MAX:
+     * it is vouched for with each request. */
+    uint64_t issued_ms;
+    /* These describe a credential that gives less access now, or none. */
     const char *refusal; /* the cause and the remedy, which outlive the request; or NULL */
     bool undecided;      /* it may be valid, but the server cannot tell: status 503 */
+    bool unreachable;    /* that is because no node responds to a relayed request: 504 */
     bool may_stop;       /* the caller may still submit a signed stop */
     char detail[CALLER_DETAIL_SIZE]; /* more about the refusal, for the log alone; or empty */
 };
@@ -38,7 +43,18 @@ struct caller {
 /* Returns the HTTP status of a caller's refusal. */
 static inline unsigned caller_refusal_status(const struct caller *caller)
 {
-    return caller->undecided ? 503 : 401;
+    return caller->unreachable ? 504 : caller->undecided ? 503 : 401;
+}
+
+/* Leaves a caller only its signed stops, and the access of a gate that reads no documents. */
+static inline void caller_restrict(struct caller *caller, const char *refusal, bool undecided)
+{
+    caller->refusal = refusal;
+    caller->undecided = undecided;
+    caller->may_stop |= caller->access == ACCESS_FULL;
+    caller->access = ACCESS_GATE;
+    caller->by_roles = false;
+    memcpy(caller->scope, SCOPE_NONE, sizeof SCOPE_NONE);
 }
 
 #endif

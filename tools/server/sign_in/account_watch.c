@@ -55,12 +55,15 @@ static void warn(struct account_watch *watch, const char *effect, const char *ca
 }
 
 /* Returns whether the file lacks a change that the server has seen. */
-static bool take_version(struct account_watch *watch, const json_t *file)
+static bool take_version(struct account_watch *watch, json_t *file)
 {
     json_t *version = accounts_without_subs(file);
     json_t *merged = allocated(json_deep_copy(watch->known));
 
     accounts_merge(merged, version);
+    accounts_presume_covered(merged, file, watch->settings);
+    /* The file need not have this entry, which a restore writes only to the server's copy. */
+    (void)json_object_set(version, ACCOUNTS_COVERED, json_object_get(merged, ACCOUNTS_COVERED));
     const bool behind = !json_equal(merged, version);
 
     watch->unsaved |= !json_equal(merged, watch->known);
@@ -77,6 +80,20 @@ static bool save_copy(struct account_watch *watch, struct tally_diag *diag)
     return !watch->unsaved;
 }
 
+#define UNCONFIRMED                                                                            \
+    "blocks and bindings may be missing after a restore or a change of the issuer; "
+
+/* Returns an issuer whose accounts wait for the operator, or NULL. */
+static const char *waiting_issuer(const struct account_watch *watch)
+{
+    const struct issuer_settings *issuers = watch->settings->issuers.items;
+
+    for (uint32_t i = 0; i < watch->settings->issuers.count; i++)
+        if (!accounts_are_covered(watch->known, issuers[i].issuer.text))
+            return issuers[i].issuer.text;
+    return NULL;
+}
+
 static void read_file(struct account_watch *watch)
 {
     struct tally_diag diag = {""};
@@ -90,6 +107,7 @@ static void read_file(struct account_watch *watch)
     const enum tally_err err = accounts_read(watch->file.path, &file, &diag);
     const bool behind = take_version(watch, file);
     const char *former = accounts_former_issuer(file, watch->settings);
+    const char *waiting = waiting_issuer(watch);
 
     if (err == TALLY_E_NOT_FOUND && watch->copy_damaged)
         tally_diag_set(&diag,
@@ -102,6 +120,11 @@ static void read_file(struct account_watch *watch)
         warn(watch, "all sign-ins and JWTs are refused", diag.text);
     else if (watch->unsaved && !save_copy(watch, &diag))
         warn(watch, "cannot save the server's copy of the accounts", diag.text);
+    else if (waiting != NULL)
+        warn(watch,
+             UNCONFIRMED "repeat them, and then run " ACCOUNTS_CONFIRM
+                         " to admit the accounts of this issuer again",
+             waiting);
     else if (behind)
         warn(watch,
              "the accounts file is missing or lacks changes, which this server still applies; "
@@ -154,6 +177,7 @@ bool account_watch_apply(struct account_watch *watch, struct account_use use,
     const struct account account = accounts_get(watch->known, digest);
     const char *refusal = refusal_of(watch, use, &account);
 
+    caller->issued_ms = use.began_ms;
     if (account.state == ACCOUNT_BOUND) {
         /* A binding must not revive what the suspension of another principal has ended. */
         if (use.began_ms <= account.changed_ms)
@@ -165,6 +189,12 @@ bool account_watch_apply(struct account_watch *watch, struct account_use use,
         caller->undecided = !watch->usable;
         caller->may_stop = caller->access == ACCESS_FULL;
         caller->access = ACCESS_NONE;
+    } else if (!accounts_are_covered(watch->known, use.issuer)) {
+        caller_restrict(
+            caller,
+            UNCONFIRMED
+            "ask the server's operator to repeat them, and then to run " ACCOUNTS_CONFIRM,
+            true);
     }
     (void)pthread_mutex_unlock(&watch->lock);
     return account.state == ACCOUNT_BOUND;

@@ -2,7 +2,8 @@
  *
  * The file is read again whenever it changes. The server merges each version into a copy of its
  * own, so a file that is deleted or replaced with an older one gives no access back. While the
- * file is unusable, no account has access. Thread-safe. */
+ * file is unusable, no account has access. After a restore, or with a new issuer, the accounts
+ * are restricted until the operator confirms the file. Thread-safe. */
 #ifndef SIGN_IN_ACCOUNT_WATCH_H
 #define SIGN_IN_ACCOUNT_WATCH_H
 
@@ -25,7 +26,7 @@ struct account_use {
     uint64_t began_ms; /* since 1970; 0 if it is unknown */
 };
 
-/* Makes the principal of a bound account the caller's person, or takes the caller's access away
+/* Makes the principal of a bound account the caller's person, or reduces the caller's access
  * and sets its refusal. Returns whether the account is bound. The runtime must be open. */
 bool account_watch_apply(struct account_watch *watch, struct account_use use,
                          struct caller *caller);

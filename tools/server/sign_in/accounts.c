@@ -54,6 +54,7 @@ struct account accounts_get(const json_t *accounts, const char *digest)
                               .principal = out_text_or_null(entry, "principal"),
                               .issuer = out_text_or_null(entry, "issuer"),
                               .sub = out_text_or_null(entry, "sub"),
+                              .covered = out_text_or_null(entry, "covered"),
                               .changed_ms = (uint64_t)out_number_in(entry, "changed_ms"),
                               .ended_ms = (uint64_t)out_number_in(entry, "ended_ms")};
 
@@ -67,10 +68,11 @@ struct account accounts_get(const json_t *accounts, const char *digest)
 
 static void put(json_t *accounts, const char *digest, const struct account *account)
 {
-    json_t *entry = allocated(json_pack(
-        "{ss ss* ss* ss* sI sI}", "state", state_words[account->state], "principal",
-        account->principal, "issuer", account->issuer, "sub", account->sub, "changed_ms",
-        (json_int_t)account->changed_ms, "ended_ms", (json_int_t)account->ended_ms));
+    json_t *entry = allocated(
+        json_pack("{ss ss* ss* ss* ss* sI sI}", "state", state_words[account->state],
+                  "principal", account->principal, "issuer", account->issuer, "sub",
+                  account->sub, "covered", account->covered, "changed_ms",
+                  (json_int_t)account->changed_ms, "ended_ms", (json_int_t)account->ended_ms));
 
     if (json_object_set_new(accounts, digest, entry) != 0) (void)allocated(NULL);
 }
@@ -100,6 +102,50 @@ void accounts_merge(json_t *to, json_t *from)
         merged.ended_ms = max_u64(ours.ended_ms, other.ended_ms);
         put(to, digest, &merged);
     }
+}
+
+enum { COVERED_SIZE = SIGN_IN_ISSUERS_MAX * ACCOUNT_DIGEST_SIZE + 1 };
+
+static struct account covering(const struct sign_in_settings *settings, char to[COVERED_SIZE])
+{
+    struct text text = text_begin(to, COVERED_SIZE);
+    char digest[ACCOUNT_DIGEST_SIZE];
+
+    for (uint32_t i = 0; settings != NULL && i < settings->issuers.count; i++) {
+        const struct issuer_settings *issuers = settings->issuers.items;
+
+        text_put(&text, "%s%s", i == 0 ? "" : " ",
+                 account_digest(issuers[i].issuer.text, "", digest));
+    }
+    return (struct account){.state = ACCOUNT_OPEN, .covered = to, .changed_ms = 1};
+}
+
+void accounts_cover(json_t *accounts, const struct sign_in_settings *settings)
+{
+    char covered[COVERED_SIZE];
+
+    accounts_set(accounts, ACCOUNTS_COVERED, covering(settings, covered));
+}
+
+void accounts_presume_covered(json_t *accounts, json_t *file,
+                              const struct sign_in_settings *settings)
+{
+    char covered[COVERED_SIZE];
+
+    if (json_object_size(accounts) == 0 || json_object_get(accounts, ACCOUNTS_COVERED) != NULL)
+        return;
+    const struct account presumed =
+        covering(accounts_former_issuer(file, settings) == NULL ? settings : NULL, covered);
+
+    put(accounts, ACCOUNTS_COVERED, &presumed);
+}
+
+bool accounts_are_covered(const json_t *accounts, const char *issuer)
+{
+    const char *covered = accounts_get(accounts, ACCOUNTS_COVERED).covered;
+    char digest[ACCOUNT_DIGEST_SIZE];
+
+    return covered == NULL || strstr(covered, account_digest(issuer, "", digest)) != NULL;
 }
 
 const char *accounts_former_issuer(json_t *accounts, const struct sign_in_settings *settings)

@@ -5,6 +5,9 @@
  * removed, and each has the time of its last change. Any two versions of the file can therefore
  * be merged, and an older version cannot undo a newer one. A checksum covers all entries.
  *
+ * One further entry, ACCOUNTS_COVERED, lists the issuers whose blocks and bindings are
+ * complete. The accounts of any other issuer wait for the operator.
+ *
  * In memory, the accounts are a JSON object that maps each digest to its entry. The process
  * stops if memory runs out. One thread for each such object. */
 #ifndef SIGN_IN_ACCOUNTS_H
@@ -16,7 +19,9 @@
 #include "crypto/hash.h"
 
 /* The default name of the file, beside the server's configuration. */
-#define ACCOUNTS_NAME "accounts"
+#define ACCOUNTS_NAME    "accounts"
+#define ACCOUNTS_COVERED "covered"
+#define ACCOUNTS_CONFIRM "'tally account block --confirm'"
 enum { ACCOUNT_SUB_MAX = 1024, ACCOUNT_DIGEST_SIZE = 2 * TALLY_HASH_BYTES + 1 };
 
 struct json_t;
@@ -34,6 +39,7 @@ struct account {
     enum account_state state;
     const char *principal;    /* without "principal/"; NULL unless it is bound */
     const char *issuer, *sub; /* NULL unless it is bound, and in a server's own copy */
+    const char *covered;      /* the digests of issuers, only in ACCOUNTS_COVERED */
     uint64_t changed_ms;
     uint64_t ended_ms; /* sessions and tokens that began until then are refused; or 0 */
 };
@@ -50,6 +56,14 @@ struct account accounts_get(const struct json_t *accounts, const char *digest);
 void accounts_set(struct json_t *accounts, const char *digest, struct account account);
 /* Adds the entries of `from`, which may be NULL, unless `to` has newer ones. */
 void accounts_merge(struct json_t *to, struct json_t *from);
+/* Records that the entries are complete for the issuers of `settings`; for none if it is
+ * NULL. */
+void accounts_cover(struct json_t *accounts, const struct sign_in_settings *settings);
+/* The same for entries that lack such a record, as in a new file or one of release 0.8.0. Any
+ * other record overrides this one in a merge. `file` may show a former issuer. */
+void accounts_presume_covered(struct json_t *accounts, struct json_t *file,
+                              const struct sign_in_settings *settings);
+bool accounts_are_covered(const struct json_t *accounts, const char *issuer);
 /* Returns the issuer of a binding that the settings do not have, or NULL. Both may be NULL. */
 const char *accounts_former_issuer(struct json_t *accounts,
                                    const struct sign_in_settings *settings);

@@ -339,7 +339,7 @@ static struct http_response admit(const struct attempt *attempt, const char *acc
     struct caller judged = caller;
 
     (void)account_watch_apply(attempt->party->accounts, use, &judged);
-    if (judged.access == ACCESS_NONE)
+    if (judged.refusal != NULL)
         return failure(attempt, judged.undecided ? 503 : 403, judged.refusal, account);
     if (attempt->for_token) return show_token(attempt, rule, caller.person, use.sub, account);
     struct http_response response =

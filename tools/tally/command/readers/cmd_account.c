@@ -107,8 +107,10 @@ static enum tally_err change_file(struct edit *edit, const char *config, edit_st
     (void)cli_keep(edit->cli, edit->accounts);
     err = err == TALLY_OK || err == TALLY_E_NOT_FOUND ? step(edit)
                                                       : cli_fail(edit->cli, err, &diag);
-    if (err == TALLY_OK && edit->changed > 0)
+    if (err == TALLY_OK && edit->changed > 0) {
+        accounts_presume_covered(edit->accounts, edit->accounts, edit->oidc);
         err = cli_status(edit->cli, accounts_write(path, config, edit->accounts, &diag), &diag);
+    }
     own_file_close(lock);
     return err;
 }
@@ -272,8 +274,20 @@ static enum tally_err lift_block(struct edit *edit)
     return TALLY_OK;
 }
 
+static enum tally_err confirm_entries(struct edit *edit)
+{
+    accounts_cover(edit->accounts, edit->oidc);
+    edit->changed++;
+    edit->result = "The blocks and bindings are confirmed, so all other accounts can sign in.";
+    return TALLY_OK;
+}
+
 static enum tally_err run_block(struct cli *cli)
 {
+    if (cli_flag(cli, "confirm") ? cli_any(cli, "sub", "issuer", "lift")
+                                 : !cli_flag(cli, "sub"))
+        return cli_usage(cli, "name one account with --sub, or give --confirm alone");
+    if (cli_flag(cli, "confirm")) return run_edit(cli, NULL, confirm_entries);
     return run_edit(cli, NULL, cli_flag(cli, "lift") ? lift_block : block_account);
 }
 
@@ -342,7 +356,9 @@ const struct cli_command command_account_erase = {
 
 static const struct cli_option block_options[] = {
     OPTION_FLAG("lift", "let a blocked account sign in again"),
-    ACCOUNT_OPTIONS(true),
+    OPTION_FLAG("confirm",
+                "confirm that no block or binding is missing, and admit the other accounts"),
+    ACCOUNT_OPTIONS(false),
 };
 static const struct cli_exit block_exits[] = {
     EXIT_INVALID,
@@ -358,11 +374,16 @@ const struct cli_command command_account_block = {
         "Ends the account's sessions and tokens, and refuses its sign-ins. The server needs no "
         "restart, and everybody else stays signed in. If the account is bound, its binding is "
         "erased. The server's log has the sub of each sign-in after the word 'subject'.\n\n"
+        "After 'tally snapshot restore', or when the configuration gets a new issuer, the "
+        "server "
+        "cannot know whom to refuse, so accounts wait. Repeat the missing blocks and bindings, "
+        "and then pass --confirm.\n\n"
         "Run the command on the server's machine. It needs no node, and cannot tell whether "
         "the "
         "provider has such an account.",
     .examples = "tally account block --sub=4712\n"
-                "tally account block --sub=4712 --lift",
+                "tally account block --sub=4712 --lift\n"
+                "tally account block --confirm",
     CLI_EXITS(block_exits),
     .run = run_block,
 };

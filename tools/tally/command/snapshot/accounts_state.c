@@ -50,7 +50,8 @@ enum tally_err accounts_state_save(struct output *output, const struct server_se
     return err;
 }
 
-/* A damaged copy is replaced. */
+/* A damaged copy is replaced. Even a file that has survived may be an older one, so the copy
+ * always makes the accounts wait. */
 static enum tally_err restore_own_copy(const char *folder, json_t *accounts,
                                        struct tally_diag *diag)
 {
@@ -60,6 +61,7 @@ static enum tally_err restore_own_copy(const char *folder, json_t *accounts,
     json_t *seen = accounts_without_subs(accounts);
     enum tally_err err = state_folder_create(folder, diag);
 
+    accounts_cover(seen, NULL);
     if (err == TALLY_OK) err = accounts_write(path, NULL, seen, diag);
     json_decref(seen);
     return err;
@@ -83,20 +85,22 @@ enum tally_err accounts_state_restore(struct output *output, const char *copy,
     const struct sign_in_settings *oidc = server->access.oidc;
     char saved[DISK_PATH_MAX];
     struct tally_diag diag = {""};
-    json_t *accounts = NULL;
+    const bool has_entries = disk_exists(saved_path(copy, saved));
 
-    if (!disk_exists(saved_path(copy, saved))) return TALLY_OK;
     if (oidc == NULL) {
-        output_note(output,
-                    "warning: the configuration has no sign-in; before you add it, copy '%s' "
-                    "beside the configuration",
-                    saved);
+        if (has_entries)
+            output_note(
+                output,
+                "warning: the configuration has no sign-in; before you add it, copy '%s' "
+                "beside the configuration",
+                saved);
         return TALLY_OK;
     }
-    enum tally_err err = accounts_read(saved, &accounts, &diag);
+    json_t *accounts = allocated(json_object());
+    enum tally_err err = merge_file(accounts, saved, &diag);
 
     if (err == TALLY_OK) err = restore_own_copy(oidc->folder, accounts, &diag);
-    if (err == TALLY_OK &&
+    if (err == TALLY_OK && has_entries &&
         restore_file(oidc->accounts.text, config, accounts, &diag) != TALLY_OK)
         output_note(output,
                     "warning: %s; unless '%s' is intact and newer, replace it with '%s'",

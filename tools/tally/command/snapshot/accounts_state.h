@@ -11,9 +11,9 @@ TALLY_NODISCARD enum tally_err accounts_state_save(struct output *output,
                                                    const struct server_settings *server,
                                                    const char *copy, struct tally_diag *diag);
 /* Merges the saved accounts into the server's own copy and its accounts file, so that changes
- * after the snapshot stay. The file may belong to another user, so a failure to change it
- * causes only a warning. `config` is the path of the server's configuration. Errors, reported:
- * those of accounts_read() and accounts_write(). */
+ * after the snapshot stay, and makes the accounts wait for the operator. The file may belong to
+ * another user, so a failure to change it causes only a warning. `config` is the path of the
+ * server's configuration. Errors, reported: those of accounts_read() and accounts_write(). */
 TALLY_NODISCARD enum tally_err accounts_state_restore(struct output *output, const char *copy,
                                                       const struct server_settings *server,
                                                       const char *config);

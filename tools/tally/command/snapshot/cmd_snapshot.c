@@ -23,6 +23,7 @@
 #include "command/snapshot/waiting_state.h"
 #include "crypto/hash.h"
 #include "server/serve/config.h"
+#include "server/sign_in/accounts.h"
 #include "submit/submit_receipt.h"
 
 enum { STATUS_MS = 2000 };
@@ -610,6 +611,14 @@ static enum tally_err restore(struct cli *cli, struct server_config *config,
             "events that wait for one: %zu restored; any that were started after the snapshot "
             "are lost",
             restored.waiting);
+    if (server_config_settings(config)->access.oidc != NULL)
+        cli_line(cli, "accounts",
+                 "nobody can sign in until you repeat the blocks and bindings that came after "
+                 "the snapshot, and run " ACCOUNTS_CONFIRM);
+    if (server_config_settings(config)->access.tokens != NULL)
+        cli_line(cli, "tokens",
+                 "if the token file is from a backup, revoke again the tokens that were "
+                 "revoked since");
     cli_line(cli, "omitted",
              "the configuration with its keys and tokens, uploads that no event names, and who "
              "uploaded a document");
