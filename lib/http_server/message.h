@@ -31,14 +31,15 @@ struct http_request {
     const char *peer;         /* the client's IP address */
     const char *const *names; /* the DNS, URI and email names of a verified certificate */
     size_t names_count;
-    uint64_t arrived_ms; /* when the head was complete, by the monotonic clock */
-    bool proxied;        /* the request had the proxy's secret */
-    const char *user;    /* X-Forwarded-User if `proxied`, otherwise NULL */
-    bool cross_site;     /* a link on another site led to "/", so strict cookies are absent */
-    bool expired;        /* the request was parked and must be answered now */
-    bool crowded;        /* `expired` is set because too many requests are parked */
-    size_t body_max;     /* the server's limit in bytes, which `screen` may lower */
-    char *caller_name;   /* for the access log; "" until http_note_caller() */
+    uint64_t certified_ms; /* the time of issue of that certificate, since 1970; or 0 */
+    uint64_t arrived_ms;   /* when the head was complete, by the monotonic clock */
+    bool proxied;          /* the request had the proxy's secret */
+    const char *user;      /* X-Forwarded-User if `proxied`, otherwise NULL */
+    bool cross_site;       /* a link on another site led to "/", so strict cookies are absent */
+    bool expired;          /* the request was parked and must be answered now */
+    bool crowded;          /* `expired` is set because too many requests are parked */
+    size_t body_max;       /* the server's limit in bytes, which `screen` may lower */
+    char *caller_name;     /* for the access log; "" until http_note_caller() */
     const _Atomic bool *abandoned; /* see http_abandoned() */
 };
 

@@ -13,6 +13,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/watched_file.h"
+#include "crypto/x509/issuer.h"
 #include "crypto/x509/pem.h"
 #include "crypto/x509/validity.h"
 #include "http_server/message.h"
@@ -164,5 +165,6 @@ void http_tls_client_names(const struct http_tls *tls, const struct ssl_st *ssl,
         if (strlen(text) == size) texts[request->names_count++] = text;
     }
     request->names = texts;
+    request->certified_ms = certificate_issued_ms(certificate);
     GENERAL_NAMES_free(names);
 }

@@ -143,8 +143,7 @@ static void add_credential(struct report *report, const struct read_credential *
 
     if (span_end_ms(span) > report_now(report) &&
         (MAP_GET(suspended, person) != NULL || MAP_GET(suspended, namesake) != NULL))
-        warning = what == HELD_TOKEN ? "refused while its holder is suspended; "
-                                     : "its holder is suspended, which does not end it; ";
+        warning = "refused while its holder is suspended, except for checks; ";
     span->note = region_printf(report->region, "%s%sread from '%s', not proven by the ledger",
                                warning, state, one->file);
 }

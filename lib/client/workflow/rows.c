@@ -136,8 +136,8 @@ static const struct workflow rows[] = {
      .summary = "end the suspension of a principal",
      .text = "The event names the newest suspension, and ends all of them. Each signer is "
              "shown their causes.\n\n"
-             "The principal's links, tokens and sessions become valid again, unless they have "
-             "expired or were revoked. End those of a lost device first.",
+             "The principal's certificates, tokens, links and sessions become valid again, "
+             "except those that are older than a suspension for a compromise.",
      .example = "p7f3"},
     {.name = "key enrol",
      .type = EVENT_KEY_ENROLLED,

@@ -164,7 +164,8 @@ def access_ends(system: Installation) -> None:
     tally("reader revoke serving --key=alice")
     until(lambda: status(system, "serving") == status(system, "witness") == 401, "a revocation ends access")
     tally(f"principal suspend --principal=carol --cause=departure {ADMINS}")  # the witness has its new certificate
-    until(lambda: status(system, "carol") == status(system, "laptop") == 401, "a suspension ends access")
+    for name in "carol", "laptop":
+        until(lambda name=name: status(system, name, "tile/entries/000.p/1") == 401, "a suspension ends access")
 
     rule = "readers: [{ca: ../readers/readers.ca, names: ['tally:reader:tally-server'], access: full}]\n"
     system.stop("n1")

@@ -22,6 +22,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from runner import rpc_route as rpc
+from runner.attacker import client
 from runner.installation import ADMINS, certificate, install, read, reader_credential, tally
 from runner.mock_node import CODE, PIPELINE_MAX, RELEASE, TEXT, Message, decode, encode
 from runner.rpc_route import Caller, part, server
@@ -45,6 +46,20 @@ def token(name: str, level: str, url: str = SITE) -> Caller:
 def reader(name: str) -> Caller:
     """Return the holder of a reader certificate."""
     return Caller(SITE, reader_credential(name, SITE), "ca.crt")
+
+
+class AtNode:
+    """A reader's open connection to the node itself."""
+
+    def __init__(self, name: str) -> None:
+        for ending in "crt", "key":
+            install(f"{name}.{ending}", read(f"{name}.pem"))
+        self.line = client(os.environ["TALLY_CLUSTER"], cert=name)
+
+    def ask(self, request: Message) -> Message:
+        """Return the Response to one request."""
+        self.line.request(encode(request))
+        return decode(self.line.answer())
 
 
 def admitted(caller: Caller) -> Caller:
@@ -189,24 +204,30 @@ def documents(robot: Caller) -> None:
 
 
 def suspension(robot: Caller) -> None:
-    """A suspended person's credential delivers the stops of others, and nothing else."""
-    callers = token("carol", "full"), reader("carol")
+    """A suspended person's credential checks, and delivers the stops of others. The node and the server agree."""
+    callers = token("carol", "full"), reader("carol"), AtNode("carol")
     gate = Caller(SITE, tally("gateway token --tokens=server/tokens --name=g --access=gate --for=carol").out.strip())
     gate.ca, own = "ca.crt", append(robot, "carol", draft(robot, "carol", stop=True))
     admitted(gate)
+    check(CODE not in callers[-1].ask({rpc.LIVE: b""}), "the connection to the node is open")
     tally(f"principal suspend {ADMINS} --principal=carol --cause=departure")
     for caller in callers:
-        until(lambda caller=caller: caller.post({rpc.STATUS: b""}).status == UNAUTHORIZED, "access ends")
+        until(lambda caller=caller: caller.ask({rpc.LIVE: b""}).get(CODE) == E_ACCESS, "access ends")
         requests, before = every_kind(robot), events()
         stop, plain = requests.pop(rpc.APPEND), draft(robot, "alice", stop=False)
+        for kind in rpc.CHECK, rpc.STATUS, rpc.CONFIGS:
+            request = requests.pop(kind)
+            check(CODE not in caller.ask(request) and CODE not in gate.ask(request), kind)
         mixed = append(robot, "alice", draft(robot, "alice", stop=True), plain)
         for request in *requests.values(), own, append(robot, "alice", plain), mixed:
-            check(caller.post(request).status == UNAUTHORIZED, request)
-        check(caller.post(stop, requests[rpc.GET]).status == UNAUTHORIZED, "a read behind a stop")
-        check(gate.post(stop).status == UNAUTHORIZED, "a gate never appends")
-        check(events() == before, "a refused POST has recorded something")
+            check(caller.ask(request).get(CODE) == E_ACCESS, request)
+        check(gate.ask(stop).get(CODE) == E_ACCESS, "a gate never appends")
+        check(events() == before, "a refused request has recorded something")
         check(rpc.APPENDED in caller.ask(stop) and events() == before + 1, "the stop")
-    check(reader("carol").http("/v1/documents/" + "0" * 64).status == UNAUTHORIZED, "documents")
+    stop = every_kind(robot)[rpc.APPEND]
+    check(callers[0].ask_all(stop, requests[rpc.GET])[1].get(CODE) == E_ACCESS, "a read behind a stop")
+    digest = hashlib.sha256(b"A report.").hexdigest()
+    check(reader("carol").http(f"/v1/documents/{digest}").status == FORBIDDEN, "documents")
 
 
 def set_up(stack: contextlib.ExitStack) -> None:

@@ -2,7 +2,8 @@
 """Goal: no credential outlasts a departure, a compromise or its expiry, even after a restore.
 
 Method: every kind of credential asks every kind of route after each of these. A refused one also asks every route of
-the OpenAPI description. The credentials of other people, and those of no person, must keep working.
+the OpenAPI description. The credentials of other people, and those of no person, must keep working. So must checks
+and signed stops.
 """
 
 import base64
@@ -35,7 +36,8 @@ SITE, MAIN, PROXIED, PRESET, NO_API = "https://tally.example/", 7700, 7701, 7702
 ADMINS, PEOPLE = "--key=alice --with=bob", ("alice", "bob", "carol", "dave", "erin")
 OK, REFUSED, UNDECIDED = 200, {401, 403}, 503
 DOCUMENT = b"A report."
-GATE_ROUTES = ["/v1/ledger", "/checkpoint", f"/v1/documents/{hashlib.sha256(DOCUMENT).hexdigest()}"]
+CHECK_ROUTES, ENTRIES = ["/v1/ledger", "/checkpoint"], "/tile/entries/000.p/1"
+GATE_ROUTES = [*CHECK_ROUTES, f"/v1/documents/{hashlib.sha256(DOCUMENT).hexdigest()}"]
 ROUTES = [*GATE_ROUTES, "/", "/api/ledger", "/v1/records", "/v1/people", "/v1/signature-requests"]
 
 
@@ -62,8 +64,25 @@ class Caller:
             reply = connection.getresponse()
             return Response(reply.status, reply.headers, reply.read())
 
-    def statuses(self):
-        return {self.ask(path).status for path in self.routes}
+    def statuses(self, without=()):
+        return {self.ask(path).status for path in self.routes if path not in without}
+
+    def checks(self):
+        """The environment does not exist, so only an admitted caller gets status 404."""
+        return self.ask("/v1/check", {"environment": "absent", "root": "12" * 31 + "34"}).status == 404
+
+
+@dataclass
+class AtNode:
+    """A reader certificate that is presented to the node itself."""
+
+    name: str
+
+    def statuses(self, _without=()):
+        return {{0: OK, 32: 403}.get(run("tally", "log", f"--cert={self.name}.pem").status)}
+
+    def checks(self):
+        return run("tally", "cluster", "status", f"--cert={self.name}.pem").status == 0
 
 
 def token(name, options="--access=full", **more):
@@ -77,7 +96,22 @@ def link(signer, reader, life="1d", **more):
 
 
 def reader(name, life=600):
-    return Caller({"Authorization": f"Bearer {reader_credential(name, SITE, life=life)}"}, routes=["/checkpoint"])
+    credential = reader_credential(name, SITE, life=life)
+    return Caller({"Authorization": f"Bearer {credential}"}, routes=["/checkpoint", ENTRIES])
+
+
+def released_link(signer, name):
+    """Return a link as release 0.8.0 made it, without a time of issue."""
+    claims = f"{int(time.time()) + 3600}.{name}"
+    signature = sign(signer, f"tally/link/v1\ntally.example\n{claims}".encode())
+    return Caller({"Cookie": f"__Host-tally={claims}.{signature.hex()}"})
+
+
+def released_token(name, person):
+    text = "tally_" + secrets.token_hex(32)
+    with Path("tokens").open("a") as tokens:
+        tokens.write(f"{name} full {hashlib.sha256(text.encode()).hexdigest()} for={person} scope=all\n")
+    return Caller({"Authorization": f"Bearer {text}"})
 
 
 def key_bytes(path):
@@ -192,18 +226,27 @@ def admitted(callers):
 
 def refused(callers):
     for kind, caller in callers.items():
-        until(lambda caller=caller: caller.statuses() <= REFUSED, f"'{kind}' is refused")
+        until(lambda caller=caller: caller.statuses(CHECK_ROUTES) <= REFUSED, f"'{kind}' is refused")
+
+
+def only_checks_remain(callers):
+    """A link, a session and a key are no gate's credentials. A reader certificate checks through /v1/rpc."""
+    refused(callers)
+    for kind, caller in part(callers, "reader", inverted=True).items():
+        check(caller.checks() != any(word in kind for word in ("link", "session", "key")), f"a check with '{kind}'")
 
 
 def part(callers, *kinds, inverted=False):
     return {kind: caller for kind, caller in callers.items() if (kind in kinds) != inverted}
 
 
-def no_route_answers(callers):
+def no_route_answers(callers, spared=()):
     paths = DESCRIPTION["paths"]
     for kind, caller in callers.items():
-        check(caller.port == PRESET or caller.ask("/tile/entries/000.p/1").status in REFUSED, kind)
+        check(caller.port == PRESET or caller.ask(ENTRIES).status in REFUSED, kind)
         for path, operations in paths.items():
+            if path in spared and "Cookie" not in caller.headers:
+                continue
             if "{" not in path and path.rsplit("/", 1)[0] + "/{name}" in paths:
                 continue
             for method in operations:
@@ -237,10 +280,10 @@ def departure(world, carol, others):
     with ThreadPoolExecutor() as pool:
         poll = pool.submit(carol["session"].ask, f"/v1/records?from={end}&type=incident.opened&wait=25")
         recorded = tally(f"principal suspend {ADMINS} --principal=carol --cause=departure --json").json()
-        refused(carol)
+        only_checks_remain(carol)
         only_stops_pass(world, carol)
         check(poll.result().status in REFUSED, f"an open long poll ends too: {poll.result()}")
-    no_route_answers(carol)
+    no_route_answers(carol, ("/v1/check", "/v1/ledger", "/v1/rpc", "/v1/documents/{hash}", "/v1/documents/batch"))
     stops_pass_without_the_api(world, carol["link for"])
     admitted(others)
     entered = Caller({}).ask("/?link=" + carol["link for"].headers["Cookie"].split("=")[1])
@@ -254,11 +297,11 @@ def departure(world, carol, others):
 def compromise(world, carol, dave):
     """Dave's compromised key reinstates Carol. Only the successor of Erin's rotated key is declared."""
     since = tally("principal reinstate --key=dave --with=bob --principal=carol --json").json()["index"]
-    admitted(carol)
+    admitted(carol | {"node": AtNode("carol")})
     tally("keygen --name=erin --out=erin2")
     tally("key rotate --key=erin --principal=erin --public-key=erin2.pub")
     tally(f"key revoke {ADMINS} --principal=dave --public-key=dave.pub --compromised-since={since}")
-    refused(carol)
+    refused(carol | {"node": AtNode("carol")})
     refused(part(dave, "link by", "key") | {"a new link": link("dave", "attacker")})
     admitted(part(dave, "link by", "key", inverted=True) | {"a rotated key's link": link("erin", "visitor")})
     check("compromised" in Path(f"{MAIN}.log").read_text(), "the refusal is logged")
@@ -270,23 +313,60 @@ def compromise(world, carol, dave):
 def restore(world, ended, others):
     """The backup is older than the departure and the compromise."""
     world.stop("node")
-    check(others["link for"].ask("/checkpoint").status == OK, "an outage ends nothing")
-    check(ended["link for"].ask("/checkpoint").status in REFUSED, "an outage restores nothing")
+    for _ in "running", "restarted":
+        for kind in "link for", "token for", "token by name", "JWT", "session":
+            until(lambda kind=kind: others[kind].ask(ENTRIES).status == OK, f"an outage does not end '{kind}'")
+            check(ended[kind].ask(ENTRIES).status in REFUSED, f"an outage does not restore '{kind}'")
+        world.stop(MAIN)
+        world.start(MAIN, f"tally serve --config={MAIN}.yaml")
+    check(others["reader"].ask("/v1/rpc", b"").status == 504, "a gate learns of the outage")
     world.stop(MAIN, PROXIED, PRESET)
     for port in MAIN, PROXIED:
         shutil.rmtree(f"state{port}")
         Path(f"backup{port}").rename(f"state{port}")
     world.start_servers()
-    until(lambda: world.robot.ask("/checkpoint").status == OK, "a token of no person works as before")
-    personal = [caller for caller in ended.values() if "/checkpoint" in caller.routes]
+    until(lambda: world.robot.ask("/checkpoint").status == OK, "a gate's requests work as before")
+    personal = [one for one in part(ended, "gate token", inverted=True).values() if "/checkpoint" in one.routes]
     with ThreadPoolExecutor(len(personal)) as pool:
-        statuses = set(pool.map(lambda caller: caller.ask("/checkpoint").status, personal))
+        statuses = set(pool.map(lambda caller: caller.ask(ENTRIES).status, personal))
     check(statuses == {UNDECIDED}, statuses)
     world.start_node()
     for kind, caller in ended.items():
-        check(OK not in {caller.ask(path).status for path in caller.routes if path != "/"}, kind)
+        check(OK not in caller.statuses(["/", *CHECK_ROUTES]), kind)
     refused(ended)
     admitted(others)
+
+
+def issue_anew(world, tag):
+    """Return new credentials of Carol. A JWT and a listed certificate state their time in whole seconds."""
+    offline = ["--unset=TALLY_CLUSTER", "--unset=TALLY_TRUST"] if tag == "offline" else []
+    good("env", *offline, *f"tally reader issue {tag} --access=full --for=carol".split())
+    new = {"node": AtNode(tag), "reader": reader(tag), "token": token(tag, "--access=full --for=carol")}
+    new |= {"link for": link("alice", "carol"), "link by": link("carol", "visitor")}
+    return new | world.signed_in("carol", iat=int(time.time()) + 1)
+
+
+def lost_laptop(world, carol, others):
+    """No reinstatement, and no milder suspension, revives what is older than a compromise."""
+    released = {"0.8.0's link": released_link("alice", "carol"), "0.8.0's token": released_token("old", "carol")}
+    tally("reader issue pad --access=full --for=carol")
+    old = part(carol, "proxy", "key", inverted=True) | released | {"node": AtNode("carol"), "node for": AtNode("pad")}
+    admitted(old)
+    with subprocess.Popen(["tally", "log", "--follow", "--cert=pad.pem"], stdout=subprocess.PIPE) as follower:
+        world.stack.callback(follower.kill)
+        check(follower.stdout.readline(), "the connection is open")
+        tally(f"principal suspend {ADMINS} --principal=carol --cause=compromise")
+        follower.communicate(timeout=60)
+        check(follower.returncode == 32, "an open connection ends too")
+    during = issue_anew(world, "offline")
+    only_checks_remain(old | during)
+    for cause in "investigation", "misuse":
+        tally(f"principal suspend {ADMINS} --principal=carol --cause={cause}")
+        tally(f"principal reinstate {ADMINS} --principal=carol")
+        admitted(during | issue_anew(world, cause) | part(carol, "proxy", "key"))
+        only_checks_remain(old)
+    until(lambda: certificate("carol", "DNS:carol", "ca") or carol["certificate"].statuses() == {OK}, "a new one")
+    admitted(others | {"0.8.0's link": released_link("alice", "bob"), "node": AtNode("bob")})
 
 
 def gateway_that_may_not_read(world, others):
@@ -294,16 +374,17 @@ def gateway_that_may_not_read(world, others):
     world.stop(MAIN)
     world.start(MAIN, f"tally gateway --listen={HOST}:{MAIN} --public-url={SITE} --tokens=tokens --cert=edge.pem")
     check(world.robot.ask("/v1/ledger").status == OK, "a token without a person works as before")
-    reply = others["gate token"].ask("/v1/ledger")
+    check(others["token for"].checks(), "a person's token can check")
+    reply = others["token for"].ask("/v1/records")
     check(reply.status == UNDECIDED and b"full access" in reply.body, reply)
     limited = Path("edge.pem").read_text()
     install("edge.pem", Path("alice.pem").read_text())
-    until(lambda: others["gate token"].ask("/v1/ledger").status == OK, "a full certificate")
+    until(lambda: others["token for"].ask("/v1/records").status == OK, "a full certificate")
     install("edge.pem", limited)
 
     def refuses():
         tally(f"incident open --key=bob --incident=x{secrets.token_hex(4)} --severity=high --kind=harm")
-        return others["gate token"].ask("/v1/ledger").status == UNDECIDED
+        return others["token for"].ask("/v1/records").status == UNDECIDED
 
     until(refuses, "the last answer ends with the right to read")
     world.stop(MAIN)
@@ -329,10 +410,11 @@ def main(stack):
     suspension = departure(world, carol, others)
     compromise(world, carol, dave)
     restore(world, carol | {"a compromised key's link": dave["link by"]}, others)
-    refused(expired)
+    until(lambda: all(caller.statuses() <= REFUSED for caller in expired.values()), "the expiries")
     no_route_answers(expired)
     tally(f"principal reinstate {ADMINS} --principal=carol --suspension={suspension}")
     admitted(carol)
+    lost_laptop(world, carol, others)
     gateway_that_may_not_read(world, others)
 
 

@@ -102,11 +102,13 @@ def credentials(server: Server, issuer: Issuer, claims: Fields) -> dict[str, dic
 
 
 def suspension(table: Table, server: Server, issuer: Issuer) -> None:
-    hers = [headers for claims in CAROL for headers in credentials(server, issuer, claims).values()]
+    hers = [pair for claims in CAROL for pair in credentials(server, issuer, claims).items()]
     good("tally", "principal", "suspend", "--principal=carol", "--cause=departure", "--key=alice", "--with=bob")
-    until(lambda: all(reach(server, headers) == NOTHING for headers in hers), "the suspension")
-    for name, expected in ("carol", NOTHING), ("Carol", NOTHING), ("carol2", ALL), ("bob", ALL):
+    left = {"token": GATE, "session": NOTHING}
+    until(lambda: all(reach(server, headers) == left[kind] for kind, headers in hers), "the suspension")
+    for name in "carol", "Carol", "carol2", "bob":
         for kind, headers in credentials(server, issuer, {"by": "name", "preferred_username": name}).items():
+            expected = left[kind] if name.lower() == "carol" else ALL
             table.expect(f"a new {kind} of {name} after the suspension", reach(server, headers), expected)
 
 

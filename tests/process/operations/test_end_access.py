@@ -139,7 +139,7 @@ def a_lost_laptop() -> None:
     sh("tally principal reinstate --principal=gus --key=dan --with=bob")
     check("use -12h" in sh(page("Stop the laptop", "dan")[1].replace("SINCE", "12h"), NOT_FOUND).err, "no remedy")
     said = [sh(line.replace("SINCE", str(since))).out for line in page("Stop the laptop", "dan")]
-    check("certificates still read" in said[0] and "which does not end it" in said[3], said)
+    check("read no more records" in said[0] and "refused while its holder" in said[3], said)
     check("Add --with" in said[2], said[2])
     have_ended(probes)
     sh("tally reader renew gus", DENIED)  # the reinstatement was forged

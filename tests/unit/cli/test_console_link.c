@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text/text.h"
 #include "server/console/readers.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
@@ -53,6 +54,9 @@ START_TEST(changed)
         "4000000000." SIGNATURE,
         "4000000001.carol." SIGNATURE,
         "04000000000.carol." SIGNATURE,
+        "4000000000-.carol." SIGNATURE,
+        "4000000000-0.carol." SIGNATURE,
+        "4000000000-1.carol." SIGNATURE,
         "4000000000.carla." SIGNATURE,
         "4000000000.Carol." SIGNATURE,
         "4000000000.carol." SIGNATURE "0",
@@ -78,7 +82,7 @@ END_TEST
 /* The longest of all fits. */
 START_TEST(longest)
 {
-    struct link link = {.until_s = INT64_MAX / 1000}, found;
+    struct link link = {.until_s = INT64_MAX / 1000, .issued_ms = INT64_MAX}, found;
     char host[HTTP_HOST_SIZE], text[LINK_TEXT_SIZE];
 
     memset(link.name, 'n', LIMIT_NAME_SIZE);
@@ -87,6 +91,7 @@ START_TEST(longest)
     host[sizeof host - 1] = '\0';
     ck_assert_int_eq(link_sign(&link, host, SIGNER_OF_PAIR(&key), text, NULL), TALLY_OK);
     ck_assert(link_verify(text, host, key.public_key, &found));
+    ck_assert_uint_eq(found.issued_ms, link.issued_ms);
     ck_assert_str_eq(found.name, link.name);
     ck_assert_str_eq(found.scope, link.scope);
 }
@@ -149,13 +154,11 @@ START_TEST(command)
         cli_run("console link --key=alice --for=carol --until=2096-10-02T07:06:40Z "
                 "https://" HOST ":7700/"),
         0);
-    ck_assert_str_eq(cli_run_out,
-                     "https://" HOST ":7700/?link=4000000000.carol." SIGNATURE "\n");
+    ck_assert(text_begins(cli_run_out, "https://" HOST ":7700/?link=4000000000-"));
     ck_assert_int_eq(cli_run("console link --key=alice --for=carol "
                              "--until=2096-10-02T07:06:40Z https://" HOST "/tally"),
                      0);
-    ck_assert_str_eq(cli_run_out,
-                     "https://" HOST "/tally/?link=4000000000.carol." SIGNATURE "\n");
+    ck_assert(text_begins(cli_run_out, "https://" HOST "/tally/?link=4000000000-"));
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
         ck_assert_msg(cli_run("console link --key=alice %s", wrong[i]) == TALLY_E_INVALID, "%s",
                       wrong[i]);

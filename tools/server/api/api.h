@@ -28,7 +28,7 @@ struct api_settings {
     struct cluster_options cluster; /* proofs are verified against its trust file, if any */
     const char *documents;          /* the document store to serve, or NULL */
     struct bucket *bucket;          /* at the URL `documents`; NULL: that is a folder */
-    const char *state;              /* with a bucket, the folder for the server's own files */
+    const char *state;              /* the folder for the server's own files, or NULL */
 };
 
 /* Opens the store that the settings name, without accessing it. Errors: TALLY_E_INVALID. */

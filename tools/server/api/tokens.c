@@ -14,6 +14,7 @@
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/os/watched_file.h"
+#include "base/text/decimal.h"
 #include "base/text/duration.h"
 #include "base/text/moment.h"
 #include "base/text/spelling.h"
@@ -26,7 +27,8 @@
 
 #define SCOPE_WORD  "scope="
 #define PERSON_WORD "for="
-enum { FILE_SIZE_MAX = 1024 * 1024, LINE_SIZE = 384 + SCOPE_SIZE, LINE_SIZE_MIN = 64 };
+#define ISSUED_LINE "# issued: %s "
+enum { FILE_SIZE_MAX = 1024 * 1024, LINE_SIZE = 512 + SCOPE_SIZE, LINE_SIZE_MIN = 64 };
 
 struct list {
     struct token *items;
@@ -85,11 +87,26 @@ static bool parse_line(char *line, struct token *ret_token)
             (moment_parse(words[3], &ret_token->expires_ms) && ret_token->expires_ms > 0));
 }
 
+/* Returns 0 unless the comment has the time of issue of the token with this name. */
+static uint64_t issued_ms_in(const char *comment, const char *name)
+{
+    char start[sizeof ISSUED_LINE + LIMIT_NAME_SIZE];
+    uint64_t issued_ms = 0;
+
+    (void)snprintf(start, sizeof start, ISSUED_LINE, name);
+    if (!text_begins(comment, start)) return 0;
+    const char *digits = comment + strlen(start);
+
+    return decimal_parse(digits, strcspn(digits, " \t\r"), INT64_MAX, &issued_ms) ? issued_ms
+                                                                                  : 0;
+}
+
 /* Returns the valid lines even after an error. The caller frees ret_list->items. */
 static enum tally_err read_list(const char *path, struct list *ret_list,
                                 struct tally_diag *diag)
 {
     struct stat info;
+    const char *comment = "";
     uint8_t *data = NULL;
     size_t size = 0, number = 0;
     enum tally_err err = file_read(path, FILE_SIZE_MAX, &data, &size, diag);
@@ -110,8 +127,10 @@ static enum tally_err read_list(const char *path, struct list *ret_list,
         length = strcspn(line, "\n");
         line[length] = '\0';
         number++;
+        if (line[0] == '#') comment = line;
         if (line[0] == '#' || strspn(line, " \t\r") == length) continue;
         if (parse_line(line, &token)) {
+            token.issued_ms = issued_ms_in(comment, token.name);
             ret_list->items[ret_list->count++] = token;
         } else if (err == TALLY_OK) {
             err = fail(diag, TALLY_E_MALFORMED,
@@ -186,7 +205,7 @@ bool tokens_find(struct tokens *tokens, const char *token, struct caller *ret_ca
         found = hash_equal(&item->hash, &hash) &&
                 (item->expires_ms == 0 || clock_wall_ms() < item->expires_ms);
         if (!found) continue;
-        *ret_caller = (struct caller){.access = item->access};
+        *ret_caller = (struct caller){.access = item->access, .issued_ms = item->issued_ms};
         (void)snprintf(ret_caller->name, sizeof ret_caller->name, "token %s", item->name);
         (void)snprintf(ret_caller->person, sizeof ret_caller->person, "%s", item->person);
         memcpy(ret_caller->scope, item->scope, SCOPE_SIZE);
@@ -308,7 +327,8 @@ enum tally_err tokens_add(const char *path, const char *name, const char *person
     (void)snprintf(ret_token, TOKEN_SIZE, TOKEN_PREFIX "%s", out_hex(secret, hex));
     secret_wipe(secret, sizeof secret);
     hash_sha256(ret_token, strlen(ret_token), &hash);
-    (void)snprintf(line, sizeof line, "\n%s %s %s%s%s%s%s%s%s\n", name, access_name(access),
+    (void)snprintf(line, sizeof line, "\n" ISSUED_LINE "%llu\n%s %s %s%s%s%s%s%s%s\n", name,
+                   (unsigned long long)clock_wall_ms(), name, access_name(access),
                    out_hex(hash.bytes, hex), expires_ms == 0 ? "" : " ",
                    expires_ms == 0 ? "" : out_time_s(expires_ms / 1000, time),
                    person[0] == '\0' ? "" : " " PERSON_WORD, person,

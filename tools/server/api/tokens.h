@@ -1,8 +1,9 @@
 /* tokens - The file of bearer tokens, which stores only their SHA-256 hashes.
  *
  * Each line is "NAME ACCESS HASH [EXPIRY] [for=PERSON] [scope=SCOPE]". Empty lines and lines
- * that begin with '#' are ignored. A token has 256 random bits, so a fast hash without a salt
- * is enough. The file is changed in place, which keeps its owner and mode. Thread-safe. */
+ * that begin with '#' are comments, of which "# issued: NAME MILLISECONDS" dates the next token
+ * in a way that release 0.8.0 accepts. A token has 256 random bits, so a fast hash without a
+ * salt is enough. The file is changed in place, which keeps its owner and mode. Thread-safe. */
 #ifndef API_TOKENS_H
 #define API_TOKENS_H
 
@@ -26,6 +27,7 @@ struct token {
     char scope[SCOPE_SIZE];
     enum access access;
     struct tally_hash hash;
+    uint64_t issued_ms;  /* 0: unknown */
     uint64_t expires_ms; /* 0: never */
     size_t offset;       /* of its line */
 };

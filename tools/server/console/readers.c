@@ -1,4 +1,4 @@
-/* The server stores nothing about a link. Its text has an expiry, the reader's name, any scope
+/* The server stores nothing about a link. Its text has its times, the reader's name, any scope
  * and a signature of these and of the host, and the cookie is that same text. Each request
  * verifies it against the keys as their files are now, so removing a key ends all of its links
  * at once. */
@@ -35,6 +35,24 @@ static void swap_separators(char *text)
         if (*text == ',' || *text == ':') *text = *text == ',' ? ':' : ',';
 }
 
+static void put_claims(struct text *text, const struct link *link)
+{
+    text_put(text, "%llu", (unsigned long long)link->until_s);
+    if (link->issued_ms != 0) text_put(text, "-%llu", (unsigned long long)link->issued_ms);
+    text_put(text, ".%s", link->name);
+}
+
+/* The text ends at `end`. */
+static bool parse_times(const char *text, const char *end, struct link *link)
+{
+    const char *dash = text + strcspn(text, "-.");
+
+    return decimal_parse(text, (size_t)(dash - text), INT64_MAX / 1000, &link->until_s) &&
+           (dash == end ||
+            (decimal_parse(dash + 1, (size_t)(end - dash - 1), INT64_MAX, &link->issued_ms) &&
+             link->issued_ms != 0));
+}
+
 /* Builds the message to sign, and returns its size. The scope is hashed, because a signer
  * accepts only short messages. */
 static size_t message_of(const struct link *link, const char *host, char to[MESSAGE_SIZE])
@@ -43,8 +61,8 @@ static size_t message_of(const struct link *link, const char *host, char to[MESS
     struct tally_hash scope;
 
     hash_sha256(link->scope, strlen(link->scope), &scope);
-    text_put(&message, "tally/link/v1\n%s\n%llu.%s", host, (unsigned long long)link->until_s,
-             link->name);
+    text_put(&message, "tally/link/v1\n%s\n", host);
+    put_claims(&message, link);
     if (link->scope[0] != '\0') text_put(&message, "\n%s", OUT_HEX(scope.bytes));
     return message.at;
 }
@@ -62,9 +80,10 @@ enum tally_err link_sign(const struct link *link, const char *host,
         signer_sign(key, bytes_of(message, message_of(link, host, message)), signature, diag);
     if (err != TALLY_OK) return err;
     bytes_hex(signature, sizeof signature, hex);
-    (void)snprintf(ret_text, LINK_TEXT_SIZE, "%llu.%s%s%s.%s",
-                   (unsigned long long)link->until_s, link->name,
-                   link->scope[0] == '\0' ? "" : ",", link->scope, hex);
+    struct text text = text_begin(ret_text, LINK_TEXT_SIZE);
+
+    put_claims(&text, link);
+    text_put(&text, "%s%s.%s", link->scope[0] == '\0' ? "" : ",", link->scope, hex);
     swap_separators(ret_text);
     return TALLY_OK;
 }
@@ -77,8 +96,7 @@ bool link_verify(const char *text, const char *host,
     char message[MESSAGE_SIZE], claims[LINK_TEXT_SIZE];
     struct link link = {.until_s = 0};
 
-    if (name == hex ||
-        !decimal_parse(text, (size_t)(name - text), INT64_MAX / 1000, &link.until_s) ||
+    if (name == hex || !parse_times(text, name, &link) ||
         !bytes_unhex(hex + 1, strlen(hex + 1), signature, sizeof signature))
         return false;
     (void)snprintf(claims, sizeof claims, "%.*s", (int)(hex - name - 1), name + 1);
@@ -260,7 +278,10 @@ void console_readers_identify(struct console_readers *readers,
                                    : check_cookie(readers, request, &link);
 
     if (err != TALLY_OK) return;
-    *caller = (struct caller){.access = ACCESS_FULL, .browser = true, .signer = link.signer};
+    *caller = (struct caller){.access = ACCESS_FULL,
+                              .browser = true,
+                              .signer = link.signer,
+                              .issued_ms = link.issued_ms};
     (void)snprintf(caller->person, sizeof caller->person, "%s", link.name);
     (void)snprintf(caller->name, sizeof caller->name, "link %s", link.name);
     memcpy(caller->scope, link.scope, SCOPE_SIZE);

@@ -56,12 +56,13 @@ struct http_response console_refuse_caller(const struct caller *caller,
  * cookie (docs/spec/formats.md, "Links to a console"). */
 enum {
     LINK_TEXT_SIZE =
-        DECIMAL_TEXT_MAX + LIMIT_NAME_SIZE + SCOPE_SIZE + 2 * SIGN_SIGNATURE_BYTES + 3
+        2 * DECIMAL_TEXT_MAX + LIMIT_NAME_SIZE + SCOPE_SIZE + 2 * SIGN_SIGNATURE_BYTES + 4
 };
 
 struct link {
     char name[LIMIT_NAME_SIZE + 1]; /* the reader; see keyfile_name_valid() */
     uint64_t until_s;               /* the expiry, in seconds since 1970 */
+    uint64_t issued_ms;             /* since 1970; 0 in a link of release 0.8.0 */
     char scope[SCOPE_SIZE];         /* valid, or empty */
     struct tally_hash signer;       /* the key's id, which link_verify() sets */
 };

@@ -2,17 +2,14 @@
 
 #include <string.h>
 
-#include "auditor/log/mirror/mirror.h"
 #include "base/os/clock.h"
-#include "governance/state/people.h"
 #include "server/runtime/metrics.h"
-#include "server/serve/exclusions.h"
+#include "server/serve/saved_exclusions.h"
 #include "server/sign_in/sign_in.h"
 
 enum {
     ROUND_MS = 500,
-    PATIENCE_MS =
-        2000, /* after the start, before the copy of the log stands in for the nodes */
+    PATIENCE_MS = 2000, /* after the start, before the saved result stands in for the nodes */
     WAITERS_MAX = HTTP_WORKERS / 2, /* during an outage, so that other callers get a worker */
 };
 
@@ -29,15 +26,13 @@ struct access_watch {
         lock; /* guards the next members, and is never held during a call to a node */
     pthread_cond_t changed;
     struct exclusions known; /* its region is NULL before the first result */
-    bool gate_only;          /* the nodes let this server check, but not read */
+    struct exclusions saved; /* the last one before the start; likewise */
+    bool may_read;           /* false while the nodes let this server check, but not read */
+    bool gate_only;          /* that is so, and the server needs no more */
     bool failing, wake;
     uint64_t begun, ended; /* rounds */
     uint64_t current_ms;   /* when a round last succeeded, or the start; monotonic */
     unsigned waiters;
-
-    pthread_mutex_t copy_lock; /* guards the rest */
-    struct region *copy_region;
-    MAP_OF(bool) in_copy; /* by principal/<name>, for the names of tokens and certificates */
 };
 
 /* ---- the thread ---- */
@@ -46,6 +41,7 @@ static enum tally_err read_exclusions(struct access_watch *watch, struct tally_c
                                       const struct link_signers *signers,
                                       struct tally_diag *diag)
 {
+    struct tally_diag unsaved = {""};
     struct exclusions next;
     const enum tally_err err = exclusions_read(client, signers, &next, diag);
 
@@ -53,6 +49,10 @@ static enum tally_err read_exclusions(struct access_watch *watch, struct tally_c
         region_close(next.region);
         return err;
     }
+    if (exclusions_save(watch->server->settings->api.state, &next, &unsaved) != TALLY_OK)
+        output_note(watch->server->output,
+                    "warning: the server cannot save the suspensions for its next start: %s",
+                    unsaved.text);
     (void)pthread_mutex_lock(&watch->lock);
     region_close(watch->known.region);
     watch->known = next;
@@ -84,7 +84,7 @@ static enum tally_err refresh(struct access_watch *watch, struct tally_client *c
 }
 
 /* The client's reads are linearizable, so it leaves a node that is cut off. */
-static enum tally_err ask_nodes(struct access_watch *watch, bool *ret_gate_only,
+static enum tally_err ask_nodes(struct access_watch *watch, bool *ret_may_read,
                                 struct tally_diag *diag)
 {
     const struct tally_status_result *status = NULL;
@@ -93,8 +93,7 @@ static enum tally_err ask_nodes(struct access_watch *watch, bool *ret_gate_only,
 
     if (err == TALLY_OK) err = tally_client_status(client, &status, diag);
     if (err == TALLY_OK) err = refresh(watch, client, status, diag);
-    *ret_gate_only =
-        status != NULL && err == TALLY_E_ACCESS && !server_reads_log(watch->server->settings);
+    *ret_may_read = status == NULL || err != TALLY_E_ACCESS;
     tally_client_result_free(status);
     api_return_client(watch->nodes, client);
     return err;
@@ -110,15 +109,15 @@ static enum tally_err run_rounds(void *context)
     (void)pthread_mutex_lock(&watch->lock);
     for (;;) {
         struct tally_diag diag = {""};
-        bool gate_only = watch->gate_only;
+        bool may_read = watch->may_read;
 
         watch->begun++;
         watch->wake = false;
         (void)pthread_mutex_unlock(&watch->lock);
         sign_in_read_accounts(watch->server->sign_in);
         (void)api_generation(watch->nodes, &generation, NULL);
-        const bool failing = (gate_only && generation == asked) ||
-                             ask_nodes(watch, &gate_only, &diag) != TALLY_OK;
+        const bool failing = (watch->gate_only && generation == asked) ||
+                             ask_nodes(watch, &may_read, &diag) != TALLY_OK;
 
         asked = generation;
         if (failing && !watch->failing)
@@ -131,7 +130,8 @@ static enum tally_err run_rounds(void *context)
         (void)pthread_mutex_lock(&watch->lock);
         watch->ended++;
         watch->failing = failing;
-        watch->gate_only = gate_only;
+        watch->may_read = may_read;
+        watch->gate_only = !may_read && !server_reads_log(watch->server->settings);
         if (!failing) watch->current_ms = clock_monotonic_ms();
         (void)pthread_cond_broadcast(&watch->changed);
         while (!watch->wake &&
@@ -150,70 +150,44 @@ struct access_watch *access_watch_start(const struct server *server)
         .nodes = server->api != NULL ? server->api
                                      : api_open(server->output, &server->settings->api),
         .lock = PTHREAD_MUTEX_INITIALIZER,
-        .current_ms = clock_monotonic_ms(),
-        .copy_lock = PTHREAD_MUTEX_INITIALIZER,
-        .copy_region = region_open()};
+        .saved = exclusions_load(server->settings->api.state),
+        .may_read = true,
+        .current_ms = clock_monotonic_ms()};
     clock_condition_init(&watch->changed);
     runtime_start(run_rounds, watch);
     return watch;
 }
 
-/* ---- a start during an outage ---- */
-
-static enum tally_err find_in_copy(struct mirror *mirror, const char *subject, bool *ret_found)
-{
-    struct mirror_reader *reader = NULL;
-    struct ledger_replay *replay = NULL;
-    struct tally_diag diag = {""};
-    struct principal principal;
-    enum tally_err err = mirror_reader_open(mirror, &reader, &diag);
-
-    if (err == TALLY_OK)
-        err = mirror_replay_at(reader, mirror_reader_size(reader), NULL, &replay, &diag);
-    if (err == TALLY_OK)
-        err = principal_get(replay_entries(replay, &diag), subject, ret_found, &principal);
-    replay_close(replay);
-    mirror_reader_close(reader);
-    return err;
-}
-
-/* Returns whether the copy of the log shows that no principal has this name. */
-static bool is_impersonal(struct access_watch *watch, const char *name)
-{
-    char subject[sizeof "principal/" + CALLER_NAME_SIZE];
-    bool found = true;
-
-    (void)snprintf(subject, sizeof subject, "principal/%s", name);
-    if (event_subject_kind(subject, NULL) != SUBJECT_PRINCIPAL) return true;
-    if (watch->server->mirror == NULL) return false;
-    (void)pthread_mutex_lock(&watch->copy_lock);
-    if (MAP_GET(&watch->in_copy, subject) == NULL &&
-        find_in_copy(watch->server->mirror, subject, &found) == TALLY_OK)
-        *REGION_MAP_PUT(watch->copy_region, &watch->in_copy, subject) = found;
-    const bool *in_copy = MAP_GET(&watch->in_copy, subject);
-    const bool impersonal = in_copy != NULL && !*in_copy;
-
-    (void)pthread_mutex_unlock(&watch->copy_lock);
-    return impersonal;
-}
-
 /* ---- callers; the lock is held ---- */
+
+/* Returns NULL if nothing is known. */
+static const struct exclusions *in_force(const struct access_watch *watch)
+{
+    const bool outage =
+        watch->failing || clock_monotonic_ms() > watch->current_ms + PATIENCE_MS;
+
+    if (watch->known.region != NULL) return &watch->known;
+    return outage && watch->saved.region != NULL ? &watch->saved : NULL;
+}
 
 static enum exclusion look_up(const struct access_watch *watch, const char *name,
                               const struct caller *caller)
 {
-    if (watch->known.region == NULL)
+    const struct exclusions *known = in_force(watch);
+    const uint64_t issued_ms = caller->issued_ms;
+
+    if (known == NULL)
         return watch->gate_only && caller->person[0] == '\0' ? EXCLUSION_NONE
                                                              : EXCLUSION_UNKNOWN;
-    enum exclusion found = exclusion_of_person(&watch->known, caller->person);
+    enum exclusion found = exclusion_of_person(known, caller->person, issued_ms);
 
-    if (found == EXCLUSION_NONE) found = exclusion_of_person(&watch->known, name);
+    if (found == EXCLUSION_NONE) found = exclusion_of_person(known, name, issued_ms);
     if (found == EXCLUSION_NONE)
-        found = exclusion_of_person(&watch->known, caller->former_person);
+        found = exclusion_of_person(known, caller->former_person, issued_ms);
     if (found == EXCLUSION_NONE && !hash_is_zero(&caller->signer))
-        found = exclusion_of_signer(&watch->known, &caller->signer);
+        found = exclusion_of_signer(known, &caller->signer, issued_ms);
     /* A server that has lost the right to read will never learn of another suspension. */
-    if (found == EXCLUSION_NONE && watch->gate_only && caller->person[0] != '\0')
+    if (found == EXCLUSION_NONE && !watch->may_read && caller->person[0] != '\0')
         return EXCLUSION_UNKNOWN;
     return found;
 }
@@ -229,20 +203,10 @@ static enum exclusion await_result(struct access_watch *watch, const char *name,
     watch->wake = true;
     (void)pthread_cond_broadcast(&watch->changed);
     for (;;) {
-        const bool outage =
-            watch->failing || clock_monotonic_ms() > watch->current_ms + PATIENCE_MS;
-        bool impersonal = false;
-
-        if (outage && watch->known.region == NULL && caller->person[0] == '\0') {
-            (void)pthread_mutex_unlock(&watch->lock);
-            impersonal = is_impersonal(watch, name);
-            (void)pthread_mutex_lock(&watch->lock);
-        }
         const enum exclusion found = look_up(watch, name, caller);
         const struct timespec step = clock_deadline(ROUND_MS);
 
         if (found != EXCLUSION_UNKNOWN) return found;
-        if (impersonal) return EXCLUSION_NONE;
         if (watch->ended >= round || clock_monotonic_ms() >= until_ms ||
             (watch->failing && watch->waiters > WAITERS_MAX))
             return found;
@@ -256,6 +220,12 @@ static const char *refusal_of(const struct access_watch *watch, enum exclusion e
     case EXCLUSION_SUSPENDED:
         return "the credential belongs to a principal that is suspended; ask an administrator "
                "of the ledger";
+    case EXCLUSION_OUTDATED:
+        return "the credential is older than its holder's suspension for a compromise; sign in "
+               "again, or ask for a new one";
+    case EXCLUSION_SIGNER_OUTDATED:
+        return "this access link is older than its signer's suspension for a compromise; ask "
+               "for a new link";
     case EXCLUSION_SIGNER_SUSPENDED:
         return "the person who signed this access link is suspended; ask another administrator "
                "for a new link";
@@ -263,7 +233,7 @@ static const char *refusal_of(const struct access_watch *watch, enum exclusion e
         return "the key that signed this access link is compromised, or depends on a "
                "compromised key; ask another administrator for a new link";
     default:
-        return watch->gate_only
+        return !watch->may_read
                    ? "the server cannot check a person's credential; its operator must give it "
                      "a reader certificate with full access"
                    : "the server has not yet learnt from the nodes whether this credential "
@@ -283,12 +253,8 @@ void access_watch_apply(struct access_watch *watch, const char *name, bool final
         found = await_result(watch, name, caller);
         watch->waiters--;
     }
-    if (found != EXCLUSION_NONE && (found != EXCLUSION_UNKNOWN || final)) {
-        caller->refusal = refusal_of(watch, found);
-        caller->undecided = found == EXCLUSION_UNKNOWN;
-        caller->may_stop = caller->access == ACCESS_FULL;
-        caller->access = ACCESS_NONE;
-    }
+    if (found != EXCLUSION_NONE && (found != EXCLUSION_UNKNOWN || final))
+        caller_restrict(caller, refusal_of(watch, found), found == EXCLUSION_UNKNOWN);
     (void)pthread_mutex_unlock(&watch->lock);
 }
 

@@ -33,6 +33,15 @@ static struct caller caller_of(enum access access, const char *kind, const char 
     return caller;
 }
 
+static struct caller certified_caller(enum access access, const struct http_request *request,
+                                      const char *name)
+{
+    struct caller caller = caller_of(access, "certificate ", name);
+
+    caller.issued_ms = request->certified_ms;
+    return caller;
+}
+
 /* A proxy that appends its header to the user's own must not let the user choose. */
 static struct caller proxied_caller(const struct server_settings *settings,
                                     const struct http_request *request)
@@ -41,6 +50,7 @@ static struct caller proxied_caller(const struct server_settings *settings,
     struct caller caller = request->user == NULL ? caller_of(access, "the proxy", "")
                                                  : caller_of(access, "user ", request->user);
 
+    caller.issued_ms = UINT64_MAX;
     /* A gateway that may have only gate access cannot insist on checking every user. */
     if (request->user != NULL && server_reads_log(settings))
         (void)snprintf(caller.person, sizeof caller.person, "%s", request->user);
@@ -75,10 +85,10 @@ static struct caller caller_by_credentials(const struct server *server,
     }
     for (size_t i = 0; i < request->names_count; i++)
         if (is_listed(settings->full_clients, request->names[i]))
-            return caller_of(ACCESS_FULL, "certificate ", request->names[i]);
+            return certified_caller(ACCESS_FULL, request, request->names[i]);
     for (size_t i = 0; i < request->names_count; i++)
         if (is_listed(settings->gate_clients, request->names[i]))
-            return caller_of(ACCESS_GATE, "certificate ", request->names[i]);
+            return certified_caller(ACCESS_GATE, request, request->names[i]);
     if (request->proxied && settings->proxy != ACCESS_NONE)
         return proxied_caller(server->settings, request);
     caller.access = settings->anonymous;
@@ -104,6 +114,8 @@ static struct caller judged(const struct server *server, struct caller caller, b
     if (server->watch != NULL)
         access_watch_apply(server->watch, named ? strchr(caller.name, ' ') + 1 : "", final,
                            &caller);
+    /* No gate runs on a cookie, and a suspended person could sign links without end. */
+    if (caller.browser && caller.refusal != NULL) caller.access = ACCESS_NONE;
     return caller;
 }
 

@@ -293,7 +293,6 @@ static void take_bucket(struct server_config *config)
         config_fault(config->file, keys->location, "%s", diag.text);
     api->bucket = &config->bucket;
     api->documents = config->bucket.store.path;
-    api->state = config->keys.state.text;
 }
 
 static void take_notify(struct server_config *config)
@@ -368,6 +367,7 @@ static void take_settings(struct server_config *config)
             number_or(&keys->documents.upload_size_mib, SERVER_UPLOAD_MIB) * MIB;
     }
     take_bucket(config);
+    config->settings.api.state = config->keys.state.text;
     take_default_scope(config);
     take_sign_in(config);
     /* Every client of a log's URL reads these variables. No other thread is running yet. */

@@ -9,6 +9,7 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "client/read/search.h"
+#include "formats/event/suspension.h"
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
 #include "server/api/key_trial.h"
@@ -62,6 +63,20 @@ static struct rotation_chain **chain_of(struct exclusion_reading *reading,
     return chain;
 }
 
+static struct exclusion_entry *person_of(struct exclusion_reading *reading, const char *subject)
+{
+    return REGION_MAP_PUT(reading->result->region, &reading->result->people, subject);
+}
+
+static void take_suspension(struct exclusion_reading *reading, const struct history_event *item)
+{
+    struct exclusion_entry *person = person_of(reading, item->event.subject);
+
+    person->spared_from_ms =
+        max_u64(person->spared_from_ms, suspension_spares_from(&item->event, item->time_ms,
+                                                               region_arena(reading->scratch)));
+}
+
 static void take_event(struct exclusion_reading *reading, const struct history_event *item)
 {
     const struct event *event = &item->event, *first = reading->declaration;
@@ -84,6 +99,7 @@ static void take_event(struct exclusion_reading *reading, const struct history_e
             reading->declaration = event;
         break;
     default:
+        if (event->type == EVENT_PRINCIPAL_SUSPENDED) take_suspension(reading, item);
         *REGION_MAP_PUT(reading->scratch, &reading->newest, event->subject) = item;
     }
 }
@@ -124,7 +140,8 @@ static enum exclusion judge_person(struct exclusion_reading *reading,
 
 /* A suspended person could otherwise sign a link in any other name. */
 static enum exclusion judge_signer(struct exclusion_reading *reading,
-                                   const struct tally_hash *key_id)
+                                   const struct tally_hash *key_id,
+                                   uint64_t *ret_spared_from_ms)
 {
     struct key_trial *trial = &reading->trial;
 
@@ -132,11 +149,13 @@ static enum exclusion judge_signer(struct exclusion_reading *reading,
     enum tally_err err = key_trial_select(trial, key_id);
 
     if (err == TALLY_E_UNKNOWN_KEY) return EXCLUSION_NONE;
-    const enum exclusion *owner =
+    const struct exclusion_entry *owner =
         err == TALLY_OK ? MAP_GET(&reading->result->people, trial->key->principal) : NULL;
 
-    if (owner != NULL && *owner != EXCLUSION_NONE)
-        return *owner == EXCLUSION_SUSPENDED ? EXCLUSION_SIGNER_SUSPENDED : *owner;
+    if (owner != NULL) *ret_spared_from_ms = owner->spared_from_ms;
+    if (owner != NULL && owner->exclusion != EXCLUSION_NONE)
+        return owner->exclusion == EXCLUSION_SUSPENDED ? EXCLUSION_SIGNER_SUSPENDED
+                                                       : owner->exclusion;
     if (err == TALLY_OK && reading->declaration != NULL) err = key_trial_note(trial);
     return unless_failed(reading, err,
                          key_trial_failed(trial, RULE_UNCONFIRMED)
@@ -164,30 +183,42 @@ enum tally_err exclusions_read(struct tally_client *client, const struct link_si
     for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
         take_event(&reading, &history.events[i]);
     MAP_EACH (&reading.newest, newest)
-        *REGION_MAP_PUT(region, &ret_exclusions->people, map_key(newest)) =
-            judge_person(&reading, *newest);
-    for (size_t i = 0; err == TALLY_OK && i < signers->count; i++)
-        *REGION_MAP_PUT(region, &ret_exclusions->signers, OUT_HEX(signers->ids[i].bytes)) =
-            judge_signer(&reading, &signers->ids[i]);
+        person_of(&reading, map_key(newest))->exclusion = judge_person(&reading, *newest);
+    for (size_t i = 0; err == TALLY_OK && i < signers->count; i++) {
+        struct exclusion_entry *signer =
+            REGION_MAP_PUT(region, &ret_exclusions->signers, OUT_HEX(signers->ids[i].bytes));
+
+        signer->exclusion = judge_signer(&reading, &signers->ids[i], &signer->spared_from_ms);
+    }
     key_trial_end(&reading.trial);
     region_close(reading.scratch);
     return err;
 }
 
-enum exclusion exclusion_of_person(const struct exclusions *exclusions, const char *name)
+static enum exclusion judge(const struct exclusion_entry *entry, uint64_t issued_ms,
+                            enum exclusion outdated)
+{
+    return entry->exclusion == EXCLUSION_NONE && issued_ms < entry->spared_from_ms
+               ? outdated
+               : entry->exclusion;
+}
+
+enum exclusion exclusion_of_person(const struct exclusions *exclusions, const char *name,
+                                   uint64_t issued_ms)
 {
     char subject[sizeof "principal/" + CALLER_NAME_SIZE];
 
     (void)snprintf(subject, sizeof subject, "principal/%s", name);
-    const enum exclusion *found = MAP_GET(&exclusions->people, subject);
+    const struct exclusion_entry *found = MAP_GET(&exclusions->people, subject);
 
-    return found == NULL ? EXCLUSION_NONE : *found;
+    return found == NULL ? EXCLUSION_NONE : judge(found, issued_ms, EXCLUSION_OUTDATED);
 }
 
 enum exclusion exclusion_of_signer(const struct exclusions *exclusions,
-                                   const struct tally_hash *key_id)
+                                   const struct tally_hash *key_id, uint64_t issued_ms)
 {
-    const enum exclusion *found = MAP_GET(&exclusions->signers, OUT_HEX(key_id->bytes));
+    const struct exclusion_entry *found = MAP_GET(&exclusions->signers, OUT_HEX(key_id->bytes));
 
-    return found == NULL ? EXCLUSION_UNKNOWN : *found;
+    return found == NULL ? EXCLUSION_UNKNOWN
+                         : judge(found, issued_ms, EXCLUSION_SIGNER_OUTDATED);
 }

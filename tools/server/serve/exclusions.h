@@ -15,14 +15,23 @@ enum exclusion {
     EXCLUSION_NONE,
     EXCLUSION_UNKNOWN,
     EXCLUSION_SUSPENDED,
+    EXCLUSION_OUTDATED, /* the credential is older than a suspension for a compromise */
     EXCLUSION_SIGNER_SUSPENDED,
+    EXCLUSION_SIGNER_OUTDATED,
     EXCLUSION_SIGNER_COMPROMISED, /* or it depends on a compromised key */
 };
 
+/* Of a person or a signer. */
+struct exclusion_entry {
+    enum exclusion exclusion; /* of all of its credentials */
+    uint64_t spared_from_ms;  /* those that were issued earlier are outdated */
+};
+typedef MAP_OF(struct exclusion_entry) exclusion_map;
+
 struct exclusions {
-    struct region *region;          /* owns the maps */
-    MAP_OF(enum exclusion) people;  /* by principal/<id>; only those who were ever suspended */
-    MAP_OF(enum exclusion) signers; /* by the key's id in hex */
+    struct region *region; /* owns the maps */
+    exclusion_map people;  /* by principal/<id>; only those who were ever suspended */
+    exclusion_map signers; /* by the key's id in hex */
     /* Why some of the values are EXCLUSION_UNKNOWN, or TALLY_OK. */
     enum tally_err incomplete;
 };
@@ -39,10 +48,12 @@ TALLY_NODISCARD enum tally_err exclusions_read(struct tally_client *client,
                                                struct exclusions *ret_exclusions,
                                                struct tally_diag *diag);
 
-/* `name` has no prefix "principal/", and need not be a principal's. */
-enum exclusion exclusion_of_person(const struct exclusions *exclusions, const char *name);
+/* Judges a credential that was issued at `issued_ms` (formats/event/suspension.h). `name` has
+ * no prefix "principal/", and need not be a principal's. */
+enum exclusion exclusion_of_person(const struct exclusions *exclusions, const char *name,
+                                   uint64_t issued_ms);
 /* Returns EXCLUSION_UNKNOWN for a key that was not among the signers. */
 enum exclusion exclusion_of_signer(const struct exclusions *exclusions,
-                                   const struct tally_hash *key_id);
+                                   const struct tally_hash *key_id, uint64_t issued_ms);
 
 #endif

@@ -178,6 +178,8 @@ static const char *admit(const struct log_readers *readers, const struct http_re
     const struct issued *reader = &credential.reader;
 
     caller->undecided = clock_boot_ms() >= readers->until_ms;
+    /* A gate answers from its cache only if it learns of the outage. */
+    caller->unreachable = caller->undecided && strcmp(request->path, route_rpc.path) == 0;
     if (caller->undecided)
         return "the server cannot ask the nodes who may read; try again later";
     if ((readers->flags & TALLY_READING_RECORDED) == 0)
@@ -198,6 +200,7 @@ static const char *admit(const struct log_readers *readers, const struct http_re
     (void)snprintf(caller->person, sizeof caller->person, "%s",
                    reader->person[0] != '\0' ? reader->person : reader->name);
     caller->access = access_named(reader->access);
+    caller->issued_ms = reader->issued_ms;
     /* A certificate has no scope, so it reads what an enrolled key of its principal would. */
     caller->by_roles = is_for_documents(request);
     if (caller->by_roles)

@@ -142,12 +142,13 @@ static bool screen_api(const struct server *server, const struct http_request *r
         *ret_response = problem_response(404, TALLY_E_NOT_FOUND, API_IS_OFF, NULL);
     else if (caller.access < ACCESS_FULL && !may_be_stop &&
              !(caller.access == ACCESS_NONE && caller.refusal != NULL))
-        *ret_response =
-            sign_in_has_console(server->sign_in)
-                ? ask_to_sign_in(&caller, false)
-                : problem_refuse(
-                      NULL, 403,
-                      "the request has no valid access link; open one in this browser first");
+        *ret_response = sign_in_has_console(server->sign_in)
+                            ? ask_to_sign_in(&caller, false)
+                            : problem_refuse(NULL, 403,
+                                             caller.refusal != NULL
+                                                 ? caller.refusal
+                                                 : "the request has no valid access link; open "
+                                                   "one in this browser first");
     else if (caller.access == ACCESS_FULL && strcmp(request->path, route_rpc.path) == 0)
         *ret_response = problem_response(404, TALLY_E_NOT_FOUND, API_IS_OFF, NULL);
     else

@@ -427,9 +427,10 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made)
         offboard_tell_remaining(cli, submit->client, run->subject);
     if (run->row->type == EVENT_PRINCIPAL_REINSTATED &&
         (err == TALLY_OK || err == TALLY_E_QUORUM) && !cli_flag(cli, "json"))
-        cli_line(cli, "access",
-                 "the principal's links, tokens and sessions are valid again, unless they have "
-                 "expired or were revoked");
+        cli_line(
+            cli, "access",
+            "the principal's certificates, tokens, links and sessions are valid again, except "
+            "those that are older than a suspension for a compromise");
     return err;
 }
 

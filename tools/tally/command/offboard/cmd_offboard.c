@@ -11,26 +11,19 @@
 #include "command/shell_word.h"
 
 #define CAUSES "departure compromise misuse investigation"
-#define SERVER_REFUSES                                                                         \
-    "the server refuses the links, tokens and sign-ins in a suspended "                        \
-    "principal's name once it has the record"
 
 /* ---- a plain suspension ---- */
 
-static const char *remaining_reading(struct tally_client *client)
+static bool reading_is_open(struct tally_client *client)
 {
     const struct tally_status_result *status = NULL;
 
-    if (cluster_calls->status(client, &status, NULL) != TALLY_OK)
-        return "a suspension does not end reading from the nodes, with or without a reader "
-               "certificate";
-    const bool restricted =
-        (status->reading_flags & (TALLY_READING_RECORDED | TALLY_READING_LOCAL_RULES)) != 0;
+    if (cluster_calls->status(client, &status, NULL) != TALLY_OK) return false;
+    const bool open =
+        (status->reading_flags & (TALLY_READING_RECORDED | TALLY_READING_LOCAL_RULES)) == 0;
 
     cluster_calls->free_result(status);
-    return restricted ? "the principal's unrevoked reader certificates still read the ledger"
-                      : "reading is not restricted, so anyone who reaches a node still reads "
-                        "the ledger";
+    return open;
 }
 
 static void tell(struct cli *cli, const char *label, const char *text)
@@ -46,8 +39,12 @@ void offboard_tell_remaining(struct cli *cli, struct tally_client *client, const
     const char *name = text_last_segment(subject);
     const struct bindings found = bindings_of(cli, name);
 
-    tell(cli, "access", remaining_reading(client));
-    tell(cli, "", SERVER_REFUSES "; shared credentials keep working");
+    tell(cli, "access",
+         "the principal's certificates, tokens, links and sign-ins read no more records, but "
+         "checks and signed stops still pass; shared credentials keep working");
+    if (reading_is_open(client))
+        tell(cli, "",
+             "reading is not restricted, so anyone who reaches a node still reads the ledger");
     for (size_t i = 0; i < found.count; i++) tell(cli, "", found.items[i].text);
     tell(
         cli, "",
@@ -187,8 +184,11 @@ static void take_steps(struct offboard *offboard, const char *cause)
     offboard_accounts(offboard, suspension.state);
     offboard_certificates(offboard);
     revoke_signing(offboard);
-    OFFBOARD_ADD(offboard, FINDING_UNCHECKED, "server", NULL,
-                 "no server was contacted; " SERVER_REFUSES);
+    OFFBOARD_ADD(
+        offboard, FINDING_UNCHECKED, "server", NULL,
+        "no server was contacted; each one ends the principal's reading once it has the "
+        "record, but an account can still check artifacts until 'tally account erase' or "
+        "'block'");
     OFFBOARD_ADD(offboard, FINDING_UNCHECKED, "shared", NULL,
                  "close the person's account at your identity provider or proxy, and replace "
                  "shared credentials that the person knew",
@@ -279,8 +279,8 @@ const struct cli_command command_principal_offboard = {
     CLI_OPTIONS(options),
     .summary = "end all access of a person who leaves",
     .description =
-        "Suspends the principal, which ends its signing, its links, and the sign-ins of "
-        "accounts that are bound to it or have its name. Then revokes its "
+        "Suspends the principal, which ends its signing, its reading, its links, and the "
+        "sessions of accounts that are bound to it or have its name. Then revokes its "
         "tokens, reader certificates, keys and roles. A token or certificate is the "
         "principal's if it has that name, or was issued with --for. Revocations are permanent, "
         "and under a policy only the root keys can enrol a key for a person who has none "

@@ -76,10 +76,11 @@ void offboard_tokens(struct offboard *offboard)
     char path[DISK_PATH_MAX];
 
     if (text_or_null(paths) == NULL)
-        OFFBOARD_ADD(offboard, FINDING_UNCHECKED, "tokens", NULL,
-                     "no token file was found, so no token was revoked; a server refuses the "
-                     "person's tokens only while the suspension lasts",
-                     elsewhere(offboard, "--tokens=FILE"));
+        OFFBOARD_ADD(
+            offboard, FINDING_UNCHECKED, "tokens", NULL,
+            "no token file was found, so no token was revoked; the person's tokens "
+            "read no records while the suspension lasts, but can still check artifacts",
+            elsewhere(offboard, "--tokens=FILE"));
     while (text_part(&paths, path, sizeof path)) revoke_tokens_in(offboard, path);
 }
 
@@ -210,12 +211,13 @@ static void list_other_readers(struct offboard *offboard, const struct recorded 
 
     for (size_t n = 0; authority_label(recorded->authorities, n, label); n++)
         if (json_object_get(seen, label) == NULL)
-            OFFBOARD_ADD(offboard, FINDING_LEFT, "authority", label,
-                         OFFBOARD_TEXT(offboard,
-                                       "%s may still read with a certificate from the "
-                                       "authority %s, whose directory is not here",
-                                       offboard->name, label),
-                         command, .err = TALLY_E_NOT_FOUND);
+            OFFBOARD_ADD(
+                offboard, FINDING_LEFT, "authority", label,
+                OFFBOARD_TEXT(offboard,
+                              "%s may still check artifacts with a certificate from the "
+                              "authority %s, whose directory is not here",
+                              offboard->name, label),
+                command, .err = TALLY_E_NOT_FOUND);
     if (recorded->local_rules && !recorded->restricted && json_object_size(seen) == 0)
         OFFBOARD_ADD(offboard, FINDING_LEFT, "authority", NULL,
                      "the nodes' configuration admits readers, and the directory of their "

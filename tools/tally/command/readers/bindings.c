@@ -77,7 +77,7 @@ static const char *add_file(struct region *region, const char *path, const char 
             sub,
             region_printf(region,
                           "the account %s is bound to %s, so the suspension ends its "
-                          "sessions, tokens and sign-ins at each server that reads %s"
+                          "sessions and its reading at each server that reads %s"
                           " and has %s as an issuer",
                           sub, name, path, one.issuer == NULL ? "its provider" : one.issuer)};
     }

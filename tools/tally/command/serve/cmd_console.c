@@ -1,5 +1,6 @@
 /* `tally console`: the preset of the server that serves the web console, and its links. */
 
+#include "base/os/clock.h"
 #include "base/text/spelling.h"
 #include "base/text/text.h"
 #include "command/options.h"
@@ -162,6 +163,7 @@ static enum tally_err run_link(struct cli *cli)
     if (err != TALLY_OK) return err;
     (void)snprintf(link.name, sizeof link.name, "%s", name);
     link.until_s = until_ms / 1000;
+    link.issued_ms = clock_wall_ms();
     err = link_sign(&link, parsed.host, &cli->key.signer, text, &diag);
     keyfile_user_wipe(&cli->key);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
@@ -192,13 +194,15 @@ const struct cli_command command_console_link = {
     .arguments = "URL",
     CLI_OPTIONS(link_options),
     .summary = "create an access link for a console",
-    .description = "Prints a signed URL. Anyone who opens the URL can read that console until "
-                   "the link expires, so send it as carefully as a password. The command works "
-                   "offline: it contacts neither the console nor a node.\n\n"
-                   "A single link cannot be revoked. Removing your key from the console's "
-                   "--links-by option invalidates all the links that you signed. The server "
-                   "also refuses a link while its holder or its signer is suspended, and once "
-                   "the signing key is declared compromised.",
+    .description =
+        "Prints a signed URL. Anyone who opens the URL can read that console until "
+        "the link expires, so send it as carefully as a password. The command works "
+        "offline: it contacts neither the console nor a node.\n\n"
+        "A single link cannot be revoked. Removing your key from the console's "
+        "--links-by option invalidates all the links that you signed. The server "
+        "also refuses a link while its holder or its signer is suspended, and for good "
+        "if either is later suspended for a compromise or the signing key is declared "
+        "compromised.",
     .examples = "tally console link --key=alice --for=carol --until=30d "
                 "https://console.acme.example:7700/",
     CLI_EXITS(link_exits),
