@@ -3,6 +3,7 @@
 #define API_CALLER_H
 
 #include <stdbool.h>
+#include <string.h>
 
 #include "crypto/hash.h"
 #include "server/api/scope.h"
@@ -28,10 +29,13 @@ struct caller {
     /* Of a credential that is older than its account's binding, the person that it names. */
     char former_person[CALLER_NAME_SIZE];
     struct tally_hash signer; /* the id of the key that signed an access link; or zero */
-    /* These describe a credential that gives no access now. */
+    /* When the credential was issued, since 1970. 0: unknown, so it counts as old. UINT64_MAX:
+     * it is vouched for with each request. */
+    uint64_t issued_ms;
+    /* These describe a credential that gives less access now, or none. */
     const char *refusal; /* the cause and the remedy, which outlive the request; or NULL */
     bool undecided;      /* it may be valid, but the server cannot tell: status 503 */
-    bool nodes_refuse;   /* it cannot tell because the nodes refuse it: status 502 */
+    unsigned upstream;   /* if the nodes are the cause, 502 (they refuse) or 504 replaces that */
     bool may_stop;       /* the caller may still submit a signed stop */
     char detail[CALLER_DETAIL_SIZE]; /* more about the refusal, for the log alone; or empty */
 };
@@ -39,8 +43,18 @@ struct caller {
 /* Returns the HTTP status of a caller's refusal. */
 static inline unsigned caller_refusal_status(const struct caller *caller)
 {
-    if (caller->nodes_refuse) return 502;
-    return caller->undecided ? 503 : 401;
+    return caller->upstream != 0 ? caller->upstream : caller->undecided ? 503 : 401;
+}
+
+/* Leaves a caller only its signed stops, and the access of a gate that reads no documents. */
+static inline void caller_restrict(struct caller *caller, const char *refusal, bool undecided)
+{
+    caller->refusal = refusal;
+    caller->undecided = undecided;
+    caller->may_stop |= caller->access == ACCESS_FULL;
+    caller->access = ACCESS_GATE;
+    caller->by_roles = false;
+    memcpy(caller->scope, SCOPE_NONE, sizeof SCOPE_NONE);
 }
 
 #endif

@@ -175,7 +175,7 @@ void anonymous_limit(struct anonymous *anonymous, const struct http_request *req
     if (reading == READING_OPEN || (reading != READING_CLOSED && !final)) return;
     caller->access = keeps_gate ? ACCESS_GATE : ACCESS_NONE;
     caller->undecided = reading != READING_CLOSED;
-    caller->nodes_refuse = reading == READING_REFUSED;
+    caller->upstream = reading == READING_REFUSED ? 502 : 0;
     if (reading == READING_UNKNOWN)
         caller->refusal = "the server cannot reach the nodes to ask whether anyone may read "
                           "the ledger; try again later";
