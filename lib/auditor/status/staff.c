@@ -1,9 +1,11 @@
 #include "auditor/status/staff.h"
 
+#include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/pubkey.h"
 #include "formats/event/event_inputs.h"
+#include "formats/event/suspension.h"
 
 static struct staff_principal *principal_of(struct staff *staff, const char *subject)
 {
@@ -50,8 +52,21 @@ static void take_genesis(struct staff *staff, const struct event_genesis *genesi
     }
 }
 
-static enum tally_err take_event(struct staff *staff, const struct event *event)
+static void take_suspension(struct staff *staff, const struct history_event *item)
 {
+    struct staff_principal *principal = principal_of(staff, item->event.subject);
+
+    principal->was_suspended = true;
+    principal->suspended = item->event.type == EVENT_PRINCIPAL_SUSPENDED;
+    if (principal->suspended)
+        principal->spared_from_ms = max_u64(principal->spared_from_ms,
+            suspension_spares_from(&item->event, item->time_ms, region_arena(staff->region)));
+}
+
+static enum tally_err take_event(struct staff *staff, const struct history_event *item)
+{
+    const struct event *event = &item->event;
+
     switch (event->type) {
     case EVENT_LEDGER_GENESIS:
         take_genesis(staff, &event->genesis);
@@ -69,9 +84,7 @@ static enum tally_err take_event(struct staff *staff, const struct event *event)
         break;
     case EVENT_PRINCIPAL_SUSPENDED:
     case EVENT_PRINCIPAL_REINSTATED:
-        principal_of(staff, event->subject)->was_suspended = true;
-        principal_of(staff, event->subject)->suspended =
-            event->type == EVENT_PRINCIPAL_SUSPENDED;
+        take_suspension(staff, item);
         break;
     case EVENT_KEY_ROTATED:
         set_key(staff, event->subject, &event->key_enrolled.old_key_id, false);
@@ -107,7 +120,7 @@ static enum tally_err take_history(struct cluster cluster, const char *subject,
                                             region_arena(staff->region), &history, diag);
 
     for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
-        err = take_event(staff, &history.events[i].event);
+        err = take_event(staff, &history.events[i]);
     return err;
 }
 

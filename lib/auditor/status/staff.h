@@ -16,6 +16,7 @@ struct staff_principal {
     uint32_t kind; /* such as POLICY_ACTOR_HUMAN */
     bool suspended;
     bool was_suspended;
+    uint64_t spared_from_ms; /* older credentials have ended (formats/event/suspension.h) */
     const char *responsible; /* principal/<id>; NULL or "": nobody */
     const char *unit, *site; /* NULL or "": none */
     MAP_OF(bool) keys;       /* by id in hexadecimal; false once it is revoked or replaced */

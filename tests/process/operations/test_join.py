@@ -261,7 +261,8 @@ def a_credential_opens_one_server_for_a_time(world):
     check(statuses(held, everything) == {OK}, "a new role does not apply at once")
     for cause, revived in (("investigation", {OK}), ("compromise", {UNAUTHORISED})):
         tally("alice", f"principal suspend dave --cause={cause} --with=./bob")
-        check(statuses(held, everything) == {UNAUTHORISED}, "a suspended person reads")
+        check(statuses(held, LEDGER_PATHS) == {UNAUTHORISED}, "a suspended person reads")
+        check(statuses(held, GATE_PATHS) == {OK}, "a person's suspension stops checks")
         tally("alice", "principal reinstate dave --with=./bob")
         check(statuses(held, LEDGER_PATHS) == revived, f"after a suspension for {cause}")
     until(lambda: run(*words("dave", "log")).status == 0, "a new credential reads")

@@ -8,6 +8,7 @@
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
 #include "client/terms.h"
+#include "governance/rule_table/rules.h"
 #include "http_server/bearer.h"
 #include "output/out.h"
 #include "pending/waiting.h"
@@ -125,23 +126,17 @@ static bool may_be_large(const struct call *call)
 
 enum tally_err key_callers_admit(struct call *call)
 {
-    struct credential credential;
+    const struct route *route = call->route;
 
-    if (read_credential(call, &credential) != TALLY_OK) return TALLY_E_ACCESS;
-    if (credential.use == CREDENTIAL_FOR_READING && call->route != NULL &&
-        call->route->takes_keys && call->route->writes)
-        return call_refuse(
-            call, 401, "this credential only reads; sign one for documents, or use a token");
-    if (key_callers_reads(call->api, call->request) &&
-        !hash_equal(&credential.ledger_id, &call->api->keys_ledger))
-        return call_refuse(call, 401, "the credential is for another ledger");
-    call->key_id = id_of(&credential);
+    if (read_credential(call, &call->key) != TALLY_OK) return TALLY_E_ACCESS;
+    if (call->key.use == CREDENTIAL_FOR_READING && route != NULL && route->takes_keys && route->writes)
+        return call_refuse(call, 401, "this credential only reads; sign one for documents, or use a token");
     call->caller =
         (struct caller){.access = ACCESS_FULL,
                         .by_roles = call->api->key_access && !call->api->keys_read_all,
                         .name = "an unconfirmed key"};
     if (!call->api->key_access) memcpy(call->caller.scope, SCOPE_NONE, sizeof SCOPE_NONE);
-    if (!may_be_large(call) || is_known(&call->api->known_keys, &credential)) return TALLY_OK;
+    if (!may_be_large(call) || is_known(&call->api->known_keys, &call->key)) return TALLY_OK;
     return call_fail(call, TALLY_E_BUSY,
                      "this server has not yet looked up the key; send a request without a "
                      "body, and then the upload again");
@@ -171,15 +166,18 @@ static enum tally_err try_with_one_barrier(struct key_trial *trial, const struct
     return err;
 }
 
-enum tally_err key_callers_confirm(struct call *call)
+static enum tally_err refuse_key(struct call *call, const char *fault, const char *remedy)
 {
-    struct credential credential;
+    set_known(&call->api->known_keys, &call->key, false);
+    return call_refuse(call, 401, "%s; %s", fault, remedy);
+}
 
-    if (read_credential(call, &credential) != TALLY_OK) return TALLY_E_ACCESS;
-    const struct tally_hash id = id_of(&credential);
+enum tally_err key_callers_confirm(struct call *call, bool *ret_suspended)
+{
+    static const char other[] = "use a valid key of this ledger, or a token";
+    const struct tally_hash id = id_of(&call->key);
     enum tally_err err = call_client(call);
-    struct key_trial trial = {
-        .client = call->client, .ledger_id = credential.ledger_id, .diag = &call->diag};
+    struct key_trial trial = {.client = call->client, .ledger_id = call->key.ledger_id, .diag = &call->diag};
 
     if (err == TALLY_OK) err = try_with_one_barrier(&trial, &id);
     if (err == TALLY_E_STALE) {
@@ -187,24 +185,18 @@ enum tally_err key_callers_confirm(struct call *call)
         if (err == TALLY_OK) err = key_trial_note(&trial);
     }
     if (err == TALLY_OK) {
-        (void)snprintf(call->caller.name, sizeof call->caller.name, "%.*s",
-                       CALLER_NAME_SIZE - 1, trial.key->principal);
+        (void)snprintf(call->caller.name, sizeof call->caller.name, "%.*s", CALLER_NAME_SIZE - 1, trial.key->principal);
         http_note_caller(call->request, call->caller.name);
     }
     const char *fault = key_trial_fault(&trial);
 
+    *ret_suspended = key_trial_failed(&trial, RULE_SUSPENDED);
     key_trial_end(&trial);
-    if (err == TALLY_E_UNKNOWN_KEY) fault = "the key is not enrolled";
-    if (err == TALLY_E_WRONG_LEDGER) fault = "the credential is for another ledger";
-    if (fault != NULL) {
-        const char *remedy =
-            err == TALLY_E_UNKNOWN_KEY && credential.use == CREDENTIAL_FOR_READING
-                ? "an administrator must run 'tally principal onboard' for it"
-                : "use a valid key of this ledger, or a token";
-
-        if (err != TALLY_E_WRONG_LEDGER) set_known(&call->api->known_keys, &credential, false);
-        return call_refuse(call, 401, "%s; %s", fault, remedy);
-    }
-    if (err == TALLY_OK) set_known(&call->api->known_keys, &credential, true);
+    if (err == TALLY_E_WRONG_LEDGER)
+        return call_refuse(call, 401, "the credential is for another ledger; %s", other);
+    if (err == TALLY_E_UNKNOWN_KEY)
+        return refuse_key(call, "the key is not enrolled", "ask an administrator to run 'tally principal onboard' for it");
+    if (fault != NULL) return refuse_key(call, fault, other);
+    if (err == TALLY_OK) set_known(&call->api->known_keys, &call->key, !*ret_suspended);
     return err;
 }

@@ -2,8 +2,8 @@
  * key has signed (wire/http/key_credential.h).
  *
  * Anybody can sign with a key of their own, so a credential is checked in two steps. The first
- * does not block, and sees only the request's head. The second asks the ledger about the key,
- * for every request. A key that has passed it is remembered, and only such a key may send a
+ * does not block, and sees only the request's head. The second, which key_readers.h takes, asks the
+ * ledger about the key. A key that has passed it is remembered, and only such a key may send a
  * large body. Thread-safe. */
 #ifndef API_KEY_CALLERS_H
 #define API_KEY_CALLERS_H
@@ -20,8 +20,9 @@ bool key_callers_known(struct api *api, const struct http_request *head);
 /* The first step, which sets the caller, with full access for now. Errors: TALLY_E_ACCESS (status 401), TALLY_E_BUSY (the body is large, and the
  * key is not known yet). */
 TALLY_NODISCARD enum tally_err key_callers_admit(struct call *call);
-/* The second step, which names the caller after the key's principal. Errors: TALLY_E_ACCESS
+/* The second step, which names the caller after the key's principal, and tells whether that is
+ * suspended. Errors: TALLY_E_ACCESS
  * (status 401), and those of the client. */
-TALLY_NODISCARD enum tally_err key_callers_confirm(struct call *call);
+TALLY_NODISCARD enum tally_err key_callers_confirm(struct call *call, bool *ret_suspended);
 
 #endif

@@ -12,6 +12,7 @@
 #include "governance/policy/policy_words.h"
 #include "output/out.h"
 #include "server/api/key_callers.h"
+#include "server/api/routes.h"
 
 enum { PATIENCE_MS = 2000 }; /* before the last result stands in for the nodes */
 
@@ -19,6 +20,8 @@ enum { PATIENCE_MS = 2000 }; /* before the last result stands in for the nodes *
 struct key_reader {
     uint64_t records;       /* the size of the log at that time; 0: nothing is known */
     uint64_t full_until_ms; /* when the last role that gives full access expires */
+    uint64_t spared_from_ms; /* older credentials have ended (formats/event/suspension.h) */
+    bool suspended, is_person;
     char principal[CALLER_NAME_SIZE];
 };
 
@@ -87,30 +90,50 @@ static enum tally_err look_up(struct call *call, const char *id, struct key_read
 {
     struct staff_principal principal;
     uint64_t records = 0;
+    bool suspended = false;
 
     TRY(read_size(call, reader, &records));
     if (records == reader->records) return TALLY_OK;
-    TRY(key_callers_confirm(call));
+    TRY(key_callers_confirm(call, &suspended));
     TRY(staff_read_one(cluster_of(call->client), call->caller.name, call->region, &principal,
                        &call->diag));
-    *reader = (struct key_reader){.records = records, .full_until_ms = full_until_ms(&principal)};
+    *reader = (struct key_reader){.records = records, .full_until_ms = full_until_ms(&principal), .spared_from_ms = principal.spared_from_ms, .suspended = suspended, .is_person = principal.kind == POLICY_ACTOR_HUMAN};
     memcpy(reader->principal, call->caller.name, sizeof reader->principal);
     remember(&call->api->key_readers, id, reader);
     return TALLY_OK;
 }
 
+/* A route that takes keys limits them by itself. A person's suspension stops no model, whereas
+ * that of a service is meant to. */
+static enum tally_err judge(struct call *call, const struct key_reader *reader)
+{
+    static const char suspended[] = "the key's principal is suspended; ask an administrator of the ledger";
+    const bool takes_keys = call->route != nullptr && call->route->takes_keys;
+
+    if (reader->suspended && (takes_keys || !reader->is_person))
+        return call_refuse(call, 401, "%s", suspended);
+    if (reader->suspended)
+        caller_restrict(&call->caller, suspended, false);
+    else if (call->key.from_s * 1000 < reader->spared_from_ms)
+        return call_refuse(call, 401, "the credential is older than its holder's suspension for a compromise; repeat the command");
+    else if (!takes_keys && clock_wall_ms() >= reader->full_until_ms)
+        call->caller.access = ACCESS_GATE;
+    return TALLY_OK;
+}
+
 enum tally_err key_readers_confirm(struct call *call)
 {
-    struct caller *caller = &call->caller;
-    const char *id = OUT_HEX(call->key_id.bytes);
+    struct tally_hash key_id;
+
+    pubkey_id(pubkey_bytes(&call->key.key), &key_id);
+    const char *id = region_printf(call->region, "%s %s", OUT_HEX(key_id.bytes), OUT_HEX(call->key.ledger_id.bytes));
     struct key_reader reader = recall(&call->api->key_readers, id);
     const enum tally_err err = look_up(call, id, &reader);
 
     if (err == TALLY_E_ACCESS) remember(&call->api->key_readers, id, nullptr);
     if (err == TALLY_E_ACCESS || (err != TALLY_OK && reader.records == 0)) return err;
     call->diag.text[0] = '\0';
-    memcpy(caller->name, reader.principal, sizeof caller->name);
-    http_note_caller(call->request, caller->name);
-    if (clock_wall_ms() >= reader.full_until_ms) caller->access = ACCESS_GATE;
-    return TALLY_OK;
+    memcpy(call->caller.name, reader.principal, sizeof reader.principal);
+    http_note_caller(call->request, reader.principal);
+    return judge(call, &reader);
 }

@@ -1,8 +1,9 @@
 /* key_readers - Gives an enrolled key the access to the ledger that its roles allow.
  *
- *   A principal with a current role            full
+ *   A principal with a current role             full
  *   A service whose roles cover only endpoints  gate
  *   A principal without a current role          gate
+ *   A person who is suspended                   gate, and signed stops
  *
  * Each request asks the nodes for the size of the log, and looks the key up again if that has
  * changed. While they do not respond, the last result applies. Thread-safe. */

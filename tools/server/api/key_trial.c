@@ -62,7 +62,6 @@ bool key_trial_failed(const struct key_trial *trial, uint16_t rule)
 const char *key_trial_fault(const struct key_trial *trial)
 {
     if (key_trial_failed(trial, RULE_KEY_REVOKED)) return "the key is revoked";
-    if (key_trial_failed(trial, RULE_SUSPENDED)) return "the key's principal is suspended";
     return key_trial_failed(trial, RULE_UNCONFIRMED) ? "the key depends on a compromised key"
                                                      : NULL;
 }

@@ -29,7 +29,7 @@ TALLY_NODISCARD enum tally_err key_trial_note(struct key_trial *trial);
 
 /* Returns whether there is a dry run in which this rule failed. */
 bool key_trial_failed(const struct key_trial *trial, uint16_t rule);
-/* Returns NULL, or a static clause if the dry run shows that the key can sign nothing. */
+/* Returns NULL, or a static clause if the dry run shows a fault of the key itself. */
 const char *key_trial_fault(const struct key_trial *trial);
 /* Releases the key and the dry run. */
 void key_trial_end(struct key_trial *trial);

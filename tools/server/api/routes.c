@@ -271,8 +271,7 @@ struct http_response routes_serve(struct api *api, const struct caller *caller,
 
     if (err != TALLY_OK) return call_end(&call, err);
     if (!admit(&call, &body_max)) return call_end(&call, TALLY_OK);
-    if (is_by_key(&call))
-        err = call.route->takes_keys ? key_callers_confirm(&call) : key_readers_confirm(&call);
+    if (is_by_key(&call)) err = key_readers_confirm(&call);
     if (err == TALLY_OK) err = admit_level(&call);
     if (err != TALLY_OK) return call_end(&call, err);
     if (request->body.size > body_max)

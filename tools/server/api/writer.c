@@ -24,6 +24,7 @@
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
 #include "formats/record/batch.h"
+#include "governance/rule_table/rules.h"
 #include "output/out.h"
 #include "program/allocated.h"
 #include "program/region.h"
@@ -478,7 +479,7 @@ static enum tally_err admit_stops(struct call *call, const struct batch *batch)
     if (call_client(call) == TALLY_OK)
         (void)!cluster_foresee(cluster_of(call->client), batch->events[0].bytes, false,
                                &trial.dry_run, NULL);
-    const bool futile = key_trial_fault(&trial) != NULL;
+    const bool futile = key_trial_fault(&trial) != NULL || key_trial_failed(&trial, RULE_SUSPENDED);
 
     key_trial_end(&trial);
     out_put(call->parameters, "skip_effects", json_true()); /* they name what is serving */

@@ -179,7 +179,7 @@ static const char *admit(const struct log_readers *readers, const struct http_re
 
     caller->undecided = clock_boot_ms() >= readers->until_ms;
     /* A gate answers from its cache only if it learns of the outage. */
-    caller->unreachable = caller->undecided && strcmp(request->path, route_rpc.path) == 0;
+    if (caller->undecided && strcmp(request->path, route_rpc.path) == 0) caller->upstream = 504;
     if (caller->undecided)
         return "the server cannot ask the nodes who may read; try again later";
     if ((readers->flags & TALLY_READING_RECORDED) == 0)

@@ -308,11 +308,10 @@ static enum tally_err print_result(struct joining *joining)
              "Keep a copy of %s elsewhere, such as in a password manager. With it, you can "
              "replace a lost key alone.",
              joining->key_file);
-    if (cli_flag(cli, "restore")) return TALLY_OK;
     cli_line(cli, nullptr, "%s this line to an administrator:",
-             joining->former == nullptr && !cli_flag(cli, "key")
-                 ? "Send"
-                 : "Unless your key is enrolled already, send");
+             cli_flag(cli, "restore")                             ? "If the old key is declared compromised, send"
+             : joining->former == nullptr && !cli_flag(cli, "key") ? "Send"
+                                                                  : "Unless your key is enrolled already, send");
     cli_line(cli, nullptr, "%s", line);
     return TALLY_OK;
 }
