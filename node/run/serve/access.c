@@ -39,7 +39,7 @@ struct member_keys {
     pthread_mutex_t lock; /* guards the fields below */
     uint8_t (*keys)[SIGN_PUBLIC_BYTES];
     size_t count, capacity;
-    uint64_t next; /* the first record that was not read yet */
+    uint64_t next, next_recovery; /* the first records that were not read yet */
 };
 
 static bool contains(const struct member_keys *keys, const uint8_t key[SIGN_PUBLIC_BYTES])
@@ -65,12 +65,15 @@ static bool add_config(struct member_keys *keys, struct bytes encoded, struct ar
     return true;
 }
 
-/* Adds the members of the stored Config, of the genesis, and of each allowed membership change
- * that was not read yet. After an error, the next call continues at the same record. */
+/* Adds the members of the stored Config, of the genesis, and of each recovery and allowed
+ * membership change that was not read yet. After an error, the next call continues at the same
+ * record. */
 static void read_on(struct member_keys *keys, struct store *store, struct arena *arena)
 {
     struct records records = {"", EVENT_LEDGER_MEMBER_CHANGED, keys->next, store,
                               .scratch = arena};
+    struct records recoveries = {"", EVENT_LEDGER_RECOVERED, keys->next_recovery, store,
+                                 .scratch = arena};
     struct ledger_identity identity;
     struct event genesis;
     enum tally_err err = TALLY_OK;
@@ -88,6 +91,11 @@ static void read_on(struct member_keys *keys, struct store *store, struct arena 
         if (records.allowed && records.event.member_changed->action == MEMBER_ADD)
             add_member(keys, &records.event.member_changed->member);
         keys->next = records.index + 1;
+    }
+    while (records_next(&recoveries, &err)) {
+        if (recoveries.allowed && !add_config(keys, recoveries.event.recovered.config, arena))
+            return;
+        keys->next_recovery = recoveries.index + 1;
     }
 }
 
