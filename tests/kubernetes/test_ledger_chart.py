@@ -218,7 +218,8 @@ def three_nodes_form_a_ledger(image):
     good("tally", "setup", "--name=acme", "--policy=small", "--restrict-reading", f"--server={SERVER}",
          "--tls-cert=https.crt", "--tls-key=https.key",
          "--people=alice:admin+author,bob:admin+approver,carol:admin+approver+deployer", *map(member_line, range(3)))
-    token = good(*"tally gateway token --tokens=server/tokens --name=test --access=full --scope=all".split()).out.strip()
+    issue = "tally gateway token --tokens=server/tokens --name=test --access=full --scope=all"
+    token = good(*issue.split()).out.strip()
     here("create", "configmap", "genesis", "--from-file=ledger.genesis")
     here("create", "secret", "generic", "server", "--from-file=server")
     os.environ["TALLY_CLUSTER"] = ",".join(f"tls+tcp://node-{n}.nodes.{NAMESPACE}:7500" for n in range(3))

@@ -35,7 +35,8 @@ def cosigners(machines: Machines, name: str) -> set[str]:
 def main() -> None:
     with Machines() as machines:
         lines = " ".join(line(machines, number) for number in range(1, 6))
-        machines.type("n1", "tally setup --open-reading --name=acme --policy=none --people=alice:admin+author --stolen-keys=1 "
+        machines.type("n1", "tally setup --open-reading --name=acme --policy=none "
+                            "--people=alice:admin+author --stolen-keys=1 "
                       + lines)
         for number in range(1, 5):  # n5 is dead from the start
             start(machines, number)

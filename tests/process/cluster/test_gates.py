@@ -92,7 +92,8 @@ def main() -> None:
         balancer, done = Balancer(machines.net + ".100", 7500, []), threading.Event()
         for number in (1, 2, 3):
             set_up(machines, number)
-        machines.type("n1", f"tally setup --open-reading --name=acme --policy=small --people={PEOPLE} LINE1 LINE2 LINE3")
+        machines.type("n1", "tally setup --open-reading --name=acme --policy=small "
+                            f"--people={PEOPLE} LINE1 LINE2 LINE3")
         machines.type("n1", "cp ledger.trust first.trust")
         machines.environment["TALLY_CLUSTER"] = f"tls+tcp://{machines.net}.100:7500"
         for number in (1, 2, 3):

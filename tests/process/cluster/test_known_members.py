@@ -28,7 +28,8 @@ def start(machines: Machines, number: int) -> None:
 def begin(machines: Machines) -> None:
     for number in range(1, 6):
         machines.type(f"n{number}", f"tallyd setup --name=n{number} --site=s{number} --address=10.0.{number - 1}.1")
-    machines.type("n1", f"tally setup --open-reading --name=acme --policy=small --people=alice:{ROLES},bob:{ROLES} LINE1 LINE2 LINE3")
+    machines.type("n1", "tally setup --open-reading --name=acme --policy=small "
+                        f"--people=alice:{ROLES},bob:{ROLES} LINE1 LINE2 LINE3")
     for number in (1, 2, 3):
         start(machines, number)
     for command in (

@@ -55,7 +55,8 @@ def await_message(machines: Machines, word: str) -> None:
 def lose_the_nodes_after_a_revocation(machines: Machines) -> None:
     machines.environment.update(HOME=machines.folder("n9"), XDG_DATA_HOME=machines.path("n9", "data"))
     machines.type("n1", "tallyd setup --name=n1 --site=rome --address=10.0.0.1")
-    machines.type("n9", f"tally setup --open-reading --name=acme --policy=small --people=alice:{ROLES},bob:{ROLES} LINE1")
+    machines.type("n9", "tally setup --open-reading --name=acme --policy=small "
+                        f"--people=alice:{ROLES},bob:{ROLES} LINE1")
     machines.type("n9", "scp ledger.genesis 10.0.0.1:")
     machines.type("n1", "tallyd run --config=n1.yaml")
     machines.type("n9", "tally cluster status")

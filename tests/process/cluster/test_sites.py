@@ -68,7 +68,8 @@ def warns_of_an_ignored_priority(level, priority, warnings):
         prepare(machines, 1, "berlin")
         with Path(machines.path("n1", "n1.yaml")).open("a", encoding="utf-8") as file:
             file.write(f"leader_priority: {priority}\n")
-        machines.type("n1", f"tally setup --open-reading --name=acme --policy=none --people=alice:admin --feature-level={level} LINE1")
+        machines.type("n1", "tally setup --open-reading --name=acme --policy=none "
+                            f"--people=alice:admin --feature-level={level} LINE1")
         start(machines, 1)
         machines.type("n1", "tally cluster status")
         log = Path(machines.path("n1", "log")).read_text(encoding="utf-8")

@@ -22,7 +22,7 @@ from runner.rpc_route import server
 from runner.tile_server import Log
 from support import check, good, run, until
 
-INVALID, NO_ACCESS = 1, 32
+INVALID, NO_ACCESS, ANSWERS_NO = 1, 32, range(20, 24)
 NET = f"127.{20 + secrets.randbelow(200)}.{2 + secrets.randbelow(250)}"
 NODES, SITE = f"tls+tcp://{NET}.1:7500", f"http://{NET}.9:7700/"
 MINUTES = "Erika objects to the threshold.\n"
@@ -64,7 +64,7 @@ def readable(url: str, token: str = "") -> set[str]:
 
 def verdict(url: str) -> int:
     """Return the exit status of a check without credentials."""
-    return int(run("tally", "check", f"--cluster={url}", "--environment=production", "minutes").status)
+    return int(run("tally", "check", f"--cluster={url}", "--environment=production", "--root=" + "1" * 64).status)
 
 
 def the_default_is_closed() -> None:
@@ -77,7 +77,7 @@ def the_default_is_closed() -> None:
         token = good(*issue.replace("NAME", "job").split()).out.strip()
         until(lambda: readable(SITE, token) == PATHS, "the printed steps admit a program")
         [console] = (step for step in steps if "tally console" in step)
-        with server(*console.split()[1:], CERT) as url:
+        with server(*console.replace("127.0.0.1", f"{NET}.8").split()[1:], CERT) as url:
             check(readable(url) == {"v1/records", "api/log"}, "the printed steps admit no browser")
             check(Log(url).get("").status == 200, "the console has no start page")
             home = url.rsplit("/", 2)[0] + "/"
@@ -108,15 +108,20 @@ def every_server_follows_the_ledger(stack: contextlib.ExitStack) -> None:
     own = stack.enter_context(preset(f"console {CERT} {STORE}", 14))
     stack.enter_context(preset(f"console {STORE}", 15))
     pages = {"v1/records", "api/log", DOCUMENT}
-    servers = gates | {f"http://{NET}.14:7700/": pages, f"http://{NET}.15:7700/": pages}
+    plain = stack.enter_context(preset("console", 17))
+    servers = gates | {f"http://{NET}.14:7700/": pages, f"http://{NET}.15:7700/": pages, plain: pages - {DOCUMENT}}
     for url, paths in servers.items():
         until(lambda url=url, paths=paths: readable(url) == paths, f"{url} serves an open ledger")
+    until(lambda: Log(plain).get("v1/inventory").status == 200, "the console has a temporary copy")
     shutil.copytree("full", "was-open", ignore=shutil.ignore_patterns("state"))
+    tally(f"environment register {ADMINS} --environment=production --kind=production")
     answer = verdict(NODES)
+    check(answer in ANSWERS_NO, f"the nodes answer a check with {answer}")
 
     tally(f"reader restrict {ADMINS} {CERT}")
     for url in servers:
         until(lambda url=url: not readable(url), f"{url} closes", 10)
+    check(Log(plain).get("v1/inventory").status == 502, "a temporary copy is served")
     for url in gates:
         check(verdict(url) == answer, f"{url} no longer checks")
     check(Log(f"http://{NET}.10:7700/").get("checkpoint").status == 200, "a gate cannot fetch cosignatures")

@@ -87,7 +87,8 @@ def set_up(machines: Machines) -> None:
     for name in (*NODES, "n5"):
         machines.type(name, f"tallyd setup --name={name} --site={name} --address={address(name)}")
         machines.type(name, f"echo watch: {address(name)}:7600 >>{name}.yaml")
-    machines.type("n9", f"tally setup --open-reading --name=acme --policy=small --people=alice:{ROLES},bob:{ROLES} LINE1 LINE2 LINE3")
+    machines.type("n9", "tally setup --open-reading --name=acme --policy=small "
+                        f"--people=alice:{ROLES},bob:{ROLES} LINE1 LINE2 LINE3")
     for name, kind in zip(NODES, ("error", "assert", "unreadable"), strict=True):
         machines.type("n9", f"scp ledger.genesis {address(name)}:")
         start(machines, name, f"{kind}:apply:fatal")

@@ -64,7 +64,8 @@ class BrowsingOfficer(Officer):
 
     def follow_link(self) -> None:
         """Open a new access link."""
-        self.person.load(tally(f"console link --key=alice --for=officer --until=1d --scope=all {URL}").out.strip(), "#trust-box *")
+        link = tally(f"console link --key=alice --for=officer --until=1d --scope=all {URL}").out.strip()
+        self.person.load(link, "#trust-box *")
 
     def take_trust(self) -> None:
         """Choose the file, so that the browser does not depend on the server's copy."""

@@ -272,9 +272,11 @@ END_TEST
 
 START_TEST(a_port_without_tls_needs_open_reading)
 {
-    char *scheme = strstr(lines[1], "tls+tcp://10.0.0.1:7500");
+    struct ledger_member member;
 
-    memmove(scheme, scheme + strlen("tls+"), strlen(scheme + strlen("tls+")) + 1);
+    ck_assert_int_eq(member_line_take(lines[1], &member, NULL), TALLY_OK);
+    strcpy(member.client_url, "tcp://10.0.0.1:7500");
+    member_line_put(&member, lines[1]);
     ck_assert_int_eq(setup("--name=acme --people=a:admin,b:admin"), TALLY_E_INVALID);
     ck_assert_msg(strstr(cli_run_err, "n2 serves clients without TLS") != NULL, "%s",
                   cli_run_err);

@@ -100,13 +100,21 @@ static enum tally_err follow_nodes(void *context)
     return TALLY_OK;
 }
 
+/* A server without a certificate or data of its own has only what the nodes give to anyone. */
+static bool can_disclose(const struct server_settings *settings)
+{
+    if (settings->access.anonymous == ACCESS_NONE) return false;
+    if (settings->api.documents != NULL) return true;
+    return settings->access.anonymous == ACCESS_FULL &&
+           (settings->api.cluster.certificate.cert_file != NULL ||
+            settings->copy.folder.directory != NULL || settings->signature_requests != NULL);
+}
+
 struct anonymous *anonymous_start(const struct server *server)
 {
     const struct server_settings *settings = server->settings;
-    const enum access access = settings->access.anonymous;
 
-    if (access == ACCESS_NONE || (access == ACCESS_GATE && settings->api.documents == NULL))
-        return NULL;
+    if (!can_disclose(settings)) return NULL;
     struct anonymous *anonymous = alloc_or_stop(sizeof *anonymous);
 
     *anonymous = (struct anonymous){.server = server,

@@ -25,7 +25,7 @@
 #include "wire/http/url.h"
 #include "wire/wire.h"
 
-enum { MONITORING_PORT = 7790 };
+enum { CONSOLE_PORT = 7700, MONITORING_PORT = 7790 };
 enum { COPY_SIZE_MAX = 1024 * 1024, YAML_SIZE = 64 * 1024, PATH_SIZE = DISK_PATH_MAX + 256 };
 
 /* ---- checking ---- */
@@ -239,7 +239,8 @@ enum tally_err server_files_write(const struct server_files *files, struct tally
 
 /* ---- the next steps ---- */
 
-static void print_ways_in(const struct server_files *files, struct output *output)
+static void print_ways_in(const struct server_files *files, unsigned port,
+                          struct output *output)
 {
     out_line(output, NULL, "A program needs a reader certificate or a token:");
     out_line(output, NULL,
@@ -248,7 +249,8 @@ static void print_ways_in(const struct server_files *files, struct output *outpu
     out_line(
         output, NULL,
         "A browser needs an access link, which requires an https URL, or its own console:");
-    out_line(output, NULL, "    tally console --listen=127.0.0.1:0");
+    out_line(output, NULL, "    tally console --listen=127.0.0.1:%u",
+             port == CONSOLE_PORT ? CONSOLE_PORT + 1U : CONSOLE_PORT);
 }
 
 void server_files_print_steps(const struct server_files *files, struct output *output)
@@ -264,7 +266,7 @@ void server_files_print_steps(const struct server_files *files, struct output *o
     if (http_host_is_loopback(url.host)) {
         out_line(output, NULL, "Start the server:");
         out_line(output, NULL, "    tally serve --config=%s/server.yaml", files->folder);
-        if (!url.tls && !files->is_open) print_ways_in(files, output);
+        if (!url.tls && !files->is_open) print_ways_in(files, url.port, output);
         return;
     }
     const bool six = strchr(url.host, ':') != NULL;
