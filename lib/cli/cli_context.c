@@ -20,18 +20,20 @@ bool cli_takes_context(const struct cli_command *command)
     return false;
 }
 
-/* In place of an address, --from-log can name a folder, which may be a copy of any ledger. */
+/* In place of an address, --from-log can name a folder, which may be a copy of any ledger. A
+ * server's file has an address and a trust file. */
 static bool names_ledger(const struct cli *cli)
 {
     for (size_t i = 0; i < cli->command->options_count; i++) {
         const char *value = cli->options[i].value,
                    *variable = cli->command->options[i].variable;
 
-        if (value != nullptr && text_same(variable, "TALLY_CLUSTER") &&
-            strstr(value, "://") != nullptr)
+        if (value != nullptr &&
+            (text_same(variable, "TALLY_TRUST") ||
+             (text_same(variable, "TALLY_CLUSTER") && strstr(value, "://") != nullptr)))
             return true;
     }
-    return cli_any(cli, "trust");
+    return cli_any(cli, "server-config");
 }
 
 enum tally_err cli_context_select(struct cli *cli)

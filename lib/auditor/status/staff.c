@@ -59,7 +59,8 @@ static void take_suspension(struct staff *staff, const struct history_event *ite
     principal->was_suspended = true;
     principal->suspended = item->event.type == EVENT_PRINCIPAL_SUSPENDED;
     if (principal->suspended)
-        principal->spared_from_ms = max_u64(principal->spared_from_ms,
+        principal->spared_from_ms = max_u64(
+            principal->spared_from_ms,
             suspension_spares_from(&item->event, item->time_ms, region_arena(staff->region)));
 }
 

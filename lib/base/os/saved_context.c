@@ -81,7 +81,8 @@ static enum tally_err check_owner(const char *path, struct tally_diag *diag)
                 path);
 }
 
-static enum tally_err check_anchor(const struct saved_context *context, size_t i, struct tally_diag *diag)
+static enum tally_err check_anchor(const struct saved_context *context, size_t i,
+                                   struct tally_diag *diag)
 {
     const char *path = setting_in(nullptr, names[i]) == nullptr ? context->values[i] : nullptr;
     struct stat status;

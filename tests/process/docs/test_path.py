@@ -28,7 +28,7 @@ from support import SOURCE, check, good, until
 INDEX = Path(SOURCE, "docs/README.md").resolve()
 SETUP = INDEX.parent / "operations/setup.md"
 SKIPPED, QUARANTINED, NO_ACCESS, USAGE = 77, 22, 32, 64
-SETUP_COMMANDS_MAX, FIRST_MODEL_COMMANDS_MAX, SECRETS_MAX = 41, 7, 12
+SETUP_COMMANDS_MAX, FIRST_MODEL_COMMANDS_MAX, SECRETS_MAX = 42, 7, 12
 FIRST_MODEL, SNAPSHOT = "Approve your first model", "Back up the ledger"
 NODES = {"n1": "10.0.0.1", "n2": "10.0.1.1", "n3": "10.0.2.1"}
 PEOPLE = {"alice": "10.0.4.1", "bob": "10.0.5.1", "carol": "10.0.6.1"}
@@ -132,9 +132,9 @@ def is_plain_secret(path: Path) -> bool:
 
 def check_installation(network: Network, alice: Shell, bob: Shell) -> None:
     disk = network.disk
-    bob.type("TALLY_CERT= tally log", NO_ACCESS)
+    bob.type("TALLY_TRUST=~/.config/tally/acme/ledger.trust tally log", NO_ACCESS)
     alice.type(f"tally snapshot status acme-snapshot; grep -rqF '{CARD}' acme-snapshot")
-    alice.type("test -f receipts/model-assistant-version-1.version.registered.tlog-proof")
+    alice.type("test -f ~/.config/tally/acme/receipts/model-assistant-version-1.version.registered.tlog-proof")
     check(".tlog-proof" not in alice.type("ls"), "a receipt is in the working directory")
     check((disk(SERVER) / "tmp/tally-backup.timer.log").exists(), "the backup timer was not started")
     saved = network.shell(SERVER, "tally snapshot save --server-config=/etc/tally-server/server.yaml hourly")
@@ -237,7 +237,7 @@ def on_machines(network: Network, setup: list[Step], guides: list[Step]) -> None
         shells[step.prompt].follow(step)
     check_secrets(network)
     for name in PEOPLE:  # each signature with an encrypted key takes a second
-        shells[name].type(f"tally key passphrase {name} --remove")
+        shells[name].type(f"tally key passphrase {name} --remove; tally key passphrase ~/.config/tally/acme/key --remove")
         check(is_plain_secret(network.disk(COMPUTERS[name]) / "home" / name), "the count would miss a plain key")
     check_installation(network, shells["alice"], shells["bob"])
     check_second_run(network, shells["alice"], bootstrap)

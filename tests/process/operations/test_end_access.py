@@ -25,7 +25,7 @@ NET = f"127.{20 + secrets.randbelow(200)}.{2 + secrets.randbelow(250)}"
 SITE = f"https://{NET}.9:7700/"
 CURL = "curl -sSf --retry 4 --noproxy '*' --cacert https.crt -o /dev/null"
 TOKEN = "tally gateway token --tokens=server/tokens --access=full --scope=all"
-PEOPLE = "alice:admin+author,bob:admin,carol:admin+author+approver,dan:admin+author,erin:admin,fay:author,gus:author"
+PEOPLE = "alice:admin+author,bob:admin,carol:admin+author+approver,dan:admin+author,erin:admin,fay:author,gus:author,hal:author"
 
 
 def attempt(line: str) -> Result:
@@ -132,33 +132,64 @@ def a_leaver() -> None:
     check(kinds(offboard("ci")["done"]) == ["suspension", "delegation"], "a service keeps its delegation")
 
 
-def a_lost_laptop() -> None:
-    probes = credentials("dan")
-    since = sh("tally model create --key=dan --model=forged --owner=dan --risk-tier=low --json").json()["index"]
+def on_new_laptop(person: str, line: str, status: int = 0) -> Result:
+    link = sh("tally invite").out.strip()
+    home = f"XDG_CONFIG_HOME=$PWD/{person}.home XDG_DATA_HOME=$PWD/{person}.home"
+    return sh(f"unset ${{!TALLY_@}}; export {home} TALLY_PASSPHRASE_FILE=passphrase; {line.replace('LINK', link)}", status)
+
+
+def follow(heading: str, person: str, **words: str) -> list[str]:
+    """Run a section, and return what each command printed. `words` replace the page's placeholders."""
+    said = []
+    for line in page(heading, person):
+        filled = re.sub("|".join(words) or "$^", lambda found: words[found[0]], line)
+        said.append(on_new_laptop(person, filled).out if line.startswith("tally join") else sh(filled).out)
+        if line.startswith("tally join"):
+            words["LINE"] = said[-1].splitlines()[-1]
+    return said
+
+
+def forge(person: str) -> dict[str, str]:
+    index = sh(f"tally model create --key={person} --model=by-{person} --owner={person} --risk-tier=low --json").json()["index"]
+    key_id = sh(f"tally whoami --key={person} --json").json()["key_id"]
+    check(key_id in sh("tally report access").out, "the report lacks the key's id")
+    return {"SINCE": str(index), "OLD": key_id}
+
+
+def a_lost_laptop_with_a_copy() -> None:
+    probes, words = credentials("hal"), forge("hal")
+    sh("cp hal copy")
+    [joined] = follow("Replace a lost laptop", "hal")
+    create = "tally model create --owner=hal --risk-tier=low --model="
+    on_new_laptop("hal", create + "rotated")
+    said = follow("If the key may have been used", "hal", LINE=joined.splitlines()[-1], **words)
+    check("by-hal" in said[-1], said[-1])
+    on_new_laptop("hal", create + "confirmed")
+    follow("If the laptop had other credentials", "hal")
+    have_ended(probes)
+    on_new_laptop("hal", create + "reinstated")
+
+
+def a_lost_laptop_without_one() -> None:
+    probes, words = credentials("dan"), forge("dan")
     suspension = sh("tally principal suspend --principal=gus --cause=misuse --json").json()["event_hash"]
     sh("tally principal reinstate --principal=gus --key=dan --with=bob")
-    check("use -12h" in sh(page("Stop the laptop", "dan")[1].replace("SINCE", "12h"), NOT_FOUND).err, "no remedy")
-    said = [sh(line.replace("SINCE", str(since))).out for line in page("Stop the laptop", "dan")]
-    check("read no more records" in said[0] and "refused while its holder" in said[3], said)
-    check("Add --with" in said[2], said[2])
-    have_ended(probes)
+    revoke = "tally key revoke dan --public-key=dan.pub --with=bob --compromised-since="
+    check("use -12h" in sh(revoke + "12h", NOT_FOUND).err, "no remedy")
+    sh("tally keygen dan --out=spare")
+    enrol = "tally key enrol dan --as-root --key=root-a --public-key=spare.pub"
+    alone = sh(enrol, SIGNERS).err
+    check("--with" in alone and "principal/root-a" not in alone and not list(Path().rglob("*.pending")), alone)
+    said = follow("Without a copy of the key", "dan", **words)
+    check("read no more records" in said[0] and "Add --with" in said[1], said)
     sh("tally reader renew gus", DENIED)  # the reinstatement was forged
     sh(f"tally principal reinstate --principal=gus --with=bob --suspension={suspension}")
-    for line in page("End its links and sessions", "dan"):
-        sh(line)
-    sh("tally key passphrase alice --remove")
-    keygen, enrol, *rest = page("Restore her access", "dan")
-    sh(keygen)
-    alone = sh(enrol.replace("--with=root-b", ""), SIGNERS).err
-    check("--with" in alone and "principal/root-a" not in alone and not list(Path().rglob("*.pending")), alone)
-    apart = enrol.replace("root-b", "root-b.pub")
-    sh(apart, SIGNERS)
-    sh(f"tally sign --key=root-b {next(Path().rglob('*.pending'))} && {apart}")
-    reinstated, _, link, *_ = (sh(line).out for line in rest)
-    check("valid again" in reinstated, reinstated)
-    until(lambda: attempt(opening(link)).status == 0, "the new link works")
-    sh("cmp dan.pub server/dan.pub && . ./dan.env && tally model create --model=new --owner=dan --risk-tier=low")
+    on_new_laptop("dan", "tally model create --model=new --owner=dan --risk-tier=low")
     have_ended(probes)
+    link = sh(f"tally console link --for=dan --until=30d --scope=all {SITE}").out
+    until(lambda: attempt(opening(link)).status == 0, "a new link works")
+    sh(f"{enrol} --with=root-b.pub", SIGNERS)
+    sh(f"tally sign --key=root-b {next(Path().rglob('*.pending'))} && {enrol} --with=root-b.pub")
 
 
 def the_second_admin_is_elsewhere() -> None:
@@ -253,7 +284,8 @@ def main() -> None:
         with running(f"tally serve --config=server/server.yaml --monitoring={NET}.9:7790"):
             until(lambda: attempt(f"{CURL} {SITE}v1/health").status == 0, "the server is ready", 20)
             a_leaver()
-            a_lost_laptop()
+            a_lost_laptop_with_a_copy()
+            a_lost_laptop_without_one()
         os.environ["TALLY_DOCUMENTS"] = str(Path("documents").absolute())
         the_second_admin_is_elsewhere()
         the_files_are_elsewhere()

@@ -3,8 +3,8 @@
 In a `console` block, "$ " or "NAME$ " begins a command, two spaces continue it, and "[16]" is its exit status. Other
 lines are its output. A `python` block begins with "# NAME.py", and is saved as that file. A `yaml` block that begins
 with "# Append to FILE" is appended to that file, at the prompt of the preceding command. The HASH of
-"tally sign HASH" is the one that the shell's last command printed. The words LINK and LINE are messages between people:
-the last link of `tally invite` and the last line of `tally join`, in any shell.
+"tally sign HASH" is the one that the shell's last command printed, or else that of another shell. The words LINK and LINE
+are messages between people too: the last link of `tally invite`, and the last line of `tally join`.
 """
 
 import contextlib
@@ -26,6 +26,7 @@ BEGIN = "set -Eo pipefail; trap 'status=$?' ERR\n"
 STEP = "status=0\n{ %s\n} </dev/null\nprintf '\\n%s: %%d\\n' $status\n"
 APPEND = "# Append to "
 MESSAGES = {"LINK": ("tally invite", r"\S+/join/[0-9a-f]{64}"), "LINE": ("tally join", r"\S+\+[0-9a-f]{8}\+\S+")}
+MESSAGES["tally sign HASH"] = ("tally principal onboard", r"tally sign [0-9a-f]{64}")
 sent: dict[str, str] = {}
 
 

@@ -37,7 +37,7 @@ struct call {
      * drops notes. */
     struct output output;
     struct http_response response; /* its status is 0 until one is set; or http_park() */
-    struct credential key;      /* set by key_callers_admit() */
+    struct credential key;         /* set by key_callers_admit() */
     struct tally_hash ledger_id;   /* set by writer_require() */
     struct tally_client *client;   /* NULL until call_client(), unless the route `asks_nodes` */
     bool has_erasures;             /* private; see erased.h */

@@ -35,8 +35,8 @@ struct caller {
     /* These describe a credential that gives less access now, or none. */
     const char *refusal; /* the cause and the remedy, which outlive the request; or NULL */
     bool undecided;      /* it may be valid, but the server cannot tell: status 503 */
-    unsigned upstream;   /* if the nodes are the cause, 502 (they refuse) or 504 replaces that */
-    bool may_stop;       /* the caller may still submit a signed stop */
+    unsigned upstream; /* if the nodes are the cause, 502 (they refuse) or 504 replaces that */
+    bool may_stop;     /* the caller may still submit a signed stop */
     char detail[CALLER_DETAIL_SIZE]; /* more about the refusal, for the log alone; or empty */
 };
 

@@ -129,8 +129,10 @@ enum tally_err key_callers_admit(struct call *call)
     const struct route *route = call->route;
 
     if (read_credential(call, &call->key) != TALLY_OK) return TALLY_E_ACCESS;
-    if (call->key.use == CREDENTIAL_FOR_READING && route != NULL && route->takes_keys && route->writes)
-        return call_refuse(call, 401, "this credential only reads; sign one for documents, or use a token");
+    if (call->key.use == CREDENTIAL_FOR_READING && route != NULL && route->takes_keys &&
+        route->writes)
+        return call_refuse(
+            call, 401, "this credential only reads; sign one for documents, or use a token");
     call->caller =
         (struct caller){.access = ACCESS_FULL,
                         .by_roles = call->api->key_access && !call->api->keys_read_all,
@@ -177,7 +179,8 @@ enum tally_err key_callers_confirm(struct call *call, bool *ret_suspended)
     static const char other[] = "use a valid key of this ledger, or a token";
     const struct tally_hash id = id_of(&call->key);
     enum tally_err err = call_client(call);
-    struct key_trial trial = {.client = call->client, .ledger_id = call->key.ledger_id, .diag = &call->diag};
+    struct key_trial trial = {
+        .client = call->client, .ledger_id = call->key.ledger_id, .diag = &call->diag};
 
     if (err == TALLY_OK) err = try_with_one_barrier(&trial, &id);
     if (err == TALLY_E_STALE) {
@@ -185,7 +188,8 @@ enum tally_err key_callers_confirm(struct call *call, bool *ret_suspended)
         if (err == TALLY_OK) err = key_trial_note(&trial);
     }
     if (err == TALLY_OK) {
-        (void)snprintf(call->caller.name, sizeof call->caller.name, "%.*s", CALLER_NAME_SIZE - 1, trial.key->principal);
+        (void)snprintf(call->caller.name, sizeof call->caller.name, "%.*s",
+                       CALLER_NAME_SIZE - 1, trial.key->principal);
         http_note_caller(call->request, call->caller.name);
     }
     const char *fault = key_trial_fault(&trial);
@@ -195,7 +199,8 @@ enum tally_err key_callers_confirm(struct call *call, bool *ret_suspended)
     if (err == TALLY_E_WRONG_LEDGER)
         return call_refuse(call, 401, "the credential is for another ledger; %s", other);
     if (err == TALLY_E_UNKNOWN_KEY)
-        return refuse_key(call, "the key is not enrolled", "ask an administrator to run 'tally principal onboard' for it");
+        return refuse_key(call, "the key is not enrolled",
+                          "ask an administrator to run 'tally principal onboard' for it");
     if (fault != NULL) return refuse_key(call, fault, other);
     if (err == TALLY_OK) set_known(&call->api->known_keys, &call->key, !*ret_suspended);
     return err;

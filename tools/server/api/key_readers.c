@@ -18,8 +18,8 @@ enum { PATIENCE_MS = 2000 }; /* before the last result stands in for the nodes *
 
 /* What the nodes last said about a key. */
 struct key_reader {
-    uint64_t records;       /* the size of the log at that time; 0: nothing is known */
-    uint64_t full_until_ms; /* when the last role that gives full access expires */
+    uint64_t records;        /* the size of the log at that time; 0: nothing is known */
+    uint64_t full_until_ms;  /* when the last role that gives full access expires */
     uint64_t spared_from_ms; /* older credentials have ended (formats/event/suspension.h) */
     bool suspended, is_person;
     char principal[CALLER_NAME_SIZE];
@@ -97,7 +97,11 @@ static enum tally_err look_up(struct call *call, const char *id, struct key_read
     TRY(key_callers_confirm(call, &suspended));
     TRY(staff_read_one(cluster_of(call->client), call->caller.name, call->region, &principal,
                        &call->diag));
-    *reader = (struct key_reader){.records = records, .full_until_ms = full_until_ms(&principal), .spared_from_ms = principal.spared_from_ms, .suspended = suspended, .is_person = principal.kind == POLICY_ACTOR_HUMAN};
+    *reader = (struct key_reader){.records = records,
+                                  .full_until_ms = full_until_ms(&principal),
+                                  .spared_from_ms = principal.spared_from_ms,
+                                  .suspended = suspended,
+                                  .is_person = principal.kind == POLICY_ACTOR_HUMAN};
     memcpy(reader->principal, call->caller.name, sizeof reader->principal);
     remember(&call->api->key_readers, id, reader);
     return TALLY_OK;
@@ -107,7 +111,8 @@ static enum tally_err look_up(struct call *call, const char *id, struct key_read
  * that of a service is meant to. */
 static enum tally_err judge(struct call *call, const struct key_reader *reader)
 {
-    static const char suspended[] = "the key's principal is suspended; ask an administrator of the ledger";
+    static const char suspended[] =
+        "the key's principal is suspended; ask an administrator of the ledger";
     const bool takes_keys = call->route != nullptr && call->route->takes_keys;
 
     if (reader->suspended && (takes_keys || !reader->is_person))
@@ -115,7 +120,9 @@ static enum tally_err judge(struct call *call, const struct key_reader *reader)
     if (reader->suspended)
         caller_restrict(&call->caller, suspended, false);
     else if (call->key.from_s * 1000 < reader->spared_from_ms)
-        return call_refuse(call, 401, "the credential is older than its holder's suspension for a compromise; repeat the command");
+        return call_refuse(call, 401,
+                           "the credential is older than its holder's suspension for a "
+                           "compromise; repeat the command");
     else if (!takes_keys && clock_wall_ms() >= reader->full_until_ms)
         call->caller.access = ACCESS_GATE;
     return TALLY_OK;
@@ -126,7 +133,8 @@ enum tally_err key_readers_confirm(struct call *call)
     struct tally_hash key_id;
 
     pubkey_id(pubkey_bytes(&call->key.key), &key_id);
-    const char *id = region_printf(call->region, "%s %s", OUT_HEX(key_id.bytes), OUT_HEX(call->key.ledger_id.bytes));
+    const char *id = region_printf(call->region, "%s %s", OUT_HEX(key_id.bytes),
+                                   OUT_HEX(call->key.ledger_id.bytes));
     struct key_reader reader = recall(&call->api->key_readers, id);
     const enum tally_err err = look_up(call, id, &reader);
 

@@ -479,7 +479,8 @@ static enum tally_err admit_stops(struct call *call, const struct batch *batch)
     if (call_client(call) == TALLY_OK)
         (void)!cluster_foresee(cluster_of(call->client), batch->events[0].bytes, false,
                                &trial.dry_run, NULL);
-    const bool futile = key_trial_fault(&trial) != NULL || key_trial_failed(&trial, RULE_SUSPENDED);
+    const bool futile =
+        key_trial_fault(&trial) != NULL || key_trial_failed(&trial, RULE_SUSPENDED);
 
     key_trial_end(&trial);
     out_put(call->parameters, "skip_effects", json_true()); /* they name what is serving */

@@ -309,9 +309,10 @@ static enum tally_err print_result(struct joining *joining)
              "replace a lost key alone.",
              joining->key_file);
     cli_line(cli, nullptr, "%s this line to an administrator:",
-             cli_flag(cli, "restore")                             ? "If the old key is declared compromised, send"
-             : joining->former == nullptr && !cli_flag(cli, "key") ? "Send"
-                                                                  : "Unless your key is enrolled already, send");
+             cli_flag(cli, "restore") ? "If the old key is declared compromised, send"
+             : joining->former == nullptr && !cli_flag(cli, "key")
+                 ? "Send"
+                 : "Unless your key is enrolled already, send");
     cli_line(cli, nullptr, "%s", line);
     return TALLY_OK;
 }

@@ -16,11 +16,15 @@ enum { AUTHORITY_SIZE_MAX = 1024 * 1024 };
 /* Returns the file's first certificate if it is self-signed. The file may also have its key. */
 static struct bytes read_self_signed(struct cli *cli, const char *path)
 {
-    BIO *file = path == nullptr ? nullptr : BIO_new_file(path, "r"), *text = BIO_new(BIO_s_mem());
-    X509 *first = file == nullptr ? nullptr : PEM_read_bio_X509(file, nullptr, pem_no_passphrase, nullptr);
+    BIO *file = path == nullptr ? nullptr : BIO_new_file(path, "r"),
+        *text = BIO_new(BIO_s_mem());
+    X509 *first = file == nullptr
+                      ? nullptr
+                      : PEM_read_bio_X509(file, nullptr, pem_no_passphrase, nullptr);
     struct bytes pem = {};
 
-    if (first != nullptr && X509_self_signed(first, 1) == 1 && PEM_write_bio_X509(text, first) == 1) {
+    if (first != nullptr && X509_self_signed(first, 1) == 1 &&
+        PEM_write_bio_X509(text, first) == 1) {
         char *data = nullptr;
         const long size = BIO_get_mem_data(text, &data);
 
@@ -44,8 +48,10 @@ static enum tally_err fill(struct cli *cli, const struct founder *founder, const
 
     if (content.authority.size == 0 && authority != nullptr)
         TRY(disk_read(authority, AUTHORITY_SIZE_MAX, cli->arena, &content.authority, diag));
-    if (founder->key != nullptr) TRY(context_copy(cli, founder->key, folder, CONTEXT_KEY, diag));
-    if (founder->cert != nullptr) TRY(context_copy(cli, founder->cert, folder, CERT_FILE, diag));
+    if (founder->key != nullptr)
+        TRY(context_copy(cli, founder->key, folder, CONTEXT_KEY, diag));
+    if (founder->cert != nullptr)
+        TRY(context_copy(cli, founder->cert, folder, CERT_FILE, diag));
     return context_write(cli, folder, &content, diag);
 }
 

@@ -232,7 +232,8 @@ static const struct cli_option options[] = {
                 "the line that 'tally join' printed, or the file from 'tally keygen' or the "
                 "page of 'tally key invite'",
                 .required = true),
-    OPTION_TEXT("roles", "ROLE[,...]", "the roles, such as approver,deployer; a service without any can only check",
+    OPTION_TEXT("roles", "ROLE[,...]",
+                "the roles, such as approver,deployer; a service without any can only check",
                 .unless = (const char *const[]){"kind", nullptr}),
     OPTION_TEXT("kind", "WORD", "human or service (default: human)"),
     OPTION_TEXT("scope", "SCOPE[,...]",

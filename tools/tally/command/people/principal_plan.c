@@ -53,7 +53,8 @@ static enum tally_err read_grants(struct principal_plan *plan)
     }
     const size_t count = json_array_size(plan->roles) * json_array_size(plan->role_scopes);
 
-    if ((count > 0 || (plan->is_service && !cli_flag(cli, "events"))) && count <= count_max) return TALLY_OK;
+    if ((count > 0 || (plan->is_service && !cli_flag(cli, "events"))) && count <= count_max)
+        return TALLY_OK;
     return cli_invalid(
         cli, "the options give %zu grants, one for each role and scope; give 1 to %zu", count,
         count_max);

@@ -91,8 +91,9 @@ static enum tally_err print_json(struct setup *setup)
     for (uint32_t i = 0; i < setup->genesis.config.members_count; i++)
         out_push(members, json_string(setup->genesis.config.members[i].name));
     return cli_json(
-        setup->cli, "{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o, s:o, s:s*, s:b, s:s*, s:s*, s:s*}",
-        "name", setup->genesis.event.genesis.name, "ledger_id",
+        setup->cli,
+        "{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o, s:o, s:s*, s:b, s:s*, s:s*, s:s*}", "name",
+        setup->genesis.event.genesis.name, "ledger_id",
         out_json_hash(setup->trust.ledger_id.bytes), "genesis", SETUP_GENESIS, "trust",
         SETUP_TRUST, "members", members, "keys", keys, "cluster", setup->cluster, "receipts",
         publication_json(&setup->margin), "sites", publication_sites_json(&setup->margin),
@@ -100,7 +101,7 @@ static enum tally_err print_json(struct setup *setup)
         setup->trust.trust->needs_proofs, "server_config",
         setup->server.url != NULL ? SERVER_FOLDER "/server.yaml" : NULL, "leader_site",
         text_or_null(setup->genesis.leader_site), "context",
- setup->context == NULL ? NULL : context_word(setup->context));
+        setup->context == NULL ? NULL : context_word(setup->context));
 }
 
 /* Was the node set up with `tallyd setup --restrict-reading`? */
@@ -164,7 +165,8 @@ static void print_variables(const struct setup *setup)
         cli_line(cli, NULL, "    . ./%s.env", setup->people.names[0]);
         return;
     }
-    cli_line(cli, NULL, "    export TALLY_CLUSTER=%s TALLY_TRUST=$PWD/" SETUP_TRUST, setup->cluster);
+    cli_line(cli, NULL, "    export TALLY_CLUSTER=%s TALLY_TRUST=$PWD/" SETUP_TRUST,
+             setup->cluster);
     cli_line(cli, NULL, "    export TALLY_RECEIPTS=$PWD/receipts");
     if (is_restricted(setup))
         cli_line(cli, NULL, "    export TALLY_CERT=$PWD/%s.pem", setup->people.names[0]);
@@ -201,12 +203,14 @@ static enum tally_err print_result(struct setup *setup)
         cli_line(cli, "authority", READER_FOLDER " (store it securely, not on a node)");
     }
     if (setup->server.url != NULL) {
-        cli_line(cli, "settings", "NAME.env (for the nodes' own addresses, beside the person's other files)");
+        cli_line(cli, "settings",
+                 "NAME.env (for the nodes' own addresses, beside the person's other files)");
         cli_line(cli, "server", SERVER_FOLDER " (the configuration and secrets of %s)",
                  setup->server.url);
     }
     if (setup->context != NULL)
-        cli_line(cli, "context", "%s (the first person's settings, saved in %s)", context_word(setup->context), setup->context);
+        cli_line(cli, "context", "%s (the first person's settings, saved in %s)",
+                 context_word(setup->context), setup->context);
     if (advice != NULL) cli_line(cli, "", "%s", advice);
     if (leader_site != NULL) cli_line(cli, "leader", "preferably at %s", leader_site);
     publication_print(cli->output, &setup->margin);
@@ -217,7 +221,8 @@ static enum tally_err print_result(struct setup *setup)
     if (setup->context == NULL || advice != NULL) print_variables(setup);
     cli_line(cli, NULL, "    tally cluster status");
     if (setup->server.url != NULL)
-        (void)fputs("Colleagues and services join with the link that 'tally invite' prints.\n", cli->output->out);
+        (void)fputs("Colleagues and services join with the link that 'tally invite' prints.\n",
+                    cli->output->out);
     return TALLY_OK;
 }
 
@@ -466,7 +471,8 @@ static void put_quoted(struct text *yaml, const char *before, struct bytes text)
 static void note_founder(struct setup *setup, const char *public_path, const char *name)
 {
     struct region *region = setup->cli->region;
-    const char *key = region_printf(region, "%.*s", (int)(strlen(public_path) - strlen(".pub")), public_path);
+    const char *key =
+        region_printf(region, "%.*s", (int)(strlen(public_path) - strlen(".pub")), public_path);
 
     setup->founder = (struct founder){
         .ledger = cli_text(setup->cli, "name"),
@@ -793,7 +799,8 @@ const struct cli_command command_setup = {
         "Writes these files to the current directory: ledger.genesis for the nodes, "
         "ledger.trust for verifiers, a key for each person, and the root key 'root', which "
         "signs the genesis. It saves the first person's settings as a new context, unless "
-        "$TALLY_CONTEXT is 'none'. Then prints the commands that start the nodes. With --server, the "
+        "$TALLY_CONTEXT is 'none'. Then prints the commands that start the nodes. With "
+        "--server, the "
         "administrators may sign access links for the console. The script tally-bootstrap runs "
         "all these steps over SSH.\n\n"
         "The nodes admit only clients that have a reader certificate, unless you give "
