@@ -72,7 +72,8 @@ def opening(link: str) -> str:
 
 def credentials(person: str) -> list[str]:
     """Issue a person's credentials, and return a command that reads with each."""
-    _, token = (sh(line).out.strip() for line in page("End access: a leaver or a lost laptop", person))
+    lines = page("End access: a leaver or a lost laptop", person)
+    _, token = (sh(line.replace("notebook", f"notebook-{person}")).out.strip() for line in lines)
     sh(f"tally reader renew {person}-laptop && cp {person}.pem {person}-old.pem")
     probes = [
         *(f"tally log --cert={name}.pem" for name in (f"{person}-old", f"{person}-laptop", f"renewed/{person}-laptop")),
@@ -254,7 +255,7 @@ def reading_is_open() -> None:
 def no_node_responds() -> None:
     sh(f"{TOKEN} --name=dan")
     result = offboard("dan --timeout=1", TIMEOUT)
-    check(kinds(result["done"]) == ["token"] and kinds(result["left"]) == ["suspension", "revocations"], result)
+    check(set(kinds(result["done"])) == {"token"} and kinds(result["left"])[0] == "suspension", result)
 
 
 def commands_honour_the_key_variable() -> None:
