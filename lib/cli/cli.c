@@ -1,8 +1,9 @@
 /* The command-line parser, and the only file of tally that uses popt.
  *
- * A run finds the command by its one or two words, parses the options against its table,
- * fills absent ones from their environment variables and the saved context, and calls the command. By then every
- * required option is present, every number is in its range, and "~" in a path is expanded.
+ * A run finds the command by its one or two words, parses the options against its table, fills
+ * absent ones from their environment variables and the saved context, and calls the command. By
+ * then every required option is present, every number is in its range, and "~" in a path is
+ * expanded.
  *
  * A secret key is sometimes pasted where a path belongs. The parser refuses its text in any
  * word or variable, and shortens values that may be a seed in every message, so that no key

@@ -1,9 +1,9 @@
 /* client/server_link - Sends a client's requests through a Tally server, with POST /v1/rpc.
  *
  * The server is not trusted more than a node: callers verify its proofs and receipts. TLS uses
- * the system's authorities or server_authority(), and never the nodes' keys. The connection stays
- * open between requests, but each POST may reach another replica and another node. The HTTP
- * client may send a POST twice. One thread at a time. */
+ * the system's authorities or server_authority(), and never the nodes' keys. The connection
+ * stays open between requests, but each POST may reach another replica and another node. The
+ * HTTP client may send a POST twice. One thread at a time. */
 #ifndef CLIENT_SERVER_LINK_H
 #define CLIENT_SERVER_LINK_H
 

@@ -27,9 +27,9 @@ TALLY_NODISCARD enum tally_err saved_context_current(char ret_name[SAVED_CONTEXT
                                                      struct tally_diag *diag);
 
 /* Reads the context that `choice` selects: a name, an absolute folder or SAVED_CONTEXT_NONE. If
- * it is NULL, $TALLY_CONTEXT selects. Without that, it is the current context, unless a variable
- * or, with `names_ledger`, the caller gives an address or a trust file. The result is NULL if no
- * context applies. Errors: TALLY_E_INVALID, TALLY_E_NO_MEMORY. */
+ * it is NULL, $TALLY_CONTEXT selects. Without that, it is the current context, unless a
+ * variable or, with `names_ledger`, the caller gives an address or a trust file. The result is
+ * NULL if no context applies. Errors: TALLY_E_INVALID, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err saved_context_read(const char *choice, bool names_ledger,
                                                   const struct saved_context **ret_context,
                                                   struct tally_diag *diag);

@@ -19,8 +19,8 @@ struct store_access {
 TALLY_NODISCARD enum tally_err store_access_token(const struct store_access *access,
                                                   char ret_token[HTTP_TOKEN_MAX + 1],
                                                   struct tally_diag *diag);
-/* Writes a credential that only reads, if that saves a passphrase (wire/http/key_login.h), or "".
- * Errors: those of key_login_renew(). */
+/* Writes a credential that only reads, if that saves a passphrase (wire/http/key_login.h), or
+ * "". Errors: those of key_login_renew(). */
 TALLY_NODISCARD enum tally_err store_access_login(const struct store_access *access,
                                                   char ret_text[CREDENTIAL_TEXT_SIZE],
                                                   struct tally_diag *diag);

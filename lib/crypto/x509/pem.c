@@ -381,6 +381,26 @@ static enum tally_err key_of(const X509 *certificate, struct pem_key **ret_key,
     return make_key(key, ret_key, diag);
 }
 
+struct bytes pem_file_self_signed(const char *path, struct arena *arena)
+{
+    BIO *file = path == NULL ? NULL : BIO_new_file(path, "r"), *text = BIO_new(BIO_s_mem());
+    X509 *first = file == NULL ? NULL : PEM_read_bio_X509(file, NULL, pem_no_passphrase, NULL);
+    struct bytes pem = {0};
+
+    if (first != NULL && text != NULL && X509_self_signed(first, 1) == 1 &&
+        PEM_write_bio_X509(text, first) == 1) {
+        char *data = NULL;
+        const long size = BIO_get_mem_data(text, &data);
+
+        pem = arena_copy(arena, bytes_of(data, (size_t)size));
+    }
+    X509_free(first);
+    BIO_free(text);
+    BIO_free(file);
+    ERR_clear_error();
+    return pem;
+}
+
 enum tally_err pem_certificate_key(struct bytes certificate, uint64_t now_s,
                                    struct pem_key **ret_key, bool *ret_valid,
                                    struct tally_diag *diag)

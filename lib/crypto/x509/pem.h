@@ -63,6 +63,9 @@ TALLY_NODISCARD enum tally_err pem_certificates(struct bytes pem, struct arena *
  * those of file_read(), and TALLY_E_MALFORMED (no certificate). */
 TALLY_NODISCARD enum tally_err pem_file_end(const char *path, uint64_t *ret_end_s,
                                             struct tally_diag *diag);
+/* Return the first certificate of a PEM file, as PEM in the arena, if it is self-signed. The
+ * result is empty otherwise, and if `path` is NULL or the file cannot be read. */
+struct bytes pem_file_self_signed(const char *path, struct arena *arena);
 /* Get the key of a DER certificate, and whether the certificate is valid at `now_s` (seconds
  * since 1970). This does not authenticate the key's owner. Errors: TALLY_E_MALFORMED,
  * TALLY_E_INVALID (a kind of key that is not supported), TALLY_E_NO_MEMORY. */

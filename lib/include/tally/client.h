@@ -53,11 +53,12 @@ struct tally_client_options {
      * Or the address of one Tally server: "https://host[:port][/path]", or "http://" for this
      * machine. The client then honours HTTPS_PROXY, and TALLY_LOG_CA names a private authority.
      * Its credential is the token in TALLY_TOKEN or TALLY_TOKEN_FILE, or else the reader
-     * certificate, or else the token of the job's platform, or else the enrolled key. Put "trust+" before an address that
-     * the user did not give, so that it gets only a token that is bound to it. Checks with
-     * tally/gate.h then require a trust file, and a yes always needs a proof. The calls in this
-     * header verify nothing, as with nodes. A server that refuses the caller, is not trusted or
-     * is too old gives TALLY_E_ACCESS, and tally_client_transfer() is refused.
+     * certificate, or else the token of the job's platform, or else the enrolled key. Put
+     * "trust+" before an address that the user did not give, so that it gets only a token that
+     * is bound to it. Checks with tally/gate.h then require a trust file, and a yes always
+     * needs a proof. The calls in this header verify nothing, as with nodes. A server that
+     * refuses the caller, is not trusted or is too old gives TALLY_E_ACCESS, and
+     * tally_client_transfer() is refused.
      *
      * Or NULL, for the address and the credentials of the user's context (tally/settings.h). A
      * client that gets URLs or `ca_file` never uses the current context. */

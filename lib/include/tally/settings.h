@@ -1,7 +1,8 @@
 /* tally/settings.h - Reads the settings with which the `tally` command reaches a ledger.
  *
- * `tally join` and `tally setup` save them as a context. tally_client_open() uses the context by
- * itself if it gets no URLs, so a program needs this header only for the trust file and the key.
+ * `tally join` and `tally setup` save them as a context. tally_client_open() uses the context
+ * by itself if it gets no URLs, so a program needs this header only for the trust file and the
+ * key.
  *
  * Thread-safe while no thread changes the environment. */
 #ifndef TALLY_SETTINGS_H

@@ -54,7 +54,7 @@ struct http_call {
     struct bytes body;
     const char *ca_file; /* PEM; NULL: the system's authorities */
     bool
-        trusts_anyone; /* no certificate is verified, so the caller must know the reply's hash */
+        trusts_anyone; /* verifies no certificate; the caller knows the reply's hash */
     const char *proxy;   /* a URL or "none"; NULL: the environment decides (see proxy.h) */
     uint32_t timeout_ms; /* for the whole call, but the system's resolver is not interrupted;
                             0: HTTP_CALL_MS */

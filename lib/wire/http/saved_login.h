@@ -1,9 +1,9 @@
 /* saved_login - The tokens that `tally login` has saved, one for each origin, and the
  * credentials that keys have signed for reading, one for each origin and `key_file`.
  *
- * `key_file` is NULL for a token. Each is a private file in $XDG_DATA_HOME/tally/logins, or ~/.local/share/tally/logins. Only
- * the server knows whether a token is still valid. No message contains a token. Thread-safe
- * while nothing changes the environment. */
+ * `key_file` is NULL for a token. Each is a private file in $XDG_DATA_HOME/tally/logins, or
+ * ~/.local/share/tally/logins. Only the server knows whether a token is still valid. No message
+ * contains a token. Thread-safe while nothing changes the environment. */
 #ifndef HTTP_SAVED_LOGIN_H
 #define HTTP_SAVED_LOGIN_H
 

@@ -112,10 +112,10 @@ def check_gate(shells: dict[str, Shell]) -> None:
     ask = "tally check --environment=production live-adapter"
     alice.type("tally reader issue gate --access=gate")
     alice.type("scp -r gate.pem team.env ledger.trust server-ca.crt live-adapter bob.acme.example:")
-    bob.type("tally join LINK --as=serving --service --context=/home/serving")
+    bob.type("tally join LINK --as=serving --service --context=$HOME/serving")
     waiting = alice.type("tally principal onboard serving --public-key=LINE --kind=service --with=bob", 25)
     bob.type(re.findall(SIGN, waiting)[0])
-    for settings in ("export TALLY_CONTEXT=/home/serving", ". ./team.env gate"):
+    for settings in ("export TALLY_CONTEXT=$HOME/serving", ". ./team.env gate"):
         bob.type(f"({settings} && {ask})")
         bob.type(f"({settings} && tally log)", NO_ACCESS)
 

@@ -84,7 +84,8 @@ def the_operator_must_choose(system: Installation) -> None:
 
 def follow_the_guide(system: Installation, alice: Shell, auditor: Shell) -> None:
     check(len(STEPS) <= COMMANDS_MAX, f"adding a witness takes {len(STEPS)} commands")
-    places = {"scp ": "cp ", "//witness.example": f"//{system.net}.101", "witness.example:": "auditor",
+    places = {"scp ": "cp ", "~/.config/tally/acme/": "",
+              "//witness.example": f"//{system.net}.101", "witness.example:": "auditor",
               "alice.acme.example:": "..", "root@tally.acme.example:/etc/tally-server/": "server"}  # fmt: skip
     auditor.type("unset TALLY_CERT TALLY_KEY TALLY_TRUST TALLY_CLUSTER")
     for mistake in "--passphrase-file=missing", "--url=ftp://127.0.0.1":  # neither blocks the next attempt

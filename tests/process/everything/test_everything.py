@@ -39,7 +39,7 @@ OTHER_COMMANDS = """
     cluster move, cluster transfer, snapshot restore, cluster recover, cluster acknowledge, bench, gateway token,
     witness init, witness accept, sign, outbox, sandbox start, sandbox stop, import, principal offboard,
     principal onboard, account bind, account erase, account block,
-    signer, signer add, login, enforcement"""
+    signer, signer add, login, enforcement, context, invite, join"""
 # Event types that no command of `tally help --signatures` records, and that are not stops.
 OTHER_EVENTS = {"ledger.genesis", "ledger.member_changed", "ledger.upgraded", "ledger.recovered"}
 HIDDEN_STATES = {"retracted"}  # lists omit these by default; test_retract.py covers them

@@ -1,10 +1,10 @@
-/* key_callers - Authenticates callers by a credential that an enrolled
- * key has signed (wire/http/key_credential.h).
+/* key_callers - Authenticates callers by a credential that an enrolled key has signed
+ * (wire/http/key_credential.h).
  *
  * Anybody can sign with a key of their own, so a credential is checked in two steps. The first
- * does not block, and sees only the request's head. The second, which key_readers.h takes, asks the
- * ledger about the key. A key that has passed it is remembered, and only such a key may send a
- * large body. Thread-safe. */
+ * does not block, and sees only the request's head. The second, which key_readers.h takes, asks
+ * the ledger about the key. A key that has passed it is remembered, and only such a key may
+ * send a large body. Thread-safe. */
 #ifndef API_KEY_CALLERS_H
 #define API_KEY_CALLERS_H
 
@@ -17,8 +17,8 @@ bool key_callers_reads(const struct api *api, const struct http_request *head);
 /* Returns whether the credential is valid, and its key has passed the second step before. */
 bool key_callers_known(struct api *api, const struct http_request *head);
 
-/* The first step, which sets the caller, with full access for now. Errors: TALLY_E_ACCESS (status 401), TALLY_E_BUSY (the body is large, and the
- * key is not known yet). */
+/* The first step, which sets the caller, with full access for now. Errors: TALLY_E_ACCESS
+ * (status 401), TALLY_E_BUSY (the body is large, and the key is not known yet). */
 TALLY_NODISCARD enum tally_err key_callers_admit(struct call *call);
 /* The second step, which names the caller after the key's principal, and tells whether that is
  * suspended. Errors: TALLY_E_ACCESS

@@ -1,8 +1,9 @@
 /* invitation - The text that `tally join` downloads, and the server's route for it.
  *
- * The text is a trust file without its checkpoint, which differs between copies. If the system's
- * authorities cannot verify the server, one certificate follows. A link ends with the SHA-256 of
- * the text (docs/spec/formats.md, "Invitations"). Results live in the region. Thread-safe. */
+ * The text is a trust file without its checkpoint, which differs between copies. If the
+ * system's authorities cannot verify the server, one certificate follows. A link ends with the
+ * SHA-256 of the text (docs/spec/formats.md, "Invitations"). Results live in the region.
+ * Thread-safe. */
 #ifndef SERVE_INVITATION_H
 #define SERVE_INVITATION_H
 

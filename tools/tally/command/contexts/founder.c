@@ -1,7 +1,5 @@
 #include "command/contexts/founder.h"
 
-#include <openssl/pem.h>
-
 #include "base/os/scratch.h"
 #include "base/os/setting.h"
 #include "base/scoped.h"
@@ -13,36 +11,14 @@
 
 enum { AUTHORITY_SIZE_MAX = 1024 * 1024 };
 
-/* Returns the file's first certificate if it is self-signed. The file may also have its key. */
-static struct bytes read_self_signed(struct cli *cli, const char *path)
-{
-    BIO *file = path == nullptr ? nullptr : BIO_new_file(path, "r"),
-        *text = BIO_new(BIO_s_mem());
-    X509 *first = file == nullptr
-                      ? nullptr
-                      : PEM_read_bio_X509(file, nullptr, pem_no_passphrase, nullptr);
-    struct bytes pem = {};
-
-    if (first != nullptr && X509_self_signed(first, 1) == 1 &&
-        PEM_write_bio_X509(text, first) == 1) {
-        char *data = nullptr;
-        const long size = BIO_get_mem_data(text, &data);
-
-        pem = region_copy(cli->region, bytes_of(data, (size_t)size));
-    }
-    X509_free(first);
-    BIO_free(text);
-    BIO_free(file);
-    return pem;
-}
-
 static enum tally_err fill(struct cli *cli, const struct founder *founder, const char *folder,
                            struct tally_diag *diag)
 {
     const char *authority = founder->https == nullptr ? nullptr : setting("TALLY_LOG_CA");
     struct context_content content = {.cluster = founder->cluster,
                                       .trust = founder->trust,
-                                      .authority = read_self_signed(cli, founder->https),
+                                      .authority =
+                                          pem_file_self_signed(founder->https, cli->arena),
                                       .key = founder->key == nullptr ? nullptr : CONTEXT_KEY,
                                       .cert = founder->cert == nullptr ? nullptr : CERT_FILE};
 
