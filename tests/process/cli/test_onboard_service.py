@@ -89,6 +89,21 @@ def a_delegation_is_added_or_renewed() -> None:
     until(lambda: recorded(sh("alice", line)) == ["delegation.granted"], "an expired delegation is granted again")
 
 
+def a_revoked_delegation_is_not_granted_again() -> None:
+    line = f"{service('stopped')} {DELEGATION.format('a')}"
+    with_bob(line)
+    sh("alice", line)
+    listing = "tally delegation list --principal=stopped --json"
+    sh("alice", "tally delegation revoke stopped")
+    signer = "tally signer add --service=stopped --service-key=../../stopped.pub --roles=author,evaluator --expires=9d"
+    signer += f" {DELEGATION.format('a')} --platform=gitlab --claims=project_id=2,namespace_id=7,ref_protected=true"
+    for command in (signer, line.replace("train,evaluate", "train"), line):
+        refused = sh("alice", command, SIGNERS, "principal/alice revoked a delegation of stopped at 2")
+    check(not sh("alice", listing).json()["delegations"], "a repetition has undone the revocation")
+    sh("alice", suggested(refused).replace("90d", "2s"))
+    until(lambda: recorded(sh("alice", line + " --json")), "the new delegation is renewed after its expiry")
+
+
 def another_person_is_responsible() -> None:
     line = f"{service('theirs')} {DELEGATION.format('theirs')} --responsible=carol"
     first, _ = with_bob(line)
@@ -191,6 +206,7 @@ def main() -> None:
                 with_bob("tally policy publish --policy=small")
                 a_service_joins_and_works("registry")
                 a_delegation_is_added_or_renewed()
+                a_revoked_delegation_is_not_granted_again()
                 another_person_is_responsible()
                 the_root_key_stands_in_for_a_second_administrator()
                 refusals()

@@ -276,15 +276,9 @@ static bool lists_all(const char *const *texts, uint32_t count, const json_t *wa
     return true;
 }
 
-static bool is_enough(const struct principal_plan *plan, const struct validity_item *item,
-                      const json_t *wanted)
+static bool covers(const struct event_delegation *terms, const json_t *wanted)
 {
-    const struct event *event = &item->record.event;
-    const struct event_delegation *terms = &event->delegation_granted;
-    const enum delegation_status status = item->delegation.status;
-
-    return status == DELEGATION_ACTIVE && text_same(event->actor, plan->responsible) &&
-           lists_all(terms->scopes, terms->scopes_count, json_object_get(wanted, "scopes")) &&
+    return lists_all(terms->scopes, terms->scopes_count, json_object_get(wanted, "scopes")) &&
            lists_all(terms->types, terms->types_count, json_object_get(wanted, "types"));
 }
 
@@ -294,7 +288,7 @@ static void add_delegation(struct principal_plan *plan, json_t *payload)
     const char *scope = cli_text(cli, "scope"), *events = cli_text(cli, "events");
     const char *expires = cli_text_or(cli, "expires", PLAN_DELEGATION_LIFE);
 
-    if (!text_same(plan->responsible, actor_of(plan))) {
+    if (plan->revocation != NULL || !text_same(plan->responsible, actor_of(plan))) {
         plan->delegation_command = TEXT(
             plan, "tally delegation grant --principal=%s --scope=%s --events=%s --expires=%s",
             plan->name, shell_word(cli->region, scope), shell_word(cli->region, events),
@@ -317,22 +311,39 @@ enum tally_err principal_plan_delegate(struct principal_plan *plan)
                                .arena = region_arena(cli->region),
                                .payload = cli_keep(cli, allocated(json_object()))};
     struct validity_list list;
+    struct history revoked;
 
     if (!cli_flag(cli, "events")) return TALLY_OK;
     TRY(take_delegation(&run));
-    const enum tally_err err = validity_read(run.cluster, EVENT_DELEGATION_GRANTED,
-                                             plan->subject, run.arena, &list, &run.diag);
+    enum tally_err err = validity_read(run.cluster, EVENT_DELEGATION_GRANTED, plan->subject,
+                                       run.arena, &list, &run.diag);
 
+    if (err == TALLY_OK)
+        err = history_read(run.cluster, plan->subject, EVENT_DELEGATION_REVOKED, run.arena,
+                           &revoked, &run.diag);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &run.diag);
+    /* A stale command must not undo a stop, so the last revocation counts until somebody has
+     * granted the wanted terms again. */
+    const struct history_event *stop =
+        revoked.count == 0 ? NULL : &revoked.events[revoked.count - 1];
+
     for (uint32_t i = list.count; i-- > 0;) {
         const struct history_event *record = &list.items[i].record;
 
-        if (!is_enough(plan, &list.items[i], run.payload)) continue;
+        if (!covers(&record->event.delegation_granted, run.payload)) continue;
+        if (stop != NULL && record->index > stop->index) stop = NULL;
+        if (list.items[i].delegation.status != DELEGATION_ACTIVE ||
+            !text_same(record->event.actor, plan->responsible))
+            continue;
         out_pushf(plan->already, "record %llu delegates these events until %s",
                   (unsigned long long)record->index,
                   OUT_TIME_MS(record->event.delegation_granted.expires_ms));
         return TALLY_OK;
     }
+    if (stop != NULL)
+        plan->revocation =
+            TEXT(plan, "%s revoked a delegation of %s at %s", out_actor(stop->event.actor),
+                 plan->name, OUT_TIME_MS(stop->time_ms));
     add_delegation(plan, run.payload);
     return TALLY_OK;
 }
@@ -358,11 +369,12 @@ json_t *principal_plan_json(const struct principal_plan *plan)
     const bool dry_run = cli_flag(plan->cli, "dry-run");
     const bool waits = admin_batch_waits(&plan->batch);
 
-    return out_extended(
-        json_pack("{s:s*, s:b, s:b, s:O, s:s*}", "responsible", plan->responsible, "dry_run",
-                  dry_run, "complete", !dry_run && !waits && plan->delegation_command == NULL,
-                  "already", plan->already, "next", waits ? NULL : plan->delegation_command),
-        admin_batch_json(&plan->batch));
+    return out_extended(json_pack("{s:s*, s:b, s:b, s:O, s:s*, s:s*}", "responsible",
+                                  plan->responsible, "dry_run", dry_run, "complete",
+                                  !dry_run && !waits && plan->delegation_command == NULL,
+                                  "already", plan->already, "revocation", plan->revocation,
+                                  "next", waits ? NULL : plan->delegation_command),
+                        admin_batch_json(&plan->batch));
 }
 
 /* The last signature records the batch, but not the delegation, which is a batch of its own. */
@@ -373,8 +385,13 @@ static void tell_of_delegation(const struct principal_plan *plan)
     const bool waits = admin_batch_waits(batch);
 
     if (plan->delegation_command != NULL) {
+        if (plan->revocation != NULL)
+            cli_note(cli,
+                     "warning: %s, so this command grants none; grant one only if the reason "
+                     "for the revocation no longer applies",
+                     plan->revocation);
         cli_note(cli,
-                 "the delegation is missing, because only %s can grant it, with their key in "
+                 "the delegation is missing, and only %s can grant it, with their key in "
                  "TALLY_KEY or --key",
                  text_last_segment(plan->responsible));
         cli_note(cli, "%s: %s", waits ? "after the signatures" : "next",

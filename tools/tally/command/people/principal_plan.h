@@ -28,10 +28,11 @@ struct principal_plan {
     struct staff_principal present; /* what the ledger has */
     bool is_enrolled;               /* `key` is a current key of the principal */
     struct json_t *already;         /* sentences about what the ledger has */
-    const char *delegation_command; /* if only another person can grant it; or NULL */
+    const char *delegation_command; /* if this command does not grant it; or NULL */
 
     /* Private: */
     struct json_t *roles, *role_scopes; /* sorted; the scope "" is everything */
+    const char *revocation;             /* describes one that prevents the delegation */
     uint64_t expires_ms;                /* 0: never */
 };
 
