@@ -253,8 +253,8 @@ set(main
   enforcement exec known_links library lost_stops observer old_node python refused_stops round_trips static store store_distance
   store_ollama switch
   # the server, the console and the notifier
-  console_files console_reports curl_example gateway gateway_keys job_signer notify officer_week rpc_access rpc_faults serve
-  serve_barriers serve_restriction sign_in_claims sign_in_tokens
+  console_files console_reports curl_example gateway gateway_keys job_signer notify officer_week restored_tokens rpc_access
+  rpc_faults serve serve_barriers serve_restriction sign_in_claims sign_in_tokens
   # audits, witnesses and releases
   export offline pack pending_updates release_signature release_tools report scrambled signed_phrases tile_server witness)
 # `--campaigns` has long runs of faults, and the ways to install that compile third-party code.

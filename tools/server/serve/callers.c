@@ -13,6 +13,7 @@
 #include "server/serve/access_watch.h"
 #include "server/serve/anonymous.h"
 #include "server/serve/log_readers.h"
+#include "server/serve/restored_tokens.h"
 #include "server/sign_in/sign_in.h"
 
 static bool is_listed(const char *list, const char *name)
@@ -81,7 +82,8 @@ static struct caller caller_by_credentials(const struct server *server,
     if (token != NULL && log_readers_identify(server->log_readers, request, &caller))
         return caller;
     if (token != NULL) {
-        if (server->tokens != NULL) (void)tokens_find(server->tokens, token, &caller);
+        if (server->tokens != NULL && tokens_find(server->tokens, token, &caller))
+            restored_tokens_apply(server->settings->api.state, &caller);
         return caller;
     }
     for (size_t i = 0; i < request->names_count; i++)

@@ -5,16 +5,19 @@
 #include <string.h>
 
 #include "base/os/own_file.h"
+#include "base/scoped.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
 #include "command/options.h"
 #include "command/readers/bindings.h"
 #include "command/shell_word.h"
 #include "server/serve/config.h"
+#include "server/serve/restored_tokens.h"
 #include "server/sign_in/accounts.h"
 #include "server/sign_in/settings.h"
 
-extern const struct cli_command command_account_bind, command_account_erase;
+extern const struct cli_command command_account_bind, command_account_erase,
+    command_account_block;
 
 struct edit {
     struct cli *cli;
@@ -138,6 +141,17 @@ static enum tally_err print_result(const struct edit *edit, const char *config)
     return TALLY_OK;
 }
 
+static enum tally_err confirm_tokens(struct cli *cli, const struct server_settings *server)
+{
+    struct tally_diag diag = {""};
+
+    if (server->access.tokens == NULL) return TALLY_OK;
+    TRY(cli_status(cli, restored_tokens_confirm(server->api.state, &diag), &diag));
+    if (!cli->output->json)
+        cli_line(cli, NULL, "The token file is confirmed, so its tokens have their access.");
+    return TALLY_OK;
+}
+
 static enum tally_err run_edit(struct cli *cli, const char *subject, edit_step *step)
 {
     const char *path = cli_text_or(cli, "server-config", bindings_default_config());
@@ -150,11 +164,15 @@ static enum tally_err run_edit(struct cli *cli, const char *subject, edit_step *
                          "server's machine, as root for a service, or pass --server-config",
                          path);
     enum tally_err err = server_config_load(cli->output, path, &config);
+    const bool confirms = cli->command == &command_account_block && cli_flag(cli, "confirm");
 
+    if (err == TALLY_OK && confirms) err = confirm_tokens(cli, server_config_settings(config));
     if (err == TALLY_OK) edit.oidc = server_config_settings(config)->access.oidc;
     if (edit.oidc == NULL) {
         server_config_close(config);
         if (err != TALLY_OK) return err;
+        if (confirms)
+            return cli->output->json ? cli_json(cli, "{s:i}", "changed", 0) : TALLY_OK;
         return cli_invalid(
             cli, "'%s' has no sign-in, so there are no accounts; add 'access.oidc'", path);
     }
@@ -377,7 +395,8 @@ const struct cli_command command_account_block = {
         "After 'tally snapshot restore', or when the configuration gets a new issuer, the "
         "server "
         "cannot know whom to refuse, so accounts wait. Repeat the missing blocks and bindings, "
-        "and then pass --confirm.\n\n"
+        "and then pass --confirm. After a restore, it also admits the older tokens with full "
+        "access, even on a server without sign-in, so first repeat their revocations.\n\n"
         "Run the command on the server's machine. It needs no node, and cannot tell whether "
         "the "
         "provider has such an account.",

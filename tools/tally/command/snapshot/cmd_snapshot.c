@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -22,7 +23,9 @@
 #include "command/snapshot/server_state.h"
 #include "command/snapshot/waiting_state.h"
 #include "crypto/hash.h"
+#include "server/api/tokens.h"
 #include "server/serve/config.h"
+#include "server/serve/restored_tokens.h"
 #include "server/sign_in/accounts.h"
 #include "submit/submit_receipt.h"
 
@@ -552,6 +555,7 @@ static enum tally_err put_back(struct cli *cli, struct server_config *config,
                                      server, cli_text(cli, "server-config"));
     if (err == TALLY_OK) {
         err = server_state_restore(snapshot, manifest, server, &diag);
+        if (err == TALLY_OK) err = restored_tokens_hold(server->api.state, &diag);
         if (err == TALLY_OK && server->api.documents != NULL)
             err = api_store_open(&server->api, &to, &diag);
         if (err != TALLY_OK) (void)cli_fail(cli, err, &diag);
@@ -567,6 +571,19 @@ static enum tally_err put_back(struct cli *cli, struct server_config *config,
                                     server, &inventory, &ret_restored->waiting);
     inventory_close(&inventory);
     return err;
+}
+
+/* A file that cannot be read now may still arrive from a backup. */
+static bool may_have_full_tokens(const char *path)
+{
+    struct token *tokens = NULL;
+    struct tally_diag diag = {""};
+    size_t count = 0;
+    bool found = path != NULL && tokens_list(path, &tokens, &count, &diag) != TALLY_OK;
+
+    for (size_t i = 0; i < count; i++) found |= tokens[i].access == ACCESS_FULL;
+    free(tokens);
+    return found;
 }
 
 static enum tally_err restore(struct cli *cli, struct server_config *config,
@@ -615,10 +632,10 @@ static enum tally_err restore(struct cli *cli, struct server_config *config,
         cli_line(cli, "accounts",
                  "nobody can sign in until you repeat the blocks and bindings that came after "
                  "the snapshot, and run " ACCOUNTS_CONFIRM);
-    if (server_config_settings(config)->access.tokens != NULL)
+    if (may_have_full_tokens(server_config_settings(config)->access.tokens))
         cli_line(cli, "tokens",
-                 "if the token file is from a backup, revoke again the tokens that were "
-                 "revoked since");
+                 "those with full access can only check and stop until you repeat the "
+                 "revocations that the token file lacks, and run " ACCOUNTS_CONFIRM);
     cli_line(cli, "omitted",
              "the configuration with its keys and tokens, uploads that no event names, and who "
              "uploaded a document");

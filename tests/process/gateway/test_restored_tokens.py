@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+"""Goal: after a restore, a token that may have been revoked can only check and stop, until the operator confirms.
+
+Method: a server without sign-in loses its state, and gets back a token file that is older than a revocation.
+"""
+
+import contextlib
+import json
+import os
+import secrets
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from runner.http_api import Client, sandbox, token
+from runner.serving_story import serve_version
+from support import check, good
+
+ADDRESS = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3)) + ":7800"
+CONFIG, CONFIRM, FULL_ROUTE = "--server-config=server.yaml", "tally account block --confirm", "/v1/pending"
+REVOKE = ("tally", "gateway", "token", "--tokens=tokens", "--name=leaver", "--revoke")
+
+
+@contextlib.contextmanager
+def server() -> Iterator[None]:
+    with subprocess.Popen(["tally", "serve", "--config=server.yaml"], stdout=subprocess.PIPE) as process:
+        try:
+            check(process.stdout and process.stdout.readline(), "the server did not start")
+            yield
+        finally:
+            process.terminate()
+
+
+def restore() -> str:
+    shutil.rmtree("state")
+    return str(good("tally", "snapshot", "restore", "snapshot", CONFIG).out)
+
+
+def only_checks_and_stops(bearer: str, incident: str) -> None:
+    client = Client(ADDRESS, bearer)
+    check(CONFIRM in client.ask(FULL_ROUTE, None, 503).json()["detail"], "the refusal has no remedy")
+    client.ask("/v1/check", {"environment": "production", "version": "scorer/1"})
+    stop = f"tally incident open --incident={incident} --severity=high --kind=harm --key=bob --ack=committed"
+    good("env", f"TALLY_TOKEN={bearer}", f"TALLY_CLUSTER=http://{ADDRESS}", *stop.split())
+
+
+def main() -> None:
+    with sandbox():
+        serve_version(1, "north")
+        config = {"cluster": [os.environ["TALLY_CLUSTER"]], "trust": os.environ["TALLY_TRUST"], "state": "state"}
+        config |= {"listen": ADDRESS, "access": {"tokens": "tokens"}}
+        Path("server.yaml").write_text(json.dumps(config), encoding="utf-8")
+        token("gate", "gate")
+        with server():
+            good("tally", "snapshot", "save", "snapshot", CONFIG, "--allow-missing-documents")
+        check(CONFIRM not in restore(), "a command is demanded although no token waits")
+
+        leaver, stayer = token("leaver", "full"), token("stayer", "full")
+        lines = Path("tokens").read_text(encoding="utf-8").splitlines(keepends=True)
+        backup = "".join(line for line in lines if not line.startswith("# issued: stayer"))  # as in release 0.8.0
+        good(*REVOKE)
+        Path("tokens").write_text(backup, encoding="utf-8")
+        check(CONFIRM in restore(), "the restore does not name the command")
+        with server():
+            only_checks_and_stops(leaver, "first")
+            only_checks_and_stops(stayer, "second")
+            Client(ADDRESS, token("new", "full")).ask(FULL_ROUTE)
+            good(*REVOKE)
+            for _ in range(2):
+                good(*CONFIRM.split(), CONFIG)
+            Client(ADDRESS, stayer).ask(FULL_ROUTE)
+            Client(ADDRESS, leaver).ask(FULL_ROUTE, None, 401)
+
+
+if __name__ == "__main__":
+    main()
