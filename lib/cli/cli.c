@@ -394,7 +394,9 @@ static void note_missing(struct cli *cli, const struct cli_option *option)
 
     if (option->variable != NULL)
         text_put(&text, "; give the option or set $%s%s", option->variable,
-                 text_same(option->variable, "TALLY_CLUSTER") ? ", or run 'tally join'" : "");
+                 text_same(option->variable, "TALLY_CLUSTER")
+                     ? ", or get a context with 'tally join' or 'tally context NAME'"
+                     : "");
     else if (option == cli_version_option(command))
         text_put(&text, "; give the option, or MODEL/VERSION as the first argument");
     else if (option == cli_subject_option(command))

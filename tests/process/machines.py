@@ -37,6 +37,7 @@ class Machines:
             file.write('#!/bin/sh\nexec cp "$1" "%s/${2%%:}/"\n' % self.dir)
         os.chmod(self.path("bin", "scp"), 0o755)
         self.environment = {key: value for key, value in os.environ.items() if not key.startswith("TALLY_")}
+        self.environment["TALLY_CONTEXT"] = "none"  # the machines share one home folder
         self.environment["PATH"] = self.path("bin") + os.pathsep + os.environ["PATH"]
 
     def __enter__(self) -> "Machines":

@@ -57,6 +57,7 @@ class Story:
             shutil.copytree(release, home / "packages")
             good(Path(SOURCE, "cluster/sample-adapter"), home / "live-adapter", 0)
             (home / "live-adapter/README.md").write_text(f"# Assistant\n\n{CARD}\n")
+            good(Path(SOURCE, "cluster/sample-adapter"), home / "adapter", 1)
             (home / "base").mkdir()
             (home / "base/model.bin").write_text("sample weights")
             good("chown", "-R", f"{UID}:{UID}", home)

@@ -32,12 +32,12 @@ static enum tally_err add_key(void *staff, const char *owner, struct bytes key)
 }
 
 static void set_role(struct staff *staff, const char *owner, struct identity_role grant,
-                     bool revoked)
+                     bool revoked, uint64_t index)
 {
     const char *key = region_printf(staff->region, "%s %s", grant.name, grant.scope);
 
     *REGION_MAP_PUT(staff->region, &principal_of(staff, owner)->roles, key) =
-        (struct staff_role){grant, revoked};
+        (struct staff_role){grant, revoked, index};
 }
 
 static void take_genesis(struct staff *staff, const struct event_genesis *genesis)
@@ -48,7 +48,7 @@ static void take_genesis(struct staff *staff, const struct event_genesis *genesi
         principal_of(staff, principal->id)->kind = principal->kind;
         for (uint32_t k = 0; k < principal->roles_count; k++)
             set_role(staff, principal->id, (struct identity_role){principal->roles[k], "", 0},
-                     false);
+                     false, 0);
     }
 }
 
@@ -98,7 +98,7 @@ static enum tally_err take_event(struct staff *staff, const struct history_event
         set_role(
             staff, event->subject,
             (struct identity_role){event->role.role, event->role.scope, event->role.expires_ms},
-            event->type == EVENT_ROLE_REVOKED);
+            event->type == EVENT_ROLE_REVOKED, item->index);
         break;
     default:
         break;

@@ -10,6 +10,7 @@
 struct staff_role {
     struct identity_role grant;
     bool revoked;
+    uint64_t index; /* of the record that last granted or revoked it */
 };
 
 struct staff_principal {

@@ -45,6 +45,7 @@ def prepare(network: Network) -> dict[str, Shell]:
         shutil.copytree(home / "packages", network.disk(host) / "home/packages")
     good(Path(SOURCE, "cluster/sample-adapter"), home / "live-adapter", 0)
     (home / "live-adapter/README.md").write_text(f"# assistant\n\n{CARD}\n")
+    good(Path(SOURCE, "cluster/sample-adapter"), network.disk(COMPUTERS["registry"]) / "home/adapter", 1)
     (home / "base").mkdir()
     (home / "base/model.bin").write_text("sample weights")
     TYPED.touch(0o600)

@@ -34,7 +34,7 @@ PORT, IMPOSTOR_PORT = 7700, 7701
 SITE = f"https://{HOST}:{PORT}"
 ALL = "admin+author+evaluator+approver+deployer"
 INVALID, WAITING, NO_ACCESS, USAGE = 1, 25, 32, 64
-OK, UNAUTHORISED, FORBIDDEN = 200, 401, 403
+OK, UNAUTHORISED, FORBIDDEN, OUTAGE = 200, 401, 403, 504
 HOURS = 3600
 LEDGER_PATHS = ["/v1/records", "/v1/people", "/tile/entries/000.p/1"]
 GATE_PATHS = ["/v1/ledger", "/checkpoint"]
@@ -253,6 +253,7 @@ def a_credential_opens_one_server_for_a_time(world):
     ):
         check(statuses(wrong, everything) == {UNAUTHORISED}, f"{wrong} reads")
     check(get("/v1/documents", credential(key), "POST", b"A report.")[0] == UNAUTHORISED, "it uploads")
+    check(get("/api/download/start?report=log", credential(key))[0] == FORBIDDEN, "it opens the console")
     held = credential(key)
     tally("alice", "role revoke dave --role=author --with=./bob")
     check(statuses(held, LEDGER_PATHS) == {FORBIDDEN} and statuses(held, GATE_PATHS) == {OK}, "no role")
@@ -265,6 +266,7 @@ def a_credential_opens_one_server_for_a_time(world):
         check(statuses(held, GATE_PATHS) == {OK}, "a person's suspension stops checks")
         tally("alice", "principal reinstate dave --with=./bob")
         check(statuses(held, LEDGER_PATHS) == revived, f"after a suspension for {cause}")
+        check(statuses(held, GATE_PATHS) == {OK}, "a reinstatement stops checks")
     until(lambda: run(*words("dave", "log")).status == 0, "a new credential reads")
     held = credential(key)
     tally("alice", f"key revoke dave --public-key={key}.pub --with=./bob")
@@ -276,17 +278,61 @@ def a_lost_key_is_replaced_alone(world):
     shutil.copy(context("erin") / "key", "copy")
     tally("erin", "log")
     restore = f"join {world.link} --restore=copy --service"
-    check("Keep a copy" in tally("new-laptop", restore).out, "no advice")
+    check("Keep a copy" in tally("new-laptop", restore, TALLY_TOKEN="of another ledger").out, "no advice")
     check("revoked" in tally("erin", "log", NO_ACCESS).text, "the lost laptop still reads")
     tally("new-laptop", "model create second --owner=erin --risk-tier=low")
     before = tally("alice", "log").out
     tally("new-laptop", restore)
     check("revoked" in tally("thief", restore, NO_ACCESS).text, "the old key rotates again")
+    check(not context("thief").exists(), "a refused run has left a context")
     check(tally("alice", "log").out == before, "a second run has recorded something")
     old = (context("new-laptop") / "key").read_text()
     tally("new-laptop", f"join {world.link} --restore={context('new-laptop')}/key --service")
     check((context("new-laptop") / "key").read_text() != old, "the key was not replaced in place")
     tally("new-laptop", "model create third --owner=erin --risk-tier=low")
+
+
+def no_key_is_enrolled_that_nobody_can_open(world):
+    shutil.copy(context("carol") / "key", "carols-copy")
+    install("mistyped", "something else\n")
+    restore = f"join {world.link} --restore=carols-copy"
+    tally("spare", restore, INVALID, TALLY_PASSPHRASE_FILE="mistyped")
+    check(not home("spare").exists(), "a key was made before the copy was opened")
+    tally("spare", f"join {world.link} --as=carol", TALLY_PASSPHRASE_FILE="mistyped")
+    tally("spare", restore, INVALID, **world.typed)
+    tally("carol", "log", **world.typed)
+
+
+def a_service_replaces_its_key(world):
+    joined = tally("ci", f"join {world.link} --as=ci --service --json").json()
+    tally("alice", f"principal onboard ci --public-key={joined['public_key']} --kind=service --roles=author --with=./bob")
+    restore = f"join {world.link} --restore={joined['key']} --service --with=principal/alice:responsibility"
+    waiting = tally("ci-2", restore, WAITING)
+    tally("alice", re.search(r"tally (sign [0-9a-f]+)", waiting.text)[1])
+    tally("ci-2", restore)
+    tally("ci-2", "log")
+    tally("ci", "log", NO_ACCESS)
+
+
+def a_forged_role_opens_nothing(world):
+    world.admit("forger", "--roles=admin")
+    for who in ("frank", "gina"):
+        world.admit(who, "--roles=author")
+    tally("alice", "role revoke frank --role=author --with=./bob")
+    since = tally("forger", "role grant frank --role=approver --with=./bob --json").json()["index"]
+    tally("alice", "role revoke gina --role=author --with=./bob")
+    tally("alice", "role grant gina --role=approver --with=./bob")
+    tally("frank", "log")
+    tally("alice", f"key revoke forger --public-key={context('forger')}/key.pub --compromised-since={since} --with=./bob")
+    tally("frank", "log", NO_ACCESS)
+    tally("gina", "log")
+
+
+def every_command_finds_the_key(_):
+    tally("alice", "reader issue guest --access=full")
+    tally("alice", "reader revoke guest")
+    Path("event.json").write_text(json.dumps({"subject": "model/scorer", "annotation_added": {"kind": "note", "digest": "ab" * 32}}))
+    tally("alice", "append event.json --out=event.tlog-proof")
 
 
 def a_gate_outlasts_an_outage(world):
@@ -300,7 +346,13 @@ def a_gate_outlasts_an_outage(world):
     tally("bob", "promote scorer/1")
     ask = f"check --environment=production --cache={Path('cache').resolve()} --max-age=1h --timeout=4s adapter"
     check(tally("dave-gate", ask, TALLY_CONTEXT=context("new-laptop")).out.startswith("yes"), "no yes")
+    ended, current = credential(context("gina") / "key"), credential(context("new-laptop") / "key")
+    check(get(LEDGER_PATHS[-1], ended)[0] == OK, "no records")
+    size = tally("alice", "principal suspend gina --cause=misuse --with=./bob --json").json()["index"] + 1
+    until(lambda: int(get("/checkpoint", current)[1].split()[1]) >= size, "the server has the suspension")
+    tally("new-laptop", ask)
     world.stop("node")
+    check(get(LEDGER_PATHS[-1], ended)[0] == OUTAGE and get(LEDGER_PATHS[-1], current)[0] == OK, "the last result")
     for restarts in (False, True):
         if restarts:
             world.stop("server")
@@ -332,6 +384,10 @@ def main():
             only_what_matches_the_link_is_saved,
             a_credential_opens_one_server_for_a_time,
             a_lost_key_is_replaced_alone,
+            no_key_is_enrolled_that_nobody_can_open,
+            a_service_replaces_its_key,
+            a_forged_role_opens_nothing,
+            every_command_finds_the_key,
             a_gate_outlasts_an_outage,
             an_upgrade_widens_nothing,
         ):

@@ -53,6 +53,15 @@ struct mirror_progress api_mirror_progress(void)
     return progress;
 }
 
+uint64_t api_mirror_size(void)
+{
+    (void)pthread_mutex_lock(&lock);
+    const uint64_t size = the_mirror == NULL ? 0 : mirror_size(the_mirror);
+
+    (void)pthread_mutex_unlock(&lock);
+    return size;
+}
+
 /* A round also notices a new trust file, and reports the follower's failures. */
 static bool needs_round(struct api *api)
 {

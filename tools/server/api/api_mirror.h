@@ -25,6 +25,8 @@ TALLY_NODISCARD enum tally_err api_mirror_current(struct call *call,
                                                   struct mirror_reader **ret_reader);
 /* Returns the progress of the mirror, or zeros if there is none yet. It does not wait. */
 struct mirror_progress api_mirror_progress(void);
+/* Returns the number of its records, or 0. It does not wait. */
+uint64_t api_mirror_size(void);
 /* Stops the follower, and deletes a private folder. Call it just before the process exits. */
 void api_mirror_end(void);
 

@@ -35,15 +35,15 @@ struct caller {
     /* These describe a credential that gives less access now, or none. */
     const char *refusal; /* the cause and the remedy, which outlive the request; or NULL */
     bool undecided;      /* it may be valid, but the server cannot tell: status 503 */
-    unsigned upstream; /* if the nodes are the cause, 502 (they refuse) or 504 replaces that */
-    bool may_stop;     /* the caller may still submit a signed stop */
+    unsigned status; /* replaces 401 and 503, for example if the nodes are the cause; or 0 */
+    bool may_stop;   /* the caller may still submit a signed stop */
     char detail[CALLER_DETAIL_SIZE]; /* more about the refusal, for the log alone; or empty */
 };
 
 /* Returns the HTTP status of a caller's refusal. */
 static inline unsigned caller_refusal_status(const struct caller *caller)
 {
-    return caller->upstream != 0 ? caller->upstream : caller->undecided ? 503 : 401;
+    return caller->status != 0 ? caller->status : caller->undecided ? 503 : 401;
 }
 
 /* Leaves a caller only its signed stops, and the access of a gate that reads no documents. */

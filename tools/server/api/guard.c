@@ -51,12 +51,12 @@ static bool has_reader(struct guard *guard)
 
 /* ---- subjects ---- */
 
-/* A role that depends on a compromised key does not count. */
-static bool roles_cover(struct guard *guard, const char *holder, const char *subject)
+/* A role that depends on a compromised key is not live in the result. */
+static bool read_principal(struct guard *guard, const char *name,
+                           struct principal *ret_principal)
 {
-    struct principal principal;
     struct governance governance;
-    bool known = false, covers = false;
+    bool known = false;
 
     if (!has_reader(guard) ||
         (guard->replay == NULL &&
@@ -66,12 +66,20 @@ static bool roles_cover(struct guard *guard, const char *holder, const char *sub
     const struct entries *entries = replay_entries(guard->replay, &guard->diag);
 
     if (!is_ok(guard, governance_get(entries, &governance)) ||
-        !is_ok(guard, principal_get(entries, holder, &known, &principal)))
+        !is_ok(guard, principal_get(entries, name, &known, ret_principal)))
         return false;
     const struct compromises compromises = compromises_of(&governance);
 
-    if (!is_ok(guard, compromise_check_principal(entries, &compromises, &principal, &known)))
-        return false;
+    return is_ok(guard,
+                 compromise_check_principal(entries, &compromises, ret_principal, &known));
+}
+
+static bool roles_cover(struct guard *guard, const char *holder, const char *subject)
+{
+    struct principal principal;
+    bool covers = false;
+
+    if (!read_principal(guard, holder, &principal)) return false;
     for (uint32_t i = 0; i < principal.roles_count && !covers; i++)
         covers = role_is_live(&principal.roles[i], clock_wall_ms()) &&
                  role_covers(principal.roles[i].scope, subject);
@@ -254,6 +262,18 @@ static struct guard *guard_of(struct call *call)
 const struct documents *call_documents(struct call *call)
 {
     return guard_documents(guard_of(call));
+}
+
+bool call_has_role(struct call *call, const char *name, const char *scope)
+{
+    struct guard *guard = guard_of(call);
+    struct principal principal;
+
+    if (!read_principal(guard, call->caller.name, &principal)) return false;
+    const struct held_role *role =
+        role_find(principal.roles, principal.roles_count, name, scope);
+
+    return role != NULL && role_is_live(role, clock_wall_ms());
 }
 
 enum tally_err call_covers(struct call *call, const struct event *event, bool *ret_covers)

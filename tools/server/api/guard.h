@@ -19,6 +19,9 @@
  * TALLY_E_ACCESS (see documents_out_of_scope()) and TALLY_E_BUSY (the mirror is not
  * current). */
 const struct documents *call_documents(struct call *call);
+/* Returns whether the verified state shows that the caller's principal has this grant, and that
+ * it depends on no compromised key. A mirror that is not current shows none. */
+bool call_has_role(struct call *call, const char *name, const char *scope);
 /* Tells whether the caller's scope covers an event. Errors: those of api_mirror_current(). */
 TALLY_NODISCARD enum tally_err call_covers(struct call *call, const struct event *event,
                                            bool *ret_covers);

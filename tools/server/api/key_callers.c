@@ -120,7 +120,9 @@ static bool may_be_large(const struct call *call)
 {
     const char *length = http_header(call->request, "Content-Length");
 
-    return http_header(call->request, "Transfer-Encoding") != NULL ||
+    /* A proxy may send a check in chunks. Its body is limited when it arrives. */
+    return (call->route != NULL && call->route->takes_keys &&
+            http_header(call->request, "Transfer-Encoding") != NULL) ||
            (length != NULL && strtoull(length, NULL, 10) > first_body_max(call->route));
 }
 

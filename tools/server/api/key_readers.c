@@ -1,6 +1,7 @@
 #include "server/api/key_readers.h"
 
 #include <jansson.h>
+#include <stdatomic.h>
 #include <string.h>
 
 #include "auditor/status/staff.h"
@@ -11,10 +12,17 @@
 #include "client/terms.h"
 #include "governance/policy/policy_words.h"
 #include "output/out.h"
+#include "server/api/api_mirror.h"
+#include "server/api/guard.h"
 #include "server/api/key_callers.h"
 #include "server/api/routes.h"
 
-enum { PATIENCE_MS = 2000 }; /* before the last result stands in for the nodes */
+#define NO_NODE "the server cannot ask the nodes about the key; try again later"
+
+enum {
+    PATIENCE_MS = 2000, /* before the last result stands in for the nodes */
+    PROBE_MS = 500,     /* in an outage, between the requests that wait for the nodes */
+};
 
 /* What the nodes last said about a key. */
 struct key_reader {
@@ -22,6 +30,7 @@ struct key_reader {
     uint64_t full_until_ms;  /* when the last role that gives full access expires */
     uint64_t spared_from_ms; /* older credentials have ended (formats/event/suspension.h) */
     bool suspended, is_person;
+    bool doubtful; /* a role may depend on a compromised key, so ask again next time */
     char principal[CALLER_NAME_SIZE];
 };
 
@@ -49,28 +58,55 @@ static void remember(struct api_table *readers, const char *id, const struct key
     (void)pthread_mutex_unlock(&readers->lock);
 }
 
-static uint64_t full_until_ms(const struct staff_principal *principal)
+/* ---- asking the nodes ---- */
+
+/* Can a compromised key have caused the record at `index`? */
+static bool is_in_doubt(const struct history *revocations, uint64_t index)
 {
-    uint64_t until_ms = 0;
+    for (uint32_t i = 0; i < revocations->count; i++) {
+        const struct history_event *item = &revocations->events[i];
 
-    MAP_EACH (&principal->roles, role) {
-        const struct identity_role *grant = &role->grant;
-        const bool of_gate =
-            principal->kind != POLICY_ACTOR_HUMAN && text_is_below(grant->scope, "endpoint");
-
-        if (!role->revoked && !of_gate)
-            until_ms =
-                max_u64(until_ms, grant->expires_ms == 0 ? UINT64_MAX : grant->expires_ms);
+        if (item->event.key_revoked.compromised &&
+            item->event.key_revoked.compromised_since <= index && index < item->index)
+            return true;
     }
-    return until_ms;
+    return false;
 }
 
+/* Only a grant that is in doubt needs the copy of the log, which a new server lacks for
+ * long. */
+static void take_roles(struct call *call, const struct staff_principal *principal,
+                       const struct history *revocations, struct key_reader *reader)
+{
+    MAP_EACH (&principal->roles, role) {
+        const struct identity_role *grant = &role->grant;
+        const uint64_t until_ms = grant->expires_ms == 0 ? UINT64_MAX : grant->expires_ms;
+
+        if (role->revoked || until_ms <= reader->full_until_ms ||
+            (!reader->is_person && text_is_below(grant->scope, "endpoint")))
+            continue;
+        if (!is_in_doubt(revocations, role->index) ||
+            call_has_role(call, grant->name, grant->scope))
+            reader->full_until_ms = until_ms;
+        else
+            reader->doubtful = true;
+    }
+    reader->doubtful &= reader->full_until_ms <= clock_wall_ms();
+}
+
+/* Requests that all waited for absent nodes would occupy every worker. */
 static enum tally_err read_size(struct call *call, const struct key_reader *last,
                                 uint64_t *ret_records)
 {
+    static _Atomic uint64_t next_probe_ms; /* monotonic; 0 while the nodes respond */
     const struct tally_log_query query = {.from = last->records, .limit = 1};
     const struct tally_log_result *log = nullptr;
+    const uint64_t now_ms = clock_monotonic_ms();
+    uint64_t due_ms = next_probe_ms;
 
+    if (due_ms != 0 && (now_ms < due_ms || !atomic_compare_exchange_strong(
+                                               &next_probe_ms, &due_ms, now_ms + PROBE_MS)))
+        return call_fail(call, TALLY_E_TIMEOUT, NO_NODE);
     TRY(call_client(call));
     const struct client_terms usual = client_terms(call->client);
     struct client_terms terms = usual;
@@ -80,6 +116,10 @@ static enum tally_err read_size(struct call *call, const struct key_reader *last
     const enum tally_err err = tally_client_log(call->client, &query, &log, &call->diag);
 
     client_set_terms(call->client, usual);
+    if (err != TALLY_E_TIMEOUT)
+        next_probe_ms = 0;
+    else if (due_ms == 0)
+        next_probe_ms = now_ms;
     if (err == TALLY_OK) *ret_records = log->size;
     tally_client_result_free(log);
     return err;
@@ -88,44 +128,63 @@ static enum tally_err read_size(struct call *call, const struct key_reader *last
 /* The size is read first, so a record in between causes another lookup. */
 static enum tally_err look_up(struct call *call, const char *id, struct key_reader *reader)
 {
+    static const enum event_type revoked[] = {EVENT_KEY_REVOKED, 0};
     struct staff_principal principal;
+    struct history revocations = {};
     uint64_t records = 0;
     bool suspended = false;
 
     TRY(read_size(call, reader, &records));
-    if (records == reader->records) return TALLY_OK;
+    if (records == reader->records && !reader->doubtful) return TALLY_OK;
     TRY(key_callers_confirm(call, &suspended));
-    TRY(staff_read_one(cluster_of(call->client), call->caller.name, call->region, &principal,
-                       &call->diag));
+    const struct cluster cluster = cluster_of(call->client);
+
+    TRY(staff_read_one(cluster, call->caller.name, call->region, &principal, &call->diag));
+    TRY(history_read_types(cluster, nullptr, revoked, region_arena(call->region), &revocations,
+                           &call->diag));
     *reader = (struct key_reader){.records = records,
-                                  .full_until_ms = full_until_ms(&principal),
                                   .spared_from_ms = principal.spared_from_ms,
                                   .suspended = suspended,
                                   .is_person = principal.kind == POLICY_ACTOR_HUMAN};
     memcpy(reader->principal, call->caller.name, sizeof reader->principal);
+    take_roles(call, &principal, &revocations, reader);
     remember(&call->api->key_readers, id, reader);
     return TALLY_OK;
 }
 
-/* A route that takes keys limits them by itself. A person's suspension stops no model, whereas
- * that of a service is meant to. */
-static enum tally_err judge(struct call *call, const struct key_reader *reader)
+/* ---- the decision ---- */
+
+/* Leaves the caller its checks and stops, which a route that takes keys does not have. */
+static enum tally_err limit(struct call *call, unsigned status, const char *refusal)
+{
+    if (call->route != nullptr && call->route->takes_keys)
+        return call_refuse(call, status, "%s", refusal);
+    caller_restrict(&call->caller, refusal, status >= 500);
+    call->caller.status = status;
+    return TALLY_OK;
+}
+
+/* A person's suspension stops no model, whereas that of a service is meant to. A route that
+ * takes keys applies the roles by itself. */
+static enum tally_err judge(struct call *call, const struct key_reader *reader, bool is_current)
 {
     static const char suspended[] =
         "the key's principal is suspended; ask an administrator of the ledger";
-    const bool takes_keys = call->route != nullptr && call->route->takes_keys;
 
-    if (reader->suspended && (takes_keys || !reader->is_person))
-        return call_refuse(call, 401, "%s", suspended);
     if (reader->suspended)
-        caller_restrict(&call->caller, suspended, false);
-    else if (call->key.from_s * 1000 < reader->spared_from_ms)
-        return call_refuse(call, 401,
-                           "the credential is older than its holder's suspension for a "
-                           "compromise; repeat the command");
-    else if (!takes_keys && clock_wall_ms() >= reader->full_until_ms)
-        call->caller.access = ACCESS_GATE;
-    return TALLY_OK;
+        return reader->is_person ? limit(call, 401, suspended)
+                                 : call_refuse(call, 401, "%s", suspended);
+    if (call->key.from_s * 1000 < reader->spared_from_ms)
+        return limit(call, 401,
+                     "the credential is older than its holder's suspension for a compromise; "
+                     "repeat the command");
+    if (!is_current && api_mirror_size() > reader->records) return limit(call, 504, NO_NODE);
+    if (clock_wall_ms() < reader->full_until_ms ||
+        (call->route != nullptr && call->route->takes_keys))
+        return TALLY_OK;
+    return limit(call, 403,
+                 "the key's principal has no current role that permits reading, so it can only "
+                 "check; ask an administrator");
 }
 
 enum tally_err key_readers_confirm(struct call *call)
@@ -143,5 +202,5 @@ enum tally_err key_readers_confirm(struct call *call)
     call->diag.text[0] = '\0';
     memcpy(call->caller.name, reader.principal, sizeof reader.principal);
     http_note_caller(call->request, reader.principal);
-    return judge(call, &reader);
+    return judge(call, &reader, err == TALLY_OK);
 }

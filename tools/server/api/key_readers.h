@@ -1,12 +1,11 @@
 /* key_readers - Gives an enrolled key the access to the ledger that its roles allow.
  *
- *   A principal with a current role             full
- *   A service whose roles cover only endpoints  gate
- *   A principal without a current role          gate
- *   A person who is suspended                   gate, and signed stops
+ * A principal with a current role has full access, unless it is a service whose roles cover
+ * only endpoints. Any other, and a suspended person, can only check and deliver signed stops.
  *
  * Each request asks the nodes for the size of the log, and looks the key up again if that has
- * changed. While they do not respond, the last result applies. Thread-safe. */
+ * changed. While they do not respond, the last result applies, but it gives full access only if
+ * the server knows of no later record. Thread-safe. */
 #ifndef API_KEY_READERS_H
 #define API_KEY_READERS_H
 

@@ -39,6 +39,7 @@ json_t *member_words_remedy(const char *text)
          "as a draft's 'signers'; the 'actor'"},
         {"with --with=NAME:responsibility",
          "through a draft's 'signers' with the 'meaning' responsibility"},
+        {"with --with=FILE.pub", "through a draft's 'signers'"},
         {"with --with=NAME", "through a draft's 'signers'"},
         {"(--with=NAME)", "(through a draft's 'signers')"},
         {"by passing --key=OLD", "as the first of a draft's 'signers'"},

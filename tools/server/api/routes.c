@@ -200,12 +200,14 @@ static enum tally_err admit_body(struct call *call, size_t *ret_body_max)
     return route->admit_content == NULL ? TALLY_OK : route->admit_content(call, ret_body_max);
 }
 
-/* A route that takes keys admits every enrolled one, and limits it by itself. */
+/* A route that takes keys admits every enrolled one, and limits it by itself. The console's
+ * routes know only scopes, and not roles. */
 static bool is_by_key(const struct call *call)
 {
-    return call->route->takes_keys ? key_callers_offered(call->api, call->request)
-                                   : call->route->access > ACCESS_NONE &&
-                                         key_callers_reads(call->api, call->request);
+    return call->route->takes_keys
+               ? key_callers_offered(call->api, call->request)
+               : !call->route->of_console && call->route->access > ACCESS_NONE &&
+                     key_callers_reads(call->api, call->request);
 }
 
 static enum tally_err refuse_caller(struct call *call)

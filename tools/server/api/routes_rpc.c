@@ -57,11 +57,6 @@ static enum tally_err refuse_level(struct call *call, enum rpc_kind kind)
     if (call->caller.refusal != NULL)
         return call_fail(call, call->caller.undecided ? TALLY_E_BUSY : TALLY_E_ACCESS,
                          "access refused: %s", call->caller.refusal);
-    if (key_callers_reads(call->api, call->request))
-        return call_fail(call, TALLY_E_ACCESS,
-                         "access refused: %.80s has no current role that permits the request "
-                         "'%s', so it can only check; ask an administrator",
-                         call->caller.name, rpc_kind_name(kind));
     return call_fail(call, TALLY_E_ACCESS,
                      "access refused: %.80s has the access level '%s', which does not permit "
                      "the request '%s'; use a credential with the level 'full'",
@@ -115,6 +110,16 @@ static size_t split_frames(struct bytes body, struct bytes ret_frames[RPC_PIPELI
     return 0;
 }
 
+/* A client signs with its key only after the status 401, and learns of an outage from 504. */
+static bool needs_status(const struct call *call)
+{
+    const struct caller *caller = &call->caller;
+
+    if (caller->access == ACCESS_FULL) return false;
+    if (key_callers_reads(call->api, call->request)) return caller->status != 403;
+    return caller->anonymous && !hash_is_zero(&call->api->keys_ledger);
+}
+
 /* Answers the requests that are refused. An error refuses the whole POST. */
 static enum tally_err take_requests(struct post *post)
 {
@@ -136,11 +141,10 @@ static enum tally_err take_requests(struct post *post)
 
         if (err == TALLY_OK) err = admit(call, &item->request, &post->is_stop[i]);
         if (err != TALLY_OK && call->caller.access == ACCESS_NONE) return err;
-        /* A client signs with its key only after this status. */
-        if (err == TALLY_E_ACCESS && call->caller.anonymous &&
-            !hash_is_zero(&call->api->keys_ledger))
-            return call_refuse(call, 401, "the request '%s' needs a credential",
-                               rpc_kind_name(item->request.kind));
+        if (err != TALLY_OK && needs_status(call))
+            return call_refuse(call, caller_refusal_status(&call->caller), "%s",
+                               call->caller.refusal != NULL ? call->caller.refusal
+                                                            : "the request needs a credential");
         if (err == TALLY_OK)
             remove_wait(post, &item->request);
         else

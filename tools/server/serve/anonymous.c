@@ -181,9 +181,10 @@ void anonymous_limit(struct anonymous *anonymous, const struct http_request *req
     const enum reading reading = current_reading(anonymous, final && !is_check);
 
     if (reading == READING_OPEN || (reading != READING_CLOSED && !final)) return;
+    caller->may_stop = keeps_gate && caller->access == ACCESS_FULL;
     caller->access = keeps_gate ? ACCESS_GATE : ACCESS_NONE;
     caller->undecided = reading != READING_CLOSED;
-    caller->upstream = reading == READING_REFUSED ? 502 : 0;
+    caller->status = reading == READING_REFUSED ? 502 : 0;
     if (reading == READING_UNKNOWN)
         caller->refusal = "the server cannot reach the nodes to ask whether anyone may read "
                           "the ledger; try again later";
@@ -194,4 +195,6 @@ void anonymous_limit(struct anonymous *anonymous, const struct http_request *req
     else if (settings->access.secret_path)
         caller->refusal = "the ledger restricts reading; open the whole address that 'tally "
                           "console' printed when it started";
+    else if (caller->may_stop)
+        caller->refusal = "the ledger restricts reading, so the request needs a credential";
 }

@@ -149,9 +149,7 @@ void absent_signers_tell(struct submit *submit, const struct batch_file *file, c
                 : region_printf(file->region, "tally sign %s", shell_word(file->region, path));
 
     tell_place(submit, file, path);
-    output_note(output,
-                "each missing signer runs the next command, with their key in TALLY_KEY or "
-                "--key%s",
+    output_note(output, "each missing signer runs the next command with their own key%s",
                 file->count > 1 ? ""
                 : by_hash       ? "; a passkey signs on the console's overview"
                           : "; a passkey signs that file on the console's co-signing page");

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 from . import _companions, _decision, _deployments, _forms, _recording
 from ._address import default_address, is_server
 from ._arguments import prepared
-from ._calls import ask, call, chars, closing, enter_network, saved, setting, text, waits
+from ._calls import ask, call, chars, closing, context_for, enter_network, saved, setting, text, waits
 from ._command_types import Command, commands
 from ._documents import Store
 from ._dry_run import DryRun, dry_run_of, records
@@ -1171,8 +1171,7 @@ def connect(
     """
     if max_proof_age is not None and not 1 <= max_proof_age.total_seconds() <= 600:
         raise InvalidError(f"max_proof_age is {max_proof_age}", "pass 1 second to 10 minutes")
-    context = "none" if (cluster or trust) and not setting("TALLY_CONTEXT") else None
-    context = saved("TALLY_CONTEXT", context)
+    context = context_for(cluster, trust)
     cluster = cluster or default_address(trust, context)
     if not cluster:
         raise InvalidError(

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
-from ._calls import UnreachableError, call, chars, digest, saved, setting, text, waits
+from ._calls import UnreachableError, call, chars, context_for, digest, saved, setting, text, waits
 from ._effects import Effects
 from ._files import read, replace_file, rereadable, save_receipt
 from ._folder import data_manifests
@@ -229,7 +229,7 @@ def refresh(
     keep: list[Any] = []
     reader = ffi.new("struct tally_certificate *")
     if not cert:
-        context = "none" if trust and not setting("TALLY_CONTEXT") else None
+        context = context_for(trust)
         cert = saved("TALLY_CERT", context)
         cert_key = saved("TALLY_CERT_KEY" if cert else "TALLY_KEY", context)
     reader.cert_file = chars(rereadable(cert), keep)

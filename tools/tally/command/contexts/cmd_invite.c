@@ -18,7 +18,7 @@ static enum tally_err find_link(struct cli *cli, struct bytes trust, struct join
 
     invitations_add_pinned(&all, trust, server_authority(&link->server.url), cli->region);
     invitations_add_plain(&all, trust, cli->region);
-    for (uint32_t i = 0; i < all.count && (err == TALLY_E_NOT_FOUND || err == TALLY_E_PROOF);
+    for (uint32_t i = 0; i < all.count && (err == TALLY_E_NOT_FOUND || err == TALLY_E_MISMATCH);
          i++) {
         hash_sha256(all.texts[i].data, all.texts[i].size, &link->fingerprint);
         err = link_download(cli, link, diag);
@@ -29,8 +29,8 @@ static enum tally_err find_link(struct cli *cli, struct bytes trust, struct join
                     "the server has another trust file than yours; run 'tally trust update' on "
                     "the older "
                     "one, or give the server a copy of yours");
-    if (err == TALLY_E_PROOF && link->trust_text.size > 0)
-        return fail(diag, err,
+    if (err == TALLY_E_MISMATCH && link->trust_text.size > 0)
+        return fail(diag, TALLY_E_INVALID,
                     "a newcomer could not verify the server's certificate; set TALLY_LOG_CA to "
                     "its authority, and 'log_ca' in server.yaml too");
     return err;
@@ -75,9 +75,8 @@ static const struct cli_option options[] = {
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "the trust file names no server"},
+    {TALLY_E_INVALID, "the trust file names no server, or a newcomer could not verify it"},
     {TALLY_E_NOT_FOUND, "your trust file is missing, or the server has another one"},
-    {TALLY_E_PROOF, "a newcomer could not verify the server"},
     {TALLY_E_IO, "the server cannot be reached"},
 };
 const struct cli_command command_invite = {

@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/os/home.h"
+#include "base/os/scratch.h"
 #include "base/scoped.h"
 #include "base/text/text.h"
 #include "command/contexts/context_folder.h"
@@ -28,6 +29,7 @@ struct joining {
     struct key_spec given;              /* of --key or --restore; secret */
     const struct saved_context *former; /* of this person on this ledger, or NULL */
     const char *folder, *key_file;
+    bool key_is_new; /* this run has created it */
     struct tally_diag diag;
 };
 
@@ -42,6 +44,8 @@ static enum tally_err find_person(struct joining *joining)
     if (cli_flag(cli, "key") && cli_flag(cli, "restore"))
         return fail(&joining->diag, TALLY_E_INVALID,
                     "give --key to keep using a key, or --restore to replace it");
+    if (cli_flag(cli, "with") && !cli_flag(cli, "restore"))
+        return fail(&joining->diag, TALLY_E_INVALID, "--with requires --restore");
     if (option == nullptr)
         return joining->person == nullptr ? TALLY_OK
                                           : keyfile_name_check(joining->person, &joining->diag);
@@ -50,7 +54,8 @@ static enum tally_err find_person(struct joining *joining)
         return fail(&joining->diag, TALLY_E_INVALID, "the key of --%s belongs to %s; omit --as",
                     option, joining->given.name);
     joining->person = joining->given.name;
-    return TALLY_OK;
+    return cli_flag(cli, "restore") ? restore_unlock(cli_text(cli, "restore"), &joining->diag)
+                                    : TALLY_OK;
 }
 
 /* Returns the text of a context's file, or an empty one. */
@@ -105,9 +110,9 @@ static enum tally_err find_context(struct joining *joining)
     for (const char *const *name = context_names(cli); *name != nullptr; name++) {
         const struct saved_context *context = nullptr;
 
-        if (saved_context_read(*name, false, &context, nullptr) != TALLY_OK ||
-            !is_own(joining, context))
-            continue;
+        TRY(saved_context_read(*name, false, &context,
+                               &joining->diag)); /* it may be this one */
+        if (!is_own(joining, context)) continue;
         if (joining->former != nullptr)
             return fail(&joining->diag, TALLY_E_INVALID,
                         "several contexts are for this ledger; choose one with --context=NAME");
@@ -208,6 +213,7 @@ static enum tally_err save_key(struct joining *joining, const char *name)
         joining->key_file = region_printf(cli->region, "%s/%s", joining->folder, name);
         file_make_parents(joining->key_file);
         err = key_spec_create(joining->key_file, &spec, &joining->diag);
+        joining->key_is_new = err == TALLY_OK;
     }
     secret_wipe(&spec, sizeof spec);
     return err;
@@ -259,8 +265,13 @@ static enum tally_err restore(struct joining *joining)
         if (!disk_exists(joining->key_file))
             TRY(cli_status(cli, save_key(joining, CONTEXT_KEY ".new"), &joining->diag));
     }
-    TRY(restore_rotate(cli, joining->folder, cli_text(cli, "restore"), joining->key_file));
-    if (!in_place) return TALLY_OK;
+    /* Nobody may remember the passphrase of a key that an earlier run has left. */
+    if (!joining->key_is_new)
+        TRY(cli_status(cli, restore_unlock(joining->key_file, &joining->diag), &joining->diag));
+    const enum tally_err err =
+        restore_rotate(cli, joining->folder, joining->key_file, joining->key_is_new);
+
+    if (err != TALLY_OK || !in_place) return err;
     const char *new_file = joining->key_file;
 
     joining->key_file = old_file;
@@ -305,8 +316,8 @@ static enum tally_err print_result(struct joining *joining)
                  "its computer had other "
                  "credentials, tell an administrator.");
     cli_line(cli, nullptr,
-             "Keep a copy of %s elsewhere, such as in a password manager. With it, you can "
-             "replace a lost key alone.",
+             "Keep a copy of %s elsewhere, such as in a password manager. With it, 'tally join "
+             "--restore' replaces a lost key.",
              joining->key_file);
     cli_line(cli, nullptr, "%s this line to an administrator:",
              cli_flag(cli, "restore") ? "If the old key is declared compromised, send"
@@ -334,6 +345,10 @@ static enum tally_err run(struct cli *cli)
     enum tally_err err = cli_status(cli, join(joining), &joining->diag);
 
     if (err == TALLY_OK && cli_flag(cli, "restore")) err = restore(joining);
+    /* After any other error, the ledger may yet record the new key. */
+    if (joining->former == nullptr && joining->key_is_new &&
+        (err == TALLY_E_ACCESS || err == TALLY_E_DENIED) && !cli_flag(cli, "context"))
+        scratch_remove(joining->folder);
     if (err == TALLY_OK) err = print_result(joining);
     secret_wipe(&joining->given, sizeof joining->given);
     return err;
@@ -347,6 +362,9 @@ static const struct cli_option options[] = {
     OPTION_TEXT(
         "restore", "FILE",
         "a copy of your enrolled key, which the command replaces with a new one in the ledger"),
+    OPTION_TEXT("with", "WHO[,...]",
+                "with --restore, further signers; a service needs NAME:responsibility of its "
+                "responsible person"),
     OPTION_TEXT("context", "NAME|DIR", "the context to save (default: the ledger's name)",
                 .variable = "TALLY_CONTEXT"),
     OPTION_FLAG("replace", "let the link replace the trust file and the certificate of your "
@@ -357,12 +375,14 @@ static const struct cli_option options[] = {
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "the link, the name, a key or the passphrase is invalid"},
     {TALLY_E_NOT_FOUND, "the server does not know the link, or a key file is missing"},
-    {TALLY_E_PROOF,
-     "the server's reply or certificate does not match the link; nothing was saved"},
-    {TALLY_E_CONFLICT, "the context has another ledger, key, trust file or certificate"},
     {TALLY_E_IO, "the server cannot be reached, or the context cannot be written"},
-    {TALLY_E_ACCESS, "the server refuses the key of --restore"},
+    {TALLY_E_CONFLICT, "the context has another ledger, key, trust file or certificate"},
+    {TALLY_E_MISMATCH,
+     "the server's reply or certificate does not match the link; nothing was saved"},
     {TALLY_E_DENIED, "the ledger denied the replacement of the key"},
+    {TALLY_E_SIGNERS,
+     "the replacement waits for the signers of --with; repeat the command afterwards"},
+    {TALLY_E_ACCESS, "the server refuses the key of --restore"},
 };
 const struct cli_command command_join = {
     .name = "join",

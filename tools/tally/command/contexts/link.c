@@ -18,6 +18,8 @@
 enum tally_err link_parse(struct cli *cli, const char *text, struct join_link *ret_link,
                           struct tally_diag *diag)
 {
+    text += strspn(text, " \t");
+    text = region_printf(cli->region, "%.*s", (int)strcspn(text, " \t"), text);
     const char *hex = text_last_segment(text);
     const char *head = region_printf(cli->region, "%.*s", (int)(hex - text), text);
 
@@ -58,7 +60,7 @@ static enum tally_err get(struct cli *cli, struct join_link *link, struct http_c
     const enum tally_err err = http_call(&call, &reply, diag);
 
     if (untrusted)
-        return fail(diag, TALLY_E_PROOF, "the certificate of %.80s is not verified by %s",
+        return fail(diag, TALLY_E_MISMATCH, "the certificate of %.80s is not verified by %s",
                     link->server.url.authority,
                     link->certificate.size > 0
                         ? "the one that the link names; ask for a new link"
@@ -79,7 +81,7 @@ static enum tally_err get(struct cli *cli, struct join_link *link, struct http_c
     hash_sha256(ret_text->data, ret_text->size, &hash);
     if (hash_equal(&hash, &link->fingerprint)) return TALLY_OK;
     return fail(
-        diag, TALLY_E_PROOF,
+        diag, TALLY_E_MISMATCH,
         "the reply of %.80s does not match the link; tell an administrator of the ledger",
         link->server.text);
 }
@@ -125,7 +127,7 @@ enum tally_err link_download(struct cli *cli, struct join_link *link, struct tal
     TRY(trust_parse(link->trust_text.data, link->trust_text.size, &link->trust, diag));
     if (!link->trust.has_ledger || !names_server(cli, link))
         return fail(
-            diag, TALLY_E_PROOF,
+            diag, TALLY_E_MISMATCH,
             "the ledger's trust file does not name the server %.80s; ask for a new link "
             "from 'tally invite'",
             link->server.text);

@@ -26,8 +26,8 @@ const char *link_text(struct cli *cli, const struct join_link *link);
 const char *link_code(struct cli *cli, const struct join_link *link);
 
 /* Downloads the invitation, and verifies it and the server. It sends no credential. Errors:
- * TALLY_E_NOT_FOUND (the server does not know the link), TALLY_E_PROOF (the reply or the server
- * does not match it), TALLY_E_MALFORMED, and those of http_call(). */
+ * TALLY_E_NOT_FOUND (the server does not know the link), TALLY_E_MISMATCH (the reply or the
+ * server does not match it), TALLY_E_MALFORMED, and those of http_call(). */
 TALLY_NODISCARD enum tally_err link_download(struct cli *cli, struct join_link *link,
                                              struct tally_diag *diag);
 

@@ -1,10 +1,13 @@
 #include "command/contexts/restore.h"
 
+#include <stdlib.h>
+
 #include "auditor/log/cluster.h"
 #include "base/fail.h"
 #include "base/os/saved_context.h"
 #include "base/scoped.h"
 #include "command/options.h"
+#include "crypto/keys/key_source.h"
 #include "crypto/keys/key_spec.h"
 #include "crypto/keys/public_file.h"
 #include "crypto/secret.h"
@@ -16,8 +19,19 @@ struct rotation {
     struct cluster_options cluster;
     struct key_spec old, new; /* secret */
     enum key_state old_state, new_state;
+    bool is_new;
     struct tally_diag diag;
 };
+
+enum tally_err restore_unlock(const char *key_file, struct tally_diag *diag)
+{
+    struct user_key key = {};
+    enum tally_err err = keyfile_user_load(key_file, &key, diag);
+
+    if (err == TALLY_OK) err = key_source_unlock(&key.signer, (struct bytes){}, diag);
+    keyfile_user_wipe(&key);
+    return err;
+}
 
 static enum tally_err read_state(struct tally_client *client, const struct key_spec *spec,
                                  enum key_state *ret_state, struct tally_diag *diag)
@@ -67,36 +81,43 @@ static enum tally_err prepare(struct rotation *rotation, const char *folder,
     TRY(key_spec_read(new_file, &rotation->new, diag));
     const enum tally_err err = read_states(rotation, old_file, diag);
 
-    return err == TALLY_E_ACCESS && read_states(rotation, new_file, nullptr) == TALLY_OK
+    return err == TALLY_E_ACCESS && !rotation->is_new &&
+                   read_states(rotation, new_file, nullptr) == TALLY_OK
                ? TALLY_OK
                : err;
 }
 
-/* Options keep the variables of another ledger from applying. */
 static enum tally_err rotate(const struct rotation *rotation, const char *folder,
                              const char *old_file, const char *new_file)
 {
     struct region *region = rotation->cli->region;
     const struct output *output = rotation->cli->output;
+    const char *with = cli_text(rotation->cli, "with");
     const char *const words[] = {
         "tally",
         "key",
         "rotate",
         region_printf(region, "--context=%s", folder),
-        region_printf(region, "--cluster=%s", rotation->cluster.urls),
-        region_printf(region, "--trust=%s", rotation->cluster.trust_file),
         region_printf(region, "--principal=%s", rotation->old.name),
         region_printf(region, "--key=%s", old_file),
-        region_printf(region, "--public-key=%s.pub", new_file)};
+        region_printf(region, "--public-key=%s.pub", new_file),
+        region_printf(region, "--with=%s", with == nullptr ? "" : with)};
 
-    return (enum tally_err)cli_main(COUNT(words), words,
+    return (enum tally_err)cli_main((int)COUNT(words) - (with == nullptr ? 1 : 0), words,
                                     output->json ? output->err : output->out, output->err);
 }
 
-enum tally_err restore_rotate(struct cli *cli, const char *folder, const char *old_file,
-                              const char *new_file)
+enum tally_err restore_rotate(struct cli *cli, const char *folder, const char *new_file,
+                              bool is_new)
 {
-    struct rotation rotation = {.cli = cli};
+    static const char *const foreign[] = {
+        "TALLY_CLUSTER",    "TALLY_GATEWAY",   "TALLY_TRUST",   "TALLY_CA",
+        "TALLY_CERT",       "TALLY_CERT_KEY",  "TALLY_LOG_CA",  "TALLY_TOKEN",
+        "TALLY_TOKEN_FILE", "TALLY_DOCUMENTS", "TALLY_RECEIPTS"};
+    const char *old_file = cli_text(cli, "restore");
+    struct rotation rotation = {.cli = cli, .is_new = is_new};
+
+    for (size_t i = 0; i < COUNT(foreign); i++) (void)unsetenv(foreign[i]);
     enum tally_err err =
         cli_status(cli, prepare(&rotation, folder, old_file, new_file), &rotation.diag);
 

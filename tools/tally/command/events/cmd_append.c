@@ -3,6 +3,7 @@
 
 #include "base/limits.h"
 #include "base/os/disk.h"
+#include "base/os/setting.h"
 #include "base/text/text.h"
 #include "command/people/admin_batch.h"
 #include "formats/event/draft.h"
@@ -47,7 +48,6 @@ static enum tally_err run(struct cli *cli)
 {
     struct tally_diag diag = {""};
     struct bytes file = {0};
-    char key[PATH_MAX];
     const enum tally_err loaded =
         disk_read(cli->arguments[0], JSON_SIZE_MAX, cli->arena, &file, &diag);
     struct batch_file pending;
@@ -58,7 +58,7 @@ static enum tally_err run(struct cli *cli)
     }
     /* An event that lists its signers needs no --key, and gets no signature unasked. */
     if (loaded == TALLY_OK && !pending_is(file) && !bytes_contain(file, "\"required_signers\""))
-        cli_default(cli, "key", text_variable("TALLY_KEY", key, PATH_MAX));
+        cli_default(cli, "key", setting("TALLY_KEY"));
     for (uint32_t skip = 0;; skip++) {
         struct submit submit;
         enum tally_err err = options_open_attempt(cli, skip, &submit);

@@ -143,7 +143,8 @@ static void print_adverse(FILE *out)
 /* ---- variables and exit statuses ------------------------------------------------------- */
 
 static const char variables[] =
-    "An option on the command line overrides its variable.\n\n"
+    "An option overrides its variable, which overrides the context.\n\n"
+    "  TALLY_CONTEXT          saved settings: a name, an absolute folder, or none (--context)\n"
     "  TALLY_CLUSTER          the server's address, or the nodes' (--cluster, --from-log)\n"
     "  TALLY_GATEWAY          the same, if TALLY_CLUSTER is not set\n"
     "  TALLY_TRUST            trust file (--trust)\n"

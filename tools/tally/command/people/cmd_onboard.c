@@ -164,7 +164,9 @@ static json_t *first_steps(struct onboarding *onboarding)
                   id);
     }
     if (has_server && !onboarding->plan.is_service) advise_binding(steps, id);
-    out_pushf(steps, "'tally whoami' then shows the roles, and 'tally pending' what is due");
+    if (cli_flag(cli, "roles"))
+        out_pushf(steps,
+                  "'tally whoami' then shows the roles, and 'tally pending' what is due");
     return steps;
 }
 

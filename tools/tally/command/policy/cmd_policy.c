@@ -9,6 +9,7 @@
 #include "auditor/status/effects.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/os/setting.h"
 #include "base/text/duration.h"
 #include "base/text/text.h"
 #include "command/options.h"
@@ -394,14 +395,13 @@ static enum tally_err run_explain(struct cli *cli)
     if (!cli_flag(cli, "from-log"))
         return cli_invalid(cli,
                            "--index and --dry-run require a ledger; add --from-log=DIR|URL");
-    char own_key[DISK_PATH_MAX];
-    const struct explain_options explain = {
-        .log = options_source(cli, cli_text(cli, "from-log")),
-        .threads = options_threads(cli),
-        .key_file = cli_text(cli, "key"),
-        .own_key_file = text_variable("TALLY_KEY", own_key, sizeof own_key),
-        .state = cli_text(cli, "state"),
-        .show_effects = show_effects};
+    const struct explain_options explain = {.log =
+                                                options_source(cli, cli_text(cli, "from-log")),
+                                            .threads = options_threads(cli),
+                                            .key_file = cli_text(cli, "key"),
+                                            .own_key_file = setting("TALLY_KEY"),
+                                            .state = cli_text(cli, "state"),
+                                            .show_effects = show_effects};
 
     return draft != NULL ? explain_draft(cli->output, &explain, draft)
                          : explain_record(cli->output, &explain, cli_number(cli, "index", 0));

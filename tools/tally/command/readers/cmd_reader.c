@@ -15,6 +15,7 @@
 #include "base/bytes.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
+#include "base/os/setting.h"
 #include "base/text/duration.h"
 #include "base/text/text.h"
 #include "command/options.h"
@@ -512,11 +513,7 @@ static void warn_of_other_authorities(struct cli *cli, const struct reader_folde
 
 static enum tally_err revoke_selected(struct cli *cli, struct reader_folder *folder)
 {
-    const char *variable =
-        cli_flag(cli, "as-root")
-            ? NULL
-            : text_variable("TALLY_KEY", region_alloc(cli->region, DISK_PATH_MAX),
-                            DISK_PATH_MAX);
+    const char *variable = cli_flag(cli, "as-root") ? NULL : setting("TALLY_KEY");
     const bool may_sign = cli_flag(cli, "key") || variable != NULL;
     struct cluster_options nodes = options_cluster(cli);
     struct tally_diag diag = {""};

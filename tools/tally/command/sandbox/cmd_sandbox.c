@@ -23,6 +23,8 @@
 #include "auditor/explain/builtin_policies.h"
 #include "base/assert.h"
 #include "base/os/clock.h"
+#include "base/os/saved_context.h"
+#include "base/os/setting.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "command/sandbox/sandbox.h"
@@ -404,6 +406,9 @@ static void print_shell(const struct sandbox *sandbox, FILE *out)
 {
     char path[PATH_MAX];
 
+    if (setting("TALLY_CONTEXT") != NULL &&
+        !text_same(setting("TALLY_CONTEXT"), SAVED_CONTEXT_NONE))
+        (void)fputs("unset TALLY_CONTEXT;\n", out);
     print_quoted(out, "export TALLY_CLUSTER=", sandbox->url);
     print_quoted(out, "export TALLY_TRUST=", sandbox_path(sandbox, SANDBOX_TRUST, path));
     print_quoted(out, "export TALLY_CA=", path);

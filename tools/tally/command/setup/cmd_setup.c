@@ -394,7 +394,8 @@ static enum tally_err write_settings(const struct setup *setup, const char *name
     text_put(&text,
              "if [ -f \"$tally_files/%s\" ]; then export TALLY_KEY=\"$tally_files/%s\"; fi\n",
              name, name);
-    text_put(&text, "unset tally_files TALLY_CA TALLY_CERT_KEY TALLY_DOCUMENTS\n");
+    text_put(&text,
+             "unset tally_files TALLY_CA TALLY_CERT_KEY TALLY_CONTEXT TALLY_DOCUMENTS\n");
     return file_create(FILE_OF(name, ".env"), bytes_of(script, text.at), 0644, diag);
 }
 
