@@ -103,7 +103,7 @@ endfunction()
 # What `tally verify` needs.
 tally_objects(shared
   lib/base/{alloc,arena,assert,buffer,bytes,err,map,work}.c
-  lib/base/os/{clock,disk,file,scratch,window}.c
+  lib/base/os/{clock,disk,file,home,scratch,window}.c
   lib/base/text/{base64,decimal,duration,encoding,inert,json_scan,json_tree,lines,moment,out_values}.c
   lib/base/text/{leak*,redact,spelling,text,visible}.c
   lib/program/{allocated,region}.c

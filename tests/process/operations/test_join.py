@@ -331,7 +331,7 @@ def a_forged_role_opens_nothing(world):
 def every_command_finds_the_key(_):
     tally("alice", "reader issue guest --access=full")
     tally("alice", "reader revoke guest")
-    Path("event.json").write_text(json.dumps({"subject": "model/scorer", "annotation_added": {"kind": "note", "digest": "ab" * 32}}))
+    Path("event.json").write_text(json.dumps({"subject": "model/scorer", "annotation_added": {"kind": "note", "digest": hashlib.sha256(b"A note.").hexdigest()}}))
     tally("alice", "append event.json --out=event.tlog-proof")
 
 
