@@ -42,6 +42,7 @@ struct server_link {
     struct http_client_connection *connection;
     char authorization[sizeof BEARER + HTTP_TOKEN_MAX]; /* the header's value, or "" */
     char by_key[CREDENTIAL_TEXT_SIZE]; /* the enrolled key's credential, or "" */
+    bool key_failed;                   /* repeat_by_key() got no usable credential */
 };
 
 enum tally_err server_link_open(const char *address, struct tally_certificate certificate,
@@ -269,6 +270,35 @@ static bool post(struct server_link *link, struct bytes body, uint64_t until_ms,
     return false;
 }
 
+/* A server offers keys with status 200 if it has refused a request because the token waits for
+ * the operator. If the server admits the key, this replaces *reply. */
+static void repeat_by_key(struct server_link *link, struct bytes body, uint64_t until_ms,
+                          struct http_reply *reply)
+{
+    struct server_link_failure ignored;
+    struct tally_hash ledger_id;
+    struct http_reply second = {};
+
+    if (link->key_failed || !key_login_is_offered(reply, &ledger_id)) return;
+    const uint64_t began_ms = clock_monotonic_ms();
+    const bool is_new = link->by_key[0] == '\0';
+
+    if ((!is_new || renew_by_key(link, reply, nullptr) == TALLY_OK) &&
+        link->by_key[0] != '\0') {
+        (void)snprintf(link->authorization, sizeof link->authorization, BEARER "%s",
+                       link->by_key);
+        until_ms += clock_monotonic_ms() - began_ms; /* a person may have typed a passphrase */
+        if (post(link, body, until_ms, &second, &ignored) && second.status == 200) {
+            free(reply->body);
+            *reply = second;
+            return;
+        }
+    }
+    free(second.body);
+    link->by_key[0] = '\0';
+    link->key_failed = is_new;
+}
+
 /* Works like post(). After a 401, it tries once more if it gets another credential. */
 static bool post_authorised(struct server_link *link, struct bytes body, uint64_t until_ms,
                             struct http_reply *ret_reply, struct server_link_failure *failure)
@@ -277,6 +307,7 @@ static bool post_authorised(struct server_link *link, struct bytes body, uint64_
 
     if (!authorise(link, NULL, failure) || !post(link, body, until_ms, ret_reply, failure))
         return false;
+    if (ret_reply->status == 200) repeat_by_key(link, body, until_ms, ret_reply);
     if (ret_reply->status != 401) return true;
     memcpy(refused, link->authorization, sizeof refused);
     const uint64_t began_ms = clock_monotonic_ms();

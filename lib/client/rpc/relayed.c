@@ -2,11 +2,20 @@
 
 #include "base/limits.h"
 #include "client/rpc/proto.h"
+#include "formats/event/event_types.h"
 #include "rpc.pb-c.h"
 
 bool rpc_is_open_to_gates(enum rpc_kind kind)
 {
     return kind == RPC_CHECK || kind == RPC_STATUS || kind == RPC_CONFIGS;
+}
+
+bool rpc_drafts_stop(const struct rpc_request *request)
+{
+    if (request->kind != RPC_SUBJECT || request->proof) return false;
+    const enum event_subject_kind kind = event_subject_kind(request->subject, nullptr);
+
+    return kind == SUBJECT_VERSION || kind == SUBJECT_BASE || kind == SUBJECT_DATASET;
 }
 
 enum tally_err rpc_response_relayed(struct bytes response, const char *too_old,

@@ -6,6 +6,9 @@
 
 /* Returns true if the access level `gate` permits this kind. Any other needs `full`. */
 bool rpc_is_open_to_gates(enum rpc_kind kind);
+/* Returns true for the read that the stop of an artifact needs, which a credential keeps while
+ * it may deliver stops. Its response has only hashes and counts. */
+bool rpc_drafts_stop(const struct rpc_request *request);
 
 /* Encodes a node's successful response again, without `leader_url` and `member_urls`. It
  * keeps the fields that this release does not know.

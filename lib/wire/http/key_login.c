@@ -39,8 +39,7 @@ void key_login_saved(const struct http_url *url, const char *key_file,
 
 bool key_login_is_offered(const struct http_reply *reply, struct tally_hash *ret_ledger_id)
 {
-    const char *id =
-        reply->status == 401 ? http_reply_header(reply, READ_CREDENTIAL_OFFER) : nullptr;
+    const char *id = http_reply_header(reply, READ_CREDENTIAL_OFFER);
 
     return id != nullptr && bytes_unhex(id, strlen(id), ret_ledger_id->bytes, TALLY_HASH_BYTES);
 }

@@ -381,7 +381,8 @@ static enum tally_err check_holder(struct access *access, struct reader *reader,
     const bool settled = !atomic_load(&access->applying);
     const char *why = NULL;
 
-    if (rpc_is_open_to_gates(request->kind) || atomic_load(&reader->spared_in) == applies)
+    if (rpc_is_open_to_gates(request->kind) || rpc_drafts_stop(request) ||
+        atomic_load(&reader->spared_in) == applies)
         return TALLY_OK;
     const enum tally_err err = suspended_reader_judge(run->store, reader, &why);
 

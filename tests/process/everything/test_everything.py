@@ -79,6 +79,7 @@ def the_tables_are_complete():
     check("/api/status" in routes, "the console's table of routes was not found")
     prefixes = {"/api/", "/v1/", "/v1/documents", "/v1/purges/"}
     routes.remove("/api/verifier/file")  # it reads no ledger, and an installation may lack its file
+    routes.remove("/join/")  # it reads no ledger either; see test_join.py
     require("routes", routes - prefixes, {read.name for read in reads.ROUTES})
 
 

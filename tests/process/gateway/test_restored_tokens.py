@@ -17,10 +17,11 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import Client, sandbox, token
 from runner.serving_story import serve_version
-from support import check, good
+from support import check, good, run
 
 ADDRESS = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3)) + ":7800"
 CONFIG, CONFIRM, FULL_ROUTE = "--server-config=server.yaml", "tally account block --confirm", "/v1/pending"
+ACCESS = 32  # the exit status of a refusal
 REVOKE = ("tally", "gateway", "token", "--tokens=tokens", "--name=leaver", "--revoke")
 
 
@@ -39,17 +40,36 @@ def restore() -> str:
     return str(good("tally", "snapshot", "restore", "snapshot", CONFIG).out)
 
 
+def with_token(bearer: str, command: str) -> list[str]:
+    return ["env", f"TALLY_TOKEN={bearer}", f"TALLY_CLUSTER=http://{ADDRESS}", "tally", *command.split()]
+
+
+def cannot_read(bearer: str, key: str) -> None:
+    refused = run("env", f"TALLY_KEY={key}", *with_token(bearer, "log"))
+    check(refused.status == ACCESS and CONFIRM in refused.err, refused.text)
+
+
 def only_checks_and_stops(bearer: str, incident: str) -> None:
     client = Client(ADDRESS, bearer)
     check(CONFIRM in client.ask(FULL_ROUTE, None, 503).json()["detail"], "the refusal has no remedy")
     client.ask("/v1/check", {"environment": "production", "version": "scorer/1"})
-    stop = f"tally incident open --incident={incident} --severity=high --kind=harm --key=bob --ack=committed"
-    good("env", f"TALLY_TOKEN={bearer}", f"TALLY_CLUSTER=http://{ADDRESS}", *stop.split())
+    cannot_read(bearer, "bob")
+    good(*with_token(bearer, f"incident open --incident={incident} --severity=high --kind=harm --key=bob"))
+
+
+def a_key_makes_the_reads(bearer: str) -> None:
+    """These stops need more than the hashes of their subject."""
+    good(*with_token(bearer, "withdraw scorer/1 --approval --environment=production --key=bob"))
+    good(*with_token(bearer, "deploy retire --endpoint=north --key=carol"))
+    good("tally", "keygen", "stranger", "--out=stranger")
+    cannot_read(bearer, "stranger")
+    cannot_read(bearer, "")
 
 
 def main() -> None:
     with sandbox():
         serve_version(1, "north")
+        serve_version(2)
         config = {"cluster": [os.environ["TALLY_CLUSTER"]], "trust": os.environ["TALLY_TRUST"], "state": "state"}
         config |= {"listen": ADDRESS, "access": {"tokens": "tokens"}}
         Path("server.yaml").write_text(json.dumps(config), encoding="utf-8")
@@ -67,6 +87,12 @@ def main() -> None:
         with server():
             only_checks_and_stops(leaver, "first")
             only_checks_and_stops(stayer, "second")
+            good(*with_token(stayer, "quarantine scorer/2 --cause=safety --key=bob"))
+            good(*with_token(stayer, "revoke scorer/2 --cause=safety --key=bob --with=carol"))
+        config["access"] = {"tokens": "tokens", "enrolled_keys": True}
+        Path("server.yaml").write_text(json.dumps(config), encoding="utf-8")
+        with server():
+            a_key_makes_the_reads(stayer)
             Client(ADDRESS, token("new", "full")).ask(FULL_ROUTE)
             good(*REVOKE)
             for _ in range(2):

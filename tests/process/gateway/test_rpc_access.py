@@ -31,7 +31,7 @@ from support import SOURCE, check, good, run, until
 HOST = f"127.{20 + secrets.randbelow(200)}.{secrets.randbelow(250)}.1"
 SITE = f"https://{HOST}:7700"
 PEOPLE = "alice:admin+author+deployer+approver,bob:admin+approver,carol:admin+approver"
-E_INVALID, E_MALFORMED, E_ACCESS = 1, 2, 32
+E_INVALID, E_MALFORMED, E_NOT_FOUND, E_ACCESS = 1, 2, 7, 32
 OK, UNAUTHORIZED, FORBIDDEN = 200, 401, 403
 SUBJECT, REQUIRED_SIGNERS, DELEGATION_GRANTED, INCIDENT_OPENED = 4, 8, 127, 197  # fields of Event
 QUESTION: Message = {1: bytes(32), 2: b"production"}
@@ -218,8 +218,12 @@ def suspension(robot: Caller) -> None:
         for kind in rpc.CHECK, rpc.STATUS, rpc.CONFIGS:
             request = requests.pop(kind)
             check(CODE not in caller.ask(request) and CODE not in gate.ask(request), kind)
+        root, story = ({rpc.SUBJECT: encode({1: b"base/absent"} | proof)} for proof in ({}, {2: 1}))
+        drafted = caller.ask(root)
+        check(drafted.get(CODE) == E_NOT_FOUND, f"the stop of an artifact cannot be drafted: {drafted}")
+        check(gate.ask(root).get(CODE) == E_ACCESS, "a gate drafts no stop")
         mixed = append(robot, "alice", draft(robot, "alice", stop=True), plain)
-        for request in *requests.values(), own, append(robot, "alice", plain), mixed:
+        for request in *requests.values(), story, own, append(robot, "alice", plain), mixed:
             check(caller.ask(request).get(CODE) == E_ACCESS, request)
         check(gate.ask(stop).get(CODE) == E_ACCESS, "a gate never appends")
         check(events() == before, "a refused request has recorded something")

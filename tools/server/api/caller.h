@@ -33,8 +33,9 @@ struct caller {
      * it is vouched for with each request. */
     uint64_t issued_ms;
     /* These describe a credential that gives less access now, or none. */
-    const char *refusal; /* the cause and the remedy, which outlive the request; or NULL */
-    bool undecided;      /* it may be valid, but the server cannot tell: status 503 */
+    const char *refusal;  /* the cause and the remedy, which outlive the request; or NULL */
+    bool undecided;       /* it may be valid, but the server cannot tell: status 503 */
+    bool awaits_operator; /* it stays undecided until the operator has run a command */
     unsigned status; /* replaces 401 and 503, for example if the nodes are the cause; or 0 */
     bool may_stop;   /* the caller may still submit a signed stop */
     char detail[CALLER_DETAIL_SIZE]; /* more about the refusal, for the log alone; or empty */
@@ -55,6 +56,13 @@ static inline void caller_restrict(struct caller *caller, const char *refusal, b
     caller->access = ACCESS_GATE;
     caller->by_roles = false;
     memcpy(caller->scope, SCOPE_NONE, sizeof SCOPE_NONE);
+}
+
+/* Works like caller_restrict(), for a credential that only the operator can readmit. */
+static inline void caller_await_operator(struct caller *caller, const char *refusal)
+{
+    caller_restrict(caller, refusal, true);
+    caller->awaits_operator = true;
 }
 
 #endif

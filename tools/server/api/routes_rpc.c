@@ -7,12 +7,14 @@
 
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "client/rpc/relayed.h"
 #include "server/api/caller_workers.h"
 #include "server/api/forward.h"
 #include "server/api/key_callers.h"
 #include "server/api/routes.h"
 #include "server/api/writer.h"
+#include "wire/http/key_credential.h"
 
 #define FRAMES_TYPE "application/octet-stream"
 
@@ -32,6 +34,7 @@ struct post {
     struct forwarded *items;
     bool is_stop[RPC_PIPELINE_MAX]; /* the item appends a batch with a stop */
     uint32_t park_ms;               /* for how long its only request may wait for records */
+    bool has_refusal;               /* a request was not admitted */
 };
 
 /* ---- admission ---- */
@@ -54,9 +57,13 @@ static enum tally_err admit_append(struct call *call, struct bytes encoded, bool
 
 static enum tally_err refuse_level(struct call *call, enum rpc_kind kind)
 {
+    /* An outbox keeps an event after TALLY_E_BUSY, but a stop must not wait for its reads. */
+    const bool is_busy =
+        call->caller.undecided && (kind == RPC_APPEND || !call->caller.awaits_operator);
+
     if (call->caller.refusal != NULL)
-        return call_fail(call, call->caller.undecided ? TALLY_E_BUSY : TALLY_E_ACCESS,
-                         "access refused: %s", call->caller.refusal);
+        return call_fail(call, is_busy ? TALLY_E_BUSY : TALLY_E_ACCESS, "access refused: %s",
+                         call->caller.refusal);
     return call_fail(call, TALLY_E_ACCESS,
                      "access refused: %.80s has the access level '%s', which does not permit "
                      "the request '%s'; use a credential with the level 'full'",
@@ -69,6 +76,7 @@ static enum tally_err admit(struct call *call, const struct rpc_request *request
     const enum rpc_kind kind = request->kind;
 
     if (call->caller.access < (rpc_is_open_to_gates(kind) ? ACCESS_GATE : ACCESS_FULL)) {
+        if (call->caller.may_stop && rpc_drafts_stop(request)) return TALLY_OK;
         if (kind == RPC_APPEND && call->caller.may_stop &&
             admit_append(call, request->append.batch, ret_is_stop) == TALLY_OK)
             return TALLY_OK; /* the writer admits only stops from this caller */
@@ -149,6 +157,7 @@ static enum tally_err take_requests(struct post *post)
             remove_wait(post, &item->request);
         else
             forward_refuse(item, err, call->diag.text);
+        post->has_refusal |= err != TALLY_OK;
     }
     return TALLY_OK;
 }
@@ -243,6 +252,18 @@ static enum tally_err relay(struct post *post)
     return TALLY_OK;
 }
 
+/* Most stops need further reads, which the signer's key can make while its token waits. */
+static void offer_keys(const struct post *post)
+{
+    struct call *call = post->call;
+    const struct tally_hash *ledger = &call->api->keys_ledger;
+
+    for (size_t i = 0; i < post->count; i++)
+        if (post->is_stop[i]) return; /* the client would send it again */
+    if (post->has_refusal && call->caller.awaits_operator && !hash_is_zero(ledger))
+        http_response_header(&call->response, READ_CREDENTIAL_OFFER, OUT_HEX(ledger->bytes));
+}
+
 static enum tally_err post_rpc(struct call *call)
 {
     struct post post = {.call = call};
@@ -253,7 +274,10 @@ static enum tally_err post_rpc(struct call *call)
          * stop, although its stop was admitted and may be recorded. */
         const enum tally_err failure = relay(&post);
 
-        if (failure != TALLY_OK) err = call_problem(call, 0, failure, NULL);
+        if (failure != TALLY_OK)
+            err = call_problem(call, 0, failure, NULL);
+        else
+            offer_keys(&post);
         if (call->response.status == 429)
             http_response_header(&call->response, "Retry-After", "1");
     }

@@ -48,9 +48,8 @@ static bool waits(const char *state, uint64_t issued_ms)
 void restored_tokens_apply(const char *state, struct caller *caller)
 {
     if (state != NULL && caller->access == ACCESS_FULL && waits(state, caller->issued_ms))
-        caller_restrict(caller,
-                        "the token is older than a restore, which may have lost its "
-                        "revocation; ask the server's operator to repeat the revocations, and "
-                        "then to run " ACCOUNTS_CONFIRM,
-                        true);
+        caller_await_operator(
+            caller, "the token is older than a restore, which may have lost its "
+                    "revocation; ask the server's operator to repeat the revocations, and "
+                    "then to run " ACCOUNTS_CONFIRM);
 }

@@ -14,8 +14,8 @@
 TALLY_NODISCARD enum tally_err restored_tokens_hold(const char *state, struct tally_diag *diag);
 TALLY_NODISCARD enum tally_err restored_tokens_confirm(const char *state,
                                                        struct tally_diag *diag);
-/* Applies caller_restrict() if the caller's token has full access and waits. `state` may be
- * NULL. */
+/* Applies caller_await_operator() if the caller's token has full access and waits. `state` may
+ * be NULL. */
 void restored_tokens_apply(const char *state, struct caller *caller);
 
 #endif

@@ -190,11 +190,9 @@ bool account_watch_apply(struct account_watch *watch, struct account_use use,
         caller->may_stop = caller->access == ACCESS_FULL;
         caller->access = ACCESS_NONE;
     } else if (!accounts_are_covered(watch->known, use.issuer)) {
-        caller_restrict(
-            caller,
-            UNCONFIRMED
-            "ask the server's operator to repeat them, and then to run " ACCOUNTS_CONFIRM,
-            true);
+        caller_await_operator(
+            caller, UNCONFIRMED
+            "ask the server's operator to repeat them, and then to run " ACCOUNTS_CONFIRM);
     }
     (void)pthread_mutex_unlock(&watch->lock);
     return account.state == ACCOUNT_BOUND;
