@@ -31,7 +31,7 @@ from runner.sign_in import (
     bearer,
     replace,
 )
-from support import Result, good, until
+from support import Result, good, run, until
 
 DANA = STAFF | {"sub": "sub-of-dana", "preferred_username": "dana"}
 GUEST = STAFF | {"sub": "auth0|guest 1", "preferred_username": "guest"}
@@ -256,6 +256,11 @@ def lost_block(site: Site) -> None:
         site.ready()
         guest = site.sign_in(GUEST)
         save(site, "empty")
+        refused = run("tally", "snapshot", "restore", "empty", site.config)
+        site.table.expect("a restore under a running server", "not empty" in refused.err, True)
+    with site.first.running():
+        site.ready()
+        site.expect("after a refused restore", guest, OK)
         site.change("block", "--sub=" + GUEST["sub"])
     ACCOUNTS.unlink()
     restore(site, "empty")

@@ -550,6 +550,7 @@ static enum tally_err put_back(struct cli *cli, struct server_config *config,
         reconcile_read_log(cli->output, snapshot, options_threads(cli), &inventory, &ledger_id);
 
     if (err == TALLY_OK) err = server_config_make_folders(cli->output, config);
+    if (err == TALLY_OK) err = cli_status(cli, server_state_check_absent(server, &diag), &diag);
     if (err == TALLY_OK)
         err = accounts_state_restore(cli->output, server_state_folder(snapshot, manifest, copy),
                                      server, cli_text(cli, "server-config"));

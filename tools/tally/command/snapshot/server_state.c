@@ -16,6 +16,7 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/os/state_folder.h"
+#include "base/scoped.h"
 #include "command/snapshot/accounts_state.h"
 #include "command/snapshot/waiting_state.h"
 #include "crypto/hash.h"
@@ -275,6 +276,13 @@ static enum tally_err check_empty(const char *folder, struct tally_diag *diag)
                 folder, why);
 }
 
+enum tally_err server_state_check_absent(const struct server_settings *server,
+                                         struct tally_diag *diag)
+{
+    TRY(check_empty(server->copy.folder.directory, diag));
+    return check_empty(notify_folder(server), diag);
+}
+
 /* The cosigned checkpoint is of use only with the tiles that it covers. */
 static enum tally_err restore_log(const char *snapshot, const char *saved, struct bytes latest,
                                   const char *log, struct tally_diag *diag)
@@ -298,10 +306,9 @@ enum tally_err server_state_restore(const struct source *source,
     const char *snapshot = source->directory;
     const char *log = server->copy.folder.directory, *notify = notify_folder(server);
     char path[DISK_PATH_MAX];
-    enum tally_err err = check_empty(log, diag);
+    enum tally_err err = TALLY_OK;
 
-    if (err == TALLY_OK) err = check_empty(notify, diag);
-    if (err == TALLY_OK && log != NULL)
+    if (log != NULL)
         err = restore_log(snapshot, copy_path(snapshot, manifest->server, "/log", path),
                           source->checkpoint.note, log, diag);
     if (err != TALLY_OK || notify == NULL) return err;

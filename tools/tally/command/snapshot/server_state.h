@@ -35,8 +35,10 @@ void server_state_prune(const char *snapshot, uint64_t kept);
 TALLY_NODISCARD enum tally_err server_state_open(struct output *output,
                                                  const struct source *snapshot,
                                                  struct snapshot_manifest *ret_manifest);
-/* Puts a verified copy, and the snapshot's log up to its checkpoint, into the server's
- * folders. Further error: TALLY_E_CONFLICT (they are not empty). */
+/* Further error: TALLY_E_CONFLICT (the folders that a restore fills are not empty). */
+TALLY_NODISCARD enum tally_err server_state_check_absent(const struct server_settings *server,
+                                                         struct tally_diag *diag);
+/* Puts a verified copy, and the snapshot's log up to its checkpoint, into those folders. */
 TALLY_NODISCARD enum tally_err server_state_restore(const struct source *snapshot,
                                                     const struct snapshot_manifest *manifest,
                                                     const struct server_settings *server,
