@@ -139,16 +139,21 @@ static const char *own_advice(const struct server_link *link, const struct http_
     const unsigned status = reply->status;
     struct tally_hash ledger_id;
 
-    if (link->authorization[0] == '\0' && key_login_is_offered(reply, &ledger_id))
-        return "it needs a credential; run 'tally join', or set TALLY_KEY to an enrolled key";
     if (status == 401 && link->authorization[0] == '\0') {
+        const char *remedy = key_login_is_offered(reply, &ledger_id)
+                                 ? "run 'tally join' or 'tally login', or set TALLY_KEY"
+                                 : "run 'tally login' or set TALLY_CERT";
+
         if (link->address.from_trust)
-            return "run 'tally login' or set TALLY_CERT; TALLY_TOKEN is sent only if you also "
-                   "set TALLY_CLUSTER to this address";
-        tally_diag_set(scratch, "it needs a credential; %s",
-                       job_token_has_platform()
-                           ? job_token_remedy(JOB_TOKEN_SERVER)
-                           : "set TALLY_TOKEN or TALLY_CERT, or run 'tally login'");
+            tally_diag_set(
+                scratch,
+                "%s; TALLY_TOKEN is sent only if you also set TALLY_CLUSTER to this address",
+                remedy);
+        else if (job_token_has_platform())
+            tally_diag_set(scratch, "it needs a credential; %s",
+                           job_token_remedy(JOB_TOKEN_SERVER));
+        else
+            tally_diag_set(scratch, "it needs a credential; %s or TALLY_TOKEN", remedy);
         return scratch->text;
     }
     if (status == 404 || status == 405 || status == 501)

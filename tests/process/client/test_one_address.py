@@ -88,6 +88,7 @@ def advice_for_jobs(ledger: Served) -> None:
     job = {"TALLY_CLUSTER": ledger.url, "GITHUB_ACTIONS": "", "GITLAB_CI": "", "KUBERNETES_SERVICE_HOST": ""}
     pod = job | {"KUBERNETES_SERVICE_HOST": "cluster"}
     signed = f"tally model create --model=signed --owner=alice --risk-tier=low --key={ledger.url}"
+    ledger.expect("tally keygen stranger --out=stranger", {})
     (ledger.folder / "projected").write_text(ledger.job["TALLY_TOKEN"])
     (ledger.folder / "projected").chmod(0o644)
     for line, settings, status, text in (
@@ -100,8 +101,8 @@ def advice_for_jobs(ledger: Served) -> None:
         (PATIENT, job | {"TALLY_CLUSTER": f"{ledger.host}:7700"}, INVALID, "https://"),
         ("tally status", job, ACCESS, "401"),
         (signed, ledger.job, ACCESS, "no token for the signer"),
-        (signed.replace(ledger.url, "alice"), job, ACCESS, "401"),
-        ("tally register scorer/9 --key=alice --base=tiny adapter", job, ACCESS, "401"),
+        (signed.replace(ledger.url, "stranger"), job, ACCESS, "401"),
+        ("tally register scorer/9 --key=stranger --base=tiny adapter", job, ACCESS, "401"),
     ):
         result = ledger.expect(line, settings, status, text)
         check("the node refused" not in result.text, f"{line} blames a node: {result.text}")
