@@ -84,6 +84,11 @@ def saved(name: str, context: str | None = None) -> str | None:
     return setting(name) or (os.fsdecode(ffi.string(value[0])) if value[0] else None)
 
 
+def saved_trust(context: str | None = None) -> str | None:
+    """Return a context's trust file, or None if TALLY_TRUST is set, which each call reads again."""
+    return None if setting("TALLY_TRUST") else saved("TALLY_TRUST", context)
+
+
 def context_for(*ledger: object) -> str | None:
     """Select the context of a caller. `ledger` has its address and its trust file, if any."""
     return saved("TALLY_CONTEXT", "none" if any(ledger) and not setting("TALLY_CONTEXT") else None)

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._address import default_address
 from ._assessment import Assessment
-from ._calls import call, chars, saved, setting, text
+from ._calls import call, chars, saved_trust, setting, text
 from ._gate import Gate
 from ._tally import ffi, lib
 from .errors import TallyError, WrongLedgerError
@@ -82,7 +82,7 @@ class Enforcement:
     def __init__(self, cache: str | None, max_age_s: float | None) -> None:
         """Read TALLY_ENFORCEMENT and TALLY_ENFORCEMENT_FILE, and raise if they cannot work."""
         self.cache, self.max_age_s = cache, max_age_s
-        self.trust = saved("TALLY_TRUST")
+        self.trust = saved_trust()
         self.other_ledger = False  # the last node that answered does not match the trust file
         self._other_ledger_ms = 0.0  # when it answered
         self._causes: dict[Hashable, object] = {}  # of what is tolerated, as last logged

@@ -14,7 +14,19 @@ from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 from . import _companions, _decision, _deployments, _forms, _recording
 from ._address import default_address, is_server
 from ._arguments import prepared
-from ._calls import ask, call, chars, closing, context_for, enter_network, saved, setting, text, waits
+from ._calls import (
+    ask,
+    call,
+    chars,
+    closing,
+    context_for,
+    enter_network,
+    saved,
+    saved_trust,
+    setting,
+    text,
+    waits,
+)
 from ._command_types import Command, commands
 from ._documents import Store
 from ._dry_run import DryRun, dry_run_of, records
@@ -1178,8 +1190,7 @@ def connect(
             "no node URL was given", "run `tally join`, pass cluster=URL, or set TALLY_CLUSTER"
         )
     cluster = ",".join(re.findall(r"[^\s,;]+", cluster))
-    if not setting("TALLY_TRUST"):  # the variable is read again for each call
-        trust = trust or saved("TALLY_TRUST", context)
+    trust = trust or saved_trust(context)
     if is_server(cluster) and not (trust or setting("TALLY_TRUST")):
         raise InvalidError(
             "a server's address requires the ledger's trust file",
