@@ -102,7 +102,8 @@ def create(ledger, owner):
     return ledger.command("model create", model=name, owner=owner, risk_tier="low")
 
 
-def test_a_context_is_enough(joined, tmp_path):
+@pytest.mark.usefixtures("joined")
+def test_a_context_is_enough(tmp_path):
     (note := tmp_path / "note").write_text("The minutes.")
     with tally_ledger.connect() as ledger:
         receipt = create(ledger, "bob")
@@ -111,7 +112,8 @@ def test_a_context_is_enough(joined, tmp_path):
         assert ledger.document(hashlib.sha256(b"The minutes.").hexdigest()) == b"The minutes."
 
 
-def test_a_switch_leaves_an_open_ledger_alone(joined, monkeypatch):
+@pytest.mark.usefixtures("joined")
+def test_a_switch_leaves_an_open_ledger_alone(monkeypatch):
     with tally_ledger.connect() as ledger:
         monkeypatch.setenv("TALLY_CONTEXT", "acme")
         with tally_ledger.connect() as other:

@@ -98,6 +98,7 @@ def main():
             good(*f"tally register --key=alice --model=scorer --version={version} --base=tiny-llama adapter".split())
         good(*"tally request --key=alice --version=scorer/2 --environment=production".split())
         with serve("--documents=documents", command="console") as address:
+            until(lambda: get(address, "/api/trust")[0] == OK, "the console knows that the ledger is open")
             never_stale(address, node)
         never_of_another_scope(node)
 
