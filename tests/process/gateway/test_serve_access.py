@@ -338,11 +338,11 @@ def restore(world, ended, others):
 
 
 def issue_anew(world, tag):
-    """Return new credentials of Carol. A JWT and a listed certificate state their time in whole seconds."""
+    """Return new credentials of Carol. A JWT, a key and a listed certificate state their time in seconds."""
     offline = ["--unset=TALLY_CLUSTER", "--unset=TALLY_TRUST"] if tag == "offline" else []
     good("env", *offline, *f"tally reader issue {tag} --access=full --for=carol".split())
     new = {"node": AtNode(tag), "reader": reader(tag), "token": token(tag, "--access=full --for=carol")}
-    new |= {"link for": link("alice", "carol"), "link by": link("carol", "visitor")}
+    new |= {"link for": link("alice", "carol"), "link by": link("carol", "visitor"), "key": world.by_key("carol", 601)}
     return new | world.signed_in("carol", iat=int(time.time()) + 1)
 
 
@@ -350,7 +350,7 @@ def lost_laptop(world, carol, others):
     """No reinstatement, and no milder suspension, revives what is older than a compromise."""
     released = {"0.8.0's link": released_link("alice", "carol"), "0.8.0's token": released_token("old", "carol")}
     tally("reader issue pad --access=full --for=carol")
-    old = part(carol, "proxy", "key", inverted=True) | released | {"node": AtNode("carol"), "node for": AtNode("pad")}
+    old = part(carol, "proxy", inverted=True) | released | {"node": AtNode("carol"), "node for": AtNode("pad")}
     admitted(old)
     with subprocess.Popen(["tally", "log", "--follow", "--cert=pad.pem"], stdout=subprocess.PIPE) as follower:
         world.stack.callback(follower.kill)
@@ -363,7 +363,7 @@ def lost_laptop(world, carol, others):
     for cause in "investigation", "misuse":
         tally(f"principal suspend {ADMINS} --principal=carol --cause={cause}")
         tally(f"principal reinstate {ADMINS} --principal=carol")
-        admitted(during | issue_anew(world, cause) | part(carol, "proxy", "key"))
+        admitted(during | issue_anew(world, cause) | part(carol, "proxy"))
         only_checks_remain(old)
     until(lambda: certificate("carol", "DNS:carol", "ca") or carol["certificate"].statuses() == {OK}, "a new one")
     admitted(others | {"0.8.0's link": released_link("alice", "bob"), "node": AtNode("bob")})
