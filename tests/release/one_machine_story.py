@@ -121,7 +121,8 @@ class Story:
         self.follow([step for step in steps if step is not GROW and step.command != SIGNATURE])
         files = [self.first.as_root(f"cat /etc/tally-server/{name}") for name in ("server.yaml", "ledger.trust")]
         check_three_nodes([self.shells[name] for name in (*PEOPLE, "registry")], *files)
-        self.shells["alice"].type(f"for receipt in {CONTEXT}/receipts/model-*.tlog-proof; do tally verify --proof=$receipt; done")
+        receipts = f"{CONTEXT}/receipts/model-*.tlog-proof"
+        self.shells["alice"].type(f"for receipt in {receipts}; do tally verify --proof=$receipt; done")
 
     def the_first_node_fails(self) -> None:
         self.first.as_root("systemctl stop tallyd@n1")

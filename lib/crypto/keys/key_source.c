@@ -35,7 +35,7 @@ struct key_source {
 /* The open signers whose keys were decrypted. */
 static struct {
     pthread_mutex_t lock;
-    LIST_HEAD(, key_source) sources;
+    LIST_HEAD(source_list, key_source) sources;
 } unlocked = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 static struct {

@@ -81,7 +81,7 @@ def check_failed_runs(network: Network, alice: Shell, bootstrap: str) -> None:
 
 
 def check_printed(printed: str, steps: list[Step]) -> None:
-    """The page adds the second person with the commands that the set-up printed. Only the root key's backup is copied."""
+    """The page adds the second person with the set-up's commands. Only the root key's backup is copied."""
     for step in steps:
         words = step.command.replace("\\\n", " ").split()
         check(step.program != "scp" or step.heading == "Put the root key away", f"{step.where}: a file is copied")
@@ -124,7 +124,8 @@ def check_gate(shells: dict[str, Shell]) -> None:
 def check_options(carol: Shell) -> None:
     """Set up another ledger on Carol's computer, with her existing key, a private authority, a port and no storage."""
     host = COMPUTERS["carol"]
-    carol.type(f"mkdir own; cp {CONTEXT}/key own/carol; cp {CONTEXT}/key.pub own/carol.pub; cd own; tally keygen dave --out=dave")
+    carol.type(f"mkdir own; cp {CONTEXT}/key own/carol; cp {CONTEXT}/key.pub own/carol.pub")
+    carol.type("cd own; tally keygen dave --out=dave")
     carol.type(
         "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout https.key -out https.crt"
         f" -subj /CN={host} -addext subjectAltName=DNS:{host}"
@@ -143,7 +144,8 @@ def lose_machine(network: Network) -> None:
     saved = network.shell(MACHINE, BACKUP)
     check(saved.status == 0, saved.text)
     script = """for pid in $(cat /tmp/*.pid); do kill -9 $pid; tail --pid=$pid -s 0.05 -f /dev/null; done
-        rm -rf /tmp/*.pid /etc/tally* /var/lib/tally* /usr/local/bin/* /home/* /home/.cache /home/.config /home/.local"""
+        rm -rf /tmp/*.pid /etc/tally* /var/lib/tally* /usr/local/bin/* /home/* /home/.cache
+        rm -rf /home/.config /home/.local"""
     check(network.shell(MACHINE, script).status == 0, "the machine was not emptied")
     shutil.copytree(network.disk(LAPTOP) / "home", network.disk(MACHINE) / "home", dirs_exist_ok=True)
 
@@ -185,7 +187,8 @@ def on_machines(network: Network) -> None:
         if step.command == SIGNATURE:
             [step.command] = set(re.findall(r"tally sign [0-9a-f]{64}.*", printed))
         if "--restore" in step.command:  # from her password manager
-            shutil.copy(network.disk(COMPUTERS["carol"]) / "home/.config/tally/acme/key", network.disk(COMPUTERS["spare"]) / "home/copy")
+            key = network.disk(COMPUTERS["carol"]) / "home/.config/tally/acme/key"
+            shutil.copy(key, network.disk(COMPUTERS["spare"]) / "home/copy")
         printed = shells[step.prompt].follow(step)
         if step is bootstrap:
             check_printed(printed, steps)

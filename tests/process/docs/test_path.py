@@ -237,7 +237,8 @@ def on_machines(network: Network, setup: list[Step], guides: list[Step]) -> None
         shells[step.prompt].follow(step)
     check_secrets(network)
     for name in PEOPLE:  # each signature with an encrypted key takes a second
-        shells[name].type(f"tally key passphrase {name} --remove; tally key passphrase ~/.config/tally/acme/key --remove")
+        shells[name].type(f"tally key passphrase {name} --remove")
+        shells[name].type("tally key passphrase ~/.config/tally/acme/key --remove")
         check(is_plain_secret(network.disk(COMPUTERS[name]) / "home" / name), "the count would miss a plain key")
     check_installation(network, shells["alice"], shells["bob"])
     check_second_run(network, shells["alice"], bootstrap)

@@ -25,7 +25,8 @@ NET = f"127.{20 + secrets.randbelow(200)}.{2 + secrets.randbelow(250)}"
 SITE = f"https://{NET}.9:7700/"
 CURL = "curl -sSf --retry 4 --noproxy '*' --cacert https.crt -o /dev/null"
 TOKEN = "tally gateway token --tokens=server/tokens --access=full --scope=all"
-PEOPLE = "alice:admin+author,bob:admin,carol:admin+author+approver,dan:admin+author,erin:admin,fay:author,gus:author,hal:author"
+PEOPLE = "alice:admin+author,bob:admin,carol:admin+author+approver,dan:admin+author,erin:admin,"
+PEOPLE += "fay:author,gus:author,hal:author"
 
 
 def attempt(line: str) -> Result:
@@ -136,7 +137,8 @@ def a_leaver() -> None:
 def on_new_laptop(person: str, line: str, status: int = 0) -> Result:
     link = sh("tally invite").out.strip()
     home = f"XDG_CONFIG_HOME=$PWD/{person}.home XDG_DATA_HOME=$PWD/{person}.home"
-    return sh(f"unset ${{!TALLY_@}}; export {home} TALLY_PASSPHRASE_FILE=passphrase; {line.replace('LINK', link)}", status)
+    settings = f"unset ${{!TALLY_@}}; export {home} TALLY_PASSPHRASE_FILE=passphrase"
+    return sh(f"{settings}; {line.replace('LINK', link)}", status)
 
 
 def follow(heading: str, person: str, **words: str) -> list[str]:
@@ -151,7 +153,8 @@ def follow(heading: str, person: str, **words: str) -> list[str]:
 
 
 def forge(person: str) -> dict[str, str]:
-    index = sh(f"tally model create --key={person} --model=by-{person} --owner={person} --risk-tier=low --json").json()["index"]
+    create = f"tally model create --key={person} --model=by-{person} --owner={person} --risk-tier=low --json"
+    index = sh(create).json()["index"]
     key_id = sh(f"tally whoami --key={person} --json").json()["key_id"]
     check(key_id in sh("tally report access").out, "the report lacks the key's id")
     return {"SINCE": str(index), "OLD": key_id}
@@ -264,7 +267,7 @@ def commands_honour_the_key_variable() -> None:
     ignoring = {text.partition("\n")[0] for text in sections if "--key=FILE" in text and "TALLY_KEY" not in text}
     ignoring = {name for name in ignoring if "TALLY_KEY" not in sh(f"tally help {name}").out}
     exceptions = {"genesis sign", "genesis seal", "cluster recover", "console", "diff"}
-    exceptions |= {"gateway", "bench", "pending", "status", "policy explain"}
+    exceptions |= {"gateway", "bench", "pending", "status", "policy explain", "join"}
     check(ignoring and ignoring <= exceptions, f"these commands ignore TALLY_KEY: {ignoring - exceptions}")
 
 

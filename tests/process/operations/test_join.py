@@ -52,7 +52,8 @@ def words(who, line, **variables):
 def tally(who, line, status=0, **variables):
     """Run a command as a person. With `status` None, it must fail."""
     result = run(*words(who, line, **variables))
-    check(result.status != 0 if status is None else result.status == status, f"{who}: {line}: {result.status}\n{result.text}")
+    expected = result.status != 0 if status is None else result.status == status
+    check(expected, f"{who}: {line}: {result.status}\n{result.text}")
     return result
 
 
@@ -66,7 +67,9 @@ def files(folder):
 
 def get(path, credential=None, method="GET", body=None):
     tls = ssl.create_default_context(cafile="https.crt")
-    headers = {"Content-Type": "application/octet-stream"} | ({"Authorization": f"Bearer {credential}"} if credential else {})
+    headers = {"Content-Type": "application/octet-stream"}
+    if credential:
+        headers["Authorization"] = f"Bearer {credential}"
     with contextlib.closing(http.client.HTTPSConnection(HOST, PORT, timeout=60, context=tls)) as connection:
         connection.request(method, path, body, headers)
         reply = connection.getresponse()
@@ -123,7 +126,8 @@ class World:
     def admit(self, who, options, join="--service"):
         """Join, and have both administrators sign. Each of the three sees the same code."""
         joined = tally(who, f"join {self.link} --as={who} {join} --json", **self.typed).json()
-        waiting = tally("alice", f"principal onboard {who} --public-key={joined['public_key']} {options} --with=principal/bob", WAITING)
+        onboard = f"principal onboard {who} --public-key={joined['public_key']} {options} --with=principal/bob"
+        waiting = tally("alice", onboard, WAITING)
         signed = tally("bob", re.search(r"tally (sign [0-9a-f]+)", waiting.text)[1])
         check(joined["key_code"] in waiting.text and joined["key_code"] in signed.text, "a signer sees no code")
 
@@ -305,7 +309,8 @@ def no_key_is_enrolled_that_nobody_can_open(world):
 
 def a_service_replaces_its_key(world):
     joined = tally("ci", f"join {world.link} --as=ci --service --json").json()
-    tally("alice", f"principal onboard ci --public-key={joined['public_key']} --kind=service --roles=author --with=./bob")
+    line = joined["public_key"]
+    tally("alice", f"principal onboard ci --public-key={line} --kind=service --roles=author --with=./bob")
     restore = f"join {world.link} --restore={joined['key']} --service --with=principal/alice:responsibility"
     waiting = tally("ci-2", restore, WAITING)
     tally("alice", re.search(r"tally (sign [0-9a-f]+)", waiting.text)[1])
@@ -323,7 +328,8 @@ def a_forged_role_opens_nothing(world):
     tally("alice", "role revoke gina --role=author --with=./bob")
     tally("alice", "role grant gina --role=approver --with=./bob")
     tally("frank", "log")
-    tally("alice", f"key revoke forger --public-key={context('forger')}/key.pub --compromised-since={since} --with=./bob")
+    stolen = f"{context('forger')}/key.pub"
+    tally("alice", f"key revoke forger --public-key={stolen} --compromised-since={since} --with=./bob")
     tally("frank", "log", NO_ACCESS)
     tally("gina", "log")
 
@@ -331,7 +337,8 @@ def a_forged_role_opens_nothing(world):
 def every_command_finds_the_key(_):
     tally("alice", "reader issue guest --access=full")
     tally("alice", "reader revoke guest")
-    Path("event.json").write_text(json.dumps({"subject": "model/scorer", "annotation_added": {"kind": "note", "digest": hashlib.sha256(b"A note.").hexdigest()}}))
+    note = {"kind": "note", "digest": hashlib.sha256(b"A note.").hexdigest()}
+    Path("event.json").write_text(json.dumps({"subject": "model/scorer", "annotation_added": note}))
     tally("alice", "append event.json --out=event.tlog-proof")
 
 
@@ -340,8 +347,9 @@ def a_gate_outlasts_an_outage(world):
     Path("base").mkdir()
     Path("base/model.bin").write_text("sample weights")
     tally("alice", "environment register production --kind=production --with=./bob")
-    for line in ("base register tiny ./base", "register scorer/1 --base=tiny adapter", "request scorer/1 --environment=production"):
-        tally("alice", line)
+    tally("alice", "base register tiny ./base")
+    tally("alice", "register scorer/1 --base=tiny adapter")
+    tally("alice", "request scorer/1 --environment=production")
     tally("bob", "approve scorer/1")
     tally("bob", "promote scorer/1")
     ask = f"check --environment=production --cache={Path('cache').resolve()} --max-age=1h --timeout=4s adapter"
@@ -375,7 +383,9 @@ def main():
     for name in [name for name in os.environ if re.match("TALLY_(CONTEXT|CLUSTER|TRUST|KEY|CERT|LOG_CA)", name)]:
         del os.environ[name]
     os.environ["no_proxy"] = "*"
-    with tempfile.TemporaryDirectory(prefix="tally-join-") as folder, contextlib.chdir(folder), contextlib.ExitStack() as stack:
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="tally-join-"))
+        stack.enter_context(contextlib.chdir(folder))
         world = World(stack)
         for step in (
             a_person_joins,

@@ -37,7 +37,8 @@ def sign_meanwhile(grow: Callable[[], str], bob: Shell) -> None:
 
 def check_three_nodes(shells: list[Shell], server_config: str, server_trust: str) -> None:
     """Every client needs two cosignatures, and the first names all nodes."""
-    check(shells[0].type(f"grep CLUSTER {CONTEXT}/settings").strip() == "TALLY_CLUSTER=" + ",".join(URLS), "a node is missing")
+    saved = shells[0].type(f"grep CLUSTER {CONTEXT}/settings").strip()
+    check(saved == "TALLY_CLUSTER=" + ",".join(URLS), "a node is missing")
     for shell in shells:
         shell.type(f"grep -x '{QUORUM}' {CONTEXT}/ledger.trust")
     check(all(server_config.count(url) == 1 for url in URLS), f"the server lacks a node:\n{server_config}")

@@ -3,8 +3,8 @@
 In a `console` block, "$ " or "NAME$ " begins a command, two spaces continue it, and "[16]" is its exit status. Other
 lines are its output. A `python` block begins with "# NAME.py", and is saved as that file. A `yaml` block that begins
 with "# Append to FILE" is appended to that file, at the prompt of the preceding command. The HASH of
-"tally sign HASH" is the one that the shell's last command printed, or else that of another shell. The words LINK and LINE
-are messages between people too: the last link of `tally invite`, and the last line of `tally join`.
+"tally sign HASH" is the one that the shell's last command printed, or else that of another shell. The words LINK and
+LINE are messages between people too: the last link of `tally invite`, and the last line of `tally join`.
 """
 
 import contextlib

@@ -91,6 +91,8 @@ enum tally_err reader_ledger_check(struct cli *cli, const struct reader_folder *
                                    struct issued *reader)
 {
     const struct reader_ledger ledger = reader_ledger_read(cli, folder);
+
+    reader->issued_ms = ledger.issued_ms;
     const char *suspended = reader_ledger_suspended(&ledger, reader);
 
     if (suspended != NULL) {
@@ -100,7 +102,6 @@ enum tally_err reader_ledger_check(struct cli *cli, const struct reader_folder *
                  suspended, suspended);
         return TALLY_E_DENIED;
     }
-    reader->issued_ms = ledger.issued_ms;
     reader_ledger_warn(cli, &ledger);
     if (ledger.unknown == NULL && cli_flag(cli, "for") &&
         MAP_GET(&ledger.staff.principals, reader->person) == NULL)
