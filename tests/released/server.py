@@ -81,7 +81,7 @@ def record_accounts() -> None:
 
 def check_accounts(services: Services) -> None:
     def statuses() -> dict[str, int]:
-        return {sub: services.request("server", "/v1/ledger", token=sub + ".jwt").status for sub in ACCOUNTS}
+        return {sub: services.request("server", "/v1/records", token=sub + ".jwt").status for sub in ACCOUNTS}
 
     until(lambda: statuses()["staff"] == http.HTTPStatus.OK, "the server admits an account")
     check(statuses() == ACCOUNTS, f"the accounts get the statuses {statuses()}")
