@@ -42,7 +42,7 @@ struct server_link {
     struct http_client_connection *connection;
     char authorization[sizeof BEARER + HTTP_TOKEN_MAX]; /* the header's value, or "" */
     char by_key[CREDENTIAL_TEXT_SIZE]; /* the enrolled key's credential, or "" */
-    bool key_failed;                   /* repeat_by_key() got no usable credential */
+    bool skips_token, key_is_refused;  /* see repeat_by_key() */
 };
 
 enum tally_err server_link_open(const char *address, struct tally_certificate certificate,
@@ -220,10 +220,12 @@ static enum tally_err renew_by_key(struct server_link *link, const struct http_r
 static bool authorise(struct server_link *link, const struct http_reply *refusal,
                       struct server_link_failure *failure)
 {
-    char credential[HTTP_TOKEN_MAX + 1];
+    char credential[HTTP_TOKEN_MAX + 1] = "";
     struct tally_diag why = {"the process is out of memory"};
-    enum tally_err err = server_credential(&link->address, link->certificate, credential, &why);
+    enum tally_err err = TALLY_OK;
 
+    if (!link->skips_token)
+        err = server_credential(&link->address, link->certificate, credential, &why);
     if (err == TALLY_OK && credential[0] == '\0') {
         if (refusal != NULL) err = renew_by_key(link, refusal, &why);
         memcpy(credential, link->by_key, sizeof link->by_key);
@@ -275,35 +277,6 @@ static bool post(struct server_link *link, struct bytes body, uint64_t until_ms,
     return false;
 }
 
-/* A server offers keys with status 200 if it has refused a request because the token waits for
- * the operator. If the server admits the key, this replaces *reply. */
-static void repeat_by_key(struct server_link *link, struct bytes body, uint64_t until_ms,
-                          struct http_reply *reply)
-{
-    struct server_link_failure ignored;
-    struct tally_hash ledger_id;
-    struct http_reply second = {};
-
-    if (link->key_failed || !key_login_is_offered(reply, &ledger_id)) return;
-    const uint64_t began_ms = clock_monotonic_ms();
-    const bool is_new = link->by_key[0] == '\0';
-
-    if ((!is_new || renew_by_key(link, reply, nullptr) == TALLY_OK) &&
-        link->by_key[0] != '\0') {
-        (void)snprintf(link->authorization, sizeof link->authorization, BEARER "%s",
-                       link->by_key);
-        until_ms += clock_monotonic_ms() - began_ms; /* a person may have typed a passphrase */
-        if (post(link, body, until_ms, &second, &ignored) && second.status == 200) {
-            free(reply->body);
-            *reply = second;
-            return;
-        }
-    }
-    free(second.body);
-    link->by_key[0] = '\0';
-    link->key_failed = is_new;
-}
-
 /* Works like post(). After a 401, it tries once more if it gets another credential. */
 static bool post_authorised(struct server_link *link, struct bytes body, uint64_t until_ms,
                             struct http_reply *ret_reply, struct server_link_failure *failure)
@@ -312,7 +285,6 @@ static bool post_authorised(struct server_link *link, struct bytes body, uint64_
 
     if (!authorise(link, NULL, failure) || !post(link, body, until_ms, ret_reply, failure))
         return false;
-    if (ret_reply->status == 200) repeat_by_key(link, body, until_ms, ret_reply);
     if (ret_reply->status != 401) return true;
     memcpy(refused, link->authorization, sizeof refused);
     const uint64_t began_ms = clock_monotonic_ms();
@@ -339,6 +311,28 @@ static void introduce_key(struct server_link *link, uint64_t until_ms)
         free(reply.body);
 }
 
+/* A server offers keys with status 200 if it has refused a request because the token waits for
+ * the operator. If the server admits the key, this replaces *reply. */
+static void repeat_by_key(struct server_link *link, struct bytes body, uint64_t until_ms,
+                          struct http_reply *reply)
+{
+    struct server_link_failure failure = {};
+    struct tally_hash ledger_id;
+    struct http_reply second;
+
+    if (link->key_is_refused || !key_login_is_offered(reply, &ledger_id)) return;
+    link->skips_token = true;
+    const bool answered = post_authorised(link, body, until_ms, &second, &failure);
+
+    link->skips_token = false;
+    link->key_is_refused =
+        (answered ? cause_of(second.status) : failure.cause) == SERVER_LINK_REFUSED;
+    if (!answered) return;
+    if (second.status == 503) introduce_key(link, until_ms);
+    free(second.status == 200 ? reply->body : second.body);
+    if (second.status == 200) *reply = second;
+}
+
 bool server_link_ask(struct server_link *link, const struct bytes *requests, size_t count,
                      uint32_t timeout_ms, struct buffer **ret_answers,
                      struct server_link_failure *ret_failure)
@@ -354,6 +348,7 @@ bool server_link_ask(struct server_link *link, const struct bytes *requests, siz
     ASSERT(count > 0 && count <= RPC_PIPELINE_MAX);
     for (size_t i = 0; i < count; i++) ret_answers[i] = NULL;
     if (body != NULL && post_authorised(link, buffer_bytes(body), until_ms, &reply, &failure)) {
+        if (reply.status == 200) repeat_by_key(link, buffer_bytes(body), until_ms, &reply);
         answered = reply.status == 200 && split_frames(&reply, count, ret_answers);
         if (!answered) describe_reply(link, &reply, &failure);
         free(reply.body);

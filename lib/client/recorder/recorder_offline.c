@@ -16,6 +16,7 @@
 #include "base/text/text.h"
 #include "client/recorder/denials.h"
 #include "client/recorder/recorder_internal.h"
+#include "client/terms.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/make.h"
 #include "client/workflow/offline/document_spool.h"
@@ -257,6 +258,17 @@ static bool blocks_stop(struct tally_service *service, const struct queued_event
     return blocks;
 }
 
+/* Such a credential reads the ledger's id, but no record. */
+static bool awaits_operator(struct tally_client *client, struct tally_diag *diag)
+{
+    const struct tally_log_result *log = nullptr;
+    const enum tally_err err =
+        tally_client_log(client, &(struct tally_log_query){.from = 1, .limit = 1}, &log, diag);
+
+    tally_client_result_free(log);
+    return err == TALLY_E_BUSY && client_error_cause(client) == RPC_ERROR_AWAITS_OPERATOR;
+}
+
 enum tally_err recorder_check(struct tally_service *service, struct outgoing_batch *outgoing,
                               struct tally_diag *diag)
 {
@@ -269,7 +281,8 @@ enum tally_err recorder_check(struct tally_service *service, struct outgoing_bat
 
     if (err == TALLY_OK && !hash_equal(&ledger_id, &service->ledger_id))
         return fail(diag, TALLY_E_TIMEOUT, "the nodes belong to another ledger");
-    if (tally_err_retry(err)) {
+    if (tally_err_retry(err) || (!queued->is_stop && !blocks_stop(service, queued) &&
+                                 awaits_operator(service->sender, diag))) {
         outgoing->failures_count = 0;
         return TALLY_E_TIMEOUT;
     }

@@ -21,7 +21,8 @@ from support import check, good, run
 
 ADDRESS = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3)) + ":7800"
 CONFIG, CONFIRM, FULL_ROUTE = "--server-config=server.yaml", "tally account block --confirm", "/v1/pending"
-ACCESS = 32  # the exit status of a refusal
+BUSY, TIMEOUT = 9, 10
+SEND = "outbox --send outbox"
 REVOKE = ("tally", "gateway", "token", "--tokens=tokens", "--name=leaver", "--revoke")
 
 
@@ -40,13 +41,13 @@ def restore() -> str:
     return str(good("tally", "snapshot", "restore", "snapshot", CONFIG).out)
 
 
-def with_token(bearer: str, command: str) -> list[str]:
-    return ["env", f"TALLY_TOKEN={bearer}", f"TALLY_CLUSTER=http://{ADDRESS}", "tally", *command.split()]
+def with_token(bearer: str, command: str, program: str = "tally") -> list[str]:
+    return ["env", f"TALLY_TOKEN={bearer}", f"TALLY_CLUSTER=http://{ADDRESS}", program, *command.split()]
 
 
 def cannot_read(bearer: str, key: str) -> None:
     refused = run("env", f"TALLY_KEY={key}", *with_token(bearer, "log"))
-    check(refused.status == ACCESS and CONFIRM in refused.err, refused.text)
+    check(refused.status == BUSY and CONFIRM in refused.err and "deadline" not in refused.err, refused.text)
 
 
 def only_checks_and_stops(bearer: str, incident: str) -> None:
@@ -55,6 +56,15 @@ def only_checks_and_stops(bearer: str, incident: str) -> None:
     client.ask("/v1/check", {"environment": "production", "version": "scorer/1"})
     cannot_read(bearer, "bob")
     good(*with_token(bearer, f"incident open --incident={incident} --severity=high --kind=harm --key=bob"))
+
+
+def a_pass_waits_for_its_checks(bearer: str) -> None:
+    Path("report.txt").write_text("All tests passed.", encoding="utf-8")
+    result = "version=scorer/1 category=quality suite=s tests=report.txt result=passed report=report.txt"
+    drafted = good(*with_token(bearer, "alice outbox evaluate", "offline_draft"), "", *result.split())
+    check("drafted_offline" in drafted.json(), "the outbox would send the pass unchecked")
+    sent = run(*with_token(bearer, f"{SEND} --timeout=3"))
+    check(sent.status == TIMEOUT and not Path("outbox.refused").exists(), sent.text)
 
 
 def a_key_makes_the_reads(bearer: str) -> None:
@@ -89,6 +99,7 @@ def main() -> None:
             only_checks_and_stops(stayer, "second")
             good(*with_token(stayer, "quarantine scorer/2 --cause=safety --key=bob"))
             good(*with_token(stayer, "revoke scorer/2 --cause=safety --key=bob --with=carol"))
+            a_pass_waits_for_its_checks(stayer)
         config["access"] = {"tokens": "tokens", "enrolled_keys": True}
         Path("server.yaml").write_text(json.dumps(config), encoding="utf-8")
         with server():
@@ -98,6 +109,7 @@ def main() -> None:
             for _ in range(2):
                 good(*CONFIRM.split(), CONFIG)
             Client(ADDRESS, stayer).ask(FULL_ROUTE)
+            good(*with_token(stayer, SEND))
             Client(ADDRESS, leaver).ask(FULL_ROUTE, None, 401)
 
 

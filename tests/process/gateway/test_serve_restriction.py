@@ -124,6 +124,8 @@ def every_server_follows_the_ledger(stack: contextlib.ExitStack) -> None:
     check(Log(plain).get("v1/inventory").status == 502, "a temporary copy is served")
     for url in gates:
         check(verdict(url) == answer, f"{url} no longer checks")
+        hashes = run("tally", "get", f"--cluster={url}", "--subject=base/absent")
+        check(hashes.status == NO_ACCESS, f"{url} tells anybody whether a subject exists: {hashes.text}")
     check(Log(f"http://{NET}.10:7700/").get("checkpoint").status == 200, "a gate cannot fetch cosignatures")
     check(readable(own) == pages, "the console's own user is locked out")
     check(Log(f"http://{NET}.15:7700/").get("api/log").status == 502, "a missing certificate is not the server's fault")

@@ -52,6 +52,7 @@ static inline void caller_restrict(struct caller *caller, const char *refusal, b
 {
     caller->refusal = refusal;
     caller->undecided = undecided;
+    caller->awaits_operator = false;
     caller->may_stop |= caller->access == ACCESS_FULL;
     caller->access = ACCESS_GATE;
     caller->by_roles = false;

@@ -32,6 +32,13 @@ void forward_refuse(struct forwarded *item, enum tally_err code, const char *mes
     set_response(item, (struct rpc_response){.code = code, .message = message});
 }
 
+void forward_defer(struct forwarded *item, const char *message)
+{
+    set_response(item, (struct rpc_response){.code = TALLY_E_BUSY,
+                                             .message = message,
+                                             .error_cause = RPC_ERROR_AWAITS_OPERATOR});
+}
+
 /* A gate may be anonymous, and /v1/ledger tells it nothing about how the nodes are doing. */
 static struct tally_status_result status_for_gate(const struct tally_status_result *full)
 {

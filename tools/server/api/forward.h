@@ -29,6 +29,8 @@ struct forwarding {
 
 /* Answers an item with an error. The process stops if memory runs out. */
 void forward_refuse(struct forwarded *item, enum tally_err code, const char *message);
+/* Refuses a request whose credential waits for the operator. */
+void forward_defer(struct forwarded *item, const char *message);
 
 /* Answers the first of `count` items, which must be unanswered, and any reads that follow it
  * and can share its round trip. Errors, after which an append may have been recorded:

@@ -57,17 +57,19 @@ static enum tally_err admit_append(struct call *call, struct bytes encoded, bool
 
 static enum tally_err refuse_level(struct call *call, enum rpc_kind kind)
 {
-    /* An outbox keeps an event after TALLY_E_BUSY, but a stop must not wait for its reads. */
-    const bool is_busy =
-        call->caller.undecided && (kind == RPC_APPEND || !call->caller.awaits_operator);
-
     if (call->caller.refusal != NULL)
-        return call_fail(call, is_busy ? TALLY_E_BUSY : TALLY_E_ACCESS, "access refused: %s",
-                         call->caller.refusal);
+        return call_fail(call, call->caller.undecided ? TALLY_E_BUSY : TALLY_E_ACCESS,
+                         "access refused: %s", call->caller.refusal);
     return call_fail(call, TALLY_E_ACCESS,
                      "access refused: %.80s has the access level '%s', which does not permit "
                      "the request '%s'; use a credential with the level 'full'",
                      call->caller.name, access_name(call->caller.access), rpc_kind_name(kind));
+}
+
+/* A stop needs only its signatures, so a caller can have `may_stop` without any credential. */
+static bool may_draft_stop(const struct caller *caller)
+{
+    return caller->may_stop && caller->access == ACCESS_GATE && !caller->anonymous;
 }
 
 static enum tally_err admit(struct call *call, const struct rpc_request *request,
@@ -76,7 +78,7 @@ static enum tally_err admit(struct call *call, const struct rpc_request *request
     const enum rpc_kind kind = request->kind;
 
     if (call->caller.access < (rpc_is_open_to_gates(kind) ? ACCESS_GATE : ACCESS_FULL)) {
-        if (call->caller.may_stop && rpc_drafts_stop(request)) return TALLY_OK;
+        if (may_draft_stop(&call->caller) && rpc_drafts_stop(request)) return TALLY_OK;
         if (kind == RPC_APPEND && call->caller.may_stop &&
             admit_append(call, request->append.batch, ret_is_stop) == TALLY_OK)
             return TALLY_OK; /* the writer admits only stops from this caller */
@@ -155,6 +157,8 @@ static enum tally_err take_requests(struct post *post)
                                                             : "the request needs a credential");
         if (err == TALLY_OK)
             remove_wait(post, &item->request);
+        else if (err == TALLY_E_BUSY && call->caller.awaits_operator)
+            forward_defer(item, call->diag.text);
         else
             forward_refuse(item, err, call->diag.text);
         post->has_refusal |= err != TALLY_OK;
