@@ -26,6 +26,7 @@
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "formats/note/trust_edit.h"
+#include "wire/http/key_login.h"
 #include "wire/http/server_address.h"
 #include "wire/http/server_credential.h"
 #include "wire/http/session.h"
@@ -53,6 +54,7 @@ struct documents_server {
     const char *ca_file;                                   /* or NULL */
     uint64_t renew_ms;       /* the clock_boot_ms() at which `authorization` is made again */
     struct http_reply reply; /* to the latest request */
+    bool skips_token;        /* the token waits for the server's operator */
     bool given_up;           /* every further request repeats the client's failure */
     bool is_down;            /* it was given up because of a temporary failure */
     bool out_of_scope;       /* of the latest download */
@@ -302,7 +304,8 @@ static enum tally_err server_authorise(struct documents_server *server, bool rea
     const struct store_access access = access_of(server);
 
     if (clock_boot_ms() < server->renew_ms && (reads || !only_reads(server))) return TALLY_OK;
-    enum tally_err err = store_access_token(&access, text, diag);
+    enum tally_err err =
+        server->skips_token ? TALLY_OK : store_access_token(&access, text, diag);
 
     server->renew_ms = UINT64_MAX;
     if (err == TALLY_OK && text[0] == '\0') {
@@ -330,6 +333,19 @@ static bool token_was_replaced(struct documents_server *server)
         (void)snprintf(server->authorization, sizeof server->authorization, "Bearer %s", text);
     secret_wipe(text, sizeof text);
     return replaced;
+}
+
+/* A token that waits for the operator must not hold up a stop, so the next retry uses a key. */
+static void take_offer_of_keys(struct documents_server *server, bool reads)
+{
+    struct tally_hash ledger_id;
+
+    if (server->skips_token || server->reply.status != 503 ||
+        !key_login_is_offered(&server->reply, &ledger_id))
+        return;
+    server->skips_token = true;
+    server->renew_ms = 0;
+    (void)!server_authorise(server, reads, nullptr); /* otherwise the token stays */
 }
 
 /* ---- one request ----------------------------------------------------------------------- */
@@ -495,6 +511,7 @@ static enum tally_err exchange(struct documents_server *server, const struct req
             (only_reads(server) ? server_authorise(server, false, NULL) == TALLY_OK
                                 : token_was_replaced(server)))
             err = send_once(server, request, timeout_ms, &cause);
+        take_offer_of_keys(server, reads);
         pause_ms = max_u64(pause_ms, UINT64_C(1000) * server->reply.retry_after_s);
         const uint64_t next_ms = clock_monotonic_ms() + pause_ms - began_ms;
 

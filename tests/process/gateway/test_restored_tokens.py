@@ -7,6 +7,7 @@ Method: a server without sign-in loses its state, and gets back a token file tha
 import contextlib
 import json
 import os
+import re
 import secrets
 import shutil
 import subprocess
@@ -21,7 +22,7 @@ from support import check, good, run
 
 ADDRESS = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3)) + ":7800"
 CONFIG, CONFIRM, FULL_ROUTE = "--server-config=server.yaml", "tally account block --confirm", "/v1/pending"
-BUSY, TIMEOUT = 9, 10
+BUSY, TIMEOUT, SIGNERS = 9, 10, 25
 SEND = "outbox --send outbox"
 REVOKE = ("tally", "gateway", "token", "--tokens=tokens", "--name=leaver", "--revoke")
 
@@ -71,6 +72,10 @@ def a_key_makes_the_reads(bearer: str) -> None:
     """These stops need more than the hashes of their subject."""
     good(*with_token(bearer, "withdraw scorer/1 --approval --environment=production --key=bob"))
     good(*with_token(bearer, "deploy retire --endpoint=north --key=carol"))
+    documents = f"--documents=http://{ADDRESS}/"
+    waiting = run(*with_token(bearer, f"revoke scorer/1 --cause=safety --key=bob --with=carol.pub {documents}"))
+    check(waiting.status == SIGNERS, waiting.text)
+    good(*with_token(bearer, re.findall(r"sign [0-9a-f]{64}", waiting.text)[0]), "--key=carol", documents)
     good("tally", "keygen", "stranger", "--out=stranger")
     cannot_read(bearer, "stranger")
     cannot_read(bearer, "")

@@ -85,6 +85,14 @@ static bool offers(const struct http_request *head, const char *prefix)
     return text != NULL && text_begins(text, prefix);
 }
 
+void key_callers_invite(struct call *call)
+{
+    const struct tally_hash *ledger = &call->api->keys_ledger;
+
+    if (call->caller.awaits_operator && !hash_is_zero(ledger))
+        http_response_header(&call->response, READ_CREDENTIAL_OFFER, OUT_HEX(ledger->bytes));
+}
+
 bool key_callers_reads(const struct api *api, const struct http_request *head)
 {
     return api != NULL && !hash_is_zero(&api->keys_ledger) &&

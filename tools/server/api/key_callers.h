@@ -17,6 +17,10 @@ bool key_callers_reads(const struct api *api, const struct http_request *head);
 /* Returns whether the credential is valid, and its key has passed the second step before. */
 bool key_callers_known(struct api *api, const struct http_request *head);
 
+/* Invites a caller whose token waits for the operator to use its key, if keys read here. The
+ * call must have its response. */
+void key_callers_invite(struct call *call);
+
 /* The first step, which sets the caller, with full access for now. Errors: TALLY_E_ACCESS
  * (status 401), TALLY_E_BUSY (the body is large, and the key is not known yet). */
 TALLY_NODISCARD enum tally_err key_callers_admit(struct call *call);

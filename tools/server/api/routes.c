@@ -240,8 +240,10 @@ static bool admit(struct call *call, size_t *ret_body_max)
 
     if (err == TALLY_OK) err = take_parameters(call);
     if (err == TALLY_OK) err = admit_body(call, ret_body_max);
-    if (err != TALLY_OK) (void)call_problem(call, 0, err, NULL);
-    return err == TALLY_OK;
+    if (err == TALLY_OK) return true;
+    (void)call_problem(call, 0, err, NULL);
+    if (call->route->takes_keys) key_callers_invite(call);
+    return false;
 }
 
 bool routes_take_stops(const char *path)

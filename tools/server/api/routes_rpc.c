@@ -7,14 +7,12 @@
 
 #include "base/fail.h"
 #include "base/os/clock.h"
-#include "base/text/out_values.h"
 #include "client/rpc/relayed.h"
 #include "server/api/caller_workers.h"
 #include "server/api/forward.h"
 #include "server/api/key_callers.h"
 #include "server/api/routes.h"
 #include "server/api/writer.h"
-#include "wire/http/key_credential.h"
 
 #define FRAMES_TYPE "application/octet-stream"
 
@@ -259,13 +257,9 @@ static enum tally_err relay(struct post *post)
 /* Most stops need further reads, which the signer's key can make while its token waits. */
 static void offer_keys(const struct post *post)
 {
-    struct call *call = post->call;
-    const struct tally_hash *ledger = &call->api->keys_ledger;
-
     for (size_t i = 0; i < post->count; i++)
         if (post->is_stop[i]) return; /* the client would send it again */
-    if (post->has_refusal && call->caller.awaits_operator && !hash_is_zero(ledger))
-        http_response_header(&call->response, READ_CREDENTIAL_OFFER, OUT_HEX(ledger->bytes));
+    if (post->has_refusal) key_callers_invite(post->call);
 }
 
 static enum tally_err post_rpc(struct call *call)
