@@ -287,8 +287,8 @@ def a_lost_key_is_replaced_alone(world):
     tally("new-laptop", "model create second --owner=erin --risk-tier=low")
     before = tally("alice", "log").out
     tally("new-laptop", restore)
-    check("revoked" in tally("thief", restore, NO_ACCESS).text, "the old key rotates again")
-    check(not context("thief").exists(), "a refused run has left a context")
+    check("revoked" in tally("attacker", restore, NO_ACCESS).text, "the old key rotates again")
+    check(not context("attacker").exists(), "a refused run has left a context")
     check(tally("alice", "log").out == before, "a second run has recorded something")
     old = (context("new-laptop") / "key").read_text()
     tally("new-laptop", f"join {world.link} --restore={context('new-laptop')}/key --service")
