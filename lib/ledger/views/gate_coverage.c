@@ -11,8 +11,6 @@
 
 /* ---- the classification ---- */
 
-enum { DEFAULT_INTERVAL_MS = 24 * 60 * 60 * 1000, INTERVALS_MAX = 2 };
-
 const struct gate_state_words gate_state_words[GATE_STATES] = {
     [GATE_STATE_ENFORCING] = {"enforcing", "enforcing"},
     [GATE_STATE_FAIL_OPEN] = {"fail_open", "fail-open"},
@@ -28,14 +26,11 @@ static enum gate_state state_of_mode(uint32_t mode)
     return mode == CLAIMED_REPORT ? GATE_STATE_REPORTING : GATE_STATE_NONE;
 }
 
-/* Returns the first time at which a claim is overdue. */
+/* An observation without a mode has the weakest state already. */
 static uint64_t overdue_from_ms(const struct observed_claim *claim)
 {
-    const uint64_t interval_ms =
-        claim->renew_within_ms == 0 ? DEFAULT_INTERVAL_MS : claim->renew_within_ms;
-
-    if (state_of_mode(claim->gate_mode) == GATE_STATE_NONE) return UINT64_MAX;
-    return claim->time_ms + INTERVALS_MAX * interval_ms + 1;
+    return state_of_mode(claim->gate_mode) == GATE_STATE_NONE ? UINT64_MAX
+                                                              : observed_overdue_from_ms(claim);
 }
 
 enum gate_state gate_state_at(const struct observed_claim *claim, uint64_t time_ms)

@@ -33,8 +33,7 @@ extern const struct gate_state_words gate_state_words[GATE_STATES];
     "These states are the gates' own claims. Ungated replicas, and gates that never had a "    \
     "yes, can be missing."
 
-/* Classifies an observation that is in effect at a time. A mode without an interval has that of
- * one day. */
+/* Classifies an observation that is in effect at a time. */
 enum gate_state gate_state_at(const struct observed_claim *claim, uint64_t time_ms);
 
 /* What is known about one endpoint. Begin with gate_summary_begin(). */

@@ -88,12 +88,6 @@ static enum tally_err end_running(const struct step *step, struct observed_artif
 
 enum ending { ENDING_REPORTED, ENDING_UNREPORTED, ENDING_MERGED };
 
-struct observed_claim observed_claim_of(const struct event *event, uint64_t time_ms)
-{
-    return (struct observed_claim){event->deployment.gate_mode,
-                                   event->deployment.renew_within_ms, time_ms};
-}
-
 bool observed_is_renewal(const struct event_deployment *observation)
 {
     return observation->gate_mode != 0 && !observation->stopped;

@@ -20,6 +20,7 @@
 #ifndef VIEWS_OBSERVED_PERIODS_H
 #define VIEWS_OBSERVED_PERIODS_H
 
+#include "formats/event/observed_claim.h"
 #include "ledger/views/service_periods.h"
 
 /* A stop is late if it is recorded more than this long after the time that it states. */
@@ -50,13 +51,6 @@ struct observed_artifact {
     struct observed_change *changes; /* in the order of their times */
 };
 
-/* What an observation says about its gate, as in struct event_deployment. */
-struct observed_claim {
-    uint32_t gate_mode;
-    uint64_t renew_within_ms;
-    uint64_t time_ms; /* of its record */
-};
-struct observed_claim observed_claim_of(const struct event *event, uint64_t time_ms);
 /* Returns whether an observation renews its replica's open observation of the artifact, if
  * there is one. One that states no gate's mode begins again instead. */
 bool observed_is_renewal(const struct event_deployment *observation);
