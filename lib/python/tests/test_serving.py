@@ -170,13 +170,20 @@ def test_an_old_yes_does_not_undo_the_no_of_a_watch(gates, people, tmp_path, mon
     assert copy.refusal() is None
 
 
-def test_below_level_4_an_adapter_reveals_a_revoked_base(gates, people, cluster, tmp_path):  # noqa: F811
+def test_below_level_4_an_adapter_reveals_a_revoked_base(
+    gates,
+    people,  # noqa: F811
+    cluster,
+    tmp_path,
+    monkeypatch,
+):
     base = new_base(people, "poisoned", tmp_path)
     gate = gates(LONG, _serving.candidates_of(base))
     model, ask = gate.admit_model(base, as_base=True), gate._answer
     # This is all that such a ledger says about a base.
     unknown = ask(model.candidates[0], gate._new_gate(), is_model=True)
     gate._answer = lambda *what, is_model: unknown if is_model else ask(*what, is_model=False)
+    monkeypatch.setattr(_serving, "ask_about_weights", lambda *_: [])
     copy = gate.admit(str(approved_version(people, "victim", tmp_path, "base/poisoned")))
     assert model.refusal() is None
     revoke(cluster, "poisoned")

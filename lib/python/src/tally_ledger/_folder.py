@@ -129,6 +129,11 @@ class Manifest:
     def ignored(self) -> tuple[str, ...]:
         return tuple(text(self._manifest.ignored[n]) for n in range(self.left_out))
 
+    def weight_keys(self) -> list[str]:
+        """Return the keys of the weights, if the manifest was read for a gate."""
+        keys = ffi.new("struct tally_hash[]", lib.TALLY_WEIGHT_KEYS_MAX)
+        return [digest(keys[n].bytes) for n in range(lib.tally_weight_keys(self._manifest, keys))]
+
     def same_weights(self, client: Any, environment: str) -> tuple[str, str]:
         """Return a version with these weights and the files that differ from it, or "" for each."""
         keep: list[Any] = []

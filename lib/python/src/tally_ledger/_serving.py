@@ -28,6 +28,7 @@ from ._ledger import connect
 from ._present import Question, is_root, refusal
 from ._tally import lib
 from ._watch import Watch
+from ._weights import ask_about_weights, is_stop, known_stop
 from .errors import (
     AbsentError,
     AccessError,
@@ -362,18 +363,41 @@ class Gate:
                 known.accepted().mark(problem)
             if tried and known.reason != "unknown":  # the candidate that the assessment is about
                 vars(problem)["_root"] = tried[-1].root
+            had_yes = known.is_outage and known.struct().size > 0
+            if known.may_fail_open and Assessment.of(problem).is_outage and not had_yes:
+                self._recall_stop(candidates, problem, is_model=is_model)
             raise
-        answer, known = decision.answer, decision.assessment
-        length = lease_length(answer, asked, self.settings.stop_within, self.settings.max_age)
+        answer, known, decisions = decision.answer, decision.assessment, [decision]
         refused = None if answer.approved else refusal(name, answer)
+        weights = self._ledger, gate, self.settings.environment, candidates
         if may_be_unknown and _is_unknown(answer):
-            refused = self._stopped_base()
-            if refused is None and known.reason == "unknown":
+            decisions += ask_about_weights(*weights)
+            if is_stop((last := decisions[-1]).answer):
+                refused, known = refusal(f"the weights of {name}", last.answer), last.assessment
+                decisions = [last]
+            elif (refused := self._stopped_base()) is None and known.reason == "unknown":
                 known = known.accepted()
+        elif is_stop(answer) and self.settings.cache and not answer.cached:
+            known_stop(*weights)  # the cache then knows an edited copy too
+        limits = asked, self.settings.stop_within, self.settings.max_age
+        length = min(lease_length(one.answer, *limits) for one in decisions)
+        size = min(one.result.answer.check.size for one in decisions)
         if refused is not None:  # it overrules every yes that was requested before it arrived
             asked = Moment.now()
-        size, root = decision.result.answer.check.size, tried[0 if _is_unknown(answer) else -1].root
+        root = tried[0 if _is_unknown(answer) else -1].root
         return Lease(asked, length, refused, answer.approved, root, size, None, known), decision
+
+    def _recall_stop(
+        self, candidates: Sequence[Files], outage: TallyError, *, is_model: bool
+    ) -> None:
+        """Keep an edited copy of something that is stopped from failing open."""
+        polls = is_model and self._unregistered_model  # an adapter's caller is waiting
+        gate = self.enforcement.gate(
+            lib.TALLY_CACHE_NO_QUORUM if polls else lib.TALLY_CACHE_OFFLINE
+        )
+        folders = candidates if is_model else [*candidates, *self._bases]
+        if stop := known_stop(self._ledger, gate, self.settings.environment, folders):
+            stop.mark(outage)
 
     def _update(self, artifact: Artifact, lease: Lease) -> None:
         with self._lock:  # neither a slow yes nor a repeated one may replace a later no
