@@ -92,6 +92,12 @@ bool event_lists_all_files(const struct event_artifact *data)
                                  : data->file_count == 1 && data->primary_count > 0;
 }
 
+bool event_ends_all(const struct event_deployment *observation)
+{
+    return observation->stopped ? hash_is_zero(&observation->manifest_root)
+                                : observation->mode == 0;
+}
+
 static void add_digest(struct event_terms *terms, struct arena *arena,
                        const struct tally_hash *digest)
 {
@@ -174,6 +180,12 @@ void event_terms_of(const struct event *event, struct arena *arena, struct event
         }
         if (event->deployment.mode != 0)
             event_terms_add(terms, arena, term_of_text(TERM_BESIDE));
+        break;
+    case EVENT_DEPLOYMENT_OBSERVED:
+        add_digest(terms, arena, &event->deployment.manifest_root);
+        event_terms_add(terms, arena, term_of_text(event->deployment.replica));
+        if (event_ends_all(&event->deployment))
+            event_terms_add(terms, arena, term_of_text(TERM_ENDS_ALL));
         break;
     case EVENT_INCIDENT_OPENED:
     case EVENT_INCIDENT_UPDATED:

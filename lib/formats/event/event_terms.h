@@ -3,7 +3,7 @@
  * A term is a 32-bit hash of a value, so unrelated events can share one, and the caller of a
  * search must compare the values themselves. Terms are part of the client protocol
  * (docs/spec/client-protocol.md): a node that lacks a term would report that no record has
- * it, so a new kind of term needs a new request field. Thread-safe. */
+ * it, so a new kind of term needs a new request field or feature level. Thread-safe. */
 #ifndef EVENT_EVENT_TERMS_H
 #define EVENT_EVENT_TERMS_H
 
@@ -24,6 +24,7 @@ int event_terms_compare(const void *a, const void *b);
 #define TERM_INCONCLUSIVE ":inconclusive" /* likewise */
 #define TERM_COMMENT      ":comment"      /* a result that commits to a comment */
 #define TERM_BESIDE       ":beside"       /* a deployment that replaces no other */
+#define TERM_ENDS_ALL     ":ends-all"     /* an observation for which event_ends_all() holds */
 #define TERM_UNLISTED     ":unlisted"     /* a data set that may not list all of its files */
 
 uint32_t term_of_text(const char *text);
@@ -41,5 +42,7 @@ void event_terms_of(const struct event *event, struct arena *arena, struct event
 enum { EVENT_DATA_FILES_LISTED_MAX = 64 };
 /* Does the registration of a data set have the digests of all its files? */
 bool event_lists_all_files(const struct event_artifact *data);
+/* Does an observation end all earlier ones of its replica, whatever their artifacts? */
+bool event_ends_all(const struct event_deployment *observation);
 
 #endif

@@ -450,6 +450,8 @@ FEATURE(RECIPES_NEED_INSPECTION, 9,
 FEATURE(WORST_MISSES_KEPT, 9,
         "A miss that was no failure could be dropped after an approval for production, or "
         "from a full archive.")
+FEATURE(OBSERVATION_TERMS, 9,
+        "A member could lack the search terms of observations, so clients did not use them.")
 
 /* clang-format on */
 #endif

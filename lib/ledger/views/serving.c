@@ -10,7 +10,7 @@
  *   endpoint/<name> <index>               after its items up to this record
  *   model/<name> <environment> <alias>    after this alias
  *   approvals <version> <environment>     after this approval, in the list of approvals
- *   current-approvals <the same>          likewise, without the versions that have ended
+ *   current-approvals <the same>          likewise, without ended versions and withdrawals
  *   versions <version>                    after this version, in the list of its model
  *
  * An item that changes between two pages gets a newer record, so it is never skipped. */
@@ -134,7 +134,7 @@ struct listing {
     uint32_t count, examined;
     size_t answers_size, last_size; /* of all answers, and of the last item's */
     bool full;                      /* the page ends at `position` */
-    bool omits_ended; /* the list of approvals leaves out the versions that have ended */
+    bool omits_ended; /* the list of approvals leaves out ended versions and withdrawals */
     char position[LIMIT_SUBJECT_SIZE + 32];
 };
 
@@ -428,6 +428,7 @@ static enum tally_err add_approval(struct listing *listing, const char *text)
     if (err != TALLY_OK || state.ended) return err;
     err = stage_get(&listing->item, version, text_bytes(environment), &stage);
     if (err != TALLY_OK || stage.index == 0) return err;
+    if (listing->omits_ended && !stage.approved) return TALLY_OK;
     return add_registered(listing, (struct tally_serving){.environment = environment,
                                                           .version = version,
                                                           .index = stage.index,
