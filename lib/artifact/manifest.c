@@ -31,6 +31,7 @@
 #include "base/bytes.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
@@ -106,12 +107,26 @@ bool manifest_copy_ignores(const struct tally_manifest *original, const char *na
 
 enum { FILES_MAX = 10 * 1000 * 1000 };
 
+/* What a manifest's `memory` points to. It is itself in the arena. */
+struct manifest_memory {
+    struct arena *arena;
+    const char *location;
+    struct file_stamp *stamps;
+    void *attachment;
+    size_t attachment_size;
+};
+
+struct listed_file {
+    struct tally_manifest_file file; /* first, so that both sort alike; without a digest */
+    struct file_stamp stamp;
+};
+
 struct walk {
     struct manifest_hash how; /* the walk sets its root and its size */
     const struct manifest_options *options;
     struct arena *arena;
     const char **directories, **ignored; /* relative paths, in the arena */
-    struct tally_manifest_file *files;   /* without digests */
+    struct listed_file *files;
     size_t directories_count, ignored_count, files_count, files_capacity;
     struct tally_diag *diag;
 };
@@ -127,12 +142,21 @@ static enum tally_err refuse_errno(const struct walk *walk, const char *path)
     return refuse_entry(walk, TALLY_E_IO, path, strerror(errno));
 }
 
-static enum tally_err add_file(struct walk *walk, const char *path, uint64_t size)
+static int64_t nanoseconds(struct timespec time)
 {
+    return (int64_t)((uint64_t)time.tv_sec * 1000000000 + (uint64_t)time.tv_nsec);
+}
+
+static enum tally_err add_file(struct walk *walk, const char *path, const struct stat *status)
+{
+    const uint64_t size = (uint64_t)status->st_size;
+
     if (path == NULL ||
         !ARRAY_RESERVE(walk->files, walk->files_capacity, walk->files_count + 1))
         return TALLY_E_NO_MEMORY;
-    walk->files[walk->files_count++] = (struct tally_manifest_file){.path = path, .size = size};
+    walk->files[walk->files_count++] = (struct listed_file){
+        {.path = path, .size = size},
+        {status->st_ino, size, nanoseconds(status->st_ctim), nanoseconds(status->st_mtim)}};
     walk->how.size += size;
     return TALLY_OK;
 }
@@ -184,7 +208,7 @@ static enum tally_err add_entry(struct walk *walk, int directory, const char *ab
         return refuse_entry(walk, TALLY_E_INVALID, path,
                             "the folder contains more than ten million files");
     }
-    return add_file(walk, path, (uint64_t)target.st_size);
+    return add_file(walk, path, &target);
 }
 
 static enum tally_err read_directory(struct walk *walk, const char *path)
@@ -240,13 +264,17 @@ static int compare_folded(const void *a, const void *b)
 }
 
 /* Sorts the files and returns NULL, or returns a path that differs from another at most in
- * case. Some file systems treat those as one file, so the content would be ambiguous. */
-static const char *sort_files(struct tally_manifest_file *files, size_t count)
+ * case. Some file systems treat those as one file, so the content would be ambiguous. Each element
+ * has `size` bytes, and begins with a struct tally_manifest_file. */
+static const char *sort_files(void *files, size_t count, size_t size)
 {
-    qsort(files, count, sizeof *files, compare_folded);
-    for (size_t i = 1; i < count; i++)
-        if (compare_folded(&files[i - 1], &files[i]) == 0) return files[i].path;
-    qsort(files, count, sizeof *files, compare_files);
+    qsort(files, count, size, compare_folded);
+    for (size_t i = 1; i < count; i++) {
+        const struct tally_manifest_file *file = (void *)((char *)files + i * size);
+
+        if (compare_folded((const char *)file - size, file) == 0) return file->path;
+    }
+    qsort(files, count, size, compare_files);
     return NULL;
 }
 
@@ -284,12 +312,22 @@ static enum tally_err hash_files(const struct walk *walk, struct tally_manifest 
     const size_t count = walk->files_count;
     const uint64_t size_max = walk->options->hashed_size_max;
     struct tally_manifest_file *files = arena_zalloc(walk->arena, count, sizeof *files);
-    struct tally_manifest_file *rest = walk->files;
+    struct manifest_memory *memory = manifest->memory;
     size_t rest_count = 0;
     enum tally_err err = TALLY_OK;
 
-    if (files == NULL) return TALLY_E_NO_MEMORY;
-    memcpy(files, walk->files, count * sizeof *files);
+    memory->stamps = arena_zalloc(walk->arena, count, sizeof *memory->stamps);
+    if (files == NULL || memory->stamps == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < count; i++) {
+        files[i] = walk->files[i].file;
+        memory->stamps[i] = walk->files[i].stamp;
+    }
+    manifest->files = files;
+    manifest->files_count = count;
+    if (walk->options->only_lists) return TALLY_OK;
+    SCOPED(scoped_free) struct tally_manifest_file *rest = calloc(count, sizeof *rest);
+
+    if (rest == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < count; i++) {
         const struct tally_manifest_file *known =
             walk->options->known == NULL ? NULL
@@ -308,8 +346,6 @@ static enum tally_err hash_files(const struct walk *walk, struct tally_manifest 
         if (next < rest_count && files[i].path == rest[next].path) files[i] = rest[next++];
         manifest->size += files[i].size;
     }
-    manifest->files = files;
-    manifest->files_count = count;
     manifest_root(files, count, &manifest->root);
     return TALLY_OK;
 }
@@ -341,7 +377,7 @@ static enum tally_err read_folder(struct walk *walk, struct tally_manifest *mani
                     walk->ignored_count == 0
                         ? ""
                         : " other than ignored ones, such as caches and version control data");
-    const char *twin = sort_files(walk->files, walk->files_count);
+    const char *twin = sort_files(walk->files, walk->files_count, sizeof *walk->files);
 
     if (twin != NULL)
         return refuse_entry(
@@ -363,8 +399,7 @@ static enum tally_err add_named(struct walk *walk, const char *name)
     const bool exists =
         location_path(walk->how.directory, name, path, sizeof path) && stat(path, &status) == 0;
 
-    return add_file(walk, arena_strdup(walk->arena, name),
-                    exists ? (uint64_t)status.st_size : 0);
+    return add_file(walk, arena_strdup(walk->arena, name), exists ? &status : &(struct stat){});
 }
 
 static enum tally_err read_one(struct walk *walk, const char *name,
@@ -409,6 +444,7 @@ static enum tally_err read_ollama(struct walk *walk, struct tally_manifest *mani
     ASSERT(walk->files != NULL); /* a model has weights */
     qsort(walk->files, walk->files_count, sizeof *walk->files, compare_files);
     err = hash_files(walk, manifest);
+    if (walk->options->only_lists) return err;
     for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++) {
         const struct ollama_file *file = ollama_file_named(&model, manifest->files[i].path);
 
@@ -423,13 +459,6 @@ static enum tally_err read_ollama(struct walk *walk, struct tally_manifest *mani
 
 /* ---- any location ---------------------------------------------------------------------- */
 
-/* What a manifest's `memory` points to. It is itself in the arena. */
-struct manifest_memory {
-    struct arena *arena;
-    void *attachment;
-    size_t attachment_size;
-};
-
 enum tally_err manifest_read(const struct manifest_options *options,
                              struct tally_manifest *ret_manifest, struct tally_diag *diag)
 {
@@ -441,8 +470,10 @@ enum tally_err manifest_read(const struct manifest_options *options,
     struct tally_manifest manifest = {.memory = memory};
 
     walk.how.root = -1;
-    if (memory != NULL) memory->arena = walk.arena;
-    if (memory == NULL)
+    if (memory != NULL)
+        *memory = (struct manifest_memory){
+            .arena = walk.arena, .location = arena_strdup(walk.arena, walk.how.directory)};
+    if (memory == NULL || memory->location == NULL)
         err = TALLY_E_NO_MEMORY;
     else if (options->only != NULL)
         err = read_one(&walk, options->only, &manifest);
@@ -498,6 +529,44 @@ const struct tally_manifest_file *manifest_find(const struct tally_manifest *man
     if (manifest->files_count == 0) return NULL;
     return bsearch(&(struct tally_manifest_file){.path = path}, manifest->files,
                    manifest->files_count, sizeof *manifest->files, compare_files);
+}
+
+const struct file_stamp *manifest_stamps(const struct tally_manifest *manifest)
+{
+    const struct manifest_memory *memory = manifest->memory;
+
+    return memory == NULL ? NULL : memory->stamps;
+}
+
+bool manifest_is_from_elsewhere(const struct tally_manifest *manifest, const char *location)
+{
+    const struct manifest_memory *memory = manifest->memory;
+
+    return manifest_stamps(manifest) != NULL && strcmp(memory->location, location) != 0;
+}
+
+enum tally_err manifest_keep(const struct tally_manifest *manifest, struct arena *arena,
+                             struct tally_manifest *ret_copy)
+{
+    struct tally_manifest_file *files =
+        arena_zalloc(arena, manifest->files_count, sizeof *files);
+    const char **ignored = arena_zalloc(arena, manifest->ignored_count, sizeof *ignored);
+
+    if (files == NULL || ignored == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        files[i] = manifest->files[i];
+        files[i].path = arena_strdup(arena, files[i].path);
+        if (files[i].path == NULL) return TALLY_E_NO_MEMORY;
+    }
+    for (size_t i = 0; i < manifest->ignored_count; i++) {
+        ignored[i] = arena_strdup(arena, manifest->ignored[i]);
+        if (ignored[i] == NULL) return TALLY_E_NO_MEMORY;
+    }
+    *ret_copy = *manifest;
+    ret_copy->files = files;
+    ret_copy->ignored = ignored;
+    ret_copy->memory = NULL;
+    return TALLY_OK;
 }
 
 void *manifest_attach(struct tally_manifest *manifest, size_t size)
@@ -595,7 +664,7 @@ enum tally_err manifest_of_list(struct tally_manifest_file *files, size_t count,
     if (manifest.files_count == 0)
         return fail(diag, TALLY_E_INVALID,
                     "the list contains no files other than ignored ones");
-    const char *twin = sort_files(files, manifest.files_count);
+    const char *twin = sort_files(files, manifest.files_count, sizeof *files);
 
     if (twin != NULL)
         return refuse_listed(twin, "it is listed twice, perhaps in another letter case", diag);

@@ -22,6 +22,7 @@ struct manifest_options {
     const char *only;                   /* the one file of the folder that is read, or NULL */
     /* Unless it is 0, a file of more bytes gets no digest, and the root has no meaning. */
     uint64_t hashed_size_max;
+    bool only_lists; /* no file gets a digest, and the root is zero */
 };
 
 /* As tally_manifest_read_model(), for options->how.directory. */
@@ -37,6 +38,23 @@ TALLY_NODISCARD enum tally_err manifest_read_with(const char *directory,
                                                   struct tally_manifest *ret_manifest,
                                                   struct tally_diag *diag);
 
+/* What differs after a write to a file, or its replacement. */
+struct file_stamp {
+    uint64_t inode, size;
+    int64_t changed_ns, modified_ns;
+};
+/* Returns the stamps of the files from before they were hashed, in their order. NULL: the
+ * manifest does not come from manifest_read(). */
+const struct file_stamp *manifest_stamps(const struct tally_manifest *manifest);
+/* Did manifest_read() read this manifest from another location? */
+bool manifest_is_from_elsewhere(const struct tally_manifest *manifest, const char *location);
+/* Copies a manifest into the arena, without its stamps and attached bytes. The copy is never
+ * passed to tally_manifest_free(). Errors: TALLY_E_NO_MEMORY. */
+struct arena;
+TALLY_NODISCARD enum tally_err manifest_keep(const struct tally_manifest *manifest,
+                                             struct arena *arena,
+                                             struct tally_manifest *ret_copy);
+
 /* Gives a manifest from manifest_read() `size` zeroed bytes, which are freed with it. Only
  * gate/check/kept.c does so, before other threads see the manifest. NULL: no memory. */
 void *manifest_attach(struct tally_manifest *manifest, size_t size);
@@ -44,7 +62,6 @@ void *manifest_attach(struct tally_manifest *manifest, size_t size);
 void *manifest_attachment(const struct tally_manifest *manifest);
 /* Copies those bytes, which no other thread may be using, to a copy of the manifest that lives
  * in `arena` and is never passed to tally_manifest_free(). Without memory, it gets none. */
-struct arena;
 void manifest_copy_attachment(const struct tally_manifest *from, struct arena *arena,
                               struct tally_manifest *to);
 
