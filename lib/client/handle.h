@@ -22,6 +22,7 @@ struct tally_client {
     struct memo *memo; /* NULL unless one is open */
     uint32_t timeout_ms;
     uint32_t proof_age_ms;
+    unsigned waivers;   /* of tally/loaded.h */
     uint32_t answer_ms; /* a decaying maximum of the response times */
     uint32_t redials; /* reconnections since the nodes last served a call that needs a leader */
     uint64_t redialled_ms;      /* the time of the last one */

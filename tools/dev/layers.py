@@ -71,7 +71,7 @@ MAY = {
     "lib/gate/enforcement": {"lib/governance/eligibility", "lib/wire"},
     "lib/gate/replica": EVENT,
     "lib/gate/check": CLIENT | below("lib", "artifact governance/state client/read client/workflow gate/enforcement"),
-    "lib/gate/watch": FORMATS | below("lib", "wire client gate/check gate/enforcement"),
+    "lib/gate/watch": FORMATS | below("lib", "artifact wire client client/read gate/check gate/enforcement"),
     "lib/config": EVENT | {"lib/governance/policy"},  # a policy as YAML
     "lib/include": set(),
     "lib/python": set(),

@@ -137,6 +137,9 @@ json_t *answer_json(const struct tally_gate_result *found, const struct answer_e
         out_put(object, "cached", json_boolean(found->cached));
         out_put(object, "age_ms", out_json_number(found->age_ms));
     }
+    if (extras->named_base != NULL &&
+        bytes_utf8(extras->named_base, strlen(extras->named_base)))
+        out_put(object, "named_base", json_string(extras->named_base));
     if (extras->base_by_name) out_put(object, "base_by_name", json_true());
     if (asks_any_prompt(found->question)) out_put(object, "any_prompt", json_true());
     return object;
@@ -266,6 +269,8 @@ static void print_text(struct output *output, const struct tally_gate_result *fo
         print_inputs(output, answer);
     else if (yes && answer->base.subject[0] != '\0')
         print_base(output, found);
+    if (extras->named_base != NULL)
+        out_line(output, "base in", "%s, which the adapter names", extras->named_base);
     if (yes && answer->valid_until_ms != 0)
         out_line(output, "until", "%s", OUT_TIME_MS(answer->valid_until_ms));
     if (result->index == 0) return;

@@ -18,7 +18,9 @@ struct answer_extras {
      * `differences` are those from that version, or else from `compared`. */
     struct tally_same_weights same;
     const char *compared; /* the version in the question, the approved base, or NULL */
-    bool base_by_name;    /* the question identified the base by its name alone */
+    const char
+        *named_base;   /* the folder of the base, if the adapter's configuration chose it */
+    bool base_by_name; /* the question identified the base by its name alone */
     bool has_cache;
     bool saved_proof; /* the answer comes from a file, so the text always gives its time */
     bool verbose; /* the text also has hashes, inputs, the approval's record and the policy */

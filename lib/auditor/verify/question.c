@@ -115,14 +115,31 @@ static enum tally_err read_folder(struct cli *cli, struct question_artifact *art
     return TALLY_OK;
 }
 
+/* A base has no behaviour to compare. */
+enum tally_err question_read_base(struct cli *cli, const char *directory,
+                                  struct tally_stage *stage, struct question *question)
+{
+    question->base.directory = directory;
+    question->asked.base_root = question->base.manifest.root.bytes;
+    return read_folder(cli, &question->base, stage,
+                       question->asked.strict ? STRICT_DIGESTS : NO_DIGESTS);
+}
+
+enum tally_err question_read_names(struct cli *cli, struct question *ret_question)
+{
+    *ret_question = (struct question){.asked.strict = cli_flag(cli, "strict")};
+    return take_names(cli, &ret_question->asked.check);
+}
+
 enum tally_err question_read(struct cli *cli, const char *directory, bool accept_name,
                              struct question_stages stages, struct question *ret_question)
 {
     const char *root = cli_text(cli, "root"), *base = cli_text(cli, "base");
     struct question *question = ret_question;
+    enum tally_err err = question_read_names(cli, question);
 
-    *question = (struct question){.asked.strict = cli_flag(cli, "strict"),
-                                  .artifact.directory = directory};
+    if (err != TALLY_OK) return err;
+    question->artifact.directory = directory;
     if (directory != NULL && root != NULL)
         return cli_invalid(cli,
                            "give either DIR or --root to identify the artifact, but not both");
@@ -130,18 +147,16 @@ enum tally_err question_read(struct cli *cli, const char *directory, bool accept
         return cli_invalid(cli, "--root must be a manifest root of 64 hexadecimal digits");
     if (directory != NULL || root != NULL)
         question->asked.check.manifest_root = question->artifact.manifest.root.bytes;
-    if (base != NULL) question->asked.base_root = question->base.manifest.root.bytes;
-    enum tally_err err = take_names(cli, &question->asked.check);
-    if (err == TALLY_OK && base != NULL) err = take_base(cli, base, accept_name, question);
-    /* A base has no behaviour to compare, and a hosted model's digests are not from files. */
-    const enum folder_digests of_base = question->asked.strict ? STRICT_DIGESTS : NO_DIGESTS;
+    if (base != NULL) err = take_base(cli, base, accept_name, question);
+    /* A hosted model's digests are not from files. */
     enum folder_digests of_artifact = question->asked.strict ? STRICT_DIGESTS : BEHAVIOUR_KEY;
 
     if (cli_flag(cli, "hosted")) of_artifact = NO_DIGESTS;
     if (err == TALLY_OK)
         err = read_folder(cli, &question->artifact, stages.artifact, of_artifact);
     if (err == TALLY_OK) err = take_hosted(cli, question);
-    return err == TALLY_OK ? read_folder(cli, &question->base, stages.base, of_base) : err;
+    if (err != TALLY_OK || base == NULL) return err;
+    return question_read_base(cli, question->base.directory, stages.base, question);
 }
 
 enum tally_err question_find_base(struct cli *cli, struct question *question)

@@ -17,6 +17,7 @@ struct question_artifact {
     const char *directory;          /* NULL: only manifest.root is set */
     struct tally_hash behaviour;    /* the key of `manifest`; zeros: it was not computed */
     struct tally_manifest manifest; /* the question points to its root */
+    struct tally_hash listing;      /* of saved roots (artifact/changes.h); or zeros */
     char snapshot[DISK_PATH_MAX];   /* holds `directory` if a hub id was given */
 };
 
@@ -42,6 +43,14 @@ struct question_stages {
 TALLY_NODISCARD enum tally_err question_read(struct cli *cli, const char *directory,
                                              bool accept_name, struct question_stages stages,
                                              struct question *ret_question);
+/* Parses only the options that do not identify files. Errors: TALLY_E_INVALID. */
+TALLY_NODISCARD enum tally_err question_read_names(struct cli *cli,
+                                                   struct question *ret_question);
+/* Reads a base in place of --base. The question borrows `directory`. Errors: those of
+ * folder_read(). */
+TALLY_NODISCARD enum tally_err question_read_base(struct cli *cli, const char *directory,
+                                                  struct tally_stage *stage,
+                                                  struct question *question);
 /* Asks a node for the manifest root of `base_name`, if it is set. The response is unverified.
  * Errors: TALLY_E_NOT_FOUND and those of the client. */
 TALLY_NODISCARD enum tally_err question_find_base(struct cli *cli, struct question *question);

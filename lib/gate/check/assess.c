@@ -386,6 +386,8 @@ enum tally_err gate_assess(struct cluster cluster, const struct tally_gate *gate
         *ret_assessment = assessment_of_no(err, "unspecified", why.text, 0);
     else
         *ret_assessment = assessment_of_error(err, objected ? trace.objection.text : why.text);
+    if (ret_assessment->outcome == TALLY_OUTCOME_OUTAGE && repeat.withheld != NULL)
+        *ret_assessment = assessment_of_error(repeat.withheld->err, repeat.withheld->why.text);
     ret_assessment->through_server = gate_uses_server(cluster);
     ASSERT(ret_assessment->outcome != TALLY_OUTCOME_YES); /* only a result gives a yes */
     /* Fail-open runs the artifact on these two fields. */
@@ -401,7 +403,9 @@ enum tally_err tally_gate_assess(struct tally_client *client, const struct tally
                                  struct tally_assessment *ret_assessment,
                                  struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
-    return gate_assess((struct cluster){&cluster_client_calls, client}, gate, question,
-                       (struct gate_repeat){.watching = false}, ret_assessment, ret_result,
-                       diag);
+    const struct cluster cluster = {&cluster_client_calls, client};
+    const struct gate_repeat first = {.withheld =
+                                          gate_without_proof(gate, gate_waivers(cluster))};
+
+    return gate_assess(cluster, gate, question, first, ret_assessment, ret_result, diag);
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <tally/gate.h>
 #include <tally/hosted.h>
+#include <tally/loaded.h>
 
 #include "artifact/manifest.h"
 #include "base/assert.h"
@@ -178,6 +179,16 @@ enum tally_err tally_gate_limit_proof_age(struct tally_client *client, uint64_t 
                     (unsigned long long)max_age_ms);
     client_set_proof_age_ms(client, (uint32_t)max_age_ms);
     return TALLY_OK;
+}
+
+const struct gate_withheld *gate_without_proof(const struct tally_gate *gate, unsigned waivers)
+{
+    static const struct gate_withheld no_trust = {
+        TALLY_E_PROOF,
+        {"a yes needs a proof, and there is no trust file to verify one; give the ledger's "
+         "trust file, such as that of TALLY_TRUST"}};
+
+    return gate->trust == NULL && (waivers & TALLY_WAIVE_PROOF) == 0 ? &no_trust : NULL;
 }
 
 enum tally_err gate_check_cache(const struct tally_gate *gate,
@@ -391,10 +402,15 @@ enum tally_err gate_check_again(struct cluster cluster, const struct tally_gate 
         return fail(diag, err, "%s", why.text);
     }
     if (!watching) gate_result_refuse_mismatch(result);
+    if (gate_is_yes(result) && repeat.withheld != NULL) {
+        gate_result_free(result);
+        return fail(diag, repeat.withheld->err, "%s", repeat.withheld->why.text);
+    }
     if (gate_is_yes(result)) assert_yes_is_acceptable(gate, watching, result);
     if (gate->cache != NULL) gate_remember(gate, result);
     known_members_learn(cluster, gate, result);
     result->public.max_proof_age_ms = gate_proof_age_ms(cluster);
+    result->public.waivers = gate_waivers(cluster);
     result->public.next_source = next_source(&nodes, gate, result->public.cached);
     *ret_result = &result->public;
     return TALLY_OK;
@@ -412,8 +428,11 @@ enum tally_err tally_gate_check(struct tally_client *client, const struct tally_
                                 const struct tally_question *question,
                                 struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
-    return gate_check((struct cluster){&cluster_client_calls, client}, gate, question, NULL,
-                      ret_result, diag);
+    const struct cluster cluster = {&cluster_client_calls, client};
+    const struct gate_repeat first = {.withheld =
+                                          gate_without_proof(gate, gate_waivers(cluster))};
+
+    return gate_check_again(cluster, gate, question, first, NULL, ret_result, diag);
 }
 
 /* ---- older calls ----------------------------------------------------------------------- */

@@ -15,17 +15,28 @@ struct gate_trace {
     struct tally_diag objection; /* that of client_take_objection(), or "" */
 };
 
-/* Works like tally_gate_check(), and always fills in `ret_trace`, unless it is NULL. */
+/* Works like tally_gate_check(), and always fills in `ret_trace`, unless it is NULL. It is for
+ * showing an answer, so without a trust file it gives an unverified yes. */
 TALLY_NODISCARD enum tally_err gate_check(struct cluster cluster, const struct tally_gate *gate,
                                           const struct tally_question *question,
                                           struct gate_trace *ret_trace,
                                           struct tally_gate_result **ret_result,
                                           struct tally_diag *diag);
 
+/* Why a gate must not let an artifact run, even if the ledger says yes. */
+struct gate_withheld {
+    enum tally_err err;
+    struct tally_diag why;
+};
+/* Returns the cause for a gate without a trust file and without TALLY_WAIVE_PROOF, or NULL. */
+const struct gate_withheld *gate_without_proof(const struct tally_gate *gate, unsigned waivers);
+
 /* How a caller repeats the question of an earlier result, usually without the files. */
 struct gate_repeat {
     bool watching;                /* a mismatch is only a warning, even if strict */
     struct tally_hash other_root; /* that of the result, or zeros */
+    /* Unless it is NULL, a yes and an outage become this error. A no stays a no. */
+    const struct gate_withheld *withheld;
 };
 /* gate_check() and tally_gate_assess() for such a question. */
 TALLY_NODISCARD enum tally_err gate_check_again(struct cluster cluster,

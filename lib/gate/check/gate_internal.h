@@ -65,12 +65,20 @@ static inline bool gate_take_objection(struct cluster cluster, struct tally_diag
            cluster.calls->take_objection(cluster.client, ret_why);
 }
 
+static inline bool gate_has_real_client(struct cluster cluster)
+{
+    return cluster.calls == &cluster_client_calls && cluster.client != NULL;
+}
+
 /* Returns the client's own limit on the age of a server's proof, or 0. */
 static inline uint32_t gate_proof_age_ms(struct cluster cluster)
 {
-    const bool is_real = cluster.calls == &cluster_client_calls && cluster.client != NULL;
+    return gate_has_real_client(cluster) ? client_proof_age_ms(cluster.client) : 0;
+}
 
-    return is_real ? client_proof_age_ms(cluster.client) : 0;
+static inline unsigned gate_waivers(struct cluster cluster)
+{
+    return gate_has_real_client(cluster) ? client_waivers(cluster.client) : 0;
 }
 
 /* Returns true if the answers pass through a Tally server, whose yes needs a proof. */

@@ -255,7 +255,7 @@ static void share_node(const struct checker *checker)
 static void assess(const struct checker *checker, const struct tally_gate *gate,
                    struct attempt *check)
 {
-    const struct gate_repeat repeat = {checker->confirms, check->other_root};
+    const struct gate_repeat repeat = {checker->confirms, .other_root = check->other_root};
     struct tally_assessment stored;
 
     tally_gate_result_free(check->result);

@@ -64,7 +64,8 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_gate_read_strict(
 
 /* What a gate trusts and where it keeps its proofs. Everything is borrowed for the call. */
 struct tally_gate {
-    /* The contents of the trust file. If it is NULL, every answer is unverified. */
+    /* The contents of the trust file. If it is NULL, a yes needs TALLY_WAIVE_PROOF
+     * (tally/loaded.h). */
     const void *trust;
     size_t trust_size;
     /* Fail instead of accepting a yes without a valid status proof, as with a cache or outside
@@ -125,6 +126,8 @@ struct tally_gate_result {
     struct tally_hash other_root;
     /* The limit from tally_gate_limit_proof_age(), which a watch inherits, or 0. */
     uint32_t max_proof_age_ms;
+    /* The waivers from tally_gate_waive(), which a watch inherits. */
+    unsigned waivers;
 };
 
 /* Decides whether an artifact may run now. TALLY_OK means that there is an answer, which may be
@@ -158,7 +161,8 @@ struct tally_gate_result {
  *                     expired.
  *   TALLY_E_LEVEL     The ledger's feature level is too low to prove this answer.
  *   TALLY_E_TIMEOUT   No node answered, or the tile server did not, and the cache cannot.
- *   TALLY_E_PROOF     A node or the tile server sent an invalid proof.
+ *   TALLY_E_PROOF     A node or the tile server sent an invalid proof; or a node answered yes,
+ *                     and `gate` has no trust file to verify that.
  *   TALLY_E_ACCESS    A node or the tile server refused access.
  *   TALLY_E_IO        The answer is not a yes, and a cached yes could not be removed; or a
  *                     file cannot be read.

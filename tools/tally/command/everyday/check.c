@@ -13,11 +13,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "artifact/changes.h"
 #include "artifact/file_names.h"
 #include "artifact/location.h"
 #include "auditor/status/answer.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
+#include "base/scoped.h"
 #include "base/text/duration.h"
 #include "base/text/text.h"
 #include "client/workflow/register/differences.h"
@@ -102,6 +104,18 @@ static void discard_proof(struct cli *cli)
         check_replace_proof(cli, NULL);
 }
 
+const struct gate_withheld *check_withheld(const struct check *check)
+{
+    static const struct gate_withheld no_trust = {
+        TALLY_E_PROOF,
+        {"a yes needs a proof, and there is no trust file to verify one; set TALLY_TRUST or "
+         "give "
+         "--trust=FILE, or accept a yes without a proof with --unverified"}};
+
+    if (!cli_any(check->cli, "trust", "unverified")) return &no_trust;
+    return check->no_base.err != TALLY_OK ? &check->no_base : NULL;
+}
+
 struct tally_gate check_gate_with_files(const struct check *check)
 {
     const char *copy = cli_text(check->cli, "copy"),
@@ -127,7 +141,8 @@ static struct reply ask_gate(const struct check *check, const struct tally_gate 
                              const struct tally_question *question,
                              const struct tally_hash *other_root)
 {
-    const struct gate_repeat repeat = {.other_root = *other_root};
+    const struct gate_repeat repeat = {.other_root = *other_root,
+                                       .withheld = check_withheld(check)};
     const struct cluster cluster = check->cli->cluster;
     struct gate_trace trace = {.saw_no = false};
     struct reply to = {.result = NULL};
@@ -329,6 +344,8 @@ static enum tally_err print_answer(const struct check *check)
                                    .files = &artifact->manifest,
                                    .base_files = &check->question.base.manifest};
 
+    if (check->named_base[0] != '\0' || check->use.has_named_base)
+        extras.named_base = check->question.base.directory;
     if (!cli_flag(cli, "quiet")) find_differences(check, &extras);
     const enum tally_err err = answer_print(cli->output, result, &extras);
 
@@ -480,9 +497,14 @@ static enum tally_err save_roots(struct check *check)
     struct gate_digests digests;
 
     if (path == NULL) return TALLY_OK;
-    enum tally_err err =
-        check->can_repeat ? find_roots(check, &digests, &prompts, &roots) : TALLY_OK;
+    /* A later check of roots without a base could not tell that one is missing. */
+    const bool has_roots = check->can_repeat && check->no_base.err == TALLY_OK;
+    enum tally_err err = has_roots ? find_roots(check, &digests, &prompts, &roots) : TALLY_OK;
 
+    if (!cli_flag(cli, "copy"))
+        roots.listing = changes_listing_of(&check->question.artifact.manifest);
+    if (!cli_flag(cli, "copy-base"))
+        roots.base_listing = changes_listing_of(&check->question.base.manifest);
     if (err != TALLY_OK) {
         const char why[] = "the roots would not cover all files that a loader may use";
 
@@ -537,6 +559,9 @@ static enum tally_err deliver_outcome(struct check *check, struct question_stage
 
 /* ---- the options ---- */
 
+static const char copy_lacks_base[] =
+    "--copy-base requires the directory of the base model; add --base=DIR";
+
 enum tally_err check_shared_options(struct cli *cli)
 {
     const char *base = cli_text(cli, "base");
@@ -544,9 +569,10 @@ enum tally_err check_shared_options(struct cli *cli)
 
     if (cli_flag(cli, "environment") == cli_flag(cli, "endpoint"))
         return cli_invalid(cli, "give exactly one of --environment and --endpoint");
-    if (cli_flag(cli, "copy-base") && (base == NULL || !location_is_given(base)))
-        return cli_invalid(
-            cli, "--copy-base requires the directory of the base model; add --base=DIR");
+    if (base != NULL && cli_flag(cli, "any-base"))
+        return cli_invalid(cli, "give either --base or --any-base, but not both");
+    if (cli_flag(cli, "copy-base") && base != NULL && !location_is_given(base))
+        return cli_invalid(cli, "%s", copy_lacks_base);
     return cli_status(cli, tile_servers_check(&diag), &diag);
 }
 
@@ -566,10 +592,17 @@ static enum tally_err check_options(struct cli *cli, const char *directory)
         return cli_invalid(cli, "--save-roots requires DIR, and no --hosted");
     if (cli_any(cli, "report-roots") && !cli_any(cli, "save-roots"))
         return cli_invalid(cli, "--report-roots requires --save-roots");
-    if (cli_any(cli, "roots") && (directory != NULL || cli_any(cli, "base", "root", "hosted")))
+    if (cli_any(cli, "roots") &&
+        cli_any(cli, "root", "hosted", "copy", "copy-base", "save-roots"))
+        return cli_invalid(
+            cli,
+            "--roots identifies the artifact and its base, and reads no files; omit --root, "
+            "--hosted, --copy, --copy-base and --save-roots");
+    if (cli_any(cli, "roots") && !cli_any(cli, "watch") &&
+        (directory != NULL || cli_flag(cli, "base")))
         return cli_invalid(cli,
-                           "--roots identifies the artifact and its base; omit DIR, --root, "
-                           "--base and --hosted");
+                           "--roots identifies the artifact and its base; omit DIR and --base, "
+                           "which only --watch follows for changes");
     if (!has_artifact)
         return cli_invalid(
             cli, "no artifact was given; identify it with DIR, --root or --version, or "
@@ -620,16 +653,59 @@ enum tally_err check_read_cache_options(struct check *check, bool watches)
 
 /* ---- the call ---- */
 
-static enum tally_err read_question(struct check *check, const char *directory,
-                                    struct question_stages stages)
+/* Is the artifact about to be loaded, as opposed to being asked about? */
+static bool is_gate(const struct check *check)
+{
+    return check->use.watches || cli_any(check->cli, "copy", "copy-base", "save-roots", "gate");
+}
+
+/* Adds the base that an adapter names to the question, or notes why there is none. */
+static enum tally_err read_named_base(struct check *check, struct tally_stage *stage)
+{
+    struct cli *cli = check->cli;
+    const struct question_artifact *artifact = &check->question.artifact;
+    struct tally_diag why = {""};
+
+    if (!is_gate(check) || artifact->directory == NULL ||
+        cli_any(cli, "base", "any-base", "hosted"))
+        return TALLY_OK;
+    enum tally_err err =
+        adapter_base_need(artifact->directory, &artifact->manifest, &check->adapter, &why);
+
+    if (err == TALLY_OK)
+        err =
+            adapter_base_locate(artifact->directory, &check->adapter, check->named_base, &why);
+    check->no_base.err = err;
+    tally_diag_set(
+        &check->no_base.why,
+        "%.170s; give the base with --base=DIR, or run without checking it with --any-base",
+        why.text);
+    if (err != TALLY_OK || !check->adapter.needs_base) return TALLY_OK;
+    return question_read_base(cli, check->named_base, stage, &check->question);
+}
+
+static enum tally_err read_files(struct check *check, const char *directory,
+                                 struct question_stages stages)
 {
     struct cli *cli = check->cli;
     /* A name may be a directory that is missing, so the options that servers use refuse it. A
      * cache must also work while no node can look up the name. */
-    const bool accept_name = !check->use.watches && !cli_any(cli, "quiet", "strict", "cache",
-                                                             "copy", "save-roots", "gate");
+    const bool accept_name = !is_gate(check) && !cli_any(cli, "quiet", "strict", "cache");
+
+    TRY(question_read(cli, directory, accept_name, stages, &check->question));
+    TRY(read_named_base(check, stages.base));
+    if (cli_flag(cli, "copy-base") && check->question.base.directory == NULL)
+        return cli_invalid(cli, "%s", copy_lacks_base);
+    return TALLY_OK;
+}
+
+static enum tally_err read_question(struct check *check, const char *directory,
+                                    struct question_stages stages)
+{
+    struct cli *cli = check->cli;
     const char *roots = cli_text_if_any(cli, "roots");
-    enum tally_err err = question_read(cli, directory, accept_name, stages, &check->question);
+    enum tally_err err = roots != NULL ? question_read_names(cli, &check->question)
+                                       : read_files(check, directory, stages);
 
     if (err == TALLY_OK && roots != NULL) err = roots_file_read(cli, roots, &check->question);
     check->question.asked.check.proof = cli_flag(cli, "out");

@@ -6,14 +6,17 @@
 
 #include <tally/enforcement.h>
 
+#include "artifact/adapter_base.h"
 #include "auditor/verify/question.h"
 #include "command/options.h"
+#include "gate/check/gate.h"
 
 /* What the caller does with a check. */
 struct check_use {
     bool watches; /* it will follow the answer, so that --max-age needs no cache */
     struct tally_switch *mode_switch; /* borrowed; NULL: only a yes counts */
     bool in_outage; /* it has just met an outage, so the check does not wait for a quorum */
+    bool has_named_base; /* it has set --base to the base that the adapter names */
 };
 
 /* It contains pointers into itself, so it must not be copied. */
@@ -24,7 +27,10 @@ struct check {
     struct tally_gate gate;           /* without files */
     struct tally_gate_result *result; /* NULL without an answer */
     struct tally_assessment assessment;
-    enum tally_enforcement mode; /* of the last decision */
+    struct adapter_need adapter;    /* zeros unless the check has looked for a base */
+    char named_base[DISK_PATH_MAX]; /* the folder that it has found, or "" */
+    struct gate_withheld no_base;   /* why it has found none; TALLY_OK: that is no obstacle */
+    enum tally_enforcement mode;    /* of the last decision */
     bool can_repeat; /* the question is complete, and covers what a server would load */
     bool copied;     /* the folders of --copy and --copy-base are complete */
     bool blocked;    /* it failed only for want of a yes, which may come later */
@@ -41,6 +47,8 @@ TALLY_NODISCARD enum tally_err check_shared_options(struct cli *cli);
 TALLY_NODISCARD enum tally_err check_read_cache_options(struct check *check, bool watches);
 /* Reads the file of --trust, if any, into the gate. Errors: those of trust_holder_copy(). */
 TALLY_NODISCARD enum tally_err check_read_trust(struct check *check);
+/* Returns why the gate must withhold a yes, or NULL. The result borrows from the check. */
+const struct gate_withheld *check_withheld(const struct check *check);
 /* Returns the gate with the checked files, or their copies. It borrows from the check. */
 struct tally_gate check_gate_with_files(const struct check *check);
 
@@ -76,16 +84,16 @@ void check_close(struct check *check);
                     "directory, manifest root, cached hub id or registered name of the base "  \
                     "model; the "                                                              \
                     "answer is no unless it is the approved base"),                            \
+        OPTION_FLAG("any-base", "let a gate run an adapter without checking its base model"),  \
         QUESTION_STRICT(""),                                                                   \
         OPTION_TEXT(                                                                           \
             "copy", "TO",                                                                      \
             "if the answer is yes, copy exactly the checked files to this new or empty "       \
             "directory"),                                                                      \
-        OPTION_TEXT("copy-base", "TO", "like --copy, but for the directory of --base"),        \
+        OPTION_TEXT("copy-base", "TO", "like --copy, but for the base model"),                 \
         OPTION_TEXT(                                                                           \
             "out", "FILE",                                                                     \
-            "write a status proof, which 'tally verify --environment' can check offline; "     \
-            "without --trust, it is written unverified"),                                      \
+            "write a status proof, which 'tally verify --environment' can check offline"),     \
         OPTION_TEXT(                                                                           \
             "cache", "DIR",                                                                    \
             "keep verified status proofs in this directory, and answer from them if no node "  \
@@ -98,7 +106,9 @@ void check_close(struct check *check);
                     "tile servers to ask for a witnessed proof, in addition to that of the "   \
                     "trust file",                                                              \
                     .variable = "TALLY_TILE_SERVERS"),                                         \
-        CLI_TRUST("trust file against which a yes is verified"), QUESTION_VERBOSE(""),         \
+        CLI_TRUST("trust file against which a yes is verified"),                               \
+        OPTION_FLAG("unverified", "without a trust file, accept a yes that nothing proves"),   \
+        QUESTION_VERBOSE(""),                                                                  \
         OPTION_FLAG("quiet", "do not print the answer; the exit status gives it"), CLI_CLIENT
 
 #define ENFORCEMENT_OPTIONS(prefix)                                                            \
@@ -116,11 +126,15 @@ void check_close(struct check *check);
                        "without credentials")
 
 #define CHECK_EXITS                                                                            \
-    {TALLY_E_CONFLICT, "with --copy: TO already contains other files or links; with --out: "   \
-                       "FILE is a receipt, a key or a trust file"},                            \
+    {TALLY_E_PROOF, "a yes has no valid proof, or there is no trust file to verify one"},      \
+        {TALLY_E_NOT_FOUND, "a file, the environment or the endpoint does not exist, or a "    \
+                            "gate cannot find an adapter's base model"},                       \
+        {TALLY_E_CONFLICT,                                                                     \
+         "with --copy: TO already contains other files or links; with --out: "                 \
+         "FILE is a receipt, a key or a trust file"},                                          \
         {TALLY_E_QUORUM, "too few members or outside witnesses cosigned the yes"},             \
-        {TALLY_E_MISMATCH,                                                                     \
-         "with --copy: a file changed after it was checked; TO is left empty"},                \
+        {TALLY_E_MISMATCH, "a file changed while it was being read or copied, or a running "   \
+                           "gate's base model was replaced"},                                  \
         {TALLY_E_STALE, "the status proof or an outside cosignature is too old, or the trust " \
                         "file is out of date "                                                 \
                         "or has expired"},                                                     \

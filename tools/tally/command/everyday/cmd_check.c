@@ -68,12 +68,11 @@ static const struct cli_option check_options[] = {
     OPTION_TEXT("report-roots", "FILE",
                 "with --save-roots, also write the roots without the weight digests, which may "
                 "not fit into a container's termination message"),
-    OPTION_TEXT(
-        "roots", "FILE",
-        "check the artifact and the base that --save-roots wrote, without reading them"),
-    OPTION_FLAG(
-        "watch",
-        "keep running while the answer is yes, and exit with the status of the first no"),
+    OPTION_TEXT("roots", "FILE",
+                "check the artifact and the base that --save-roots wrote, without reading "
+                "them; --watch follows DIR and --base for changes"),
+    OPTION_FLAG("watch", "keep running while the answer is yes, check changed files again, and "
+                         "exit with the status of the first no"),
     MONITORING_OPTION("with --watch: "),
     OPTION_FLAG("gate", "print the same answer, but go on and exit with 0 if the enforcement "
                         "mode tolerates the lack of a yes"),
@@ -91,12 +90,17 @@ const struct cli_command command_check = {
         "artifact is identified by its content, so no model name is needed. Exit status 0 "
         "means yes, and 20 to 23 and 27 to 30 mean no. Any other status means that the check "
         "could not be completed, and the artifact should not run.\n\n"
-        "With a trust file, a yes is verified, and cosigned by any outside witnesses that the "
-        "file requires. The answer ends with a line 'verified' or 'unverified'. A yes lists "
+        "A yes needs a trust file, against which its proof is verified, with the cosignatures "
+        "of "
+        "any outside witnesses. The answer ends with a line 'verified' or 'unverified'. A yes "
+        "lists "
         "its warnings, each on a line that begins with 'but', and the time at which it "
         "expires.\n\n"
         "An adapter is approved for one base model, which the answer names. With --base, the "
-        "answer is no for any other base. With --hosted, the artifact is a model at a provider "
+        "answer is no for any other base. With --copy, --save-roots, --gate or --watch, the "
+        "base "
+        "is always checked; it defaults to the one that the adapter's configuration names. "
+        "With --hosted, the artifact is a model at a provider "
         "together with the prompts and settings in DIR.\n\n"
         "A process that can write to DIR could change the files between the check and the "
         "load. To prevent this, have model servers load the copy that --copy makes.\n\n"

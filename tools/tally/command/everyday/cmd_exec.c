@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <tally/inputs.h>
 #include <unistd.h>
 
 #include "artifact/location.h"
@@ -19,7 +20,6 @@
 #include "cli/cli.h"
 #include "command/everyday/exec.h"
 #include "command/everyday/follow.h"
-#include "crypto/hash.h"
 #include "wire/http/server_address.h"
 
 /* ---- paths ----------------------------------------------------------------------------- */
@@ -30,6 +30,12 @@ struct checked_path {
     const char *served; /* what the server loads: the copy or the source; NULL: no path */
 
     char source[PATH_MAX], copy[PATH_MAX], file[PATH_MAX];
+};
+
+/* A base that was not given as a path. */
+struct checked_base {
+    struct adapter_need adapter;
+    char folder[DISK_PATH_MAX];
 };
 
 static void replace_option(struct cli *cli, const char *option, const char *value)
@@ -74,6 +80,46 @@ static enum tally_err confirm_path(struct cli *cli, const struct checked_path *p
         return TALLY_OK;
     return cli_failf(cli, TALLY_E_MISMATCH,
                      "%s was moved during the check; run the command again", path->source);
+}
+
+/* ---- what the server loads ---- */
+
+/* Does the command get this path from its own arguments, and not only from the variables? */
+static bool is_mentioned(const struct cli *cli, const char *path)
+{
+    const char *name = path != NULL && text_begins(path, "./") ? path + 2 : path;
+    size_t size = name == NULL ? 0 : strlen(name);
+
+    while (size > 1 && name[size - 1] == '/') size--;
+    for (size_t i = 1; size > 0 && i < cli->program_count; i++)
+        for (const char *word = cli->program[i], *at = word;
+             (at = memmem(at, strlen(at), name, size)) != NULL; at++)
+            if ((at == word || strchr(" =\"'/", at[-1]) != NULL) &&
+                strchr(" \"'/;", at[size]) != NULL)
+                return true;
+    return false;
+}
+
+/* Sets --base to the folder of its hub id, or to that of the base that the adapter names, because
+ * the command's variables are fixed before the check. The check reports a missing base. */
+static void find_base(struct cli *cli, struct checked_base *to, struct follow_names *names)
+{
+    const char *artifact = cli->arguments[0], *given = cli_text(cli, "base");
+
+    if (given != NULL && location_is_given(given)) {
+        if (is_mentioned(cli, given)) names->base = given;
+    } else if (given != NULL) {
+        if (tally_hub_find(given, to->folder, sizeof to->folder, NULL) != TALLY_OK) return;
+        replace_option(cli, "base", to->folder);
+        names->base = given;
+    } else if (artifact != NULL && !cli_any(cli, "any-base", "hosted", "store") &&
+               adapter_base_need(artifact, NULL, &to->adapter, NULL) == TALLY_OK &&
+               to->adapter.needs_base &&
+               adapter_base_locate(artifact, &to->adapter, to->folder, NULL) == TALLY_OK) {
+        cli_default(cli, "base", to->folder);
+        names->base = to->adapter.name;
+        names->base_is_named = true;
+    }
 }
 
 /* ---- the cache's variables ---- */
@@ -132,38 +178,15 @@ static enum tally_err take_cache_variables(struct cli *cli, struct cache_variabl
 struct exec {
     struct cli *cli;
     struct checked_path artifact, base;
+    struct checked_base found_base;
     struct exec_server server;
     struct follow follow;
     bool blocked; /* the gate has prevented or ended the last run */
 };
 
-/* Returns false if nothing can be recorded, or not yet. */
-static bool begin_observing(const struct exec *exec)
-{
-    const struct tally_gate *gate = &exec->follow.check.gate;
-
-    if (exec->server.observer == NULL || hash_is_zero(&exec->follow.root)) return false;
-    /* Only the trust file keeps the key from signing for another ledger. */
-    if (gate->trust == NULL && cli_flag(exec->cli, "trust")) return false;
-    observer_begin(exec->server.observer, bytes_of(gate->trust, gate->trust_size), gate->cache);
-    return true;
-}
-
-/* States what runs now. An artifact that loses its yes stays observed while it runs. */
 static void observe(const struct exec *exec)
 {
-    const struct follow *follow = &exec->follow;
-    const bool tolerated = follow->action == TALLY_ACTION_TOLERATE;
-
-    if (!begin_observing(exec)) return;
-    observer_set_mode(exec->server.observer, follow->mode);
-    if (tolerated && !exec->server.observes_tolerated) {
-        observer_tolerate(exec->server.observer, &follow->root,
-                          follow->known.outcome == TALLY_OUTCOME_OUTAGE);
-        observer_catch_up(exec->server.observer);
-    } else {
-        observer_serve(exec->server.observer, &follow->root, 1, tolerated ? 1 : 0);
-    }
+    follow_observe(&exec->follow, exec->server.observer, exec->server.observes_tolerated);
 }
 
 static enum tally_err stop_server(struct exec *exec)
@@ -198,7 +221,7 @@ static enum tally_err check_and_run(struct exec *exec)
     enum tally_err err = follow_check(&exec->follow);
 
     exec->blocked = exec->follow.check.blocked;
-    if (exec->blocked && begin_observing(exec)) observer_catch_up(exec->server.observer);
+    if (exec->blocked) follow_catch_up(&exec->follow, exec->server.observer);
     if (err == TALLY_OK) err = confirm_path(exec->cli, &exec->artifact);
     if (err == TALLY_OK) err = confirm_path(exec->cli, &exec->base);
     return err == TALLY_OK ? supervise(exec) : err;
@@ -207,11 +230,18 @@ static enum tally_err check_and_run(struct exec *exec)
 /* Returns true once the gate no longer blocks, and false if the command is to end instead. */
 static bool await_restart(struct exec *exec)
 {
-    if (!exec->blocked || !cli_flag(exec->cli, "wait") || !exec->follow.check.can_repeat ||
-        !exec_rest(&exec->server))
+    struct follow *follow = &exec->follow;
+
+    if (!exec->blocked) return false;
+    if (follow_allows_new_files(follow)) {
+        cli_note(exec->cli, "starting '%s' again, because only its earlier files must stop",
+                 exec->cli->program[0]);
+        return exec_rest(&exec->server);
+    }
+    if (!cli_flag(exec->cli, "wait") || !follow->check.can_repeat || !exec_rest(&exec->server))
         return false;
     cli_note(exec->cli, "waiting until '%s' may run", exec->cli->program[0]);
-    while (!follow_next(&exec->follow, EXEC_TURN_MS))
+    while (!follow_has_new_files(follow) && !follow_next(follow, EXEC_TURN_MS))
         if (!exec_rest(&exec->server)) return false;
     return exec_rest(&exec->server);
 }
@@ -225,6 +255,10 @@ static enum tally_err run_exec(struct cli *cli)
     enum tally_err err = take_cache_variables(cli, &variables);
 
     if (err != TALLY_OK) return err;
+    struct follow_names names = {
+        .artifact = is_mentioned(cli, cli->arguments[0]) ? cli->arguments[0] : NULL};
+
+    find_base(cli, &exec.found_base, &names);
     /* The check reads the resolved paths from `cli`. */
     cli->arguments[0] = resolve_source(cli->arguments[0], &exec.artifact);
     replace_option(cli, "base", resolve_source(cli_text(cli, "base"), &exec.base));
@@ -244,6 +278,7 @@ static enum tally_err run_exec(struct cli *cli)
         cli_note(cli, "warning: Ollama serves every model of its store, and only one is "
                       "checked; use --store to check them all");
     err = follow_open(cli, true, &exec.follow);
+    exec.follow.names = &names;
     if (err == TALLY_OK) err = check_and_run(&exec);
     while (await_restart(&exec)) err = check_and_run(&exec);
     const bool server_closed = exec_close(&exec.server);
@@ -304,9 +339,10 @@ const struct cli_command command_exec = {
         "$TALLY_CACHE and $TALLY_MAX_AGE set the defaults of --cache and --max-age. "
         "docs/guides/enforcement.md shows how to introduce enforcement.\n\n"
         "COMMAND must load the files that were checked. The variable TALLY_CHECKED_DIR has "
-        "the absolute path of --copy, or else of DIR, unless that is ollama:NAME. Symbolic "
-        "links in the path are resolved before the check. Standard output belongs to COMMAND, "
-        "so the answer goes to standard error.\n\n"
+        "the absolute path of --copy, or else of DIR, unless that is ollama:NAME. An adapter "
+        "runs only on a checked base: that of --base, or else the one that its configuration "
+        "names. TALLY_CHECKED_BASE_DIR has that path. Files that change are checked again. "
+        "Standard output belongs to COMMAND, so the answer goes to standard error.\n\n"
         "COMMAND must run in the foreground. If it ends by itself, its exit status is passed "
         "on. With --endpoint and --key, the start and the exit are recorded; $TALLY_KEY is "
         "ignored. To clear a replica that was killed, run 'tally observe --replica=NAME "

@@ -1,17 +1,15 @@
+/* Invariant: the gate follows the answer for every content that its files have had since the last
+ * check, and does what the worst of them demands. */
 #include "command/everyday/follow.h"
 
-#include <poll.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "auditor/log/cluster.h"
-#include "auditor/status/answer.h"
+#include "artifact/location.h"
 #include "base/assert.h"
-#include "base/os/clock.h"
+#include "base/count.h"
+#include "base/scoped.h"
 #include "command/everyday/gate_metrics.h"
-#include "command/everyday/recheck.h"
-#include "gate/enforcement/assessment.h"
-#include "gate/watch/watch.h"
+#include "crypto/hash.h"
 #include "output/relay.h"
 
 /* ---- output ---- */
@@ -35,274 +33,252 @@ static enum tally_err open_relays(struct follow *follow, struct output *output, 
                         "limits");
 }
 
-static void print_answer(const struct follow *follow, const struct tally_gate_result *result)
-{
-    struct cli *cli = follow->check.cli;
-    const struct answer_extras extras = {.has_cache = follow->check.gate.cache != NULL,
-                                         .verbose = cli_flag(cli, "verbose")};
-
-    if (answer_print(cli->output, result, &extras) != TALLY_OK)
-        cli_note(cli, "the answer is: %s", tally_err_text(result->answer->check.answer));
-}
-
-/* Prints the no or the error that has not been printed yet. Returns its code, or TALLY_OK. */
-static enum tally_err print_end(struct follow *follow)
-{
-    const enum tally_err end = follow->end;
-
-    if (end == TALLY_OK) return end;
-    check_replace_proof(follow->check.cli, follow->no);
-    if (follow->no == NULL)
-        (void)cli_fail(follow->check.cli, end, &follow->diag);
-    else
-        print_answer(follow, follow->no);
-    tally_gate_result_free(follow->no);
-    follow->no = NULL;
-    follow->end = TALLY_OK;
-    return end;
-}
-
 enum tally_err follow_report(struct follow *follow)
 {
-    const enum tally_err end = print_end(follow);
+    struct followed *worst = follow->worst;
+    const enum tally_err end = followed_print_end(worst);
 
-    ASSERT(follow->known.code != TALLY_OK);
+    ASSERT(worst->known.code != TALLY_OK);
     if (end != TALLY_OK) return end;
-    cli_note(follow->check.cli, "blocked: %s", follow->known.why.text);
-    return follow->known.code;
+    cli_note(follow->check.cli, "blocked: %s", worst->known.why.text);
+    return worst->known.code;
 }
 
-/* The message of an outage names a node and an age, so it differs although the cause does
- * not. */
-static void log_tolerated(struct follow *follow, enum tally_enforcement mode)
+/* ---- changed files ---- */
+
+/* `name` is that of struct follow_names. */
+static struct replacements_folder folder_of(const struct check *check,
+                                            const struct question_artifact *checked,
+                                            const char *copy_option, const char *name)
 {
-    const struct tally_assessment *known = &follow->known;
-    struct tally_diag cause = {""};
+    const char *copy = cli_text(check->cli, copy_option);
 
-    if (follow->action == TALLY_ACTION_TOLERATE) {
-        (void)print_end(follow);
-        tally_diag_set(&cause, "%d %d %d %d %s", mode, known->outcome, known->code,
-                       known->lost_stop, known->reason);
-        if (strcmp(cause.text, follow->told.text) != 0)
-            check_print_tolerated(follow->check.cli, mode, known);
-    }
-    follow->told = cause;
+    if (check->copied && copy != NULL)
+        return (struct replacements_folder){copy, {&checked->manifest, .is_copy = true}};
+    if (checked->directory != NULL)
+        return (struct replacements_folder){name != NULL ? name : checked->directory,
+                                            {.manifest = &checked->manifest}};
+    if (!cli_any(check->cli, "roots")) return (struct replacements_folder){};
+    return (struct replacements_folder){name, {.listing = checked->listing}};
 }
 
-/* ---- what the gate knows ---- */
-
-static uint64_t max_age_ms(const struct follow *follow)
+/* Returns the names of `tally check`, which resolves no paths. */
+static struct follow_names names_of_check(struct check *check)
 {
-    const uint64_t given_ms = follow->check.gate.max_age_ms;
+    const char *artifact = check->cli->arguments[0], *base = cli_text(check->cli, "base");
 
-    return given_ms == 0 ? TALLY_WATCH_MAX_AGE_MS : given_ms;
+    /* Saved roots list a base that the gate which saved them has found by itself. */
+    if (artifact != NULL && base == NULL && !hash_is_zero(&check->question.base.listing))
+        (void)!adapter_base_need(artifact, NULL, &check->adapter, NULL);
+    if (base == NULL && check->adapter.name[0] != '\0' && check->no_base.err == TALLY_OK)
+        return (struct follow_names){artifact, check->adapter.name, .base_is_named = true};
+    const bool is_folder = check->question.base.directory != NULL ||
+                           !hash_is_zero(&check->question.base.listing) ||
+                           (base != NULL && location_is_given(base));
+
+    return (struct follow_names){artifact, .base = is_folder ? base : NULL};
 }
 
-static void learn(struct follow *follow, struct tally_assessment latest)
-{
-    tally_assessment_update(&follow->known, &latest, max_age_ms(follow));
-}
-
-static void learn_root(struct follow *follow, const struct tally_question *question)
-{
-    if (question->check.manifest_root != NULL)
-        memcpy(follow->root.bytes, question->check.manifest_root, sizeof follow->root.bytes);
-}
-
-static void keep_no(struct follow *follow, struct tally_gate_result *no)
-{
-    follow->end = no->answer->check.answer;
-    follow->no = no;
-}
-
-static void forget_trust(struct follow *follow)
-{
-    buffer_release(follow->trust);
-    follow->trust = NULL;
-}
-
-/* ---- with a yes ---- */
-
-/* A yes that nothing watches must not count. */
-static void open_watch(struct follow *follow)
+static enum tally_err follow_files(struct follow *follow)
 {
     struct check *check = &follow->check;
-    const struct cluster_options cluster = options_cluster(check->cli);
-    struct tally_watch_options options = {.nodes = cluster_client(&cluster, true),
-                                          .gate = check->gate,
-                                          .trust_file = cli_text(check->cli, "trust")};
-    struct tally_diag why = {""};
+    struct cli *cli = check->cli;
+    const struct follow_names names =
+        follow->names != NULL ? *follow->names : names_of_check(check);
+    const bool is_unverified = cli_flag(cli, "unverified") && !cli_flag(cli, "trust");
+    const struct replacements_options options = {
+        .watch = followed_watch_options(check),
+        .question = followed_question(&follow->contents[0]),
+        .artifact = folder_of(check, &check->question.artifact, "copy", names.artifact),
+        .base = folder_of(check, &check->question.base, "copy-base", names.base),
+        .waivers = (is_unverified ? TALLY_WAIVE_PROOF : 0U) |
+                   (cli_flag(cli, "any-base") ? TALLY_WAIVE_BASE : 0U),
+        .base_name = names.base_is_named ? names.base : NULL};
+    struct tally_diag diag = {""};
 
-    if (follow->trust != NULL) {
-        options.gate.trust = follow->trust->data;
-        options.gate.trust_size = follow->trust->size;
-    }
-    const enum tally_err err = watch_open_held(&options, check->result, &follow->watch, &why);
-
-    if (err != TALLY_OK) learn(follow, assessment_of_error(err, why.text));
+    if (!check->can_repeat) return TALLY_OK;
+    return cli_status(cli, replacements_open(&options, &follow->replacements, &diag), &diag);
 }
 
-static void close_watch(struct follow *follow)
+static struct followed *find_content(struct follow *follow, const struct replacement *new)
 {
-    tally_watch_close(follow->watch);
-    follow->watch = NULL;
-    follow->watch_ended = false;
+    for (size_t i = 0; i < follow->count; i++)
+        if (follow->contents[i].was_read &&
+            replacement_is_of(new, followed_question(&follow->contents[i])))
+            return &follow->contents[i];
+    return NULL;
 }
 
-static void take_from_watch(struct follow *follow, uint32_t wait_ms)
+/* The last place takes the refusal of every content that the gate cannot follow. */
+static struct followed *add_content(struct follow *follow, struct replacement *new)
 {
-    struct tally_gate_result *result = NULL;
-    struct tally_assessment latest;
-
-    follow->end = tally_watch_next(follow->watch, wait_ms, &result, &follow->diag);
-    tally_watch_assess(follow->watch, &latest);
-    learn(follow, latest);
-    if (result != NULL && result->answer->check.answer != TALLY_OK) keep_no(follow, result);
-    follow->watch_ended = follow->end != TALLY_OK;
-    if (follow->watch_ended) return;
-    if (follow->diag.text[0] != '\0') cli_note(follow->check.cli, "%s", follow->diag.text);
-    if (result == NULL) return;
-    check_replace_proof(follow->check.cli, result);
-    print_answer(follow, result);
-    tally_gate_result_free(result);
+    if (follow->count >= REPLACEMENTS_MAX) replacement_refuse(new);
+    if (follow->count == COUNT(follow->contents))
+        (void)followed_close(&follow->contents[--follow->count], true);
+    followed_open_new(&follow->check, new, &follow->contents[follow->count]);
+    return &follow->contents[follow->count++];
 }
 
-/* ---- without a yes ---- */
-
-/* The question of a yes has all that the files contribute. Before the first yes, the gate still
- * has to compare them with their registration. */
-static void open_recheck(struct follow *follow)
+static void take_replacement(struct follow *follow)
 {
-    const struct check *check = &follow->check;
-    const struct tally_gate_result *last = check->result;
-    struct recheck_options options = {
-        .cluster = options_cluster(check->cli),
-        .gate = check_gate_with_files(check),
-        .trust = &follow->trust,
-        .question = &check->question.asked,
-        .source = check->question.artifact.directory,
-        .base_source = check->question.base.directory,
-        .other_root = check->question.other_root,
-        .had_yes = last != NULL && last->answer->check.answer == TALLY_OK,
-        .first_ms = follow->watch_ended ? 0 : TALLY_ASSESS_REPEAT_MS};
+    struct replacement *new = replacements_take(follow->replacements);
 
-    if (options.had_yes) {
-        options.gate = check->gate;
-        options.gate.artifact.behaviour = last->behaviour;
-        options.question = last->question;
-        options.other_root = last->other_root;
-    }
-    close_watch(follow);
-    follow->recheck = recheck_open(&options);
-}
+    if (new == NULL) return;
+    struct followed *content = find_content(follow, new);
+    const bool is_news = content != follow->current;
 
-static void close_recheck(struct follow *follow)
-{
-    (void)recheck_close(follow->recheck, true);
-    follow->recheck = NULL;
-}
-
-static void adopt_yes(struct follow *follow, struct tally_gate_result *yes)
-{
-    close_recheck(follow);
-    tally_gate_result_free(follow->check.result);
-    follow->check.result = yes;
-    /* A file that was missing at the start is there now, and the observer needs it. */
-    if (follow->check.gate.trust == NULL) (void)!check_read_trust(&follow->check);
-    open_watch(follow);
-    if (follow->action == TALLY_ACTION_BLOCK) return; /* the next follow_check() prints it */
-    check_replace_proof(follow->check.cli, yes);
-    print_answer(follow, yes);
-}
-
-/* A watch counts its first yes as confirmed now. One that waited while the process was busy or
- * suspended is therefore asked for again. */
-static bool is_late_yes(const struct tally_assessment *latest)
-{
-    return latest->outcome == TALLY_OUTCOME_YES &&
-           clock_boot_ms() - latest->assessed_ms > TALLY_ASSESS_REPEAT_MS;
-}
-
-static void take_from_recheck(struct follow *follow, uint32_t wait_ms)
-{
-    const struct tally_assessment before = follow->known;
-    struct tally_gate_result *result = NULL;
-    struct tally_assessment latest;
-
-    if (follow->recheck == NULL) open_recheck(follow);
-    if (!recheck_take(follow->recheck, wait_ms, &latest, &result)) return;
-    if (!is_late_yes(&latest)) learn(follow, latest);
-    if (result == NULL) return;
-    learn_root(follow, result->question);
-    if (follow->known.outcome == TALLY_OUTCOME_YES)
-        adopt_yes(follow, result);
-    else if (strcmp(follow->known.reason, before.reason) != 0 ||
-             follow->known.lost_stop != before.lost_stop)
-        keep_no(follow, result);
+    if (is_news) cli_note(follow->check.cli, "%s", new->what.text);
+    if (content == NULL)
+        content = add_content(follow, new);
     else
-        tally_gate_result_free(result);
+        replacement_free(new);
+    follow->current->is_current = false;
+    follow->current = content;
+    content->is_current = true;
+    /* After a block, the next follow_check() prints it. */
+    if (is_news && follow->action != TALLY_ACTION_BLOCK) followed_print_yes(content);
+}
+
+bool follow_has_new_files(const struct follow *follow)
+{
+    return follow->count > 1 && follow->current->was_read;
+}
+
+bool follow_allows_new_files(const struct follow *follow)
+{
+    return follow->count > 1 && follow->current->action == TALLY_ACTION_RUN;
 }
 
 /* ---- turns ---- */
 
+static void decide_for_all(struct follow *follow, enum tally_enforcement mode)
+{
+    follow->mode = mode;
+    follow->worst = follow->current;
+    for (size_t i = 0; i < follow->count; i++) followed_decide(&follow->contents[i], mode);
+    for (size_t i = 0; i < follow->count; i++)
+        if (follow->contents[i].action < follow->worst->action)
+            follow->worst = &follow->contents[i];
+    follow->action = follow->worst->action;
+}
+
 bool follow_next(struct follow *follow, uint32_t wait_ms)
 {
-    struct cli *cli = follow->check.cli;
-
-    (void)print_end(follow);
-    if (follow->watch != NULL && !follow->watch_ended)
-        take_from_watch(follow, wait_ms);
-    else if (follow->check.can_repeat)
-        take_from_recheck(follow, wait_ms);
-    else
-        (void)poll(NULL, 0, (int)wait_ms); /* only the mode can change */
+    for (size_t i = 0; i < follow->count; i++) (void)followed_print_end(&follow->contents[i]);
+    take_replacement(follow);
+    followed_listen(follow->current, wait_ms);
+    for (size_t i = 0; i < follow->count; i++)
+        if (!follow->contents[i].is_current) followed_listen(&follow->contents[i], 0);
     const struct tally_switch_state mode = check_read_mode(&follow->check);
 
-    follow->mode = mode.mode;
-    follow->action = tally_enforcement_decide(mode.mode, &follow->known);
-    /* The last yes can expire between two checks, and is then the cause of the block. */
-    if (follow->known.outcome == TALLY_OUTCOME_OUTAGE) learn(follow, follow->known);
-    const struct store_model artifact = {
-        .root = follow->root, .assessment = follow->known, .action = follow->action};
+    decide_for_all(follow, mode.mode);
+    const struct store_model artifact = {.root = follow->worst->root,
+                                         .assessment = follow->worst->known,
+                                         .action = follow->action};
 
-    gate_metrics_publish(&(struct gate_metrics){mode, max_age_ms(follow), &artifact, 1,
+    gate_metrics_publish(&(struct gate_metrics){mode, followed_max_age_ms(&follow->check),
+                                                &artifact, 1,
                                                 follow->action != TALLY_ACTION_BLOCK});
-    log_tolerated(follow, mode.mode);
     if (follow->action == TALLY_ACTION_BLOCK) return false;
-    cli_expiry_warn(cli);
+    cli_expiry_warn(follow->check.cli);
     return true;
+}
+
+/* ---- observations ---- */
+
+/* Returns false if nothing can be recorded, or not yet. */
+static bool begin_observing(const struct follow *follow, struct observer *observer)
+{
+    const struct tally_gate *gate = &follow->check.gate;
+
+    if (observer == NULL || hash_is_zero(&follow->contents[0].root)) return false;
+    /* Only the trust file keeps the key from signing for another ledger. */
+    if (gate->trust == NULL && cli_flag(follow->check.cli, "trust")) return false;
+    observer_begin(observer, bytes_of(gate->trust, gate->trust_size), gate->cache);
+    return true;
+}
+
+void follow_catch_up(const struct follow *follow, struct observer *observer)
+{
+    if (begin_observing(follow, observer)) observer_catch_up(observer);
+}
+
+/* Appends the known roots of the contents with this action. */
+static size_t list_roots(const struct follow *follow, enum tally_action action,
+                         struct tally_hash *roots, size_t count)
+{
+    for (size_t i = 0; i < follow->count; i++) {
+        const struct followed *content = &follow->contents[i];
+
+        if (content->action == action && !hash_is_zero(&content->root) &&
+            !hash_among(&content->root, roots, count))
+            roots[count++] = content->root;
+    }
+    return count;
+}
+
+/* An artifact that loses its yes stays observed while it runs. */
+void follow_observe(const struct follow *follow, struct observer *observer,
+                    bool observes_tolerated)
+{
+    struct tally_hash roots[COUNT(follow->contents)];
+    const size_t tolerated = list_roots(follow, TALLY_ACTION_TOLERATE, roots, 0);
+
+    if (!begin_observing(follow, observer)) return;
+    observer_set_mode(observer, follow->mode);
+    if (tolerated > 0 && !observes_tolerated) {
+        observer_tolerate(observer, &roots[0],
+                          follow->worst->known.outcome == TALLY_OUTCOME_OUTAGE);
+        observer_catch_up(observer);
+    } else {
+        observer_serve(observer, roots, list_roots(follow, TALLY_ACTION_RUN, roots, tolerated),
+                       tolerated);
+    }
+}
+
+/* ---- opening and closing ---- */
+
+/* Without `waits`, it returns false if a thread is left. */
+static bool close_contents(struct follow *follow, bool waits)
+{
+    bool closed = replacements_close(follow->replacements);
+
+    follow->replacements = NULL;
+    while (follow->count > 0)
+        closed &= followed_close(&follow->contents[--follow->count], waits);
+    return closed;
 }
 
 enum tally_err follow_check(struct follow *follow)
 {
     struct check *check = &follow->check;
     struct cli *cli = check->cli;
+    const struct tally_assessment earlier = follow->current->known;
+    const struct tally_hash earlier_root = follow->current->root;
     const struct check_use use = {.watches = true,
                                   .mode_switch = follow->mode_switch,
-                                  .in_outage = follow->known.outcome == TALLY_OUTCOME_OUTAGE};
+                                  .in_outage = earlier.outcome == TALLY_OUTCOME_OUTAGE,
+                                  .has_named_base =
+                                      follow->names != NULL && follow->names->base_is_named};
 
-    close_recheck(follow);
-    close_watch(follow);
-    forget_trust(follow);
+    (void)close_contents(follow, true);
+    follow->current = follow->worst = &follow->contents[0];
     check_close(check);
     const enum tally_err err = check_run(cli, cli->arguments[0], use, check);
 
     /* The threads have their own connections, and a node limits their number. */
     if (cli->cluster.client != NULL) options_disconnect(cli);
     if (err != TALLY_OK && !check->blocked) return err;
-    learn(follow, check->assessment);
-    follow->root = (struct tally_hash){{0}};
-    if (check->can_repeat)
-        learn_root(follow,
-                   check->result != NULL ? check->result->question : &check->question.asked);
-    if (err != TALLY_OK) return err;
-    if (follow->known.outcome == TALLY_OUTCOME_YES) open_watch(follow);
-    return open_relays(follow, cli->output, true);
+    followed_open(check, &earlier, &earlier_root, err == TALLY_OK,
+                  &follow->contents[follow->count++]);
+    if (err == TALLY_OK || cli_any(cli, "wait")) TRY(follow_files(follow));
+    return err == TALLY_OK ? open_relays(follow, cli->output, true) : err;
 }
 
 enum tally_err follow_open(struct cli *cli, bool has_modes, struct follow *ret_follow)
 {
     *ret_follow = (struct follow){.check.cli = cli};
+    ret_follow->current = ret_follow->worst = &ret_follow->contents[0];
     cli->output->json_lines = true;
     enum tally_err err = open_relays(ret_follow, cli->output, false);
 
@@ -322,11 +298,8 @@ bool follow_close(struct follow *follow)
     relay_close(follow->err);
     if (shared) output->out = output->err;
     (void)fflush(output->out);
-    close_watch(follow);
-    if (!recheck_close(follow->recheck, false)) return false;
-    forget_trust(follow);
+    if (!close_contents(follow, false)) return false;
     tally_switch_close(follow->mode_switch);
-    tally_gate_result_free(follow->no);
     check_close(&follow->check);
     return !follow->monitored;
 }

@@ -1,34 +1,37 @@
 /* follow - The running gate of 'tally exec' and 'tally check --watch'.
  *
- * After its check, the gate watches a yes, and repeats any other outcome with recheck.h. Each
- * turn passes what it knows and the present mode to tally_enforcement_decide(). No turn waits
- * for a node, and printing never waits for a reader (output/relay.h). Only the main thread may
- * use it. */
+ * After its check, the gate follows the answer (followed.h) and the files. Each turn passes what
+ * it knows and the present mode to tally_enforcement_decide(). No turn waits for a node or a
+ * file, and printing never waits for a reader (output/relay.h). Only the main thread may use
+ * it. */
 #ifndef EVERYDAY_FOLLOW_H
 #define EVERYDAY_FOLLOW_H
 
-#include "command/everyday/check.h"
+#include "command/everyday/followed.h"
+#include "submit/observer.h"
+
+/* The paths or hub ids by which a model server may find the checked folders, which can come to
+ * mean other files. NULL stands for the folder itself. */
+struct follow_names {
+    const char *artifact, *base;
+    bool base_is_named; /* `base` is from the adapter's configuration */
+};
 
 /* It contains pointers into itself, so it must not be copied. */
 struct follow {
     struct check check;
-    struct tally_assessment known;
-    enum tally_action action;    /* as of the last turn */
-    enum tally_enforcement mode; /* likewise */
-    struct tally_hash root;      /* of the artifact; zeros: it is not known */
+    const struct follow_names *names; /* borrowed; NULL: those of the command line */
+    enum tally_action action;         /* as of the last turn */
+    enum tally_enforcement mode;      /* likewise */
 
     /* The other fields are private. */
     struct tally_switch *mode_switch; /* NULL: it only watches */
     struct relay *out, *err;
-    struct tally_watch *watch;
-    struct recheck *recheck;
-    struct buffer *trust; /* with which the recheck verified; NULL: that of the check */
-    bool watch_ended, monitored;
-    /* What follow_report() prints: a no that has not been printed, or else an error. */
-    struct tally_gate_result *no;
-    enum tally_err end;
-    struct tally_diag diag;
-    struct tally_diag told; /* identifies the last cause that was logged as tolerated */
+    struct replacements *replacements;
+    struct followed contents[REPLACEMENTS_MAX + 1];
+    size_t count;
+    struct followed *current, *worst;
+    bool monitored;
 };
 
 /* Prepares a gate. With `has_modes`, it reads the options of ENFORCEMENT_OPTIONS. Errors are
@@ -45,6 +48,17 @@ bool follow_next(struct follow *follow, uint32_t wait_ms);
 /* Replaces the proof of the yes, and prints why the gate blocks. Returns the exit status, which
  * is never TALLY_OK. */
 enum tally_err follow_report(struct follow *follow);
+/* Has the folder got other files since the check, which another check could read? */
+bool follow_has_new_files(const struct follow *follow);
+/* Have those files a yes, so that only earlier ones can block? */
+bool follow_allows_new_files(const struct follow *follow);
+
+/* States to an observer what the gate runs now. `observer` may be NULL. */
+void follow_observe(const struct follow *follow, struct observer *observer,
+                    bool observes_tolerated);
+/* Works like observer_catch_up(), for a gate that runs nothing. `observer` may be NULL. */
+void follow_catch_up(const struct follow *follow, struct observer *observer);
+
 /* Returns false if a thread is left, so that the process must end with _exit(). */
 TALLY_NODISCARD bool follow_close(struct follow *follow);
 

@@ -60,7 +60,8 @@ static struct tally_assessment assess(const struct recheck *recheck,
                                       const struct tally_gate *gate,
                                       struct tally_gate_result **ret_result)
 {
-    const struct gate_repeat repeat = {recheck->options.had_yes, recheck->options.other_root};
+    const struct gate_repeat repeat = {recheck->options.had_yes, recheck->options.other_root,
+                                       recheck->options.withheld};
     struct tally_assessment found;
 
     (void)!gate_assess(cluster_of(recheck->client), gate, recheck->options.question, repeat,

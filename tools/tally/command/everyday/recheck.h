@@ -9,6 +9,7 @@
 
 #include "auditor/log/cluster.h"
 #include "base/buffer.h"
+#include "gate/check/gate.h"
 
 /* All that the fields point to is borrowed until recheck_close() succeeds. */
 struct recheck_options {
@@ -20,7 +21,8 @@ struct recheck_options {
     const struct tally_question *question;
     /* The folders that were checked, or NULL. Unlike their copies, they have the leftovers. */
     const char *source, *base_source;
-    struct tally_hash other_root; /* as in a gate's result, or zeros */
+    struct tally_hash other_root;         /* as in a gate's result, or zeros */
+    const struct gate_withheld *withheld; /* as in struct gate_repeat */
     bool had_yes;      /* the question is that of a yes, so the rules of a watch apply */
     uint32_t first_ms; /* the pause before the first check */
 };

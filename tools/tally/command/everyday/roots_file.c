@@ -9,7 +9,7 @@
 
 enum {
     HEX_SIZE = 2 * TALLY_HASH_BYTES,
-    FILE_SIZE_MAX = (TALLY_QUESTION_WEIGHTS_MAX + 4) * (HEX_SIZE + sizeof "behaviour \n"),
+    FILE_SIZE_MAX = (TALLY_QUESTION_WEIGHTS_MAX + 6) * (HEX_SIZE + sizeof "base-files \n"),
 };
 
 /* A file that was cut short must not pass for one without a base or digests. */
@@ -33,6 +33,10 @@ static void put_roots(FILE *file, const struct saved_roots *roots, bool complete
         (void)fprintf(file, "behaviour %s\n", OUT_HEX(roots->behaviour.bytes));
     if (!hash_is_zero(&roots->other_root))
         (void)fprintf(file, "other %s\n", OUT_HEX(roots->other_root.bytes));
+    if (!hash_is_zero(&roots->listing))
+        (void)fprintf(file, "files %s\n", OUT_HEX(roots->listing.bytes));
+    if (!hash_is_zero(&roots->base_listing))
+        (void)fprintf(file, "base-files %s\n", OUT_HEX(roots->base_listing.bytes));
     (void)fputs(last_line, file);
 }
 
@@ -92,6 +96,8 @@ enum tally_err roots_file_read(struct cli *cli, const char *path, struct questio
     if (asked->weights_count > 0) asked->weights = weights;
     (void)take_line(&text, "behaviour", &question->artifact.behaviour);
     (void)take_line(&text, "other", &question->other_root);
+    (void)take_line(&text, "files", &question->artifact.listing);
+    (void)take_line(&text, "base-files", &question->base.listing);
     if (has_root && bytes_equal(text, text_bytes(last_line))) return TALLY_OK;
     return cli_failf(cli, TALLY_E_MALFORMED,
                      "'%s' is not a complete file of roots; write it again with 'tally check "

@@ -7,10 +7,11 @@
 #include "auditor/verify/question.h"
 
 struct saved_roots {
-    struct tally_question asked;  /* it has no root if the files could not be checked */
-    bool tolerated;               /* there was no yes */
-    struct tally_hash behaviour;  /* the key that a later yes must have, or zeros */
-    struct tally_hash other_root; /* as in a gate's result, or zeros */
+    struct tally_question asked; /* it has no root if the files could not be checked */
+    struct tally_hash listing, base_listing; /* of artifact/changes.h, or zeros */
+    bool tolerated;                          /* there was no yes */
+    struct tally_hash behaviour;             /* the key that a later yes must have, or zeros */
+    struct tally_hash other_root;            /* as in a gate's result, or zeros */
 };
 
 /* Writes the roots. Only a `complete` file has the weight digests, and can be read.
