@@ -14,6 +14,7 @@
 #include "formats/note/tlogproof.h"
 #include "wire/http/key_login.h"
 #include "wire/http/server_credential.h"
+#include "wire/http/substitute.h"
 #include "wire/http/token_file.h"
 #include "wire/http/url.h"
 #include "wire/identity.h"
@@ -565,11 +566,15 @@ enum tally_err remote_log_status(const char *url, const struct tally_certificate
     if (err == TALLY_OK && weights[0] != '\0')
         log->headers[1] = (struct http_field){STATUS_WEIGHTS_HEADER, weights};
     if (err == TALLY_OK) err = get_path(log, path, TLOGPROOF_SIZE_MAX, &why);
-    if (err == TALLY_OK) {
+    if (log != NULL && (log->unreachable || is_gateway_error(log->reply.status))) {
+        err = TALLY_E_TIMEOUT;
+    } else if (log != NULL && http_reply_is_substitute(&log->reply)) {
+        /* A mistyped URL gets such replies too, so fail-open must not take them for silence. */
+        err = fail(&why, TALLY_E_IO, "the reply from %.90s has status %u, and is not Tally's",
+                   log->base, log->reply.status);
+    } else if (err == TALLY_OK) {
         *ret_proof = log->reply;
         log->reply.body = NULL;
-    } else if (log != NULL && (log->unreachable || is_gateway_error(log->reply.status))) {
-        err = TALLY_E_TIMEOUT;
     }
     remote_log_close(log);
     if (err == TALLY_OK) return TALLY_OK;

@@ -119,7 +119,7 @@ enum { STATUS_WEIGHTS_MAX = 160 };
  *   TALLY_E_BUSY       the server is running, but is not ready
  *   TALLY_E_TIMEOUT    the server is unreachable (see struct http_call), or a proxy says so
  *                      with status 502 or 504
- *   TALLY_E_IO         the server was reached, but its certificate or its reply is unusable
+ *   TALLY_E_IO         the certificate or the reply is unusable, or a proxy's substitute
  *   TALLY_E_ACCESS, TALLY_E_INVALID, TALLY_E_NO_MEMORY, as above */
 TALLY_NODISCARD enum tally_err remote_log_status(const char *url,
                                                  const struct tally_certificate *certificate,

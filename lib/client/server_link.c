@@ -1,5 +1,6 @@
-/* Invariant: only an unreachable server and the statuses 502 and 504 are an outage. A gate
- * answers from its cache in an outage, so no refusal may look like one. */
+/* Invariant: only an unreachable server, a proxy's reply in its place, and the statuses 502 and
+ * 504 are an outage. A gate answers from its cache in an outage, so no refusal may look like
+ * one. */
 #include "client/server_link.h"
 
 #include <jansson.h>
@@ -21,6 +22,7 @@
 #include "wire/http/job_token.h"
 #include "wire/http/key_login.h"
 #include "wire/http/server_credential.h"
+#include "wire/http/substitute.h"
 
 #define RPC_PATH    "/v1/rpc"
 #define FRAMES_TYPE "application/octet-stream"
@@ -131,6 +133,16 @@ static void copy_detail(const struct http_reply *reply, const char *absent,
     json_decref(problem);
 }
 
+/* A server of release 0.8.0 lacks HTTP_OWN_HEADER, but its problem documents name their code. */
+static bool is_substitute(const struct http_reply *reply)
+{
+    if (!http_reply_is_substitute(reply)) return false;
+    json_auto_t *problem = json_tree_of(bytes_of(reply->body, reply->size));
+
+    return !out_is(problem, "error",
+                   tally_err_name((enum tally_err)out_number_in(problem, "code")));
+}
+
 /* Returns what the client knows better than the server about a refusal, or NULL. The text may
  * be in `scratch`. */
 static const char *own_advice(const struct server_link *link, const struct http_reply *reply,
@@ -156,6 +168,9 @@ static const char *own_advice(const struct server_link *link, const struct http_
             tally_diag_set(scratch, "it needs a credential; %s or TALLY_TOKEN", remedy);
         return scratch->text;
     }
+    if (is_substitute(reply))
+        return "the reply is not Tally's; a proxy does not reach the server, or the address is "
+               "wrong";
     if (status == 404 || status == 405 || status == 501)
         return "it does not pass requests on to the nodes; check the address, have the server "
                "upgraded, or set TALLY_CLUSTER to the nodes' URLs";
@@ -165,9 +180,11 @@ static const char *own_advice(const struct server_link *link, const struct http_
     return status / 100 == 3 ? "redirects are not followed; give the final address" : NULL;
 }
 
-static enum server_link_cause cause_of(unsigned status)
+static enum server_link_cause cause_of(const struct http_reply *reply)
 {
-    if (status == 502 || status == 504) return SERVER_LINK_OUTAGE;
+    const unsigned status = reply->status;
+
+    if (status == 502 || status == 504 || is_substitute(reply)) return SERVER_LINK_OUTAGE;
     if (status == 429 || status == 503) return SERVER_LINK_BUSY;
     if (status == 501 || status / 100 == 3) return SERVER_LINK_REFUSED;
     return status / 100 == 4 && status != 408 ? SERVER_LINK_REFUSED : SERVER_LINK_FAULT;
@@ -177,8 +194,7 @@ static void describe_reply(const struct server_link *link, const struct http_rep
                            struct server_link_failure *failure)
 {
     static const char *const absent[] = {
-        [SERVER_LINK_OUTAGE] =
-            "the server reaches no node, or a proxy does not reach the server",
+        [SERVER_LINK_OUTAGE] = "it reaches no node",
         [SERVER_LINK_BUSY] = "it is busy or not ready",
         [SERVER_LINK_FAULT] = "the reply is not usable; check that this is a Tally server",
         [SERVER_LINK_REFUSED] = "it refuses the request; check the address and your credential",
@@ -186,7 +202,7 @@ static void describe_reply(const struct server_link *link, const struct http_rep
     struct tally_diag detail = {""}, scratch = {""};
     const char *advice = own_advice(link, reply, &scratch);
 
-    failure->cause = cause_of(reply->status);
+    failure->cause = cause_of(reply);
     failure->err = reply->status == 413 ? TALLY_E_TOO_LARGE : TALLY_E_ACCESS;
     failure->pause_ms = 1000 * (uint32_t)min_u64(reply->retry_after_s, PAUSE_S_MAX);
     copy_detail(reply, absent[failure->cause], &detail);
@@ -326,7 +342,7 @@ static void repeat_by_key(struct server_link *link, struct bytes body, uint64_t 
 
     link->skips_token = false;
     link->key_is_refused =
-        (answered ? cause_of(second.status) : failure.cause) == SERVER_LINK_REFUSED;
+        (answered ? cause_of(&second) : failure.cause) == SERVER_LINK_REFUSED;
     if (!answered) return;
     if (second.status == 503) introduce_key(link, until_ms);
     free(second.status == 200 ? reply->body : second.body);

@@ -28,8 +28,8 @@ TALLY_NODISCARD enum tally_err server_link_open(const char *address,
 void server_link_close(struct server_link *link); /* NULL is accepted */
 
 enum server_link_cause {
-    SERVER_LINK_OUTAGE,  /* no connection, no reply in time, or the status 502 or 504 */
-    SERVER_LINK_BUSY,    /* the status 429 or 503 */
+    SERVER_LINK_OUTAGE,  /* no reply in time, a proxy's substitute, or the status 502 or 504 */
+    SERVER_LINK_BUSY,    /* the status 429, or the server's own 503 */
     SERVER_LINK_FAULT,   /* a reply that cannot be used; the requests may have taken effect */
     SERVER_LINK_REFUSED, /* a refusal that a retry will not overcome */
 };

@@ -33,6 +33,7 @@
 #include "base/text/moment.h"
 #include "http_server/message.h"
 #include "program/allocated.h"
+#include "wire/http/substitute.h"
 
 /* ---- the listener ---------------------------------------------------------------------- */
 
@@ -155,9 +156,9 @@ static void write_response(struct evbuffer *to, struct http_response *response, 
     }
     http_response_free(response);
     const bool empty = response->status == 204 || response->status == 304;
-    ALLOCATED(evbuffer_add_printf(to, "%s%u %s\r\n%s", &HTTP_RESPONSE_START[started],
-                                  response->status, reason_of(response->status),
-                                  security_headers) > 0);
+    ALLOCATED(evbuffer_add_printf(to, "%s%u %s\r\n" HTTP_OWN_HEADER ": 1\r\n%s",
+                                  &HTTP_RESPONSE_START[started], response->status,
+                                  reason_of(response->status), security_headers) > 0);
     for (const char *name = response->extra; name < response->extra + response->extra_size;) {
         const char *value = name + strlen(name) + 1;
 

@@ -59,7 +59,7 @@ def test_a_refusal_that_no_certificate_overcomes_does_not_suggest_one(server, mo
         return str(raised.value)
 
     with Front(server) as front:
-        front.statuses = [404]
+        front.statuses, front.refusal_headers = [404], [("Tally-Server", "1")]
         assert "TALLY_CERT" not in refusal(front.url)
     assert "connect(cert=FILE)" in refusal(server.node)
     monkeypatch.delenv("TALLY_LOG_CA")

@@ -186,20 +186,27 @@ def only_an_outage_opens_the_cache(ledger: Served, front: Front) -> None:
     gate = ledger.gate | {"TALLY_CLUSTER": front.url}
     front.statuses = [503, 429, 502, 200]
     ledger.expect(CACHED.replace("1s", "20s"), gate, text="verified")
-    for status, code, text in (
-        (401, ACCESS, "401"),
-        (403, ACCESS, "403"),
-        (404, ACCESS, "have the server upgraded"),
-        (302, ACCESS, "redirects"),
-        (429, BUSY, "429"),
-        (503, BUSY, "503"),
-        (500, IO, "500"),
-        (502, 0, "cache"),
-        (504, 0, "cache"),
+    proxy, server = [], [("Tally-Server", "1")]
+    for sender, status, code, text in (
+        (proxy, 401, ACCESS, "401"),
+        (proxy, 403, ACCESS, "403"),
+        (proxy, 302, ACCESS, "redirects"),
+        (proxy, 429, BUSY, "429"),
+        (proxy, 404, 0, "cache"),
+        (proxy, 502, 0, "cache"),
+        (proxy, 503, 0, "cache"),
+        ([("Content-Type", "text/html")], 202, 0, "cache"),
+        (server, 404, ACCESS, "have the server upgraded"),
+        (server, 500, IO, "500"),
+        (server, 503, BUSY, "503"),
+        (server, 504, 0, "cache"),
     ):
-        front.statuses = [status]
+        front.statuses, front.refusal_headers = [status], sender
         ledger.expect(CACHED, gate, code, text)
+    front.statuses, front.refusal_headers = [404], []
+    ledger.expect(CHECK, gate, TIMEOUT, "the address is wrong")
     front.statuses = []
+    ledger.expect(CACHED, gate | {"TALLY_CLUSTER": f"{front.url}/mistyped"}, ACCESS)
 
 
 def a_stop_outlasts_a_limit(ledger: Served, front: Front) -> None:

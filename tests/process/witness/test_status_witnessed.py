@@ -203,7 +203,9 @@ def test_lying_tile_server(log, witness):
         (302, honest, TIMEOUT, "tally tiles"),
         (502, b"", TIMEOUT, "a proxy cannot reach"),
         (504, b"", 0, "cached", CACHE),
-        (503, b"", QUORUM, "not ready"),
+        (503, b"", TIMEOUT, "is not Tally's"),
+        (503, b"", 0, "cached", CACHE),
+        (404, b"", 0, "cached", CACHE),
         (302, honest, 0, "cached", CACHE),
     )
 
