@@ -155,8 +155,7 @@ static enum tally_err clear_folder(const struct checked_copy *copy, const char *
 
         if (text_among(entry.text, (const char *const[]){"./" OWN, LOCK, UNVERIFIED}, 3))
             continue;
-        if (copy->is_ollama && strcmp(entry.text, NOTES) == 0 && is_folder(copy, NOTES))
-            continue;
+        if (strcmp(entry.text, NOTES) == 0 && is_folder(copy, NOTES)) continue;
         if (file_belongs_to_volume(name)) continue;
         if (!remove_tree(copy, entry.text)) err = refuse(copy, "remove", entry.text, diag);
     }
@@ -168,8 +167,7 @@ static enum tally_err clear_folder(const struct checked_copy *copy, const char *
 static bool make_ollama_folders(const struct checked_copy *copy)
 {
     return mkdirat(copy->fd, "manifests", 0755) == 0 &&
-           mkdirat(copy->fd, "manifests-v2", 0755) == 0 &&
-           (mkdirat(copy->fd, NOTES, 0700) == 0 || errno == EEXIST);
+           mkdirat(copy->fd, "manifests-v2", 0755) == 0;
 }
 
 enum tally_err checked_copy_open(const char *path, bool is_ollama,
@@ -190,6 +188,7 @@ enum tally_err checked_copy_open(const char *path, bool is_ollama,
     if (err == TALLY_OK) err = clear_folder(copy, OWN, diag);
     if (err != TALLY_OK) return err;
     if (mkdirat(copy->fd, WORK, 0700) != 0 || mkdirat(copy->fd, copy->blobs, 0755) != 0 ||
+        (mkdirat(copy->fd, NOTES, 0700) != 0 && errno != EEXIST) ||
         (is_ollama && !make_ollama_folders(copy)))
         return refuse(copy, "create a folder in", "", diag);
     return TALLY_OK;
@@ -287,6 +286,13 @@ static enum tally_err copy_blob(const struct blob *blob, struct tally_diag *diag
 }
 
 /* Links share their mode, so an executable file has a blob of its own. */
+static void name_blob(struct blob *blob, bool is_executable)
+{
+    blob->mode = is_executable ? 0555 : 0444;
+    (void)snprintf(blob->path.text, PATH_MAX, "%s/" BLOB_PREFIX "%s%s", blob->copy->blobs,
+                   OUT_HEX(blob->file->digest.bytes), is_executable ? "-x" : "");
+}
+
 static enum tally_err provide_blob(struct blob *blob, const char *location,
                                    struct tally_diag *diag)
 {
@@ -294,25 +300,20 @@ static enum tally_err provide_blob(struct blob *blob, const char *location,
     struct stat status;
 
     (void)location_path(location, blob->file->path, blob->source.text, PATH_MAX);
-    const bool executable = !copy->is_ollama && stat(blob->source.text, &status) == 0 &&
-                            (status.st_mode & S_IXUSR) != 0;
-
-    blob->mode = executable ? 0555 : 0444;
-    (void)snprintf(blob->path.text, PATH_MAX, "%s/" BLOB_PREFIX "%s%s", copy->blobs,
-                   OUT_HEX(blob->file->digest.bytes), executable ? "-x" : "");
+    name_blob(blob, !copy->is_ollama && stat(blob->source.text, &status) == 0 &&
+                        (status.st_mode & S_IXUSR) != 0);
     if (faccessat(copy->fd, blob->path.text, F_OK, 0) == 0 || reuse_blob(blob)) return TALLY_OK;
     return copy_blob(blob, diag);
 }
 
 bool checked_copy_recover(const struct checked_copy *copy, struct tally_manifest_file *file,
-                          char ret_path[PATH_MAX])
+                          bool is_executable, char ret_path[PATH_MAX])
 {
     struct blob blob = {copy, .file = file};
-    char name[sizeof BLOB_PREFIX + OUT_HEX_SIZE];
     struct stat status;
 
-    (void)snprintf(name, sizeof name, BLOB_PREFIX "%s", OUT_HEX(file->digest.bytes));
-    blob.path = join(copy->blobs, name);
+    name_blob(&blob, is_executable);
+    const char *name = text_last_segment(blob.path.text);
     const bool is_hashed = fstatat(copy->fd, blob.path.text, &status, 0) == 0;
 
     if (!is_hashed && fstatat(copy->fd, join(UNVERIFIED, name).text, &status, 0) != 0)
@@ -371,8 +372,13 @@ enum tally_err checked_copy_assemble(const struct checked_copy *copy, uint64_t n
         err = file_write_unsynced(absolute.text, files->ollama_manifest, 0444, diag);
     else if (err == TALLY_OK && !is_file)
         err = manifest_copy_empty_folders(location, absolute.text, diag);
-    if (err != TALLY_OK) checked_copy_discard(copy, number);
     return err;
+}
+
+const char *checked_copy_assembled(const struct checked_copy *copy, uint64_t number,
+                                   struct region *region)
+{
+    return region_strdup(region, join(copy->path, work_path(number).text).text);
 }
 
 void checked_copy_discard(const struct checked_copy *copy, uint64_t number)

@@ -4,7 +4,7 @@
  *   .tally/blobs, or blobs     Each content once, under its SHA-256. Folders link to these.
  *   .tally/work/NUMBER         A model that is assembled, but not published.
  *   .tally/work/NUMBER-files   Folders that last as long as that model is known.
- *   .tally/served              A note for each of Ollama's names (served.h).
+ *   .tally/served              A note for each name (served.h).
  *   .tally/unverified          The blobs of an earlier process, which are hashed before use.
  *
  * Invariant: a blob gets its name only after this process has hashed it, in a file that has no
@@ -38,11 +38,14 @@ TALLY_NODISCARD enum tally_err checked_copy_open(const char *path, bool is_ollam
                                                  struct tally_diag *diag);
 
 /* Copies the blobs that are missing, and assembles a model under a number that is not in use.
- * Errors: TALLY_E_MISMATCH (the source differs from the manifest), TALLY_E_IO. */
+ * Discard it after an error. Errors: TALLY_E_MISMATCH (the source differs from the manifest), TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err checked_copy_assemble(const struct checked_copy *copy,
                                                      uint64_t number, const char *location,
                                                      const struct source_files *files,
                                                      struct tally_diag *diag);
+/* Returns the absolute path of an assembled model. */
+const char *checked_copy_assembled(const struct checked_copy *copy, uint64_t number,
+                                   struct region *region);
 /* Removes an assembled model, but not its blobs. */
 void checked_copy_discard(const struct checked_copy *copy, uint64_t number);
 /* Removes all blobs except those with these digests, which it sorts. */
@@ -58,7 +61,7 @@ TALLY_NODISCARD enum tally_err checked_copy_withdraw(const struct checked_copy *
                                                      uint64_t number, const char *path,
                                                      struct tally_diag *diag);
 
-/* ---- the notes of Ollama's names ---- */
+/* ---- notes ---- */
 
 /* Writes the note of an assembled model, which is discarded with it. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err checked_copy_prepare_note(const struct checked_copy *copy,
@@ -75,10 +78,10 @@ void checked_copy_drop_note(const struct checked_copy *copy, const char *name);
 void checked_copy_collect_notes(const struct checked_copy *copy,
                                 const struct source_list *kept);
 
-/* Finds the blob with the file's digest, and hashes it if it is an earlier process's. Sets the
- * file's size and the blob's absolute path. False: there is no intact blob. */
+/* Finds the blob with the file's digest and this mode, and hashes it if it is an earlier
+ * process's. Sets the file's size and the blob's absolute path. False: there is no intact blob. */
 bool checked_copy_recover(const struct checked_copy *copy, struct tally_manifest_file *file,
-                          char ret_path[PATH_MAX]);
+                          bool is_executable, char ret_path[PATH_MAX]);
 /* Creates a folder for a model, and returns its absolute path. Its use reveals a failure. */
 const char *checked_copy_make_folder(const struct checked_copy *copy, uint64_t number,
                                      const char *name, struct region *region);

@@ -139,7 +139,7 @@ static void take_note(struct files *files, struct model *model)
     (void)pthread_mutex_lock(&store->lock);
     model->is_noted = true;
     (void)pthread_mutex_unlock(&store->lock);
-    if (served_is_about(note, model)) {
+    if (served_is_about(&store->options.copy, note, model)) {
         served_restore_bases(&store->options.copy, note, model);
     } else {
         restore_model(files, model, note);
@@ -178,10 +178,11 @@ static void take_model(struct files *files, struct model *model)
     if (is_new) *end = model;
     store->has_work = files->added = true;
     (void)pthread_mutex_unlock(&store->lock);
-    if (!is_new)
-        free_model(store, model);
-    else if (!store->options.source.is_ollama) /* Ollama's identities depend on the others */
-        identities_add(store, model);
+    if (!is_new) free_model(store, model);
+    if (!is_new || store->options.source.is_ollama)
+        return; /* whose identities need the others */
+    if (!store->listed) take_note(files, model);
+    identities_add(store, model);
 }
 
 static bool is_up_to_date(struct model_store *store, const struct source_entry *entry)
@@ -365,13 +366,12 @@ static void assemble_if_wanted(struct model_store *store, struct model *model)
 
     (void)pthread_mutex_unlock(&store->lock);
     if (!is_due) return;
-    enum tally_err err = store->options.source.is_ollama && !model->is_restored
-                             ? served_prepare(store, model, &why)
-                             : TALLY_OK;
+    const struct checked_copy *copy = &store->options.copy;
+    enum tally_err err =
+        checked_copy_assemble(copy, model->number, model->entry.location, &model->files, &why);
 
-    if (err == TALLY_OK)
-        err = checked_copy_assemble(&store->options.copy, model->number, model->entry.location,
-                                    &model->files, &why);
+    if (err == TALLY_OK && !model->is_restored) err = served_prepare(store, model, &why);
+    if (err != TALLY_OK) checked_copy_discard(copy, model->number);
     (void)pthread_mutex_lock(&store->lock);
     ASSERT(model->copy == MODEL_ABSENT); /* no turn has published an incomplete model */
     set_fault(model, err, &why);

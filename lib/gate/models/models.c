@@ -201,13 +201,13 @@ static struct model *find_restored(const struct model_store *store, const char *
     return NULL;
 }
 
-/* With its first yes in the copy, an Ollama model ends the earlier version of its name. */
+/* With its first yes in the copy, a model ends the earlier version of its name. */
 static void take_answer(struct model_store *store, struct model *model,
                         const struct known *known)
 {
     if (model->had_yes || known->assessment.outcome != TALLY_OUTCOME_YES) return;
     model->had_yes = true;
-    if (!store->options.source.is_ollama || model->is_restored) return;
+    if (model->is_restored) return;
     checked_copy_note(&store->options.copy, model->number, model->entry.name);
     for (struct model *other = store->models; other != NULL; other = other->next)
         if (strcmp(other->entry.name, model->entry.name) == 0) other->is_noted = other == model;

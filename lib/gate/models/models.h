@@ -3,7 +3,7 @@
  *   models.c        decides each model, and publishes or withdraws it, on the caller's thread
  *   files.c         follows the source, and copies files, on a thread of its own
  *   identities.c    finds the questions about a model, and combines their answers
- *   served.c        finds the earlier version of an Ollama model in the copy
+ *   served.c        finds the earlier version of a model in the copy
  *   tracker.c       asks the nodes, on further threads
  *
  * A turn touches neither the source nor a node, so nothing that hangs there delays a removal.

@@ -27,7 +27,7 @@ enum model_copy { MODEL_ABSENT, MODEL_ASSEMBLED, MODEL_PUBLISHED };
 /* One state of the files under a name. A name has at most one current and one published
  * model.
  *
- * One model of an Ollama name can be the subject of its note (served.h). If that model is
+ * One model of a name can be the subject of its note (served.h). If that model is
  * outdated and not in the copy, a *restored* model takes its place, whose files are the copy's.
  * That one is published while the current one may not be, and ends with a lasting no. */
 struct model {

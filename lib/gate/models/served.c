@@ -1,10 +1,17 @@
-/* A note is the JSON object {"manifest": TEXT, "bases": [BASE...]}. A base maps the name of
- * each file to its content in hexadecimal, or to null if the model has the same file.
+/* The note of an Ollama model is the JSON object {"manifest": TEXT, "bases": [BASE...]}. A base
+ * maps the name of each file to its content in hexadecimal, or to null if the model has the same
+ * file.
+ *
+ * That of any other model is {"root": HEX, "is_file": BOOLEAN, "files": [FILE...], "folders":
+ * [PATH...]}. A file has `path`, `digest` and `is_executable`. The folders include the empty
+ * ones, which no manifest lists.
  *
  * A check reads folders, so restored files get folders of symbolic links to their blobs. */
 #include "gate/models/served.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <fts.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,8 +23,10 @@
 #include "artifact/ollama.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/scoped.h"
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "output/out.h"
 #include "program/allocated.h"
@@ -73,8 +82,7 @@ static bool has_yes(struct model_store *store, const struct model *model)
     return false;
 }
 
-enum tally_err served_prepare(struct model_store *store, const struct model *model,
-                              struct tally_diag *diag)
+static json_t *describe_ollama(struct model_store *store, const struct model *model)
 {
     const struct bytes manifest = model->files.ollama_manifest;
     json_t *note = allocated(json_object());
@@ -89,13 +97,45 @@ enum tally_err served_prepare(struct model_store *store, const struct model *mod
         if (identity->base != NULL && (keeps_all || known.assessment.code != TALLY_E_ABSENT))
             out_append(note, "bases", json_tree_of(text_bytes(identity->base)));
     }
-    char *text = allocated(json_tree_text(note, JSON_COMPACT));
-    const enum tally_err err =
-        checked_copy_prepare_note(&store->options.copy, model->number, text_bytes(text), diag);
+    return note;
+}
 
-    free(text);
-    json_decref(note);
-    return err;
+/* The source may have changed since the model was assembled, so this reads the copy. */
+static json_t *describe_folder(const struct checked_copy *copy, const struct model *model)
+{
+    const struct tally_manifest *manifest = &model->files.manifest;
+    const char *top = checked_copy_assembled(copy, model->number, model->region);
+    char *const roots[] = {(char *)(uintptr_t)top, nullptr};
+    FTS *tree = allocated(fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, nullptr));
+    json_t *note = allocated(json_pack("{s:s}", "root", OUT_HEX(manifest->root.bytes)));
+
+    for (const FTSENT *entry; (entry = fts_read(tree)) != nullptr;) {
+        const bool is_top = entry->fts_level == 0;
+        const char *path = is_top ? manifest->files[0].path : entry->fts_path + strlen(top) + 1;
+        const struct tally_manifest_file *file = manifest_find(manifest, path);
+
+        if (is_top) out_put(note, "is_file", json_boolean(entry->fts_info == FTS_F));
+        if (entry->fts_info == FTS_D && !is_top && bytes_utf8(path, strlen(path)))
+            out_append(note, "folders", json_string(path));
+        if (entry->fts_info == FTS_F && file != nullptr)
+            out_append(note, "files",
+                       json_pack("{s:s, s:s, s:b}", "path", path, "digest",
+                                 OUT_HEX(file->digest.bytes), "is_executable",
+                                 (entry->fts_statp->st_mode & S_IXUSR) != 0));
+    }
+    (void)fts_close(tree);
+    return note;
+}
+
+enum tally_err served_prepare(struct model_store *store, const struct model *model,
+                              struct tally_diag *diag)
+{
+    const struct checked_copy *copy = &store->options.copy;
+    json_auto_t *note =
+        copy->is_ollama ? describe_ollama(store, model) : describe_folder(copy, model);
+    SCOPED(scoped_free) char *text = allocated(json_tree_text(note, JSON_COMPACT));
+
+    return checked_copy_prepare_note(copy, model->number, text_bytes(text), diag);
 }
 
 /* ---- reading ---- */
@@ -113,9 +153,12 @@ json_t *served_read(const struct checked_copy *copy, const char *name)
     return note;
 }
 
-bool served_is_about(const json_t *note, const struct model *model)
+bool served_is_about(const struct checked_copy *copy, const json_t *note,
+                     const struct model *model)
 {
     const struct tally_manifest *own = &model->files.manifest;
+
+    if (!copy->is_ollama) return out_is(note, "root", OUT_HEX(own->root.bytes));
     struct ollama_model noted;
     bool is_same =
         ollama_parse(model->entry.location, text_bytes(out_text_in(note, "manifest")), &noted,
@@ -130,35 +173,99 @@ bool served_is_about(const json_t *note, const struct model *model)
     return is_same;
 }
 
-enum tally_err served_restore(const struct checked_copy *copy, const json_t *note,
-                              struct model *model, struct tally_diag *diag)
+/* A note is not trusted, so its paths must not lead out of their folder. */
+static bool stays_inside(const char *path)
+{
+    return path[0] != '/' && !text_begins(path, "../") && strstr(path, "/../") == nullptr;
+}
+
+/* Creates the folders that lead to a path below `folder`, and a symbolic link there to `blob`
+ * unless that is NULL. */
+static enum tally_err create_path(const char *folder, const char *path, const char *blob,
+                                  struct tally_diag *diag)
+{
+    if (!stays_inside(path))
+        return fail(diag, TALLY_E_INVALID, "the copy's note has the invalid path %.150s", path);
+    const int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool created = fd >= 0 && manifest_make_parents(fd, path) &&
+                         (blob == nullptr || symlinkat(blob, fd, path) == 0);
+
+    if (!created)
+        tally_diag_set(diag, "cannot create %.80s in %.120s: %s", path, folder,
+                       strerror(errno));
+    if (fd >= 0) (void)close(fd);
+    return created ? TALLY_OK : TALLY_E_IO;
+}
+
+/* Hashes the blob of a noted file, sets the file's size, and links to the blob in `folder`. */
+static enum tally_err link_blob(const struct checked_copy *copy, const char *folder,
+                                struct tally_manifest_file *file, bool is_executable,
+                                struct tally_diag *diag)
+{
+    char blob[PATH_MAX];
+
+    if (!checked_copy_recover(copy, file, is_executable, blob))
+        return fail(diag, TALLY_E_MISMATCH,
+                    "its %.80s was deleted from %.120s, as after a no, or was altered",
+                    file->path, copy->path);
+    return create_path(folder, file->path, blob, diag);
+}
+
+static enum tally_err restore_ollama(const struct checked_copy *copy, const json_t *note,
+                                     struct model *model, struct tally_diag *diag)
 {
     struct region *region = model->region;
     const struct bytes manifest = text_bytes(out_text_in(note, "manifest"));
     struct ollama_model noted;
-    enum tally_err err = ollama_parse(model->entry.location, manifest, &noted, diag);
 
-    if (err != TALLY_OK) return err;
+    TRY(ollama_parse(model->entry.location, manifest, &noted, diag));
     struct tally_manifest_file *files = region_zalloc(region, noted.count, sizeof *files);
     const char *folder = checked_copy_make_folder(copy, model->number, "model", region);
 
     for (size_t i = 0; i < noted.count; i++) {
-        char blob[PATH_MAX];
-
         files[i].path = region_strdup(region, noted.files[i].name);
         files[i].digest = noted.files[i].stated;
-        if (!checked_copy_recover(copy, &files[i], blob))
-            return fail(diag, TALLY_E_MISMATCH,
-                        "its %s was deleted from %.120s, as after a no, or was altered",
-                        files[i].path, copy->path);
-        if (symlink(blob, region_printf(region, "%s/%s", folder, files[i].path)) != 0)
-            return fail(diag, TALLY_E_IO, "cannot create a symbolic link in %.150s: %s", folder,
-                        strerror(errno));
+        TRY(link_blob(copy, folder, &files[i], false, diag));
     }
     model->entry.location = folder;
     model->files.ollama_manifest = region_copy(region, manifest);
     model->files.parent = region_strdup(region, noted.parent);
     return manifest_of_list(files, noted.count, &model->files.manifest, diag);
+}
+
+static enum tally_err restore_folder(const struct checked_copy *copy, const json_t *note,
+                                     struct model *model, struct tally_diag *diag)
+{
+    struct region *region = model->region;
+    const json_t *listed = json_object_get(note, "files"), *each;
+    const size_t count = json_array_size(listed);
+    struct tally_manifest_file *files = region_zalloc(region, count, sizeof *files);
+    const char *folder = checked_copy_make_folder(copy, model->number, "model", region);
+    size_t i;
+
+    json_array_foreach(json_object_get(note, "folders"), i, each)
+    {
+        if (json_is_string(each))
+            TRY(create_path(folder, region_printf(region, "%s/", json_string_value(each)),
+                            nullptr, diag));
+    }
+    json_array_foreach(listed, i, each)
+    {
+        files[i].path = region_strdup(region, out_text_in(each, "path"));
+        (void)out_hash_in(each, "digest", &files[i].digest); /* no blob has zeros */
+        TRY(link_blob(copy, folder, &files[i], out_true_in(each, "is_executable"), diag));
+    }
+    TRY(manifest_of_list(files, count, &model->files.manifest, diag));
+    model->entry.location = out_true_in(note, "is_file")
+                                ? region_printf(region, "%s/%s", folder, files[0].path)
+                                : folder;
+    return TALLY_OK;
+}
+
+enum tally_err served_restore(const struct checked_copy *copy, const json_t *note,
+                              struct model *model, struct tally_diag *diag)
+{
+    return (copy->is_ollama ? restore_ollama : restore_folder)(copy, note, model, diag);
 }
 
 /* Creates the file at `path`, and sets its size and digest. */
