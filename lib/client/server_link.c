@@ -133,7 +133,7 @@ static void copy_detail(const struct http_reply *reply, const char *absent,
     json_decref(problem);
 }
 
-/* A server of release 0.8.0 lacks HTTP_OWN_HEADER, but its problem documents name their code. */
+/* A server of release 0.8.0 lacks HTTP_OWN_HEADER, but its problems name their code. */
 static bool is_substitute(const struct http_reply *reply)
 {
     if (!http_reply_is_substitute(reply)) return false;

@@ -38,7 +38,8 @@ TALLY_NODISCARD enum tally_err checked_copy_open(const char *path, bool is_ollam
                                                  struct tally_diag *diag);
 
 /* Copies the blobs that are missing, and assembles a model under a number that is not in use.
- * Discard it after an error. Errors: TALLY_E_MISMATCH (the source differs from the manifest), TALLY_E_IO. */
+ * Discard it after an error. Errors: TALLY_E_MISMATCH (the source differs from the manifest),
+ * TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err checked_copy_assemble(const struct checked_copy *copy,
                                                      uint64_t number, const char *location,
                                                      const struct source_files *files,
@@ -79,7 +80,8 @@ void checked_copy_collect_notes(const struct checked_copy *copy,
                                 const struct source_list *kept);
 
 /* Finds the blob with the file's digest and this mode, and hashes it if it is an earlier
- * process's. Sets the file's size and the blob's absolute path. False: there is no intact blob. */
+ * process's. Sets the file's size and the blob's absolute path. False: no such blob is
+ * intact. */
 bool checked_copy_recover(const struct checked_copy *copy, struct tally_manifest_file *file,
                           bool is_executable, char ret_path[PATH_MAX]);
 /* Creates a folder for a model, and returns its absolute path. Its use reveals a failure. */

@@ -1,6 +1,6 @@
 /* The note of an Ollama model is the JSON object {"manifest": TEXT, "bases": [BASE...]}. A base
- * maps the name of each file to its content in hexadecimal, or to null if the model has the same
- * file.
+ * maps the name of each file to its content in hexadecimal, or to null if the model has the
+ * same file.
  *
  * That of any other model is {"root": HEX, "is_file": BOOLEAN, "files": [FILE...], "folders":
  * [PATH...]}. A file has `path`, `digest` and `is_executable`. The folders include the empty

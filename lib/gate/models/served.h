@@ -1,8 +1,8 @@
 /* served - The note in a checked copy of what a name last served with a yes.
  *
- * A new version replaces a model under its name, and the store then lacks the earlier files. The
- * note lets a gate find them again among the blobs of the copy. For an Ollama model, it also has
- * the files other than weights of the bases under which the model was known.
+ * A new version replaces a model under its name, and the store then lacks the earlier files.
+ * The note lets a gate find them again among the blobs of the copy. For an Ollama model, it
+ * also has the files other than weights of the bases under which the model was known.
  *
  * A note is not trusted. It only proposes files, which are hashed and checked like any others.
  * Only the thread for files may call these functions, without the lock. */

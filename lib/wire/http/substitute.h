@@ -9,8 +9,8 @@
 
 struct http_reply;
 
-/* Returns true for an error or a web page without HTTP_OWN_HEADER. A refusal of the caller or of
- * its request is no substitute, and neither is a redirect, which may lead to a sign-in page. */
+/* Returns true for an error or a web page without HTTP_OWN_HEADER. A refusal of the caller or
+ * of its request is no substitute, nor is a redirect, which may lead to a sign-in page. */
 bool http_reply_is_substitute(const struct http_reply *reply);
 
 #endif
