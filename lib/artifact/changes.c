@@ -312,6 +312,11 @@ uint64_t changes_hashed(const struct tally_changes *changes)
     return changes->hashed;
 }
 
+bool changes_ignores_inodes(const struct tally_changes *changes)
+{
+    return changes->ignores_inodes;
+}
+
 void tally_changes_close(struct tally_changes *changes)
 {
     if (changes != nullptr) arena_close(changes->arena);

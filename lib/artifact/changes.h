@@ -28,8 +28,10 @@ TALLY_NODISCARD enum tally_err changes_open(const char *location,
 bool changes_look_at(struct tally_changes *changes, uint64_t now_ms);
 /* Returns a copy of the origin's manifest, or NULL. It belongs to `changes`. */
 const struct tally_manifest *changes_manifest(const struct tally_changes *changes);
-/* Returns the number of files that have been hashed so far. */
+/* For tests: the number of files that have been hashed so far, and whether inodes have proved
+ * to be unstable. */
 uint64_t changes_hashed(const struct tally_changes *changes);
+bool changes_ignores_inodes(const struct tally_changes *changes);
 
 /* Returns a form of a location that does not depend on the working directory, and whose links
  * are not resolved. NULL: no memory. */

@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <tally/loaded.h>
 #include <tally/watch.h>
 
 #include "client/reach.h"
@@ -115,7 +116,8 @@ static enum tally_err open_watch(size_t named, uint64_t max_age_ms, enum tally_e
     const struct tally_question question = {
         .check = {.manifest_root = root, .environment = "e"}};
     const struct tally_answer answer = {.check = {.answer = verdict, .version = ""}};
-    const struct tally_gate_result yes = {.answer = &answer, .question = &question};
+    const struct tally_gate_result yes = {
+        .answer = &answer, .question = &question, .waivers = TALLY_WAIVE_PROOF};
     char urls[NODES * 64] = "";
     const struct tally_watch_options options = {
         .nodes = {.urls = urls}, .gate = {.max_age_ms = max_age_ms}, .trust_file = trust_file};

@@ -1,0 +1,292 @@
+#!/usr/bin/env python3
+"""Goal: no gate gives a yes for anything but what its server loads: with a proof, on a checked base, from checked files.
+
+Method: one real node. A gate needs some seconds to judge changed files, so those cases run at the same time.
+"""
+
+import contextlib
+import json
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from unittest import mock
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from model_formats import adapter, gguf, whole
+from runner.release import approve, ledger, record, revoke
+from support import check, good, run, until
+
+LIVE = "--environment=live"
+PROOF, NOT_FOUND, MISMATCH, NOT_APPROVED, REVOKED, ABSENT = 3, 7, 15, 20, 21, 23
+SERVER = ("sh", "-c", 'echo "started on $TALLY_CHECKED_BASE_DIR" >&2; exec tail -f /dev/null')
+PRINT_BASE = ("--", "printenv", "TALLY_CHECKED_BASE_DIR")
+
+
+class Gate:
+    def __init__(self, name: str, process: subprocess.Popen) -> None:
+        self.log, self.process = Path(f"{name}.log"), process
+
+    def prints(self, text: str, times: int = 1) -> None:
+        until(lambda: self.log.read_text().count(text) >= times or self.process.poll() is not None, text)
+        check(self.log.read_text().count(text) >= times, f"'{text}' is missing:\n{self.log.read_text()}")
+
+    def ends(self, status: int) -> None:
+        until(lambda: self.process.poll() is not None, f"{self.process.args} ends")
+        check(self.process.returncode == status, f"status {self.process.returncode}:\n{self.log.read_text()}")
+
+
+@contextlib.contextmanager
+def gate(name: str, *words: str) -> Iterator[Gate]:
+    with (
+        Path(f"{name}.log").open("w") as log,
+        subprocess.Popen(["tally", *words], stdin=subprocess.DEVNULL, stdout=log, stderr=log) as process,
+    ):
+        try:
+            yield Gate(name, process)
+        finally:
+            process.kill()
+
+
+@contextlib.contextmanager
+def serving(name: str, source: str, *options: str, arguments: tuple[str, ...] = ()) -> Iterator[Gate]:
+    """Serve a new copy of `source` from the folder `name`."""
+    shutil.copytree(source, name)
+    with gate(name, "exec", LIVE, *options, name, "--", *SERVER, *arguments) as started:
+        started.prints("started on")
+        yield started
+
+
+def deploy(source: str, to: str) -> None:
+    shutil.copytree(source, to, dirs_exist_ok=True)
+
+
+def relink(link: str, target: str) -> None:
+    Path(f"{link}.new").symlink_to(target)
+    Path(f"{link}.new").replace(link)
+
+
+def model(name: str, base: str | None = None) -> None:
+    """Approve a whole model, or an adapter whose configuration names `base`."""
+    if base is None:
+        whole(name)
+    else:
+        adapter(name, base)
+    approve(name, "llama")
+
+
+def snapshot(repository: str, commit: str, source: str) -> Path:
+    """Download a revision into the Hub's cache, and make it the newest."""
+    top = Path("hub", "models--acme--" + repository)
+    shutil.copytree(source, top / "snapshots" / (commit * 40))
+    (top / "refs").mkdir(exist_ok=True)
+    (top / "refs/main").write_text(commit * 40)
+    return (top / "snapshots" / (commit * 40)).resolve()
+
+
+def expect(status: int, *words: str, says: str = "") -> str:
+    result = run("tally", *words)
+    check(result.status == status and says in result.text, f"{words}: status {result.status}\n{result.text}")
+    return result.out
+
+
+def gates(*words: str) -> list[tuple[str, ...]]:
+    """Return the forms of a gate that end by themselves after a yes."""
+    shutil.rmtree("copy", ignore_errors=True)
+    forms = [("check", LIVE, option, *words) for option in ("--copy=copy", "--gate", "--save-roots=roots")]
+    return [*forms, ("exec", LIVE, *words, "--", "true")]
+
+
+# ---- at the start ----
+
+
+def a_yes_needs_a_proof() -> None:
+    with mock.patch.dict(os.environ, TALLY_CA=os.environ["TALLY_TRUST"], TALLY_TRUST=""):
+        for words in (("check", LIVE, "one"), ("check", "--watch", LIVE, "one"), *gates("one")):
+            check(not expect(PROOF, *words, says="--unverified") and not Path("copy/config.json").exists(), words)
+        for words in (("check", LIVE, "--unverified", "one"), *gates("--unverified", "one")):
+            expect(0, *words, says="unverified")
+        expect(REVOKED, "check", LIVE, "revoked")
+        expect(0, "exec", LIVE, "--enforcement=report", "one", "--", "true", says="without a yes: a yes needs a proof")
+
+
+def an_adapter_needs_a_base() -> None:
+    model("orphan", "acme/absent")
+    gguf("lora.gguf", "adapter")
+    approve("lora.gguf", "llama")
+    for folder in ("orphan", "lora.gguf"):
+        expect(0, "check", LIVE, folder)
+        for words in (("check", "--watch", LIVE, folder), *gates(folder)):
+            expect(NOT_FOUND, *words, says="--base=DIR")
+        for words in gates("--any-base", folder) + gates("--base=llama", folder):
+            expect(0, *words)
+    report = ("--enforcement=report", "orphan")
+    expect(0, "exec", LIVE, *report, "--", "true", says="without a yes: the adapter's base model 'acme/absent'")
+    expect(0, "check", LIVE, "--gate", "--save-roots=roots", *report)
+    check(Path("roots").read_text() == "tolerated\n", "roots without a base could give a yes")
+    revoke("orphan")
+    expect(REVOKED, "exec", LIVE, "orphan", "--", "true")
+
+
+def the_named_base_is_checked() -> None:
+    shutil.copytree("llama", "local")
+    model("on-folder", "local")
+    model("on-hub", "acme/llama")
+    for name, path in (("on-folder", Path("local").resolve()), ("on-hub", snapshot("llama", "a", "llama"))):
+        check(expect(0, "exec", LIVE, name, *PRINT_BASE, says=f"{path}, which the adapter names") == f"{path}\n", name)
+        answer = json.loads(expect(0, "check", LIVE, "--json", f"--copy={name}-a", f"--copy-base={name}-b", name))
+        check(answer["named_base"] == str(path) and Path(f"{name}-b/model.safetensors").exists(), answer)
+        deploy("llama2", path)
+        for words in gates(name):
+            expect(NOT_APPROVED, *words, says=str(path))
+        expect(0, "exec", LIVE, "--base=llama", name, *PRINT_BASE)
+
+
+# ---- while it runs ----
+
+
+def revoked_files_end_every_gate() -> None:
+    with serving("a", "one") as server, gate("a-watch", "check", "--watch", LIVE, "a") as watch:
+        watch.prints("yes")
+        deploy("revoked", "a")
+        server.ends(REVOKED)
+        watch.ends(REVOKED)
+        watch.prints("the files of a have changed")
+
+
+def a_copy_is_followed_in_place_of_its_source() -> None:
+    with serving("b", "one", "--copy=b-copy") as server:
+        deploy("revoked", "b")
+        Path("b-copy/extra.bin").write_text("added")
+        server.ends(ABSENT)
+
+
+def harmless_changes_stop_nothing() -> None:
+    """The second gate shows that the time for a verdict has passed."""
+    with serving("c", "one") as server, serving("c-clock", "one") as clock:
+        deploy("one", "c")
+        Path("c/.DS_Store").write_text("ignored")
+        for times, source in enumerate(("two", "one"), 1):
+            deploy(source, "c-clock")
+            clock.prints("have changed", times)
+        check(server.process.poll() is None and "changed" not in server.log.read_text(), server.log.read_text())
+
+
+def both_versions_count_after_an_approved_replacement() -> None:
+    model("earlier")
+    model("later")
+    with serving("d", "earlier") as server, gate("d-watch", "check", "--watch", LIVE, "d") as watch:
+        watch.prints("yes")
+        deploy("later", "d")
+        for one in (server, watch):
+            one.prints("approved as model/assistant/version/later")
+        check(server.log.read_text().count("started on") == 1, "an approved replacement has restarted the server")
+        revoke("earlier")
+        watch.ends(REVOKED)
+        server.prints("started on", 2)
+        revoke("later")
+        server.ends(REVOKED)
+
+
+def a_waiting_gate_notices_the_repair() -> None:
+    with serving("e", "one", "--wait") as server:
+        deploy("revoked", "e")
+        server.prints("waiting until")
+        deploy("two", "e")
+        server.prints("started on", 2)
+
+
+def report_only_reports() -> None:
+    with serving("f", "one", "--enforcement-file=f-mode", "--enforcement=report") as server:
+        deploy("revoked", "f")
+        server.prints("tolerated under report")
+        Path("f-mode").write_text("enforce\n")
+        server.ends(REVOKED)
+
+
+def a_link_counts_if_the_command_uses_it() -> None:
+    relink("g", "one")
+    with (
+        gate("g-named", "exec", LIVE, "g", "--", *SERVER, "--model=g/model.safetensors") as named,
+        gate("g-resolved", "exec", LIVE, "g", "--", *SERVER) as resolved,
+    ):
+        named.prints("started on")
+        resolved.prints("started on")
+        relink("g", "revoked")
+        named.ends(REVOKED)
+        check(resolved.process.poll() is None, resolved.log.read_text())
+
+
+def a_replaced_base_ends_the_gate() -> None:
+    shutil.copytree("llama", "h-base")
+    snapshot("moving", "a", "llama")
+    model("h1", "h-base")
+    model("h2", "acme/moving")
+    with serving("h-folder", "h1") as on_folder, serving("h-hub", "h2") as on_hub:
+        deploy("llama2", "h-base")
+        snapshot("moving", "b", "llama2")
+        on_folder.ends(NOT_APPROVED)
+        on_hub.ends(NOT_APPROVED)
+
+
+def a_new_adapter_needs_the_checked_base() -> None:
+    model("i1", "llama")
+    model("i2", "llama")
+    model("i3", "llama2")
+    with serving("i", "i1") as server, serving("i-whole", "one") as without_base:
+        shutil.rmtree("i-whole")
+        deploy("i1", "i-whole")
+        deploy("i2", "i")
+        server.prints("approved as model/assistant/version/i2")
+        deploy("i3", "i")
+        server.ends(MISMATCH)
+        without_base.ends(MISMATCH)
+
+
+def saved_roots_follow_their_folders() -> None:
+    shutil.copytree("llama", "j-base")
+    model("j", "j-base")
+    shutil.copytree("one", "j-early")
+    for folder in ("j", "j-early"):
+        good("tally", "check", LIVE, f"--save-roots={folder}.roots", folder)
+    deploy("revoked", "j-early")
+    watch = ("check", "--watch", LIVE)
+    with gate("j", *watch, "--roots=j.roots", "j") as late, gate("j-early", *watch, "--roots=j-early.roots", "j-early") as early:
+        late.prints("yes")
+        deploy("llama2", "j-base")
+        early.ends(REVOKED)
+        late.ends(NOT_APPROVED)
+
+
+def passes(case: Callable[[], None]) -> None:
+    case()
+    print("ok:", case.__name__, flush=True)
+
+
+with ledger(nodes=1):
+    os.environ["HF_HUB_CACHE"] = str(Path("hub").absolute())
+    for base_name in ("llama", "llama2"):
+        whole(base_name)
+        record("author", f"base register --base={base_name} {base_name}")
+    for version in ("one", "two", "revoked"):
+        model(version)
+    revoke("revoked")
+    for one_case in (a_yes_needs_a_proof, an_adapter_needs_a_base, the_named_base_is_checked):
+        passes(one_case)
+    running = (
+        revoked_files_end_every_gate,
+        a_copy_is_followed_in_place_of_its_source,
+        harmless_changes_stop_nothing,
+        both_versions_count_after_an_approved_replacement,
+        a_waiting_gate_notices_the_repair,
+        report_only_reports,
+        a_link_counts_if_the_command_uses_it,
+        a_replaced_base_ends_the_gate,
+        a_new_adapter_needs_the_checked_base,
+        saved_roots_follow_their_folders,
+    )
+    with ThreadPoolExecutor(len(running)) as pool:
+        list(pool.map(passes, running))
