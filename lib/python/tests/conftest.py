@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import shutil
 import sys
 import uuid
 from pathlib import Path
@@ -131,3 +132,10 @@ def adapter(cluster, tmp_path_factory):
         approver.command("approve", version="scorer/1", environment="production")
         deployer.command("promote", version="scorer/1", environment="production")
     return Adapter(folder / "adapter", receipt)
+
+
+@pytest.fixture
+def named_base(adapter, tmp_path_factory, monkeypatch):
+    """The base that the adapters of these tests name, in a new working directory."""
+    monkeypatch.chdir(tmp_path_factory.mktemp("server"))
+    return shutil.copytree(adapter.folder.parent / "base", Path.cwd() / "TinyLlama-1.1B")

@@ -15,6 +15,7 @@ import pytest
 import tally_ledger
 from tally_ledger import errors
 
+pytestmark = pytest.mark.usefixtures("named_base")
 PRODUCTION = {"environment": "production"}
 
 
@@ -41,7 +42,8 @@ def approved_version(people, model, parent, base="base/tiny-llama", size=0):
     text = json.dumps(header).encode()
     folder.mkdir()
     (folder / "adapter_model.safetensors").write_bytes(struct.pack("<Q", len(text)) + text + data)
-    (folder / "adapter_config.json").write_text('{"peft_type": "LORA", "r": 8}')
+    config = {"peft_type": "LORA", "r": 8, "base_model_name_or_path": "TinyLlama-1.1B"}
+    (folder / "adapter_config.json").write_text(json.dumps(config))
     people.author.command("model create", model=model, owner="author", risk_tier="low")
     people.author.register(folder, model=model, version="1", base=base)
     people.author.request(f"{model}/1", **PRODUCTION)

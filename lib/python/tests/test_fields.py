@@ -24,7 +24,7 @@ THRESHOLD = """
     clauses:
       - evidence: {kind: quality, metrics: [{name: accuracy, at_least: 0.85}]}
 """
-pytestmark = pytest.mark.usefixtures("adapter")
+pytestmark = pytest.mark.usefixtures("named_base")
 
 
 def refusal(call, *arguments, **options) -> errors.RefusedError:

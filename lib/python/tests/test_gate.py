@@ -13,7 +13,7 @@ from test_eligibility import PRODUCTION, approved_version, people, promote  # no
 import tally_ledger
 from tally_ledger import _gate, aio, errors
 
-pytestmark = pytest.mark.usefixtures("adapter")
+pytestmark = pytest.mark.usefixtures("named_base")
 
 
 def root_only_copy(people, model, parent):  # noqa: F811
@@ -95,7 +95,7 @@ def test_an_unverified_yes_is_logged_once(adapter, monkeypatch, caplog):
     monkeypatch.setenv("TALLY_TRUST", "")
     monkeypatch.setattr(_gate, "_warned", {})
     for _ in range(3):
-        with tally_ledger.connect() as ledger:
+        with tally_ledger.connect(unverified=True) as ledger:
             answer = ledger.check(adapter.folder, **PRODUCTION)
     assert (answer.approved, answer.verified) == (True, False)
     assert "no trust file" in answer.unverified

@@ -188,6 +188,7 @@ def test_asyncio_waits_for_many_at_once(cluster):
     asyncio.run(main())
 
 
+@pytest.mark.usefixtures("named_base")
 def test_only_approved_folders_are_given_out(adapter, ledger, tmp_path):
     folder = shutil.copytree(adapter.folder, tmp_path / "adapter")
     assert ledger.approved(folder, environment="production", model="scorer") == folder

@@ -1,7 +1,9 @@
-"""A gate checks what is really loaded: the weights of a base, and files that change."""
+"""A gate checks what is really loaded: with a proof, on its base, and by its weights."""
 # ruff: noqa: F811
 
+import asyncio
 import json
+import logging
 import shutil
 import struct
 from dataclasses import replace
@@ -10,9 +12,12 @@ from pathlib import Path
 import pytest
 from test_eligibility import PRODUCTION, approved_version, people, promote  # noqa: F401
 from test_gate import revoke_version
+from test_litellm import LOCAL, proxy  # noqa: F401
 from test_serving import LONG, gates, outage, revoke  # noqa: F401
+from test_vllm import LoRARequest, ValidationError, submit, vllm  # noqa: F401
 
-from tally_ledger import _serving, errors
+import tally_ledger
+from tally_ledger import _serving, aio, errors
 
 pytestmark = pytest.mark.usefixtures("adapter")
 
@@ -51,6 +56,82 @@ def edited(folder: Path, file: str = "config.json") -> Path:
 def serve(gates, folder: Path, settings=LONG, *, as_base=True) -> _serving.Artifact:
     gate = gates(settings, _serving.candidates_of(str(folder)))
     return gate.admit_model(str(folder), as_base=as_base)
+
+
+# ---- a yes needs a proof ----
+
+
+@pytest.mark.usefixtures("named_base")
+def test_there_is_no_yes_without_a_trust_file(adapter, monkeypatch):
+    monkeypatch.delenv("TALLY_TRUST")
+    with tally_ledger.connect() as ledger, tally_ledger.connect(unverified=True) as waived:
+        for method in ("check", "approved", "watch"):
+            with pytest.raises(errors.ProofError, match=r"TALLY_TRUST.*connect\(unverified=True"):
+                getattr(ledger, method)(adapter.folder, **PRODUCTION)
+            assert getattr(waived, method)(adapter.folder, **PRODUCTION)
+        assert ledger.check(adapter.folder, environment="staging").reason == "not_approved"
+
+
+def test_vllm_only_reports_without_a_trust_file(vllm, adapter, monkeypatch, caplog):
+    monkeypatch.delenv("TALLY_TRUST")
+    with pytest.raises(errors.ProofError, match="set TALLY_TRUST"):
+        vllm.start()
+    monkeypatch.setenv("TALLY_ENFORCEMENT", "report")
+    core = vllm.start()
+    for lora in (None, LoRARequest("a", 1, str(adapter.folder))):
+        assert submit(core, lora)
+    artifacts = core.model_executor.tally_engine.gate._artifacts()
+    assert [bool(one.objection()) for one in artifacts] == [True, True]
+    assert "tolerated under report" in caplog.text
+
+
+# ---- an adapter runs only on a checked base ----
+
+
+def test_the_base_that_an_adapter_names_is_checked(adapter, ledger, named_base, tmp_path, caplog):
+    async def watched_base() -> object:
+        async with aio.connect() as other, await other.watch(adapter.folder, **PRODUCTION) as watch:
+            return watch.base
+
+    caplog.set_level(logging.INFO)
+    assert tally_ledger.find_base(adapter.folder) == asyncio.run(watched_base()) == str(named_base)
+    assert f"checked on the base model {named_base}" in caplog.text
+    assert tally_ledger.find_base(named_base) is None
+    ledger.approved(adapter.folder, **PRODUCTION, copy_base=tmp_path / "copy")
+    assert (tmp_path / "copy/weights").read_text() == "w"
+    (named_base / "weights").write_text("the next release")
+    for method in (ledger.approved, ledger.watch):
+        with pytest.raises(errors.NotApprovedError, match="load the base"):
+            method(adapter.folder, **PRODUCTION)
+        assert method(adapter.folder, **PRODUCTION, base=tmp_path / "copy")
+
+
+def test_an_adapter_without_a_base_needs_a_waiver(adapter, ledger, tmp_path):
+    for method in (ledger.approved, ledger.watch):
+        with pytest.raises(errors.NotFoundError, match=r"TinyLlama.*base=FOLDER.*any_base=True"):
+            method(adapter.folder, **PRODUCTION, copy=tmp_path / "never")
+        with pytest.raises(errors.NotApprovedError):
+            method(adapter.folder, environment="staging")
+        assert method(adapter.folder, **PRODUCTION, any_base=True)
+    assert not (tmp_path / "never").exists()
+    assert ledger.check(adapter.folder, **PRODUCTION)
+    assert ledger.watch(version="scorer/1", **PRODUCTION).base is None
+
+
+def test_a_resolver_without_the_hooks_checks_the_served_base(vllm, adapter, named_base):
+    def resolve() -> object:
+        resolver = ApprovedResolver(str(adapter.folder.parent), "production")
+        return asyncio.run(resolver.resolve_lora(named_base.name, "adapter"))
+
+    assert vllm.start  # its stand-ins let the module be imported
+    from tally_ledger.vllm import ApprovedResolver
+
+    assert resolve()
+    (named_base / "weights").write_text("the next release")
+    assert resolve() is None
+
+
+# ---- a stop follows the weights ----
 
 
 def test_an_edited_base_follows_the_stops_of_its_weights(gates, people, cluster, tmp_path):
@@ -125,3 +206,18 @@ def test_an_edit_in_an_outage_does_not_fail_open(gates, people, cluster, tmp_pat
         ):
             with pytest.raises(errors.RefusedError, match="revoked"):
                 start()
+
+
+def test_litellm_does_not_fail_open_for_an_edit(proxy, people, cluster, tmp_path, monkeypatch):
+    monkeypatch.setenv("TALLY_ENFORCEMENT", "fail-open")
+    monkeypatch.setenv("TALLY_CACHE", str(tmp_path / "cache"))
+    monkeypatch.setenv("TALLY_MAX_AGE", "1h")
+    folder = approved_model(people, tmp_path / "proxied-open")
+    revoke_version(cluster, "proxied-open/1")
+    proxy.deploy("hosted_vllm/original", {"folder": str(folder)}, api_base=LOCAL)
+    assert "revoked" in proxy.refusal("hosted_vllm/original", api_base=LOCAL)
+    answers = proxy.module.gate._answers
+    answers.settings = replace(LONG, cache=str(tmp_path / "cache"))  # for outage()
+    with outage(answers):
+        proxy.deploy("hosted_vllm/edited", {"folder": str(edited(folder))}, api_base=LOCAL)
+        assert "revoked" in proxy.refusal("hosted_vllm/edited", api_base=LOCAL)

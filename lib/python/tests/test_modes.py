@@ -226,7 +226,7 @@ def together(work: Callable, situations: dict[str, list[Setup]]) -> None:
     assert not wrong, "\n".join([work.__name__, *wrong])
 
 
-@pytest.mark.usefixtures("adapter")
+@pytest.mark.usefixtures("named_base")
 def test_every_gate_in_every_mode(request, cluster, people, tmp_path, monkeypatch):  # noqa: F811
     monkeypatch.setenv("TALLY_KEY", cluster.key("author"))
     monkeypatch.setenv("TALLY_ALIASES", "champion=production")

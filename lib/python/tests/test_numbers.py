@@ -9,7 +9,7 @@ import pytest
 import tally_ledger
 from tally_ledger.errors import InvalidError
 
-pytestmark = pytest.mark.usefixtures("adapter")
+pytestmark = pytest.mark.usefixtures("named_base")
 
 
 class Tensor:

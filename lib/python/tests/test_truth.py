@@ -11,7 +11,7 @@ from test_litellm import revoke
 import tally_ledger
 from tally_ledger import aio, errors
 
-pytestmark = pytest.mark.usefixtures("adapter")
+pytestmark = pytest.mark.usefixtures("named_base")
 VERDICTS = {"approved", "allowed", "outcome", "state"}
 
 

@@ -16,7 +16,7 @@ from test_eligibility import PRODUCTION, approved_version, people  # noqa: F401
 import tally_ledger
 from tally_ledger import aio, errors
 
-pytestmark = pytest.mark.usefixtures("adapter")
+pytestmark = pytest.mark.usefixtures("named_base")
 PROGRAM = """
 import os, signal, sys, threading, tally_ledger
 from tally_ledger import errors

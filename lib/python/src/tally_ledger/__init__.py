@@ -7,7 +7,7 @@ Example:
     ledger = tally_ledger.connect(key="author")
     ledger.register("adapter", model="scorer", version="1", base="base/tiny-llama")
     # Later, after the version has been approved:
-    model.load_adapter(ledger.approved("adapter", environment="production"))
+    model.load_adapter(ledger.approved("adapter", environment="production", base="tiny-llama"))
 """
 
 from . import errors
@@ -16,7 +16,7 @@ from ._command_types import Command
 from ._decision import Decision
 from ._dry_run import DryRun, Late, Remark
 from ._effects import Effect, Effects
-from ._folder import manifest_root
+from ._folder import find_base, manifest_root
 from ._hosted import hosted_identifier
 from ._ledger import Ledger, connect
 from ._pages import Cursor
@@ -61,6 +61,7 @@ __all__ = [
     "check_proof",
     "connect",
     "errors",
+    "find_base",
     "hosted_identifier",
     "manifest_root",
     "refresh",

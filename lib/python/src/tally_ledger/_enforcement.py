@@ -155,10 +155,12 @@ def _tolerates(mode: int, known: Assessment) -> bool:
 
 
 class _AssessingGate(Gate):
+    TRUST_REMEDY = "set TALLY_TRUST, or select a context with TALLY_CONTEXT"
+
     def __init__(self, owner: Enforcement) -> None:
-        super().__init__(
-            owner.trust, owner.cache, timedelta(0, owner.max_age_s) if owner.max_age_s else None
-        )
+        max_age = timedelta(0, owner.max_age_s) if owner.max_age_s else None
+        # A plugin asks with the base that its server has loaded, or else it loads no model.
+        super().__init__(owner.trust, owner.cache, max_age, lib.TALLY_WAIVE_BASE)
         self._owner, self._last = owner, FAILURE
 
     def _call(self, client: Any, question: Question) -> Any:

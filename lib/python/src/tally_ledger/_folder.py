@@ -13,7 +13,7 @@ from ._calls import call, chars, digest, text, waits
 from ._files import without_secret
 from ._notes import routine_log
 from ._tally import ffi, lib
-from .errors import InvalidError, MismatchError
+from .errors import InvalidError, MismatchError, NotFoundError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -22,6 +22,10 @@ if TYPE_CHECKING:
 QUIET_S, EVERY_S = 0.3, 0.1
 PATH_SIZE = 4096
 DIFFERENCES_SIZE = 1024  # TALLY_DIFFERENCES_SIZE
+HOW_TO_NAME_BASE = (
+    "pass base=FOLDER for the model that you load the adapter on, or any_base=True to leave that "
+    "model unchecked"
+)
 Folder = TypeVar("Folder", bound=str | os.PathLike[str])
 
 
@@ -190,10 +194,14 @@ class Files:
     def of(cls, manifest: Manifest, *, copied: bool = False) -> Files:
         return cls(manifest.root, manifest, copied, behaviour=manifest.behaviour)
 
+    def folder(self) -> str | os.PathLike[str] | None:
+        """Return where the files are, or None if only their root is known."""
+        return self.manifest and (self.directory or self.manifest._folder)
+
     def fill(self, to: Any, keep: list[Any]) -> None:
         """Set a struct tally_gate_files."""
         if self.manifest is not None:
-            to.directory = chars(self.directory or self.manifest._folder, keep)
+            to.directory = chars(self.folder(), keep)
             to.manifest, to.copied = self.manifest._manifest, self.copied
 
 
@@ -227,6 +235,33 @@ def base_folder(base: str | os.PathLike[str]) -> str | os.PathLike[str]:
     except InvalidError:
         return base
     return os.fsdecode(ffi.string(path))
+
+
+def named_base(artifact: Files) -> str | None:
+    """Work like `find_base()`, for files that are hashed already."""
+    keep: list[Any] = []
+    files, path = ffi.new("struct tally_gate_files *"), ffi.new("char[]", PATH_SIZE)
+    artifact.fill(files, keep)
+    try:
+        call(lib.tally_gate_find_base, files, path, PATH_SIZE)
+    except NotFoundError as problem:
+        raise NotFoundError(problem.why, HOW_TO_NAME_BASE) from None
+    return os.fsdecode(ffi.string(path)) or None
+
+
+@waits
+def find_base(folder: str | os.PathLike[str]) -> str | None:
+    """Return the folder of the base model that an adapter's configuration names.
+
+    That is a path, or a snapshot in the Hugging Face cache. The result is None for an artifact that
+    needs no base. Pass it both to `Ledger.approved()` and to your loader, which could otherwise
+    download another revision.
+
+    Raises:
+        NotFoundError: The adapter names no base that exists on this machine.
+    """
+    base = named_base(Files.of(next(manifests(folder))))
+    return base and Resolved(base).path
 
 
 def data_manifests(path: str | os.PathLike[str]) -> Iterator[Manifest]:

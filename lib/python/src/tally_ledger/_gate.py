@@ -85,16 +85,23 @@ def milliseconds(span: timedelta) -> int:
 class Gate:
     """A struct tally_gate for one decision, which may take several questions. Not thread-safe."""
 
+    TRUST_REMEDY = (
+        "run `tally join`, set TALLY_TRUST, or pass connect(trust=FILE); to accept a yes that "
+        "nothing proves, pass connect(unverified=True)"
+    )
+
     def __init__(
         self,
         trust: str | os.PathLike[str] | None,
         cache: str | os.PathLike[str] | None = None,
         max_age: timedelta | None = None,
+        waivers: int = 0,
     ) -> None:
-        """A trust file that `trust` or TALLY_TRUST names must exist."""
+        """A trust file that is named must exist. The `waivers` are those of tally/loaded.h."""
         if (cache is None) != (max_age is None):
             raise InvalidError("only one of cache and max_age was given", "pass both, or neither")
         self._keep: list[Any] = []
+        self._waivers = waivers
         self.struct = ffi.new("struct tally_gate *")
         self.trust_file = trust or setting("TALLY_TRUST")
         if max_age is not None:
@@ -104,6 +111,16 @@ class Gate:
             content = trusted(self.trust_file)
             self._keep.append(ffi.new("char[]", content))
             self.struct.trust, self.struct.trust_size = self._keep[-1], len(content)
+
+    def lacks_trust(self) -> bool:
+        """Return True if the gate can let nothing run, because it cannot verify a proof."""
+        return not self.struct.trust and not self._waivers & lib.TALLY_WAIVE_PROOF
+
+    def untrusting(self) -> ProofError:
+        """Return the refusal of a gate that `lacks_trust()`."""
+        return ProofError(
+            "the ledger's answer cannot be verified without a trust file", self.TRUST_REMEDY
+        )
 
     def in_outage(self) -> bool:
         return self.struct.source not in (lib.TALLY_CACHE_FALLBACK, lib.TALLY_CACHE_ONLINE)
@@ -117,14 +134,22 @@ class Gate:
         "unknown" for a base model. The library accepts any no unverified, so such a no is held to
         the rules of a yes here.
         """
+        lib.tally_gate_waive(client, self._waivers)
         for number, pause in enumerate((0, *PAUSES_S)):
             time.sleep(pause)
-            decision = self._ask(client, question)
+            try:
+                decision = self._ask(client, question)
+            except ProofError:
+                if self.lacks_trust():
+                    raise self.untrusting() from None  # the library's remedy is for the command
+                raise
             answer = decision.answer
             doubtful = permits and not answer.verified and not answer.approved and permits(answer)
             needs_proof = self.struct.cache or decision.result.lacks_required_proof
             if not doubtful or not self.struct.trust or (number > 0 and not needs_proof):
                 break
+        if doubtful and self.lacks_trust():
+            raise self.untrusting()
         if doubtful and needs_proof:
             unproven = ProofError(
                 f"the answer '{answer.reason}' must be verified, but {answer.unverified}",

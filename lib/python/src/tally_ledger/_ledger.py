@@ -8,7 +8,9 @@ import logging
 import os
 import re
 import threading
+import time
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
 from . import _companions, _decision, _deployments, _forms, _recording
@@ -34,10 +36,11 @@ from ._files import rereadable
 from ._folder import Files, Folder, Progress, Resolved
 from ._gate import Decision, ExpiryWarnings, Gate, milliseconds
 from ._locations import set_source
+from ._notes import routine_log
 from ._numbers import json_bytes, plain, seconds
 from ._options import Option, is_given, option
 from ._pages import Closure, Cursor, Pages
-from ._present import Answer, Question, is_root, refusal
+from ._present import Answer, Question, refusal
 from ._present import subject as subject_of
 from ._receipt import Receipt, last_trusted, verify
 from ._seeds import hides_seeds
@@ -64,6 +67,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 log = logging.getLogger("tally_ledger")
+FRESH_S = 5.0  # the age of the oldest yes from which a watch starts, which is one of its turns
 
 
 class Ledger:
@@ -97,7 +101,9 @@ class Ledger:
         witness_wait: float | None = None,
         max_proof_age: timedelta | None = None,
         default_key: str | None = None,
+        unverified: bool = False,
     ) -> None:
+        self._waivers = lib.TALLY_WAIVE_PROOF if unverified else 0
         self._max_proof_age = max_proof_age
         self._documents = documents
         self._cert, self._cert_key = cert, cert_key
@@ -155,6 +161,7 @@ class Ledger:
         model: str | None = None,
         version: str | None = None,
         base: str | os.PathLike[str] | None = None,
+        any_base: bool = False,
         strict: bool = False,
         copy: Folder | None = None,
         copy_base: str | os.PathLike[str] | None = None,
@@ -172,6 +179,9 @@ class Ledger:
         requires. If it cannot be verified, the method logs a warning, or raises an error if the
         trust file requires verified answers. A trust file that was named must exist.
 
+        An adapter runs only on a checked base. Without `base`, the method checks the one that
+        `find_base()` returns.
+
         Args:
             folder: The folder that contains the artifact.
             hosted: The identifier of a model that runs at a provider, as "PROVIDER:ID". The folder
@@ -182,11 +192,12 @@ class Ledger:
             version: Count only approvals of this version, given as "MODEL/VERSION".
             base: The folder, manifest root or cached hub id of the base model that the artifact
                 will be loaded on. Any base other than the approved one is refused.
+            any_base: Without `base`, accept an adapter although its base is not checked.
             strict: Refuse the artifact if there is a warning, or if a folder that is not copied
                 has unchecked files such as `__pycache__`. By default, warnings are logged.
             copy: A new or empty folder that receives exactly the files that were checked. Use it if
                 others can write to `folder`.
-            copy_base: The same for the folder of `base`.
+            copy_base: The same for the folder of the base.
             cache: A folder that keeps verified status proofs. If no node answers, the method uses
                 the cached proof and logs a warning. It requires `max_age` and a trust file, and
                 with `endpoint` also feature level 5.
@@ -194,11 +205,14 @@ class Ledger:
 
         Raises:
             RefusedError: The artifact may not run. The subclass gives the reason.
+            NotFoundError: The artifact is an adapter, and its base is neither given nor found.
+            ProofError: There is no trust file, and `connect()` did not get `unverified=True`.
         """
         question = Question(
             environment=environment, endpoint=endpoint, model=model, version=version, strict=strict
         ).at_provider(hosted, any_prompt=False)
-        gate = Gate(self._trust, cache, max_age)
+        question.needs_base = not any_base
+        gate = Gate(self._trust, cache, max_age, self._waivers)
         source, target = Resolved(folder), None if copy is None else Resolved(copy).path
         with question.staging(target, copy_base):
             self._demand(question, source.path, base, gate, copy, copy_base)
@@ -218,6 +232,7 @@ class Ledger:
         model: str | None = None,
         version: str | None = None,
         base: str | os.PathLike[str] | None = None,
+        any_base: bool = False,
         strict: bool = False,
         copy: str | os.PathLike[str] | None = None,
         copy_base: str | os.PathLike[str] | None = None,
@@ -227,8 +242,8 @@ class Ledger:
     ) -> Watch:
         """Check a folder as `approved()` does, and return a `Watch` that follows the yes.
 
-        The other arguments and the errors are those of `approved()`. The files are not read again
-        while the watch runs.
+        The other arguments and the errors are those of `approved()`. Load the watch's `folder` and
+        `base`. The watch reads their files again only if they change.
 
         Args:
             root: As in `check()`, which also describes a question by `version` alone.
@@ -241,7 +256,7 @@ class Ledger:
 
         Example:
             with ledger.watch("adapter", environment="production") as watch:
-                with serving(watch.folder):
+                with serving(watch.folder, watch.base):
                     watch.wait()
         """
         if max_age is not None and milliseconds(max_age) == 0:
@@ -249,16 +264,28 @@ class Ledger:
         question = Question(
             environment=environment, endpoint=endpoint, model=model, version=version, strict=strict
         ).at_provider(hosted, any_prompt)
-        gate = Gate(self._trust, cache, None if cache is None else max_age)
+        question.needs_base = not any_base
+        waivers = self._waivers | (lib.TALLY_WAIVE_BASE if any_base else 0)
+        new_gate = partial(Gate, self._trust, cache, None if cache is None else max_age, waivers)
+        gate = new_gate()
         folder = question.identify(folder, root)
         source = Resolved(folder or "")
         copy = None if copy is None else Resolved(copy).path
-        with question.staging(copy, copy_base), contextlib.ExitStack() as on_error:
+        name = question.name(folder)
+        with question.staging(copy, copy_base):
             yes = self._demand(question, folder and source.path, base, gate, copy, copy_base)
-            watch = on_error.enter_context(Watch(self, yes, question.name(folder), max_age))
+            answered = time.monotonic()
             question.copy(copy, copy_base)
-            watch.wait(0)  # a copy can take minutes
+        # A watch takes its yes as confirmed now, but a copy can take minutes.
+        if time.monotonic() - answered > FRESH_S:
+            yes = self._answer(new_gate(), question)
+            if not yes.answer.approved:
+                raise refusal(name, yes.answer)
+        with contextlib.ExitStack() as on_error:
+            watch = on_error.enter_context(Watch(self, yes, name, max_age, question.loaded()))
+            watch.wait(0)  # a cached yes may be too old by now
             watch.folder = source.to_load() if copy is None else copy
+            watch.base = question.base and question.base.folder()
             watch._hand_over(on_stop)
             on_error.pop_all()
         return watch
@@ -283,8 +310,9 @@ class Ledger:
     ) -> Answer:
         """Ask whether an artifact may run, and return the answer even if it is no.
 
-        The arguments are those of `approved()`. With `proof=True`, the answer includes a status
-        proof, which anyone with the trust file can verify with `check_proof()`.
+        The arguments are those of `approved()`, but a base is checked only if it is given. With
+        `proof=True`, the answer includes a status proof, which anyone with the trust file can
+        verify with `check_proof()`.
 
         To ask without the files, omit `folder`, and pass the manifest root as `root`, or only
         `version`. The answer is then about the registered artifact, and says nothing about any
@@ -298,7 +326,7 @@ class Ledger:
         names = {"environment": environment, "endpoint": endpoint, "model": model}
         question = Question(**names, version=version, strict=strict, proof=proof)
         question.at_provider(hosted, any_prompt)
-        gate = Gate(self._trust, cache, max_age)
+        gate = Gate(self._trust, cache, max_age, self._waivers)
         return self._check(question, question.identify(folder, root), base, gate).answer
 
     def _answer(
@@ -317,14 +345,19 @@ class Ledger:
         copy_base: object,
     ) -> Decision:
         """Return a yes and log its warnings, or raise the refusal."""
-        if copy_base is not None and (base is None or is_root(base)):
-            raise InvalidError("copy_base requires the base model's folder", "pass base=FOLDER")
         if copy is not None and folder is None:
             raise InvalidError("copy requires a folder")
         question.copied, question.base_copied = copy is not None, copy_base is not None
         decision = self._check(question, folder, base, gate)
         if not decision.answer.approved:
             raise refusal(question.name(folder), decision.answer)
+        if question.missing_base is not None:
+            raise question.missing_base
+        base_folder = question.base and question.base.folder()
+        if copy_base is not None and base_folder is None:
+            raise InvalidError("copy_base requires the base model's folder", "pass base=FOLDER")
+        if base is None and base_folder is not None:
+            routine_log.info("%s: checked on the base model %s", question.name(folder), base_folder)
         for warning in decision.answer.warnings:
             log.warning("%s: %s", question.name(folder), warning.text)
         return decision
@@ -1139,6 +1172,7 @@ def connect(
     cert_key: str | os.PathLike[str] | None = None,
     witness_wait: float | None = None,
     max_proof_age: timedelta | None = None,
+    unverified: bool = False,
 ) -> Ledger:
     """Return a `Ledger` for a cluster.
 
@@ -1180,6 +1214,8 @@ def connect(
         max_proof_age: Shortens the ten minutes for which checks and watches accept a server's
             proof, and forbids a yes without one. An honest proof can be a minute old, or older
             with outside witnesses, so a limit below two minutes can refuse an approved artifact.
+        unverified: Without a trust file, accept a node's yes although nothing proves it. By
+            default, `check()`, `approved()` and `watch()` then raise `ProofError`.
     """
     if max_proof_age is not None and not 1 <= max_proof_age.total_seconds() <= 600:
         raise InvalidError(f"max_proof_age is {max_proof_age}", "pass 1 second to 10 minutes")
@@ -1211,4 +1247,5 @@ def connect(
     timeout, witness_wait = seconds(timeout), plain(witness_wait)
     limits = witness_wait, max_proof_age
     places = outbox, timeout, left_over, documents
-    return Ledger(cluster, ca, trust, keys, *places, *reader, *limits, saved("TALLY_KEY", context))
+    default_key = saved("TALLY_KEY", context)
+    return Ledger(cluster, ca, trust, keys, *places, *reader, *limits, default_key, unverified)

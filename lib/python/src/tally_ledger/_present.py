@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from ._calls import call, chars, digest, saved, text, waits
 from ._cause import Cause, cause_of, deadline_of
 from ._files import read
-from ._folder import Files, Manifest, Resolved, base_folder, manifests
+from ._folder import Files, Manifest, Resolved, base_folder, manifests, named_base
 from ._hosted import hosted_root, hosted_struct
 from ._receipt import moment, trusted
 from ._tally import ffi, lib
@@ -284,6 +284,8 @@ class Question:
         self.artifact: Files | None = None
         self.base: Files | None = None
         self.copied = self.base_copied = False  # whether the caller of ask() loads copies
+        self.needs_base = False  # without a base, ask() takes the one that an adapter names
+        self.missing_base: TallyError | None = None  # why it has found none
         self._stage = self._base_stage = ffi.NULL
         self.hosted: str | None = None
         self._any_prompt = False
@@ -307,7 +309,10 @@ class Question:
     def copy(
         self, to: str | os.PathLike[str] | None, base_to: str | os.PathLike[str] | None
     ) -> None:
-        """Copy the files checked last. A server never finds an adapter without its base."""
+        """Copy the files checked last, and make the question one about the copies.
+
+        A server never finds an adapter without its base.
+        """
         base, artifact = (files and files.manifest for files in (self.base, self.artifact))
         if base_to is not None:
             assert base
@@ -321,6 +326,13 @@ class Question:
                 if base_to is not None:
                     base.check_apart(to, copy=base_to)
             artifact.copy(to, self._stage)
+        for files, copy in ((self.artifact, to), (self.base, base_to)):
+            if files and copy is not None:
+                files.directory = os.fspath(copy)
+
+    def loaded(self) -> tuple[Files | None, ...]:
+        """Return the artifact and the base, as folders that others may be able to change."""
+        return tuple(files and replace(files, copied=False) for files in (self.artifact, self.base))
 
     def name(self, folder: str | os.PathLike[str] | None) -> str | os.PathLike[str]:
         """Return what messages call the artifact."""
@@ -427,6 +439,11 @@ class Question:
         artifact = None if manifest is None else Files.of(manifest, copied=self.copied)
         if self._root:
             artifact = Files(self._root)
+        elif artifact and base is None and self.needs_base and self.hosted is None:
+            try:
+                base = named_base(artifact)
+            except TallyError as problem:  # a no says more, so the ledger is still asked
+                self.missing_base = problem
         if isinstance(base, str) and base.startswith("ollama:") and not self.hosted:
             # The name is also a hosted identifier. A model in Ollama's store has priority.
             stored = None

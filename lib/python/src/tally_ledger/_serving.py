@@ -4,6 +4,9 @@ Every answer is a lease that expires by itself, so neither an outage nor a fault
 keep a revoked artifact in service. A watch extends the lease of a yes, and ends it at the first no.
 A thread repeats the questions that no watch follows, and begins each round at another node.
 An artifact without a valid lease is served only while the enforcement mode tolerates that.
+
+Adapters are loaded from private copies. The served model is loaded in place, so another thread
+notices when its folder changes. The model then also needs a lease for the new files.
 """
 
 from __future__ import annotations
@@ -22,13 +25,14 @@ from typing import TYPE_CHECKING
 from . import _gate, _scratch
 from ._assessment import Assessment
 from ._calls import setting, waits
+from ._changes import CHANGES_S, Changes
 from ._enforcement import FAILURE, Enforcement, explained, first_match
 from ._folder import Files, manifests
 from ._ledger import connect
 from ._present import Question, is_root, refusal
 from ._tally import lib
 from ._watch import Watch
-from ._weights import ask_about_weights, is_stop, known_stop
+from ._weights import ask_about_weights, is_stop, is_unfamiliar, recall_stop, store_stop
 from .errors import (
     AbsentError,
     AccessError,
@@ -179,6 +183,8 @@ class Artifact:
     trouble: Exception | None = None  # the error of the last of those
     root: str = ""  # of the candidate that the ledger knows, if any
     source: str = ""  # the folder that was copied
+    is_model: bool = False
+    replacement: Artifact | None = None  # the other files that the model's folder now has
 
     def is_outdated(self, lease: Lease) -> bool:
         """Return True if a recent no reflects more records than this answer."""
@@ -187,6 +193,10 @@ class Artifact:
 
     def refusal(self) -> str | None:
         """Return why the artifact may not be served at this moment, or None. It asks no node."""
+        replacement = self.replacement
+        return self._own_refusal() or (replacement.refusal() if replacement else None)
+
+    def _own_refusal(self) -> str | None:
         why, fault, enforcement = self.objection(), self.gate.fault, self.gate.enforcement
         if fault is not None:
             return None if enforcement.tolerates(str(fault), fault) else str(fault)
@@ -263,6 +273,11 @@ def _is_unknown(answer: Answer) -> bool:
     return answer.code == AbsentError.code
 
 
+def _unanswered(name: str) -> Lease:
+    why = TallyError(f"{name}: the ledger has not answered", "check TALLY_CLUSTER")
+    return Lease(Moment.now(), 0, why)
+
+
 def _as_error(problem: Exception) -> TallyError:
     return problem if isinstance(problem, TallyError) else TallyError(str(problem))
 
@@ -282,7 +297,8 @@ class Gate:
         self._outage_until = -math.inf  # a question has just waited for an outage that is tolerated
         self._observed: set[str] = set()
         try:
-            self._new_gate()  # reports a missing trust file at start-up
+            if (gate := self._new_gate()).lacks_trust():  # it also reports a missing file
+                raise gate.untrusting()
         except (TallyError, OSError) as problem:
             self.enforcement.demand(problem)
         self._copies, lock = _scratch.new_folder(COPIES)
@@ -291,6 +307,7 @@ class Gate:
         )
         self._adapters: dict[str, Artifact] = {}  # by manifest root
         self._model: Artifact | None = None
+        self._changes: Changes | None = None  # of its folder, unless that cannot be read
         self._unregistered_model = False
         self._watching = False
         self._replica: Replica | None = None
@@ -312,7 +329,8 @@ class Gate:
         self._remove_copies()
 
     def _artifacts(self) -> list[Artifact]:
-        return [*self._adapters.copy().values(), *filter(None, [self._model])]
+        models = self._model, self._model and self._model.replacement
+        return [*self._adapters.copy().values(), *filter(None, models)]
 
     def distrust(self, fault: Exception) -> None:
         """Raise the fault, unless the mode tolerates it. It then applies to every later request."""
@@ -360,25 +378,24 @@ class Gate:
         except TallyError as problem:
             known = Assessment.of(problem)
             if may_be_unknown and known.reason == "unknown" and self._stopped_base() is None:
-                known.accepted().mark(problem)
+                known.accepted().changed(size=0).mark(problem)
             if tried and known.reason != "unknown":  # the candidate that the assessment is about
                 vars(problem)["_root"] = tried[-1].root
-            had_yes = known.is_outage and known.struct().size > 0
-            if known.may_fail_open and Assessment.of(problem).is_outage and not had_yes:
+            if is_unfamiliar(Assessment.of(problem)):
                 self._recall_stop(candidates, problem, is_model=is_model)
             raise
         answer, known, decisions = decision.answer, decision.assessment, [decision]
         refused = None if answer.approved else refusal(name, answer)
-        weights = self._ledger, gate, self.settings.environment, candidates
+        store_stop(self._ledger, decision, self.settings.environment, candidates)
         if may_be_unknown and _is_unknown(answer):
-            decisions += ask_about_weights(*weights)
+            decisions += ask_about_weights(
+                self._ledger, gate, self.settings.environment, candidates
+            )
             if is_stop((last := decisions[-1]).answer):
                 refused, known = refusal(f"the weights of {name}", last.answer), last.assessment
                 decisions = [last]
             elif (refused := self._stopped_base()) is None and known.reason == "unknown":
                 known = known.accepted()
-        elif is_stop(answer) and self.settings.cache and not answer.cached:
-            known_stop(*weights)  # the cache then knows an edited copy too
         limits = asked, self.settings.stop_within, self.settings.max_age
         length = min(lease_length(one.answer, *limits) for one in decisions)
         size = min(one.result.answer.check.size for one in decisions)
@@ -396,8 +413,7 @@ class Gate:
             lib.TALLY_CACHE_NO_QUORUM if polls else lib.TALLY_CACHE_OFFLINE
         )
         folders = candidates if is_model else [*candidates, *self._bases]
-        if stop := known_stop(self._ledger, gate, self.settings.environment, folders):
-            stop.mark(outage)
+        recall_stop(self._ledger, gate, self.settings.environment, folders, outage)
 
     def _update(self, artifact: Artifact, lease: Lease) -> None:
         with self._lock:  # neither a slow yes nor a repeated one may replace a later no
@@ -462,7 +478,7 @@ class Gate:
                 try:
                     gate = self.enforcement.gate(lib.TALLY_CACHE_OFFLINE)
                     after, _ = self._ask(
-                        artifact.path, artifact.candidates, gate, is_model=artifact is self._model
+                        artifact.path, artifact.candidates, gate, is_model=artifact.is_model
                     )
                 except (TallyError, OSError) as problem:
                     after = replace(after, assessment=Assessment.of(problem))
@@ -561,19 +577,45 @@ class Gate:
         Adapters follow their own answers, which cover the findings against their base.
         """
         self._unregistered_model = as_base and not self.settings.require_approved_model
-        unanswered = TallyError(f"{name}: the ledger has not answered", "check TALLY_CLUSTER")
-        lease = Lease(Moment.now(), 0, unanswered)
-        self._model = Artifact(name, self._bases, lease, self)
+        if self._bases and self._bases[0].manifest:
+            self._changes = Changes(self._bases)
+        lease = _unanswered(name)
+        self._model = Artifact(name, self._bases, lease, self, is_model=True)
         problem = self._renew(self._model)
         if problem is not None and not problem.retry:
             named = TallyError(f"{name}: {problem.why}", problem.remedy)
             self._update(self._model, replace(lease, refused=named if as_base else problem))
         refused, self._model.admitted = self._model.lease.refused, True
         if refused is not None and (why := self._model.refusal()) and not as_base:
-            if refused is unanswered and self._model.known.is_no:
+            if refused is lease.refused and self._model.known.is_no:
                 raise RefusedError(why)._because(self._model.known.cause)
             raise refused
         return self._model
+
+    def check_folder(self) -> None:
+        """Check the files in the served model's folder, if they have changed since the last call.
+
+        The server may read some of them again, but never the weights. The answers for its adapters
+        therefore still hold, and files that have left the folder no longer matter.
+        """
+        model = self._model
+        folder = model.candidates[0].folder() if model and model.candidates else None
+        if model is None or folder is None or (self._changes and not self._changes.look()):
+            return
+        name = f"{model.path}, whose files have changed since the start"
+        new, self._changes = Artifact(name, [], _unanswered(name), self, is_model=True), None
+        if model.replacement and model.replacement.known.is_no:
+            new.known = model.replacement.known  # no edit in an outage ends a no
+        try:
+            new.candidates = candidates_of(os.fspath(folder))
+            self._changes = Changes(new.candidates)
+        except (TallyError, OSError) as problem:
+            new.lease = replace(new.lease, refused=TallyError(f"{name}: {problem}"))
+        is_restored = new.candidates and new.candidates[0].root == model.candidates[0].root
+        if not is_restored:
+            self._renew(new)
+        self.enforcement.settle(model.replacement)
+        model.replacement = None if is_restored else new  # its last reference closes a watch
 
     def _stopped_base(self) -> TallyError | None:
         """Return an adapter's refusal that must be due to the base.
@@ -598,7 +640,7 @@ class Gate:
         if not artifact.candidates:  # a model that is not identified
             return None
         try:
-            gate, is_model = (new_gate or self._new_gate)(), artifact is self._model
+            gate, is_model = (new_gate or self._new_gate)(), artifact.is_model
             lease, decision = self._ask(artifact.path, artifact.candidates, gate, is_model=is_model)
         except (TallyError, OSError) as error:
             problem = _as_error(error)
@@ -645,6 +687,10 @@ class Gate:
             if not self._closed.wait(LOOK_S):
                 self._look()
 
+        def check_folder() -> None:
+            if not self._closed.wait(CHANGES_S if self._changes else RENEW_S_MAX):
+                self.check_folder()
+
         def repeat(step: Callable[[], None]) -> None:
             while not self._closed.is_set():
                 try:
@@ -652,7 +698,7 @@ class Gate:
                 except Exception:  # noqa: PERF203
                     log.exception("cannot renew the ledger's answers")
 
-        for step in (renew, look):
+        for step in (renew, look, check_folder):
             threading.Thread(target=repeat, args=[step], name="tally-gate", daemon=True).start()
 
     def record_with(self, replica: Replica) -> None:

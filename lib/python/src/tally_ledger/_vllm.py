@@ -6,6 +6,7 @@ the enforcement mode tolerates the lack of one.
 - Every front end sends its adapters and requests to an EngineCore. The engine checks an adapter,
   and replaces the caller's path and id with those of a private copy. An id and a path therefore
   always mean the same files, in the workers' adapter cache and in the prefix cache.
+- The base in each question is the model that the engine has loaded, whatever an adapter names.
 - The engine ends the requests of a refused artifact before each step.
 - With an endpoint, the engine records what it serves, so a server with many workers is one replica.
 - A worker loads only such copies. It does not ask the ledger: it may have been forked, and an

@@ -25,11 +25,12 @@ from ._tally import ffi, lib
 from .errors import InvalidError, TallyError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
     from datetime import timedelta
 
     from typing_extensions import Self
 
+    from ._folder import Files
     from ._gate import Decision
     from ._ledger import Ledger
     from ._present import Answer
@@ -46,6 +47,9 @@ class Watch:
     another node. A watch has its own thread and connections, and outlives its `Ledger`. It never
     resumes after a no.
 
+    If the files in `folder` or `base` change, the watch checks the new ones. After a yes, it
+    follows both answers, because the program may have loaded either.
+
     A forked process inherits the watch: `wait()`, a condition and `on_stop` work there too. The
     process that started the watch keeps following the yes. If it ends or closes the watch, the
     inherited ones end with `ForkedError`.
@@ -55,6 +59,7 @@ class Watch:
 
     Attributes:
         folder: The folder to load: the one that was checked, or its copy.
+        base: The same for the base model, or None if no folder of a base was checked.
     """
 
     def __init__(
@@ -63,9 +68,12 @@ class Watch:
         yes: Decision,
         folder: str | os.PathLike[str],
         max_age: timedelta | None,
+        files: Sequence[Files | None] = (None, None),
     ) -> None:
+        """`files` are the artifact and the base, if the watch is to notice their changes."""
         enter_network()
         self.folder = self._name = folder
+        self.base: str | os.PathLike[str] | None = None
         self._answer, self._gate = yes.answer, yes.gate
         self._end: TallyError | None = None
         self._assessment = Assessment()  # of the end
@@ -86,6 +94,9 @@ class Watch:
         keep.append(certificate)
         options.gate = yes.gate.struct[0]
         options.gate.max_age_ms = milliseconds(max_age) if max_age else 0
+        for one, to in zip(files, (options.gate.artifact, options.gate.base), strict=True):
+            if one is not None:
+                one.fill(to, keep)
         trust_file = rereadable(yes.gate.trust_file)
         options.trust_file = chars(trust_file and os.path.abspath(trust_file), keep)  # noqa: PTH100
         call(lib.tally_watch_open, options, yes.result, opened)
@@ -122,7 +133,7 @@ class Watch:
         artifact after any `TallyError`.** Every later call raises the same error.
 
         Raises:
-            RefusedError: The answer has turned to no.
+            RefusedError: The answer has turned to no, or is no for files that have changed.
             DeadlineError: No node has confirmed the yes for `max_age`.
             AccessError: The nodes refuse the reader certificate.
             StaleError: The approval has expired, and no node has answered.

@@ -4,6 +4,9 @@ A yes is verified once and then follows a watch, so a call costs no round trip. 
 repeated for a short time, after which the next call asks the ledger again. With a cache, a
 thread also asks until an outage ends, so that a model without calls misses no answer. Another
 keeps the cache current for the configured models that this process has not called.
+
+A model's folder stands for what another server has loaded, so the answer is always about the
+files that are in it now, and about no base. A thread for each folder notices its changes.
 """
 
 from __future__ import annotations
@@ -16,9 +19,11 @@ import weakref
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import astuple, dataclass, field
 from datetime import timedelta
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from ._assessment import OWN_NO, Assessment
+from ._changes import CHANGES_S, Changes
 from ._enforcement import FAILURE, REPEAT_S, explained, first_match
 from ._ledger import connect
 from ._own_refusals import OwnRefusal
@@ -26,6 +31,7 @@ from ._present import Question, refusal
 from ._serving import RENEWALS, REPLAY_S, TIMEOUT_S, Moment, candidates_of, lease_length
 from ._tally import lib
 from ._watch import Watch
+from ._weights import is_unfamiliar, recall_stop, store_stop
 from .errors import (
     AbsentError,
     AccessError,
@@ -83,11 +89,15 @@ class _Entry:
     no_size: int = 0  # the number of records that the newest no reflects
     no_since: Moment = field(default_factory=Moment.now)
     was_approved: bool = False
-    files: Sequence[Files] = ()  # a folder is hashed once
+    files: Sequence[Files] = ()  # an entry hashes its folder once
+    changes: Changes | None = None  # since then
     asking: Future[None] | None = None
     cached: tuple[Moment, float] | None = None  # the start and the length of a cached yes
     known: Assessment = FAILURE  # it applies while there is no yes
     lock: threading.Lock = field(default_factory=threading.Lock)
+
+    def has_changed(self) -> bool:
+        return self.changes is not None and self.changes.look()
 
     def note_no(self, size: int) -> None:
         if size and (size >= self.no_size or self.no_since.elapsed() >= REPLAY_S):
@@ -121,10 +131,10 @@ class Answers:
         """Return why the model may not be called at this moment, or None."""
         entry = self._entries.get(model) or self._add(model)
         if self._enforcement.cache and not self._following:
-            own, self._following = weakref.ref(self), True
+            self._following = True
             idle_s = max(REPEAT_S, min(IDLE_S, (self._enforcement.max_age_s or 0) / 10))
-            for args in ((own, Answers.look, REPEAT_S / 2), (own, Answers.refresh_idle, idle_s)):
-                threading.Thread(target=_repeat, args=args, name="tally-gate", daemon=True).start()
+            self._keep_doing(Answers.look, REPEAT_S / 2)
+            self._keep_doing(Answers.refresh_idle, idle_s)
         self._enforcement.mode()
         asking = self._ask_if_due(model, entry)
         if asking is not None and not entry.refused:
@@ -134,6 +144,10 @@ class Answers:
             patience = None if entry.refused == f"{model}: {LAPSED}" else PATIENCE_S
             await asyncio.wait([asyncio.wrap_future(asking)], timeout=patience)
         return self._judge(model, entry)
+
+    def _keep_doing(self, step: Callable[[Answers], None], pause_s: float) -> None:
+        args = weakref.ref(self), step, pause_s
+        threading.Thread(target=_repeat, args=args, name="tally-gate", daemon=True).start()
 
     def _judge(self, model: Model, entry: _Entry) -> Refusal | None:
         with entry.lock:
@@ -193,16 +207,26 @@ class Answers:
             if lacks_answer and entry.asking is None and busy < QUESTIONS_MAX // 2:
                 busy += self._ask_if_due(model, entry) is not None
 
+    def check_folder(self, model: Model) -> None:
+        """Replace the entry of a folder that has changed. The old one answers until then."""
+        old = self._entries.get(model)
+        if old is not None and old.has_changed():
+            log.warning("%s: the files have changed, so they are checked again", model)
+            new = _Entry(known=old.known)  # no edit in an outage ends a no
+            self._renew(model, new)
+            self._entries[model] = new  # the last reference to the old one closes its watch
+
     def refresh_idle(self) -> None:
         """Cache the answers for the models without a call, which an earlier process may have had.
 
         They get no watch, because each would need a thread and connections.
         """
-        self._idle = {model: self._idle.get(model) or _Entry() for model in self._configured()}
+        kept = {model: entry for model, entry in self._idle.items() if not entry.has_changed()}
+        idle = (model for model in self._configured() if model not in self._entries)
+        self._idle = {model: kept.get(model) or _Entry() for model in idle}
         for model, entry in self._idle.items():
             try:
-                if model not in self._entries:
-                    self._ask(model, entry, lib.TALLY_CACHE_ONLINE)
+                self._ask(model, entry, lib.TALLY_CACHE_ONLINE)
             except (TallyError, OSError) as problem:  # noqa: PERF203  # a call reports it
                 if Assessment.of(problem).may_fail_open:
                     return
@@ -212,6 +236,8 @@ class Answers:
             for known, entry in list(self._entries.items()):
                 if known.hosted and not entry.was_approved and entry.asking is None:
                     del self._entries[known]
+        if model.folder is not None:
+            self._keep_doing(partial(Answers.check_folder, model=model), CHANGES_S)
         return self._entries.setdefault(model, _Entry())
 
     def _stored(self, model: Model) -> OwnRefusal:
@@ -297,7 +323,8 @@ class Answers:
 
     def _ask(self, model: Model, entry: _Entry, source: int) -> Decision:
         if model.folder is not None and not entry.files:
-            entry.files = candidates_of(model.folder)
+            files = candidates_of(model.folder)
+            entry.changes, entry.files = Changes(files) if files[0].manifest else None, files
         gate = self._enforcement.gate(source)
         candidates: Sequence[Files | None] = entry.files or [None]
 
@@ -312,7 +339,15 @@ class Answers:
             question.at_provider(model.hosted, any_prompt=model.hosted is not None)
             return self._ledger._answer(gate, question.about(files))
 
-        return first_match(candidates, ask, "unknown")
+        try:
+            decision = first_match(candidates, ask, "unknown")
+        except TallyError as problem:
+            if is_unfamiliar(Assessment.of(problem)):
+                offline = self._enforcement.gate(lib.TALLY_CACHE_OFFLINE)
+                recall_stop(self._ledger, offline, self._environment, entry.files, problem)
+            raise
+        store_stop(self._ledger, decision, self._environment, entry.files)
+        return decision
 
 
 def _repeat(

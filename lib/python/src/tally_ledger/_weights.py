@@ -6,6 +6,7 @@ refuse it wherever a yes is needed. A gate asks here before it lets a folder run
 
 from __future__ import annotations
 
+import contextlib
 from typing import TYPE_CHECKING
 
 from ._assessment import Assessment
@@ -62,12 +63,28 @@ def ask_about_weights(
     return decisions
 
 
-def known_stop(
-    ledger: Ledger, gate: Gate, environment: str, folders: Sequence[Files]
-) -> Assessment | None:
-    """Return a stop of any weights in the folders, or None if `gate` learns of none."""
+def store_stop(
+    ledger: Ledger, decision: Decision, environment: str, folders: Sequence[Files]
+) -> None:
+    """After a node's stop of a folder, let the cache know it for the weights too."""
+    gate = decision.gate
+    if gate.struct.cache and is_stop(decision.answer) and not decision.answer.cached:
+        with contextlib.suppress(TallyError):
+            ask_about_weights(ledger, gate, environment, folders)
+
+
+def is_unfamiliar(outage: Assessment) -> bool:
+    """Return True if `fail-open` would run a folder for which the cache has never seen a yes."""
+    return outage.is_outage and outage.may_fail_open and not outage.struct().size
+
+
+def recall_stop(
+    ledger: Ledger, gate: Gate, environment: str, folders: Sequence[Files], outage: TallyError
+) -> None:
+    """Mark the error of an unanswered question with a stored stop of the weights, if any."""
     try:
         found = [one.assessment for one in ask_about_weights(ledger, gate, environment, folders)]
     except TallyError as problem:
         found = [Assessment.of(problem)]
-    return next(filter(is_stop, found), None)
+    for stop in filter(is_stop, found):
+        stop.mark(outage)

@@ -117,6 +117,7 @@ class Watch:
     Attributes:
         blocking: The underlying `tally_ledger.Watch`.
         folder: The folder to load.
+        base: The folder of the base model to load, or None.
 
     Example:
         async with await ledger.watch("adapter", environment="production") as watch:
@@ -124,7 +125,7 @@ class Watch:
     """
 
     def __init__(self, blocking: _watch.Watch) -> None:
-        self.blocking, self.folder = blocking, blocking.folder
+        self.blocking, self.folder, self.base = blocking, blocking.folder, blocking.base
 
     def __bool__(self) -> bool:
         return bool(self.blocking)

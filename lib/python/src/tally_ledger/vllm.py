@@ -24,6 +24,7 @@ from vllm.plugins.lora_resolvers.filesystem_resolver import FilesystemResolver
 from . import _vllm
 from ._calls import setting
 from ._enforcement import Enforcement
+from ._folder import base_folder
 from ._serving import Gate, Settings, candidates_of
 from .errors import InvalidError, TallyError
 
@@ -72,7 +73,7 @@ class ApprovedResolver(FilesystemResolver):  # type: ignore[misc]
         try:
             found = await asyncio.to_thread(self._find, base_model_name, lora_name)
             if found is not None:
-                await self._admit(found)
+                await self._admit(found, base_model_name)
         except (TallyError, OSError) as refusal:
             log.error("refusing to serve the adapter: %s", refusal)
             _vllm.note_cause(refusal)
@@ -95,10 +96,12 @@ class ApprovedResolver(FilesystemResolver):  # type: ignore[misc]
             found.base_model_name = _vllm.UNCONFIRMED_BASE
         return found
 
-    async def _admit(self, found: LoRARequest) -> None:
+    async def _admit(self, found: LoRARequest, served: str) -> None:
         try:
             if self._gate is None:
-                bases = await asyncio.to_thread(candidates_of, self._base) if self._base else []
+                # An engine with the hooks checks the base that it has loaded.
+                base = self._base or (None if _vllm.installed else os.fspath(base_folder(served)))
+                bases = await asyncio.to_thread(candidates_of, base) if base else []
                 self._gate = self._gate or Gate(self._settings, bases)
             found.lora_path = (await asyncio.to_thread(self._gate.admit, found.lora_path)).path
         except (TallyError, OSError) as refusal:
