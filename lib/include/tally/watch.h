@@ -46,7 +46,7 @@ struct tally_watch;
  *
  * The errors are those of tally_client_open(), and these:
  *   TALLY_E_INVALID    `yes` is a no, or there is neither a trust file nor its waiver.
- *   TALLY_E_NOT_FOUND  The gate's files are an adapter, and the question had no base. See
+ *   TALLY_E_NOT_FOUND  The gate's files are an adapter whose base was not checked. See
  *                      tally_gate_find_base() and TALLY_WAIVE_BASE. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_watch_open(const struct tally_watch_options *options, const struct tally_gate_result *yes,

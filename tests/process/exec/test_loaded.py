@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Goal: no gate gives a yes for anything but what its server loads: with a proof, on a checked base, from checked files.
+"""Goal: a gate's yes needs a proof, a checked base and the checked files.
 
 Method: one real node. A gate needs some seconds to judge changed files, so those cases run at the same time.
 """
@@ -17,7 +17,7 @@ from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from model_formats import adapter, gguf, whole
-from runner.release import approve, ledger, record, revoke
+from runner.release import approve, ledger, promote, record, revoke
 from support import check, good, run, until
 
 LIVE = "--environment=live"
@@ -127,6 +127,12 @@ def an_adapter_needs_a_base() -> None:
     expect(0, "exec", LIVE, *report, "--", "true", says="without a yes: the adapter's base model 'acme/absent'")
     expect(0, "check", LIVE, "--gate", "--save-roots=roots", *report)
     check(Path("roots").read_text() == "tolerated\n", "roots without a base could give a yes")
+    Path("prompts").mkdir()
+    Path("prompts/system.txt").write_text("Be brief.")
+    record("author", "register assistant/prompts --prompts-for=assistant/orphan prompts")
+    promote("prompts")
+    expect(NOT_FOUND, "exec", LIVE, "--base=orphan", "prompts", "--", "true", says="own base")
+    expect(0, "exec", LIVE, "--base=orphan", "--any-base", "prompts", "--", "true")
     revoke("orphan")
     expect(REVOKED, "exec", LIVE, "orphan", "--", "true")
 
@@ -254,7 +260,10 @@ def saved_roots_follow_their_folders() -> None:
         good("tally", "check", LIVE, f"--save-roots={folder}.roots", folder)
     deploy("revoked", "j-early")
     watch = ("check", "--watch", LIVE)
-    with gate("j", *watch, "--roots=j.roots", "j") as late, gate("j-early", *watch, "--roots=j-early.roots", "j-early") as early:
+    with (
+        gate("j", *watch, "--roots=j.roots", "j") as late,
+        gate("j-early", *watch, "--roots=j-early.roots", "j-early") as early,
+    ):
         late.prints("yes")
         deploy("llama2", "j-base")
         early.ends(REVOKED)

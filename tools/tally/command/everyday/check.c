@@ -569,8 +569,6 @@ enum tally_err check_shared_options(struct cli *cli)
 
     if (cli_flag(cli, "environment") == cli_flag(cli, "endpoint"))
         return cli_invalid(cli, "give exactly one of --environment and --endpoint");
-    if (base != NULL && cli_flag(cli, "any-base"))
-        return cli_invalid(cli, "give either --base or --any-base, but not both");
     if (cli_flag(cli, "copy-base") && base != NULL && !location_is_given(base))
         return cli_invalid(cli, "%s", copy_lacks_base);
     return cli_status(cli, tile_servers_check(&diag), &diag);
@@ -684,6 +682,25 @@ static enum tally_err read_named_base(struct check *check, struct tally_stage *s
     return question_read_base(cli, check->named_base, stage, &check->question);
 }
 
+/* A question has only one base, so it cannot cover the model on which an adapter among its
+ * sources runs. */
+static void refuse_adapter_as_base(struct check *check)
+{
+    const struct question_artifact *base = &check->question.base;
+    struct adapter_need need;
+
+    if (!is_gate(check) || base->directory == NULL || cli_flag(check->cli, "any-base") ||
+        adapter_base_need(base->directory, &base->manifest, &need, NULL) != TALLY_OK ||
+        !need.needs_base)
+        return;
+    check->no_base.err = TALLY_E_NOT_FOUND;
+    tally_diag_set(
+        &check->no_base.why,
+        "the base %.60s is an adapter, whose own base cannot be checked; register both in one "
+        "folder, or run without checking that with --any-base",
+        base->directory);
+}
+
 static enum tally_err read_files(struct check *check, const char *directory,
                                  struct question_stages stages)
 {
@@ -694,6 +711,7 @@ static enum tally_err read_files(struct check *check, const char *directory,
 
     TRY(question_read(cli, directory, accept_name, stages, &check->question));
     TRY(read_named_base(check, stages.base));
+    refuse_adapter_as_base(check);
     if (cli_flag(cli, "copy-base") && check->question.base.directory == NULL)
         return cli_invalid(cli, "%s", copy_lacks_base);
     return TALLY_OK;
