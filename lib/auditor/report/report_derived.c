@@ -3,7 +3,9 @@
 
 #include "auditor/report/impact/impact.h"
 #include "auditor/report/report.h"
+#include "base/scoped.h"
 #include "ledger/views/judged_results.h"
+#include "ledger/views/service_words.h"
 
 struct derived_row {
     struct event_row event;          /* the registration of the version */
@@ -14,6 +16,7 @@ struct derived_row {
     struct row_texts serving;        /* ENVIRONMENT:NAME for each place */
     struct row_texts answers;        /* ENVIRONMENT:yes or ENVIRONMENT:REASON */
     const char *relation;            /* one of impact_relation_words */
+    struct row_texts observations;   /* a sentence for each place where it is only observed */
 };
 
 static const struct row_column columns[] = {
@@ -26,10 +29,12 @@ static const struct row_column columns[] = {
     {"serving", TEXTS_AT(struct derived_row, serving), .csv_group = CSV_AFTER_DOCUMENTS},
     {"answers", TEXTS_AT(struct derived_row, answers), .csv_group = CSV_AFTER_DOCUMENTS},
     {"relation", TEXT_AT(struct derived_row, relation), .csv_group = CSV_AFTER_DOCUMENTS},
+    {"observations", TEXTS_AT(struct derived_row, observations), .has_lines = true,
+     .csv_group = CSV_AFTER_DOCUMENTS},
 };
-static const char *const json_order[] = {"manifest_root", "derived_from", "use",
-                                         "link",          "serving",      "answers",
-                                         "tests",         "relation",     NULL};
+static const char *const json_order[] = {
+    "manifest_root", "derived_from", "use",      "link",         "serving",
+    "answers",       "tests",        "relation", "observations", NULL};
 static const struct row_layout layout = {ROW_LAYOUT(struct derived_row, columns),
                                          .head_count = EVENT_ROW_HEAD_COUNT,
                                          .json_order = json_order};
@@ -38,6 +43,7 @@ struct derived {
     struct impact impact;
     struct ran_code ran_code;
     struct tested_on tested_on;
+    struct observed_periods observed; /* in an audit, until the impact is opened */
     bool opened;                      /* the impact */
     uint32_t serving_end, others_end; /* in impact.users, of those that have no row yet */
 };
@@ -47,6 +53,7 @@ static enum tally_err derived_begin(struct report *report)
     struct derived *derived = report->state;
 
     derived->ran_code.region = derived->tested_on.region = report->region;
+    derived->observed.arena = report->arena;
     return TALLY_OK;
 }
 
@@ -58,9 +65,13 @@ static bool is_about_code(const struct report *report)
 static enum tally_err open_impact(struct report *report)
 {
     struct derived *derived = report->state;
-    const struct impact_query query = {report->replay, report->subject, &derived->ran_code,
+    const struct impact_query query = {report->replay,
+                                       report->subject,
+                                       &derived->ran_code,
                                        .diag = &report->refusal,
-                                       .tested_on = &derived->tested_on};
+                                       .tested_on = &derived->tested_on,
+                                       .reader = report->reader,
+                                       .observed = &derived->observed};
 
     if (derived->opened) return TALLY_OK;
     derived->opened = true;
@@ -98,6 +109,10 @@ static enum tally_err derived_record(struct report *report, const struct replay_
     if (is_about_code(report)) impact_code_learn(&derived->ran_code, report->subject, item);
     if (!derived->opened && event_subject_kind(report->subject, NULL) == SUBJECT_DATASET)
         tested_on_learn(&derived->tested_on, item);
+    if (!derived->opened)
+        TRY(observed_periods_add(
+            &derived->observed,
+            (struct service_record){item->record.index, item->record.time_ms}, &item->event));
     return item->event.type == EVENT_VERSION_REGISTERED ? report_keep(report, item) : TALLY_OK;
 }
 
@@ -142,6 +157,13 @@ static void add_places_and_answers(const struct impact_item *version, struct reg
 
         REGION_APPEND(region, row->serving.items, row->serving.count,
                       region_printf(region, "%s:%s", place->environment, place->name));
+        if (place->how != TALLY_SERVING_OBSERVED) continue;
+        const struct observed_last last = {place->confirmed_ms, place->overdue_since_ms};
+        char text[SERVICE_TEXT_SIZE];
+
+        REGION_APPEND(region, row->observations.items, row->observations.count,
+                      region_printf(region, "at %s, %s", place->name,
+                                    observed_last_text(last, UINT64_MAX, text)));
     }
     for (uint32_t i = 0; i < version->answers_count; i++) {
         const struct tally_answer *answer = version->answers[i].answer;

@@ -11,16 +11,17 @@
 #include "crypto/hash.h"
 #include "formats/event/event_extras.h"
 #include "governance/eligibility/mismatch.h"
-#include "ledger/views/undeployed_periods.h"
+#include "ledger/views/service_words.h"
 
 enum live_state {
     LIVE_NOTHING,       /* nothing is live or observed at the endpoint */
-    LIVE_DEPLOYED,      /* live, but not observed */
+    LIVE_DEPLOYED,      /* live, but not observed, or its observation is overdue */
     LIVE_OBSERVED,      /* live and observed */
     LIVE_DIFFERS,       /* observed, in contradiction to the deployments */
     LIVE_ONLY_OBSERVED, /* observed, without a deployment and without such a contradiction */
     LIVE_ROLLING_OUT,
     LIVE_ALIAS,
+    LIVE_OVERDUE, /* it was only observed, and nobody knows whether it still runs */
 };
 static const char *const state_words[] = {
     [LIVE_NOTHING] = "nothing",
@@ -30,6 +31,7 @@ static const char *const state_words[] = {
     [LIVE_ONLY_OBSERVED] = "only observed",
     [LIVE_ROLLING_OUT] = "rolling out",
     [LIVE_ALIAS] = "alias",
+    [LIVE_OVERDUE] = "overdue",
 };
 
 enum may_run { MAY_RUN_UNASKED, MAY_RUN_YES, MAY_RUN_NO };
@@ -91,6 +93,7 @@ static const struct row_column columns[] = {
     {"replicas", TEXT_AT(struct live_row, observed.replicas)},
     {"cause", CAUSE_AT(struct live_row, answer.cause)},
     OBSERVED_COLUMNS(struct live_row, since),
+    OVERDUE_COLUMNS(struct live_row, since),
 };
 static const struct row_layout layout = {ROW_LAYOUT(struct live_row, columns), .head_count = 6};
 
@@ -150,19 +153,20 @@ static enum tally_err live_record(struct report *report, const struct replay_ite
 /* ---- rows ---- */
 
 static enum live_state state_of(const struct live *live, const struct report_target *target,
-                                const struct served *item)
+                                const struct served *item, bool is_overdue)
 {
     const struct endpoint *served = &target->served;
 
     if (item->how == SERVED_OBSERVED) {
         const bool ever_deployed = MAP_GET(&live->deployed, target->endpoint) != NULL;
 
-        return mismatch_is(served, ever_deployed, item) ? LIVE_DIFFERS : LIVE_ONLY_OBSERVED;
+        if (mismatch_is(served, ever_deployed, item)) return LIVE_DIFFERS;
+        return is_overdue ? LIVE_OVERDUE : LIVE_ONLY_OBSERVED;
     }
     if (item->how == SERVED_LIVE) {
         const bool seen = endpoint_find(served, SERVED_OBSERVED, &item->manifest_root) != NULL;
 
-        return seen ? LIVE_OBSERVED : LIVE_DEPLOYED;
+        return seen && !is_overdue ? LIVE_OBSERVED : LIVE_DEPLOYED;
     }
     return item->how == SERVED_ROLLOUT ? LIVE_ROLLING_OUT : LIVE_ALIAS;
 }
@@ -233,15 +237,35 @@ static struct live_answer answer_of(const struct served *item,
     };
 }
 
+/* Without a deployment, there is no time of service to divide. */
+static struct row_observed last_word(const struct report *report,
+                                     const struct report_target *target,
+                                     const struct served *item)
+{
+    const struct live *live = report->state;
+    const uint64_t now_ms = min_u64(report_moment(report), report_now(report));
+    const struct observed_last last =
+        observed_periods_last(&live->observed, target->endpoint, &item->manifest_root);
+    char text[SERVICE_TEXT_SIZE];
+
+    if (!observed_is_overdue(last, now_ms))
+        return (struct row_observed){.confirmed_ms = last.confirmed_ms};
+    return (struct row_observed){
+        .text = region_strdup(report->of_row, observed_last_text(last, now_ms, text)),
+        .overdue_since_ms = last.overdue_from_ms,
+        .confirmed_ms = last.confirmed_ms};
+}
+
 static struct row_observed observed_since(const struct report *report,
                                           const struct report_target *target,
                                           const struct served *item)
 {
     const struct live *live = report->state;
-    const struct observations observations = {&live->observed, report->last_ms, report->of_row};
+    const struct observations observations = {&live->observed, report->last_ms,
+                                              report_now(report), report->of_row};
     const bool is_past = report->has_to && report->to_ms <= report_now(report);
 
-    if (item->how == SERVED_OBSERVED) return (struct row_observed){.text = NULL};
+    if (item->how == SERVED_OBSERVED) return last_word(report, target, item);
     return observations_describe(&observations, text_or_null(target->endpoint),
                                  &item->manifest_root, item->time_ms,
                                  is_past ? report->to_ms : UINT64_MAX);
@@ -269,11 +293,11 @@ static enum tally_err add_artifact(struct report *report, const struct report_ta
     const enum tally_err err = report_serving_answer(report, target, item, &eligibility);
 
     if (err != TALLY_OK) return err;
-    row.state = state_of(report->state, target, item);
     row.deployed = deployment_of(&target->served, item);
     row.observed = observation_of(report, target, &item->manifest_root);
     row.answer = answer_of(item, &eligibility.answer);
     row.since = observed_since(report, target, item);
+    row.state = state_of(report->state, target, item, row.since.overdue_since_ms != 0);
     return report_add(report, &row);
 }
 

@@ -78,6 +78,7 @@ static const struct row_column columns[] = {
                     OPTIONAL_NUMBER_AT(struct period_row, not_allowed_observed.stopped_ms)),
     OBSERVED_COLUMN("not_allowed_not_observed_ms",
                     OPTIONAL_NUMBER_AT(struct period_row, not_allowed_observed.unobserved_ms)),
+    OVERDUE_COLUMNS(struct period_row, observed),
 };
 static const struct row_layout layout = {ROW_LAYOUT(struct period_row, columns),
                                          .head_count = 3};
@@ -405,7 +406,7 @@ static void observe_row(const struct report *report, struct period_row *row, str
 {
     const struct periods *periods = report->state;
     const struct observations observations = {&periods->undeployed.observed, report->last_ms,
-                                              report->of_row};
+                                              report_now(report), report->of_row};
     struct row_observed *sum = &row->not_allowed_observed;
 
     if (span.from_ms > report_now(report)) return;

@@ -7,7 +7,10 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/scoped.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "crypto/hash.h"
 
 /* ---- the classification ---- */
 
@@ -94,7 +97,7 @@ struct span {
     uint64_t from_ms, until_ms;
 };
 
-/* A replica, or the times in which an endpoint had only a deployment. */
+/* A replica, or the gaps of an endpoint. */
 struct track {
     uint32_t newest[GATE_STATES]; /* 1 + the position of its newest span of each state, or 0 */
     uint64_t renewed_ms;          /* before the end of the period */
@@ -103,13 +106,19 @@ struct track {
     uint64_t claimed_record_ms;
 };
 
+/* A time in which a live artifact has no observation. */
+struct gap {
+    const struct service_period *live; /* with which it began */
+    uint64_t from_ms;
+    bool follows_observation; /* it began with the end of one */
+    struct gap *next;
+};
+
 struct covered_endpoint {
     MAP_OF(struct track) replicas; /* by name */
     struct track bare;
-    bool is_bare; /* it has only a deployment, since `bare_from_ms` */
-    uint64_t bare_from_ms;
-    bool follows_observation; /* that gap began with the end of one */
-    bool has_deciding_gap;    /* in the period */
+    struct gap *gaps;     /* a list of the open ones */
+    MAP_OF(bool) ungated; /* the versions whose gaps decide the state of the period */
     uint32_t spans_count;
     struct span *spans; /* inside the period */
 };
@@ -209,23 +218,75 @@ static void add_claim(struct gate_coverage *coverage, uint64_t record_ms,
     track->claimed_record_ms = record_ms;
 }
 
-static void set_bare(struct gate_coverage *coverage, bool is_bare, uint64_t time_ms,
-                     bool by_observation)
+/* ---- gaps ---- */
+
+static bool is_bare(const struct gate_coverage *coverage, const char *endpoint,
+                    const struct tally_hash *root)
+{
+    const struct service_list live =
+        service_periods_live(&coverage->observed.deployments, endpoint);
+
+    if (observed_periods_last(&coverage->observed, endpoint, root).overdue_from_ms != 0)
+        return false;
+    for (uint32_t i = 0; i < live.count; i++)
+        if (hash_equal(&live.items[i]->manifest_root, root)) return true;
+    return false;
+}
+
+static void end_gap(struct gate_coverage *coverage, const struct gap *gap, uint64_t time_ms,
+                    bool by_observation)
 {
     struct covered_endpoint *endpoint = coverage->current;
-    const uint64_t from_ms = endpoint->bare_from_ms;
+    const struct service_period *live = gap->live;
 
-    if (is_bare == endpoint->is_bare) return;
-    endpoint->is_bare = is_bare;
-    if (is_bare) {
-        endpoint->bare_from_ms = time_ms;
-        endpoint->follows_observation = by_observation;
+    if (max_u64(gap->from_ms, coverage->from_ms) >= min_u64(time_ms, coverage->until_ms))
         return;
+    add_span(coverage, &endpoint->bare, (struct span){GATE_STATE_NONE, gap->from_ms, time_ms});
+    if (time_ms - gap->from_ms <= GATE_GAP_MAX_MS &&
+        (by_observation || gap->follows_observation))
+        return;
+    const bool is_named = live->version != NULL && !live->is_inferred;
+
+    coverage->no_memory |=
+        MAP_PUT(coverage->arena, &endpoint->ungated,
+                is_named ? live->version : OUT_HEX(live->manifest_root.bytes)) == NULL;
+}
+
+/* Returns the link to the open gap of an artifact, which is the end of the list without one. */
+static struct gap **find_gap(struct covered_endpoint *endpoint, const struct tally_hash *root)
+{
+    struct gap **at = &endpoint->gaps;
+
+    while (*at != NULL && !hash_equal(&(*at)->live->manifest_root, root)) at = &(*at)->next;
+    return at;
+}
+
+/* Afterwards, an artifact has an open gap exactly if it is live and has no observation. */
+static void update_gaps(struct gate_coverage *coverage, const char *subject, uint64_t time_ms,
+                        bool by_observation)
+{
+    const struct service_list live =
+        service_periods_live(&coverage->observed.deployments, subject);
+
+    for (struct gap **at = &coverage->current->gaps; *at != NULL;) {
+        if (is_bare(coverage, subject, &(*at)->live->manifest_root)) {
+            at = &(*at)->next;
+            continue;
+        }
+        end_gap(coverage, *at, time_ms, by_observation);
+        *at = (*at)->next;
     }
-    if (max_u64(from_ms, coverage->from_ms) >= min_u64(time_ms, coverage->until_ms)) return;
-    add_span(coverage, &endpoint->bare, (struct span){GATE_STATE_NONE, from_ms, time_ms});
-    endpoint->has_deciding_gap |= time_ms - from_ms > GATE_GAP_MAX_MS ||
-                                  !(by_observation || endpoint->follows_observation);
+    for (uint32_t i = 0; i < live.count; i++) {
+        const struct tally_hash *root = &live.items[i]->manifest_root;
+        struct gap **at = find_gap(coverage->current, root);
+
+        if (*at != NULL || !is_bare(coverage, subject, root)) continue;
+        *at = arena_alloc(coverage->arena, sizeof **at);
+        if (*at == NULL)
+            coverage->no_memory = true;
+        else
+            **at = (struct gap){live.items[i], time_ms, by_observation, NULL};
+    }
 }
 
 enum tally_err gate_coverage_add(struct gate_coverage *coverage, struct service_record record,
@@ -247,12 +308,7 @@ enum tally_err gate_coverage_add(struct gate_coverage *coverage, struct service_
     const enum tally_err err = observed_periods_add(observed, record, event);
 
     if (err != TALLY_OK) return err;
-    bool is_bare = service_periods_live(&observed->deployments, event->subject).count > 0;
-
-    for (const struct observed_artifact *each = observed->present; each != NULL;
-         each = each->next)
-        if (each->observations_count > 0) is_bare = false;
-    set_bare(coverage, is_bare, record.time_ms, is_observation);
+    update_gaps(coverage, event->subject, record.time_ms, is_observation);
     if (is_observation && event->deployment.gate_mode != 0)
         add_claim(coverage, record.time_ms, event);
     return coverage->no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
@@ -323,10 +379,14 @@ enum tally_err gate_coverage_finish(struct gate_coverage *coverage, uint64_t new
         coverage->current = *slot;
         observed_periods_each(&coverage->observed, summary.endpoint, end_observation, coverage,
                               newest_ms + 1);
-        set_bare(coverage, false, newest_ms + 1, false);
+        for (const struct gap *gap = (*slot)->gaps; gap != NULL; gap = gap->next)
+            end_gap(coverage, gap, newest_ms + 1, false);
         add_replicas(coverage, &summary);
         if ((*slot)->spans_count == 0) continue;
-        if ((*slot)->has_deciding_gap) summary.state = GATE_STATE_NONE;
+        MAP_EACH (&(*slot)->ungated, version)
+            TRY(ARENA_APPEND(coverage->arena, summary.ungated, summary.ungated_count,
+                             map_key(version)));
+        if (summary.ungated_count > 0) summary.state = GATE_STATE_NONE;
         err = measure(coverage->arena, *slot, summary.durations_ms);
         if (err == TALLY_OK)
             err = ARENA_APPEND(coverage->arena, list.items, list.count, summary);

@@ -2,8 +2,9 @@
  *
  * An observation has the state of the mode that it claims, until two of its intervals have
  * passed since its record; then it is overdue, which does not end it. A replica has the weakest
- * state of its observations, and an endpoint that of its replicas. An endpoint that has a live
- * deployment and no observation has no known gate. The status and the console ask about the
+ * state of its observations, and an endpoint that of its replicas. A gate vouches only for
+ * its own artifact, so a live deployment whose artifact has no observation has no known gate.
+ * The status and the console ask about the
  * present, and a statement about a period. Times are in milliseconds since 1970. One thread. */
 #ifndef VIEWS_GATE_COVERAGE_H
 #define VIEWS_GATE_COVERAGE_H
@@ -47,6 +48,9 @@ struct gate_summary {
     const char *weakest_replica;
     uint64_t weakest_renewed_ms;
     uint64_t durations_ms[GATE_STATES]; /* of a period: how long each state was the weakest */
+    /* The live versions that no gate reported, or else their artifacts in hexadecimal. */
+    uint32_t ungated_count;
+    const char **ungated;
 };
 
 struct gate_summary gate_summary_begin(const char *endpoint);
@@ -68,7 +72,7 @@ const char *gate_counts_text(const uint32_t counts[GATE_STATES],
  * replica's recorded stop. A claimed time therefore never makes a state stronger than earlier
  * records showed it.
  *
- * In a gap, an endpoint has a deployment and no observation, as in every rollout and restart.
+ * In a gap, an artifact is live and has no observation there, as in every rollout and restart.
  * Each gap adds to the duration of GATE_STATE_NONE. The known replicas still decide the state
  * if an observation begins or ends each gap, and none lasts longer than GATE_GAP_MAX_MS, even
  * with its part outside the period. */

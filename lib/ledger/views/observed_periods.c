@@ -1,28 +1,40 @@
 /* This file follows the changes that the rules make to the observations of an endpoint
  * (governance/rules/release/endpoints.c). Each artifact has a list of the times at which its
  * state changed. A backdated observation replaces the end of that list, so an event takes
- * constant time on average, apart from a walk over the observations of its endpoint. */
+ * constant time on average, apart from a walk over the observations of its endpoint.
+ *
+ * No record says that an observation is overdue. The list of a running artifact therefore ends
+ * with that change in the future, and each renewal replaces it. */
 #include "ledger/views/observed_periods.h"
 
 #include <stdio.h>
 
 #include "base/limits.h"
+#include "base/scoped.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/state/serving.h"
 
-enum observed_state { STATE_UNOBSERVED, STATE_RUNNING, STATE_LATE, STATE_STOPPED };
+enum observed_state {
+    STATE_UNOBSERVED,
+    STATE_RUNNING,
+    STATE_LATE,
+    STATE_STOPPED,
+    STATE_OVERDUE,
+};
 
 struct observed_change {
     enum observed_state state;
     struct service_record from; /* its time can be one that the record states */
+    uint64_t confirmed_ms;      /* of the artifact at that record */
 };
 
 struct observation {
     struct observed_artifact *artifact;
     char replica[LIMIT_SUBJECT_SIZE + 1]; /* "": it names none */
     struct observed_claim claim;
+    struct observed_last last; /* unlike the claim, it outlasts a displacement */
     struct observation *next;
 };
 
@@ -53,7 +65,8 @@ static enum observed_state state_of(const struct observed_artifact *artifact)
 static enum tally_err set_state(const struct step *step, struct observed_artifact *artifact,
                                 enum observed_state state, uint64_t from_ms)
 {
-    const struct observed_change change = {state, {step->record.index, from_ms}};
+    const struct observed_change change = {
+        state, {step->record.index, from_ms}, artifact->last.confirmed_ms};
     uint32_t *count = &artifact->changes_count;
 
     while (*count > 0 && artifact->changes[*count - 1].from.time_ms >= from_ms) --*count;
@@ -76,15 +89,41 @@ static enum tally_err end_running(const struct step *step, struct observed_artif
     const uint64_t now_ms = step->record.time_ms;
     const enum observed_state next =
         artifact->has_unreported_end ? STATE_UNOBSERVED : STATE_STOPPED;
+    /* A late stop disputes running time, and must not turn silence into that. */
+    const bool was_silent =
+        state_of(artifact) == STATE_OVERDUE &&
+        artifact->changes[artifact->changes_count - 1].from.time_ms < now_ms;
     enum tally_err err = TALLY_OK;
 
     artifact->has_unreported_end = false;
-    if (next == STATE_STOPPED && artifact->stated_ms + OBSERVED_LATE_MS < now_ms)
+    if (next == STATE_STOPPED && !was_silent && artifact->stated_ms + OBSERVED_LATE_MS < now_ms)
         err = set_state(step, artifact, STATE_LATE, artifact->stated_ms);
     return err == TALLY_OK ? set_state(step, artifact, next, now_ms) : err;
 }
 
+/* Call it after each event of an endpoint at which the artifact has an observation. */
+static enum tally_err await_renewal(const struct step *step, struct observed_artifact *artifact)
+{
+    const uint64_t now_ms = step->record.time_ms, due_ms = artifact->last.overdue_from_ms;
+
+    if (step->periods->lacks_renewals) return TALLY_OK;
+    if (due_ms <= now_ms) return set_state(step, artifact, STATE_OVERDUE, now_ms);
+    TRY(set_state(step, artifact, STATE_RUNNING, now_ms));
+    return due_ms == UINT64_MAX ? TALLY_OK : set_state(step, artifact, STATE_OVERDUE, due_ms);
+}
+
 /* ---- the observations of an endpoint ---- */
+
+struct observed_last observed_last_of(const struct observed_claim *claim)
+{
+    return (struct observed_last){claim->time_ms, observed_overdue_from_ms(claim)};
+}
+
+struct observed_last observed_last_join(struct observed_last a, struct observed_last b)
+{
+    return (struct observed_last){max_u64(a.confirmed_ms, b.confirmed_ms),
+                                  max_u64(a.overdue_from_ms, b.overdue_from_ms)};
+}
 
 enum ending { ENDING_REPORTED, ENDING_UNREPORTED, ENDING_MERGED };
 
@@ -139,6 +178,7 @@ static enum tally_err append_observation(const struct step *step, const struct e
     periods->unused = added->next;
     *added = (struct observation){.artifact = artifact,
                                   .claim = observed_claim_of(event, step->record.time_ms)};
+    added->last = observed_last_of(&added->claim);
     (void)snprintf(added->replica, sizeof added->replica, "%s", payload->replica);
     while (*last != NULL) last = &(*last)->next;
     *last = added;
@@ -244,6 +284,14 @@ static void prune_present(struct observed_endpoint *endpoint)
     }
 }
 
+static void update_last(struct observed_endpoint *endpoint)
+{
+    for (struct observed_artifact *each = endpoint->present; each != NULL; each = each->next)
+        each->last = (struct observed_last){.confirmed_ms = 0};
+    for (const struct observation *each = endpoint->oldest; each != NULL; each = each->next)
+        each->artifact->last = observed_last_join(each->artifact->last, each->last);
+}
+
 enum tally_err observed_periods_add(struct observed_periods *periods,
                                     struct service_record record, const struct event *event)
 {
@@ -265,9 +313,11 @@ enum tally_err observed_periods_add(struct observed_periods *periods,
 
     periods->endpoint = map_key(slot);
     periods->present = step.endpoint->present;
+    update_last(step.endpoint);
     for (struct observed_artifact *each = periods->present; each != NULL && err == TALLY_OK;
          each = each->next)
-        if (each->observations_count == 0) err = end_running(&step, each);
+        err = each->observations_count == 0 ? end_running(&step, each)
+                                            : await_renewal(&step, each);
     return err;
 }
 
@@ -281,6 +331,24 @@ void observed_periods_each(const struct observed_periods *periods, const char *e
     if (place == NULL) return;
     for (const struct observation *each = (*place)->oldest; each != NULL; each = each->next)
         visit(context, each->replica, &each->claim, until_ms);
+}
+
+static const struct observed_artifact *find_artifact(const struct observed_periods *periods,
+                                                     const char *endpoint,
+                                                     const struct tally_hash *root)
+{
+    struct observed_endpoint **place =
+        endpoint == NULL ? NULL : MAP_GET(&periods->endpoints, endpoint);
+
+    return place == NULL ? NULL : MAP_GET(&(*place)->artifacts, OUT_HEX(root->bytes));
+}
+
+struct observed_last observed_periods_last(const struct observed_periods *periods,
+                                           const char *endpoint, const struct tally_hash *root)
+{
+    const struct observed_artifact *artifact = find_artifact(periods, endpoint, root);
+
+    return artifact == NULL ? (struct observed_last){.confirmed_ms = 0} : artifact->last;
 }
 
 /* Returns the position of the change that is in effect at a time, or 0 if none is yet. */
@@ -305,10 +373,7 @@ struct observed_time observed_periods_time(const struct observed_periods *period
 {
     if (from_ms >= until_ms) return (struct observed_time){.running_ms = 0};
     struct observed_time time = {.unobserved_ms = until_ms - from_ms};
-    struct observed_endpoint **place =
-        endpoint == NULL ? NULL : MAP_GET(&periods->endpoints, endpoint);
-    const struct observed_artifact *artifact =
-        place == NULL ? NULL : MAP_GET(&(*place)->artifacts, OUT_HEX(root->bytes));
+    const struct observed_artifact *artifact = find_artifact(periods, endpoint, root);
 
     if (artifact == NULL) return time;
     for (uint32_t i = find_change(artifact, from_ms); i < artifact->changes_count; i++) {
@@ -320,6 +385,11 @@ struct observed_time observed_periods_time(const struct observed_periods *period
         const uint64_t ms = min_u64(next_ms, until_ms) - max_u64(change->from.time_ms, from_ms);
 
         if (change->state == STATE_UNOBSERVED) continue;
+        if (change->state == STATE_OVERDUE) {
+            time.overdue_ms += ms;
+            time.silence = (struct observed_last){change->confirmed_ms, change->from.time_ms};
+            continue;
+        }
         time.unobserved_ms -= ms;
         if (change->state != STATE_STOPPED) {
             time.running_ms += ms;
@@ -340,4 +410,6 @@ void observed_time_add(struct observed_time *sum, struct observed_time part)
     sum->stopped_ms += part.stopped_ms;
     sum->unobserved_ms += part.unobserved_ms;
     sum->late_ms += part.late_ms;
+    sum->overdue_ms += part.overdue_ms;
+    sum->silence = observed_last_join(sum->silence, part.silence);
 }

@@ -4,14 +4,15 @@
  * It needs only events. It says what gates and other observers claimed, so an observed stop may
  * annotate an exception, but must never remove one. Aliases have no observations.
  *
- *   running       At least one observation of the artifact is in effect. It counts from the
- *                 earlier of its stated and its recorded time, until its end is recorded. A
- *                 replica that was killed without a report therefore stays running.
+ *   running       At least one observation of the artifact is in effect and not overdue. It
+ *                 counts from the earlier of its stated and its recorded time, until its end is
+ *                 recorded or it becomes overdue.
  *   stopped       Every observation was ended by a report about its replica: a stop, or another
  *                 artifact in its place. It lasts until the artifact is observed, rolled out,
  *                 activated or restored there again.
  *   not observed  Any other time, such as before the first observation, or after a deployer's
- *                 record discarded one.
+ *                 record discarded one. It includes the time in which every observation is
+ *                 overdue, because a silent replica may or may not run.
  *
  * A later record can turn an earlier time into "running", so add the whole log before asking.
  * The answers for an endpoint hold if none of its events (undeployed_endpoint_types) is missing
@@ -26,12 +27,27 @@
 /* A stop is late if it is recorded more than this long after the time that it states. */
 enum { OBSERVED_LATE_MS = 1000 };
 
+/* The newest word from the replicas of an artifact at an endpoint. Zeros: it has none. */
+struct observed_last {
+    uint64_t confirmed_ms;    /* the time of the newest of their records */
+    uint64_t overdue_from_ms; /* from which all of them are overdue; UINT64_MAX: never */
+};
+struct observed_last observed_last_of(const struct observed_claim *claim);
+struct observed_last observed_last_join(struct observed_last a, struct observed_last b);
+
+static inline bool observed_is_overdue(struct observed_last last, uint64_t time_ms)
+{
+    return last.overdue_from_ms != 0 && time_ms >= last.overdue_from_ms;
+}
+
 /* How a range of time divides. The first three add up to its length. */
 struct observed_time {
     uint64_t running_ms, stopped_ms, unobserved_ms;
     /* The part of `running_ms` in which, according to stops that were recorded late, every
      * replica had already stopped. */
     uint64_t late_ms;
+    uint64_t overdue_ms; /* the part of `unobserved_ms` in which it had only overdue ones */
+    struct observed_last silence; /* before the last such time; or zeros */
     /* The record with which the first stopped time began, also before the range; or zeros. */
     struct service_record stop;
 };
@@ -40,6 +56,7 @@ struct observed_time {
 struct observed_artifact {
     struct tally_hash root;
     uint32_t observations_count;          /* that are in effect */
+    struct observed_last last;            /* of those */
     struct observed_artifact *next;       /* in the list `present` */
     struct undeployed_period *undeployed; /* belongs to undeployed_periods.c */
 
@@ -63,6 +80,8 @@ typedef void observed_visit(void *context, const char *replica,
  * stops of artifacts, and not with repeated observations. */
 struct observed_periods {
     struct arena *arena;
+    /* Set this if renewals can be missing, as in an evidence pack. Nothing is then overdue. */
+    bool lacks_renewals;
     /* If it is set, it receives each observation that an event ends, repeats or displaces. A
      * displaced one continues without a claim. */
     observed_visit *on_end;
@@ -89,12 +108,16 @@ TALLY_NODISCARD enum tally_err observed_periods_add(struct observed_periods *per
 void observed_periods_each(const struct observed_periods *periods, const char *endpoint,
                            observed_visit *visit, void *context, uint64_t until_ms);
 
-/* Divides the time from `from_ms` until just before `until_ms`, which must not be later than
- * the events reach. `endpoint` is endpoint/<name>, or NULL for an alias. */
+/* Returns the newest word about an artifact, after the events that were added. */
+struct observed_last observed_periods_last(const struct observed_periods *periods,
+                                           const char *endpoint, const struct tally_hash *root);
+
+/* Divides the time from `from_ms` until just before `until_ms`, as if no event followed
+ * those that were added. `endpoint` is endpoint/<name>, or NULL for an alias. */
 struct observed_time observed_periods_time(const struct observed_periods *periods,
                                            const char *endpoint, const struct tally_hash *root,
                                            uint64_t from_ms, uint64_t until_ms);
-/* Adds `part` to `*sum`, which keeps the earlier stop. */
+/* Adds `part` to `*sum`, which keeps the earlier stop and the later silence. */
 void observed_time_add(struct observed_time *sum, struct observed_time part);
 
 #endif

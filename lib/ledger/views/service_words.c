@@ -158,33 +158,51 @@ const char *service_duration_text(uint64_t ms, char to[SERVICE_TEXT_SIZE])
     return to;
 }
 
+/* Begins the next of the `*left` remaining parts of a list, unless its duration is 0. */
+static bool put_part(struct text *text, unsigned *left, const char *words, uint64_t ms)
+{
+    if (ms == 0) return false;
+    --*left;
+    if (text->at > 0) text_put(text, *left == 0 ? " and " : ", ");
+    text_put(text, "%s for ", words);
+    put_duration(text, ms);
+    return true;
+}
+
 const char *observed_time_text(struct observed_time time, char to[SERVICE_TEXT_SIZE])
 {
     struct text text = text_begin(to, SERVICE_TEXT_SIZE);
+    const uint64_t other_ms = time.unobserved_ms - time.overdue_ms;
+    unsigned left = (time.running_ms > 0U) + (time.stopped_ms > 0U) + (time.overdue_ms > 0U);
 
-    if (time.running_ms == 0 && time.stopped_ms == 0) {
+    if (left == 0) {
         text_put(&text, "not observed");
         return to;
     }
-    if (time.running_ms > 0) {
-        text_put(&text, "observed running for ");
-        put_duration(&text, time.running_ms);
-    }
-    if (time.late_ms > 0) {
+    left += other_ms > 0;
+    if (put_part(&text, &left, "observed running", time.running_ms) && time.late_ms > 0) {
         text_put(&text, " (a stop that was recorded late disputes ");
         put_duration(&text, time.late_ms);
         text_put(&text, " of that)");
     }
-    if (time.stopped_ms > 0) {
-        if (time.running_ms > 0) text_put(&text, time.unobserved_ms > 0 ? ", " : " and ");
-        text_put(&text, "observed stopped for ");
-        put_duration(&text, time.stopped_ms);
+    if (put_part(&text, &left, "observed stopped", time.stopped_ms))
         text_put(&text, " (" OBSERVED_STOPPED_MEANS ")");
-    }
-    if (time.unobserved_ms > 0) {
-        text_put(&text, " and not observed for ");
-        put_duration(&text, time.unobserved_ms);
-    }
+    if (put_part(&text, &left, "unconfirmed", time.overdue_ms))
+        text_put(&text, " (the observation was overdue, and last confirmed at %s)",
+                 OUT_TIME_MS(time.silence.confirmed_ms));
+    (void)put_part(&text, &left, "not observed", other_ms);
+    return to;
+}
+
+const char *observed_last_text(struct observed_last last, uint64_t time_ms,
+                               char to[SERVICE_TEXT_SIZE])
+{
+    struct text text = text_begin(to, SERVICE_TEXT_SIZE);
+
+    if (observed_is_overdue(last, time_ms))
+        text_put(&text, "unknown since %s: its observation is overdue, and was ",
+                 OUT_TIME_MS(last.overdue_from_ms));
+    text_put(&text, "last confirmed at %s", OUT_TIME_MS(last.confirmed_ms));
     return to;
 }
 

@@ -41,5 +41,8 @@ const char *service_duration_text(uint64_t ms, char to[SERVICE_TEXT_SIZE]);
  * running for 2 seconds and observed stopped for 3 days 4 hours (every known replica had been
  * reported as stopped)". Without any observation it says "not observed". */
 const char *observed_time_text(struct observed_time time, char to[SERVICE_TEXT_SIZE]);
+/* Says "last confirmed at TIME". If that is overdue at `time_ms`, it begins "unknown since". */
+const char *observed_last_text(struct observed_last last, uint64_t time_ms,
+                               char to[SERVICE_TEXT_SIZE]);
 
 #endif

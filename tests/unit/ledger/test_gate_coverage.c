@@ -203,27 +203,45 @@ static int scanned(const struct entry *log, uint64_t replica, uint64_t time)
     return state;
 }
 
-static bool has_only_deployment(const struct entry *log, uint64_t time)
+/* Returns the artifact that is live and has no observation after `count` records, or ABSENT. */
+static int bare_artifact(const struct entry *log, size_t count)
 {
-    bool deployed = false;
+    bool is_observed[ARTIFACTS][REPLICAS] = {{false}};
+    int live = ABSENT;
 
-    for (size_t i = 0; i < STEPS && log[i].time <= time; i++)
-        deployed |= log[i].action == ACTIVATE;
-    for (uint64_t replica = 0; replica < REPLICAS; replica++)
-        if (recorded(log, STEPS, replica, time) != ABSENT) return false;
-    return deployed;
+    for (size_t i = 0; i < count; i++) {
+        if (log[i].action == ACTIVATE)
+            live = (int)log[i].artifact;
+        else
+            is_observed[log[i].artifact][log[i].replica] = log[i].action == OBSERVE;
+    }
+    for (size_t replica = 0; live != ABSENT && replica < REPLICAS; replica++)
+        if (is_observed[live][replica]) return ABSENT;
+    return live;
 }
 
-/* Returns the time of the first activation if no observation was in effect since then. */
-static uint64_t unobserved_from(const struct entry *log)
+static bool is_in_gap(const struct entry *log, uint64_t time)
 {
-    size_t first = 0;
+    size_t count = 0;
 
-    while (first < STEPS && log[first].action != ACTIVATE) first++;
-    for (size_t count = first; count <= STEPS; count++)
-        for (uint64_t replica = 0; replica < REPLICAS; replica++)
-            if (recorded(log, count, replica, UINT64_MAX) != ABSENT) return UINT64_MAX;
-    return first < STEPS ? log[first].time : UINT64_MAX;
+    while (count < STEPS && log[count].time <= time) count++;
+    return bare_artifact(log, count) != ABSENT;
+}
+
+/* Does the period overlap a gap that no observation begins or ends? */
+static bool has_deciding_gap(const struct entry *log, uint64_t from, uint64_t until)
+{
+    for (size_t first = 0, end; first < STEPS; first = end) {
+        const int bare = bare_artifact(log, first + 1);
+
+        for (end = first + 1; end < STEPS && bare_artifact(log, end + 1) == bare;) end++;
+        if (bare == ABSENT || log[first].action != ACTIVATE) continue;
+        if (end < STEPS && log[end].action != ACTIVATE) continue;
+        if (max_u64(log[first].time, from) <
+            min_u64(end < STEPS ? log[end].time : until, until))
+            return true;
+    }
+    return false;
 }
 
 static uint64_t seed;
@@ -268,7 +286,7 @@ START_TEST(a_period_equals_a_plain_scan)
         const uint64_t from = below(newest), until = from + 1 + below(40);
 
         for (uint64_t time = from; time < until && time <= newest; time++) {
-            int state = has_only_deployment(log, time) ? GATE_STATE_NONE : ABSENT;
+            int state = is_in_gap(log, time) ? GATE_STATE_NONE : ABSENT;
 
             for (uint64_t replica = 0; replica < REPLICAS; replica++) {
                 const int own = scanned(log, replica, time);
@@ -284,7 +302,7 @@ START_TEST(a_period_equals_a_plain_scan)
         }
         /* No gap of these short histories is too long. */
         if ((weakest == ABSENT && expected.durations_ms[GATE_STATE_NONE] > 0) ||
-            unobserved_from(log) < until)
+            has_deciding_gap(log, from, min_u64(until, newest + 1)))
             weakest = GATE_STATE_NONE;
         for (size_t i = 0; i < STEPS && log[i].time < until; i++)
             if (log[i].action == OBSERVE && log[i].mode != 0 &&

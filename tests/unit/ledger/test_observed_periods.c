@@ -20,6 +20,7 @@ struct entry {
     enum action action;
     uint64_t artifact, replica;
     uint64_t tick, stated; /* of the record, and in the event; 0: the same */
+    uint64_t interval;     /* of renewals; 0: it promises none */
 };
 
 static struct observed_periods periods;
@@ -45,6 +46,7 @@ static void add_as(struct entry entry, const char *replica)
                                          .version = "model/m/version/1",
                                          .replica = replica,
                                          .mode = entry.action == ADD,
+                                         .renew_within_ms = entry.interval * TICK_MS,
                                          .observed_ms = entry.stated * TICK_MS}};
     const struct service_record record = {next_index++, entry.tick * TICK_MS};
 
@@ -57,7 +59,7 @@ static void add_as(struct entry entry, const char *replica)
 
 static void add(enum action action, uint64_t replica, uint64_t tick, uint64_t stated)
 {
-    add_as((struct entry){action, 0, replica, tick, stated}, replicas[replica]);
+    add_as((struct entry){action, 0, replica, tick, stated, 0}, replicas[replica]);
 }
 
 static struct observed_time time_of(uint64_t artifact, uint64_t from, uint64_t until)
@@ -112,6 +114,38 @@ START_TEST(a_stop_says_nothing_about_a_later_deployment)
     add(STOP, 1, 20, 0);
     add(ACTIVATE, 0, 30, 0);
     ASSERT_TEXT(30, 60, "not observed");
+}
+END_TEST
+
+START_TEST(it_is_unconfirmed_while_every_observation_is_overdue)
+{
+    add_as((struct entry){ADD, .tick = 10, .interval = 5}, "r1");
+    add_as((struct entry){ADD, .tick = 12, .interval = 20}, "r2");
+    ASSERT_TEXT(10, 50, "observed running for 40 seconds");
+    add(STOP, 2, 30, 0);
+    ASSERT_TEXT(
+        10, 50,
+        "observed running for 20 seconds and unconfirmed for 20 seconds (the observation "
+        "was overdue, and last confirmed at 1970-01-01T00:00:10.000Z)");
+    ck_assert_uint_eq(time_of(0, 10, 50).unobserved_ms, 20 * TICK_MS);
+    add_as((struct entry){ADD, .tick = 60, .interval = 5}, "r1");
+    ck_assert_uint_eq(time_of(0, 10, 70).overdue_ms, 30 * TICK_MS);
+    /* An operator's late stop does not turn the second silence into running time. */
+    add(STOP, 1, 200, 65);
+    ck_assert_uint_eq(time_of(0, 60, 200).running_ms, 10 * TICK_MS + 1);
+    ASSERT_TEXT(200, 210, "observed stopped for 10 seconds" REPORTED);
+}
+END_TEST
+
+START_TEST(a_displaced_replica_becomes_overdue)
+{
+    char name[16];
+
+    for (int i = 0; i <= ENDPOINT_SERVED_MAX; i++) {
+        (void)snprintf(name, sizeof name, "r%d", i);
+        add_as((struct entry){ADD, .tick = 10, .interval = 1}, name);
+    }
+    ck_assert_uint_eq(time_of(0, 20, 30).overdue_ms, 10 * TICK_MS);
 }
 END_TEST
 
@@ -269,6 +303,8 @@ int main(void)
     tcase_add_test(tcase, it_is_stopped_only_when_the_last_replica_is);
     tcase_add_test(tcase, a_late_record_never_lengthens_a_stop);
     tcase_add_test(tcase, a_stop_says_nothing_about_a_later_deployment);
+    tcase_add_test(tcase, it_is_unconfirmed_while_every_observation_is_overdue);
+    tcase_add_test(tcase, a_displaced_replica_becomes_overdue);
     tcase_add_test(tcase, a_displaced_replica_keeps_running);
     tcase_add_test(tcase, repeated_observations_take_no_memory);
     tcase_add_test(tcase, the_view_agrees_with_a_plain_scan);

@@ -170,6 +170,63 @@ START_TEST(an_observed_stop_annotates_a_refusal)
 }
 END_TEST
 
+#define RENEW "observe --endpoint=e --method=files --root=a1 --replica=one --gate-mode=enforce"
+
+/* The replica renews once, and is overdue two days later. */
+START_TEST(a_silent_replica_is_known_neither_to_run_nor_to_have_stopped)
+{
+    const bool is_deployed = _i == 1;
+
+    if (is_deployed) cli_fleet_deploy("a/1", "");
+    DO(RENEW);
+    cli_fleet_wait(1);
+    DO(RENEW);
+    cli_fleet_wait(5);
+    DO("revoke --version=a/1 --cause=safety --with=approver");
+    cli_fleet_wait(3);
+    DO("annotate --subject=model/a --kind=minutes --file=report");
+    cli_fleet_export();
+
+    const json_t *rows = (is_deployed ? rows_of : undeployed_of)("live --periods");
+
+    expect(rows, 0, "observations", "unknown since 2023-11-17T22:13");
+    expect(rows, 0, "last_confirmed", "2023-11-15T22:13");
+    expect(parts_of(rows, 0), 0, "observation_overdue_since", "2023-11-17T22:13");
+    expect_days(rows, "observed_running_ms", 3);
+    expect_days(rows, "observation_overdue_ms", 6);
+    expect_days(rows, "not_allowed_not_observed_ms", 3);
+    expect_days(rows, "not_allowed_running_ms", 0);
+    expect_days(rows, "not_allowed_stopped_ms", 0);
+    rows = (is_deployed ? rows_of : undeployed_of)("live --periods --on=2023-11-21");
+    expect(rows, 0, "observations", "unconfirmed for 1 day (the observation was overdue");
+
+    expect(rows_of("live"), 0, "state", is_deployed ? "deployed" : "overdue");
+    expect(rows_of("live"), 0, "observations", "unknown since 2023-11-17T22:13");
+    expect(rows_of("live"), 0, "last_confirmed", "2023-11-15T22:13");
+    expect(rows_of("live --at=2023-11-17"), 0, "state", is_deployed ? "observed" : "only");
+
+    ck_assert_int_eq(cli_run("report inventory --from-log=log --trust=trust --json"), 0);
+    cli_must_print("\"observation_overdue_since\": \"2023-11-17T22:13");
+    ck_assert_int_eq(cli_run("report inventory --from-log=log --trust=trust"), 0);
+    cli_must_print("its observation is overdue, and was last confirmed at 2023-11-15T22:13");
+    if (is_deployed) return;
+    const json_t *places =
+        json_object_get(json_array_get(rows_of("derived base/b"), 0), "observations");
+
+    ck_assert_ptr_nonnull(strstr(json_string_value(json_array_get(places, 0)), "is overdue"));
+}
+END_TEST
+
+/* No record follows the replica's last one, so only the clock shows its silence. */
+START_TEST(a_replica_is_overdue_on_a_quiet_ledger)
+{
+    DO(RENEW);
+    cli_fleet_export();
+    expect(undeployed_of("live --periods"), 0, "observations", "unknown since 2023-11-16");
+    expect(rows_of("live"), 0, "state", "overdue");
+}
+END_TEST
+
 START_TEST(the_future_ends_no_refusal_and_allows_nothing)
 {
     cli_fleet_deploy("a/1", "");
@@ -432,6 +489,9 @@ int main(void)
     tcase_add_checked_fixture(all, setup, teardown);
     tcase_add_test(all, findings_and_time_alone_refuse_parts_of_a_period);
     tcase_add_test(all, an_observed_stop_annotates_a_refusal);
+    tcase_add_loop_test(all, a_silent_replica_is_known_neither_to_run_nor_to_have_stopped, 0,
+                        2);
+    tcase_add_test(all, a_replica_is_overdue_on_a_quiet_ledger);
     tcase_add_test(all, the_future_ends_no_refusal_and_allows_nothing);
     tcase_add_test(all, an_endpoint_warns_of_a_live_version_that_may_not_run);
     tcase_add_test(all, aliases_and_observations_have_periods_of_their_own);

@@ -264,7 +264,7 @@ START_TEST(an_observed_stop_annotates_an_exception_of_an_earlier_approval)
 
     state("--to=2024-01-01");
     EXPECT_NUMBER("exceptions.served_without_approval.count", 1);
-    EXPECT_NUMBER("unknowns.version.count", 1);
+    EXPECT_NUMBER("unknowns.version.count", 2); /* an exception and a go-live */
     expect("appendix.exceptions.0.observed", "'observed running for 1 day");
     expect("appendix.exceptions.1.lasting", "'still at the end of the log'");
     state("--environment=staging");
@@ -497,6 +497,73 @@ START_TEST(a_continuous_case_counts_once_and_long_ones_stand_out)
         html,
         "for more than a day in 1 case, and observed running for at most a minute in 1 case");
     expect_in(strstr(html, "Appendix C. "), "has an exception here");
+}
+END_TEST
+
+#define GATE "observe --endpoint=e --method=files --gate-mode=enforce "
+
+START_TEST(a_version_that_is_only_observed_goes_live_once)
+{
+    cli_fleet_approve("a/1");
+    DO(GATE "--root=a1 --replica=r1");
+    cli_fleet_wait(1);
+    DO("observe --endpoint=e --replica=r1 --stopped");
+    DO(GATE "--root=a1 --replica=r2"); /* a restart */
+    cli_fleet_wait(1);
+    cli_fleet_approve("a/2");
+    DO(GATE "--root=a2 --replica=r3");
+    cli_fleet_deploy("a/2", ""); /* the deployment is its go-live */
+    DO("deploy retire --endpoint=e");
+    cli_fleet_export();
+    state("");
+    EXPECT_NUMBER("totals.live_versions", 2);
+    EXPECT_SIZE("appendix.go_lives", 2);
+    expect("appendix.go_lives.0.how", "'observation'");
+    expect("appendix.go_lives.0.until", "''");
+    expect("appendix.go_lives.0.last_confirmed", "'2023-11-15T22:13");
+    expect("appendix.go_lives.1.how", "'deployment'");
+    expect_in(page(""), "In production, 2 versions went live");
+    state("--from=2023-11-15 --to=2023-11-16");
+    EXPECT_NUMBER("totals.go_lives", 0);
+}
+END_TEST
+
+START_TEST(a_silent_replica_is_not_said_to_have_served_while_stopped)
+{
+    cli_fleet_approve("a/1");
+    DO(GATE "--root=a1 --replica=r1");
+    cli_fleet_wait(5);
+    DO("quarantine --version=a/1 --cause=safety");
+    cli_fleet_wait(1);
+    DO("annotate --subject=model/a --kind=minutes --file=report");
+    cli_fleet_export();
+    state("");
+    EXPECT_NUMBER("exceptions.served_while_stopped.count", 1);
+    EXPECT_NUMBER("unknowns.running.count", 1);
+    expect("appendix.exceptions.0.observed", "'unconfirmed for 1 day");
+    expect("appendix.exceptions.0.last_confirmed", "'2023-11-14T22:13");
+    expect_in(json_string_value(at("appendix.register.0.service.0")), "is overdue");
+    const char *html = page("");
+
+    expect_in(html, "Not known. A model may have served once while a stop applied.");
+    expect_in(html, "not known; last confirmed at 2023-11-14");
+    ck_assert_ptr_null(strstr(html, "observed running for"));
+}
+END_TEST
+
+START_TEST(a_gate_does_not_vouch_for_another_artifact)
+{
+    release("a/1");
+    DO(GATE "--root=a1 --replica=r1");
+    cli_fleet_approve("a/2");
+    cli_fleet_deploy("a/2", "--add");
+    if (_i == 1) DO(GATE "--root=a2 --replica=r1 --add");
+    cli_fleet_wait(1);
+    DO("annotate --subject=model/a --kind=minutes --file=report");
+    cli_fleet_export();
+    state("");
+    expect("gates.0.state", _i == 1 ? "'enforcing'" : "'no_gate_known'");
+    expect_in(page(""), _i == 1 ? "The gates claim so" : "No gate reported a/2.");
 }
 END_TEST
 
@@ -858,6 +925,9 @@ int main(void)
     tcase_add_loop_test(cases, a_stop_and_a_missing_approval_do_not_hide_each_other, 0, 3);
     tcase_add_loop_test(cases, an_observation_at_the_end_of_the_log_counts, 0, 3);
     tcase_add_test(cases, a_continuous_case_counts_once_and_long_ones_stand_out);
+    tcase_add_test(cases, a_version_that_is_only_observed_goes_live_once);
+    tcase_add_test(cases, a_silent_replica_is_not_said_to_have_served_while_stopped);
+    tcase_add_loop_test(cases, a_gate_does_not_vouch_for_another_artifact, 0, 2);
     tcase_add_test(cases, a_rollback_names_the_version_that_it_restored);
     tcase_add_test(cases, further_stops_are_counted_by_their_meaning);
     tcase_add_test(cases, a_policy_counts_from_when_it_takes_effect);

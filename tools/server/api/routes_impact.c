@@ -27,7 +27,11 @@ SCHEMA(graph_schema, "ImpactGraph", "The subject's inputs, and the paths of this
 SCHEMA(place, "ImpactPlace", "A place at which a version is serving.",
        TEXT("environment", "The name of its environment."),
        TEXT("name", "This is endpoint/NAME or model/NAME@ALIAS."),
-       TEXT("how", "This is live, rollout, observed or alias."));
+       TEXT("how", "This is live, rollout, observed or alias."),
+       TIME("last_confirmed", "For an observation, the time of its newest record.", OR_NULL),
+       TIME("observation_overdue_since",
+            "Since when that observation is overdue. It is then unknown whether it runs.",
+            OR_NULL));
 SCHEMA(
     user_schema, "ImpactUser", "A version that uses the subject.",
     TEXT("version", "The version."), TEXT("model", "Its model."),
@@ -260,6 +264,7 @@ static enum tally_err answer(struct call *call, bool without_users)
     enum tally_err err = list_open(call, &cursor);
 
     query.replay = call->replay;
+    query.reader = call->reader;
     if (err == TALLY_OK) err = require_registered(call, &query);
     if (err == TALLY_OK && !without_users) {
         struct needs needs;

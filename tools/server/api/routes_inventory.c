@@ -55,6 +55,12 @@ SCHEMA(use_schema, "InventoryUse", "A version in one place, with the answer of a
             "For a deployment that may not run: since when every known replica has been "
             "reported as stopped.",
             OR_NULL),
+       TIME("observation_overdue_since",
+            "Since when every observation there is overdue. It is then unknown whether it "
+            "runs.",
+            OR_NULL),
+       TIME("last_confirmed", "The same as `observed`, under the name of other routes.",
+            OR_NULL),
        FLAG("differs", "The endpoint serves an artifact that is not deployed there."),
        FLAG("may_run", "The answer; null if the version is only registered.", OR_NULL),
        TEXT("reason", "The identifier of the reason for a no."),

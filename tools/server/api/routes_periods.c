@@ -46,12 +46,20 @@ SCHEMA(
     TEXT("observations",
          "What gates and other observers reported about the whole period, for people.", MAYBE),
     NUMBER("observed_running_ms",
-           "For how long a replica had reported its start and no stop. A period without an "
-           "end is measured up to the newest record.",
+           "For how long a replica had reported its start and no stop, and was not overdue. A "
+           "period without an end is measured up to the newest record.",
            MAYBE),
     NUMBER("observed_stopped_ms",
            "For how long every known replica had been reported as stopped.", MAYBE),
-    NUMBER("not_observed_ms", "For how long it was only recorded as deployed.", MAYBE),
+    NUMBER("not_observed_ms", "For how long neither of those was observed.", MAYBE),
+    NUMBER("observation_overdue_ms",
+           "The part of `not_observed_ms` in which it had only overdue observations.", MAYBE),
+    TIME("observation_overdue_since",
+         "Since when its observation was overdue, if it was at the end of the period.", MAYBE,
+         OR_NULL),
+    TIME("last_confirmed",
+         "When a replica last confirmed it, if it still runs or an observation was overdue.",
+         MAYBE, OR_NULL),
     TIME("observed_stopped_since",
          "Since when it was observed stopped, if it was at the end of the period.", MAYBE,
          OR_NULL));
@@ -281,18 +289,23 @@ static void put_observed(json_t *item, const struct row_observed *observed)
     out_put(item, "observed_stopped_ms", out_json_number(observed->stopped_ms.value));
     out_put(item, "not_observed_ms", out_json_number(observed->unobserved_ms.value));
     out_put(item, "observed_stopped_since", out_json_time_or_null(observed->stopped_since_ms));
+    out_put(item, "observation_overdue_ms", out_json_number(observed->overdue_ms.value));
+    out_put(item, "observation_overdue_since",
+            out_json_time_or_null(observed->overdue_since_ms));
+    out_put(item, "last_confirmed", out_json_time_or_null(observed->confirmed_ms));
 }
 
-static enum tally_err observe_items(struct call *call, uint64_t size,
+static enum tally_err observe_items(struct call *call, const struct list_cursor *cursor,
                                     const struct service_page *page,
                                     const struct observed_periods *view, json_t *items)
 {
     struct replay_item newest;
-    const enum tally_err err =
-        mirror_record(call->reader, size - 1, region_arena(call->region), &newest, &call->diag);
+    const enum tally_err err = mirror_record(call->reader, cursor->size - 1,
+                                             region_arena(call->region), &newest, &call->diag);
 
     if (err != TALLY_OK) return err;
-    const struct observations observations = {view, newest.record.time_ms, call->region};
+    const struct observations observations = {view, newest.record.time_ms, cursor->time_ms,
+                                              call->region};
 
     for (uint32_t i = 0; i < page->count; i++) {
         const struct service_period *period = page->items[i].period;
@@ -343,7 +356,7 @@ static enum tally_err respond(struct call *call, const struct list_cursor *curso
     json_t *response = json_pack("{s:o, s:o}", "time", out_json_time(cursor->time_ms), "items",
                                  service_page_json(&page));
 
-    err = observe_items(call, cursor->size, &page, &periods.observed,
+    err = observe_items(call, cursor, &page, &periods.observed,
                         json_object_get(response, "items"));
     if (err == TALLY_OK && is_first)
         err = put_undeployed(call, &reader, *query, &periods, response);

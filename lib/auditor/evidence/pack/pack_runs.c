@@ -179,7 +179,9 @@ static void add_verdict(struct finder *finder, const struct pack_verdict *verdic
 void pack_find_runs(const struct pack *pack, struct pack_account *account)
 {
     struct finder finder = {
-        .pack = pack, .account = account, .undeployed.arena = region_arena(pack->region)};
+        .pack = pack,
+        .account = account,
+        .undeployed = {.arena = region_arena(pack->region), .observed.lacks_renewals = true}};
 
     for (uint32_t i = 0; i < pack->count; i++)
         if (pack->records[i].item->record.event.decision.allowed)

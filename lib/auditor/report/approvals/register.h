@@ -82,6 +82,7 @@ struct register_row {
 
     struct row_texts served_at;               /* endpoint/<name> or model/<name>@<alias> */
     uint64_t served_from_ms, served_until_ms; /* the latter is 0 while it serves */
+    struct observed_last served_last;         /* of that lasting service; it is no column */
     struct row_texts service;                 /* a sentence for each period */
     struct row_refusals not_allowed;          /* the parts of them in which a check said no */
 

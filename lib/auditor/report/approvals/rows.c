@@ -247,6 +247,15 @@ static void add_service(struct maker *maker, const struct timeline_period *perio
                                        [UNDEPLOYED_OBSERVED] = "observed, but not live, at"};
     struct register_row *row = &maker->row;
     struct region *region = maker->region;
+    const struct timeline *timeline = &maker->collector->timeline;
+    struct observed_last last = timeline_last_word(timeline, period);
+    char word[SERVICE_TEXT_SIZE];
+
+    if (until_ms == UINT64_MAX && last.confirmed_ms != 0)
+        why = observed_last_text(last, timeline->report->last_ms, word);
+    else
+        last.overdue_from_ms = UINT64_MAX; /* a deployment or an alias needs no renewal */
+    if (until_ms == UINT64_MAX) row->served_last = observed_last_join(row->served_last, last);
     const char *text = region_printf(
         region, "%s %s from %s %s%s%s%s",
         period->undeployed == NULL ? "recorded as deployed at" : ways[period->undeployed->kind],

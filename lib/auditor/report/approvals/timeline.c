@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "auditor/report/undeployed_mirror.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "formats/event/feature.h"
 #include "governance/eligibility/verdict.h"
@@ -256,7 +257,12 @@ static int compare_periods(const void *a, const void *b)
     return memcmp(&one->root, &other->root, sizeof one->root);
 }
 
-/* Reads the history of each endpoint at which something was refused. */
+static bool awaits_word(const struct timeline_period *period)
+{
+    return timeline_is_only_observed(period) && period->until.index == 0;
+}
+
+/* Reads the history of each endpoint at which something was refused, or is only observed. */
 static enum tally_err read_history(struct timeline *timeline)
 {
     struct report *report = timeline->report;
@@ -269,8 +275,9 @@ static enum tally_err read_history(struct timeline *timeline)
         const struct timeline_period *period = &timeline->periods[i];
 
         if (text_begins(period->place, "endpoint/") &&
-            timeline_refusals(timeline, period, TIMELINE_ANY_NO, 0, UINT64_MAX, scratch).count >
-                0 &&
+            (awaits_word(period) ||
+             timeline_refusals(timeline, period, TIMELINE_ANY_NO, 0, UINT64_MAX, scratch)
+                     .count > 0) &&
             text_set_add(scratch, &endpoints, period->place))
             undeployed_select(&needs, period->place);
     }
@@ -312,6 +319,13 @@ struct row_refusals timeline_refusals(const struct timeline *timeline,
                            region);
 }
 
+struct observed_last timeline_last_word(const struct timeline *timeline,
+                                        const struct timeline_period *period)
+{
+    if (!awaits_word(period)) return (struct observed_last){.confirmed_ms = 0};
+    return observed_periods_last(&timeline->history.observed, period->place, &period->root);
+}
+
 struct timeline_observed timeline_observed(const struct timeline *timeline,
                                            const struct timeline_period *period,
                                            const struct row_refusal *refusal,
@@ -326,19 +340,30 @@ struct timeline_observed timeline_observed(const struct timeline *timeline,
     /* The millisecond of the newest record, if the refusal includes it. */
     const struct observed_time end = observed_periods_time(
         view, endpoint, &period->root, last_ms, min_u64(refusal->until_ms, last_ms + 1));
-    struct timeline_observed found = {time, time.running_ms + end.running_ms > 0,
-                                      time.stopped_ms + end.stopped_ms > 0, NULL};
+    struct timeline_observed found = {
+        .time = time,
+        .was_running = time.running_ms + end.running_ms > 0,
+        .was_stopped = time.stopped_ms + end.stopped_ms > 0,
+        .was_overdue = time.overdue_ms + end.overdue_ms > 0,
+        .confirmed_ms = max_u64(time.silence.confirmed_ms, end.silence.confirmed_ms)};
     const char *state = NULL;
     char text[SERVICE_TEXT_SIZE];
 
     if (endpoint == NULL) return found;
+    if (end.running_ms > 0)
+        found.confirmed_ms = observed_periods_last(view, endpoint, &period->root).confirmed_ms;
     found.text = region_strdup(region, observed_time_text(time, text));
-    if (found.was_running && time.running_ms == 0) state = "running";
-    if (found.was_stopped && time.stopped_ms == 0) state = "stopped";
+    if (found.was_running && time.running_ms == 0) state = "observed running";
+    if (found.was_stopped && time.stopped_ms == 0) state = "observed stopped";
+    if (found.was_overdue && time.overdue_ms == 0)
+        state = region_printf(region,
+                              "unconfirmed (the observation was overdue, and last "
+                              "confirmed at %s)",
+                              OUT_TIME_MS(end.silence.confirmed_ms));
     if (state == NULL) return found;
     const char *before =
         refusal->from_ms < until_ms ? region_printf(region, "%s, and then ", found.text) : "";
 
-    found.text = region_printf(region, "%sobserved %s at the end of the log", before, state);
+    found.text = region_printf(region, "%s%s at the end of the log", before, state);
     return found;
 }

@@ -49,8 +49,9 @@ enum timeline_no {
  * duration, but sets its flag. */
 struct timeline_observed {
     struct observed_time time;
-    bool was_running, was_stopped;
-    const char *text; /* completes "it was"; NULL for an alias */
+    bool was_running, was_stopped, was_overdue;
+    const char *text;      /* completes "it was"; NULL for an alias */
+    uint64_t confirmed_ms; /* of the last silence, or of a replica that still runs; or 0 */
 };
 
 /* Set the first three members, and zero the rest. */
@@ -95,6 +96,10 @@ struct row_refusals timeline_refusals(const struct timeline *timeline,
                                       const struct timeline_period *period,
                                       enum timeline_no kind, uint64_t from_ms,
                                       uint64_t until_ms, struct region *region);
+/* Returns the newest word about a period that is only observed and has not ended; otherwise
+ * zeros. */
+struct observed_last timeline_last_word(const struct timeline *timeline,
+                                        const struct timeline_period *period);
 struct timeline_observed timeline_observed(const struct timeline *timeline,
                                            const struct timeline_period *period,
                                            const struct row_refusal *refusal,

@@ -9,8 +9,10 @@
 
 #include <stdlib.h>
 
+#include "auditor/report/observations.h"
 #include "auditor/report/report.h"
 #include "base/assert.h"
+#include "base/scoped.h"
 #include "base/text/out_values.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/serving.h"
@@ -39,6 +41,7 @@ static void add_place(struct impact *impact, const struct place *at,
         .environment = at->environment,
         .name = at->subject,
         .how = (enum tally_serving_how)served->how,
+        .served = &at->served,
     };
 
     if (at->alias != NULL)
@@ -520,6 +523,22 @@ static void add_serving(const struct impact_places *places, struct region *regio
         REGION_APPEND(region, item->serving.items, item->serving.count, places->items[i]);
 }
 
+static enum tally_err add_last_word(const struct impact_query *query,
+                                    const struct tally_hash *root, uint64_t time_ms,
+                                    struct impact_place *place)
+{
+    struct observed_last last = {.confirmed_ms = 0};
+
+    if (place->how != TALLY_SERVING_OBSERVED) return TALLY_OK;
+    if (query->reader != NULL)
+        TRY(observations_read_last(query->reader, place->served, root, &last, query->diag));
+    else
+        last = observed_periods_last(query->observed, place->name, root);
+    place->confirmed_ms = last.confirmed_ms;
+    if (observed_is_overdue(last, time_ms)) place->overdue_since_ms = last.overdue_from_ms;
+    return TALLY_OK;
+}
+
 /* Lists in the scratch region the environments in which the version serves, and then the others
  * in which it was ever approved. */
 static enum tally_err list_environments(struct impact *impact, const struct impact_item *item,
@@ -586,6 +605,9 @@ enum tally_err impact_describe(struct impact *impact, const struct impact_user *
 
     add_serving(deployed_at(impact, user->version), region, ret_item);
     add_serving(observed_at(impact, &ret_item->manifest_root), region, ret_item);
+    for (uint32_t i = 0; i < ret_item->serving.count; i++)
+        TRY(add_last_word(&impact->query, &ret_item->manifest_root, time_ms,
+                          &ret_item->serving.items[i]));
     err = list_environments(impact, ret_item, &environments);
     for (uint32_t i = 0; i < environments.count && err == TALLY_OK; i++)
         err = add_answer(impact, environments.items[i], time_ms, region, ret_item);

@@ -19,6 +19,7 @@
 #include "auditor/report/impact/tested_on.h"
 #include "auditor/report/needs.h"
 #include "base/map.h"
+#include "ledger/views/observed_periods.h"
 #include "ledger/views/version_inputs.h"
 
 /* An endpoint or an alias at which a version serves. */
@@ -26,6 +27,9 @@ struct impact_place {
     const char *environment;    /* its name */
     const char *name;           /* endpoint/<name> or model/<name>@<alias> */
     enum tally_serving_how how; /* the way in which it serves */
+    const struct endpoint *served;
+    /* impact_describe() sets these for an observation. The second is 0 unless it is overdue. */
+    uint64_t confirmed_ms, overdue_since_ms;
 };
 struct impact_places {
     struct impact_place *items;
@@ -57,6 +61,9 @@ struct impact_query {
     struct tally_diag *diag;
     bool without_users;                /* skip the search, for a graph of the inputs alone */
     const struct tested_on *tested_on; /* NULL: no version is listed for its tests */
+    /* impact_describe() needs a mirror, or else a view of the same records as the replay. */
+    struct mirror_reader *reader;
+    const struct observed_periods *observed;
 };
 
 struct impact {

@@ -25,8 +25,10 @@ static json_t *steps_json(const struct impact_step *steps, uint32_t count)
 
 static json_t *place_json(const struct impact_place *place)
 {
-    return json_pack("{s:s, s:s, s:s}", "environment", place->environment, "name", place->name,
-                     "how", tally_serving_how_name(place->how));
+    return json_pack("{s:s, s:s, s:s, s:o, s:o}", "environment", place->environment, "name",
+                     place->name, "how", tally_serving_how_name(place->how), "last_confirmed",
+                     out_json_time_or_null(place->confirmed_ms), "observation_overdue_since",
+                     out_json_time_or_null(place->overdue_since_ms));
 }
 
 static json_t *environment_answer_json(const struct impact_answer *answer)

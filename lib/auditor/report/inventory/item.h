@@ -100,6 +100,7 @@ struct model_use {
     const char *endpoint;       /* endpoint/<name>; NULL for an alias */
     const char *alias;          /* model/<name>@<alias>; NULL for an endpoint */
     uint64_t observed_ms;       /* of its newest observation there; 0: none */
+    uint64_t overdue_since_ms;  /* since when every observation there is overdue; or 0 */
     uint64_t stopped_ms;        /* since when a refused deployment is observed stopped; or 0 */
     bool differs;               /* the endpoint serves something that is not deployed */
     struct model_monitoring monitoring; /* at the endpoint */

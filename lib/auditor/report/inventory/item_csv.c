@@ -70,7 +70,8 @@
     X(MONITORING_DUE, "monitoring_due_utc")                                                    \
     X(MONITORING_OVERDUE, "monitoring_overdue")                                                \
     X(DATA_CLASS, "data_class")                                                                \
-    X(OBSERVED_STOPPED, "observed_stopped_since_utc")
+    X(OBSERVED_STOPPED, "observed_stopped_since_utc")                                          \
+    X(OBSERVATION_OVERDUE, "observation_overdue_since_utc")
 
 #define X(name, heading) COLUMN_##name,
 enum column { COLUMN_TABLE(X) COLUMNS_COUNT };
@@ -257,6 +258,7 @@ static void fill_use(struct row *row, const struct model_item *item,
     add_time(row, COLUMN_SINCE, use->since_ms);
     add_time(row, COLUMN_OBSERVED, use->observed_ms);
     add_time(row, COLUMN_OBSERVED_STOPPED, use->stopped_ms);
+    add_time(row, COLUMN_OBSERVATION_OVERDUE, use->overdue_since_ms);
     add_flag(row, COLUMN_ENDPOINT_DIFFERS, use->differs);
     fill_answer(row, item, use);
     fill_facts(row, &use->facts);

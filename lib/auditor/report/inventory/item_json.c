@@ -145,6 +145,8 @@ static json_t *use_json(const struct model_use *use)
     put(&json, "monitoring_due", out_json_time_or_null(use->monitoring.due_ms));
     put(&json, "monitoring_overdue", json_boolean(use->monitoring.overdue));
     put(&json, "observed_stopped_since", out_json_time_or_null(use->stopped_ms));
+    put(&json, "observation_overdue_since", out_json_time_or_null(use->overdue_since_ms));
+    put(&json, "last_confirmed", out_json_time_or_null(use->observed_ms));
     return json;
 }
 

@@ -149,12 +149,14 @@ static void print_use(struct output *output, const struct model_item *item,
                       const struct model_use *use)
 {
     const struct model_facts *facts = &use->facts;
+    const struct observed_last last = {use->observed_ms, use->overdue_since_ms};
 
     print_place(output, use);
     if (use->answer != NULL) {
         print_answer(output, use);
         if (use->observed_ms != 0)
-            out_line(output, "", "observed    %s", OUT_TIME_MS(use->observed_ms));
+            out_line(output, "", "observed    %s",
+                     observed_last_text(last, UINT64_MAX, (char[SERVICE_TEXT_SIZE]){""}));
         if (use->stopped_ms != 0)
             out_line(output, "", "observed    stopped since %s (" OBSERVED_STOPPED_MEANS ")",
                      OUT_TIME_MS(use->stopped_ms));

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "auditor/report/inventory/survey.h"
+#include "auditor/report/observations.h"
 #include "auditor/report/undeployed_mirror.h"
 #include "base/text/text.h"
 #include "formats/event/outcome.h"
@@ -609,6 +610,19 @@ static uint64_t stopped_since(struct survey *survey, struct use *use)
         .stop.time_ms;
 }
 
+static uint64_t overdue_since(struct survey *survey, const struct use *use)
+{
+    struct report *report = survey->report;
+    struct observed_last last = {.confirmed_ms = 0};
+
+    (void)survey_ok(survey, observations_read_last(report->reader, &use->target->served,
+                                                   &use->root, &last, &report->refusal));
+    if (observed_is_overdue(last, report_moment(report))) return last.overdue_from_ms;
+    if (last.overdue_from_ms != UINT64_MAX)
+        survey->changes_ms = time_earlier(survey->changes_ms, last.overdue_from_ms);
+    return 0;
+}
+
 /* A gate's renewal of an observation is not its beginning. */
 static uint64_t serving_since(struct survey *survey, const struct use *use)
 {
@@ -640,6 +654,7 @@ struct model_use use_describe(struct survey *survey, struct use *use)
         shown.alias = text_or_null(use->target->alias);
         shown.since_ms = serving_since(survey, use);
         shown.observed_ms = use->seen == NULL ? 0 : use->seen->time_ms;
+        shown.overdue_since_ms = overdue_since(survey, use);
         shown.stopped_ms = stopped_since(survey, use);
         shown.differs = use->differs;
         shown.monitoring = describe_monitoring(survey, use);

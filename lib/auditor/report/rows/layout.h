@@ -41,7 +41,10 @@ struct row_warnings {
 struct row_observed {
     const char *text;
     struct optional_number running_ms, stopped_ms, unobserved_ms;
-    uint64_t stopped_since_ms; /* if it was observed stopped at the end of that time; or 0 */
+    struct optional_number overdue_ms; /* a part of `unobserved_ms` */
+    /* If it was observed stopped, or its observation was overdue, at the end of that time: */
+    uint64_t stopped_since_ms, overdue_since_ms;
+    uint64_t confirmed_ms; /* the last confirmation before that end; 0: none is known */
 };
 
 /* A time in which a version was not allowed to run. */
@@ -128,6 +131,10 @@ struct row_column {
         OBSERVED_COLUMN("observed_stopped_ms", OPTIONAL_NUMBER_AT(row, member.stopped_ms)),    \
         OBSERVED_COLUMN("not_observed_ms", OPTIONAL_NUMBER_AT(row, member.unobserved_ms)),     \
         OBSERVED_COLUMN("observed_stopped_since", TIME_AT(row, member.stopped_since_ms))
+#define OVERDUE_COLUMNS(row, member)                                                           \
+    OBSERVED_COLUMN("observation_overdue_ms", OPTIONAL_NUMBER_AT(row, member.overdue_ms)),     \
+        OBSERVED_COLUMN("observation_overdue_since", TIME_AT(row, member.overdue_since_ms)),   \
+        OBSERVED_COLUMN("last_confirmed", TIME_AT(row, member.confirmed_ms))
 /* NOLINTEND(bugprone-macro-parentheses) */
 
 struct row_layout {

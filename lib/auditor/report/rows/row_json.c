@@ -50,16 +50,21 @@ static json_t *warnings_json(const struct row_warnings *warnings, struct region 
     return list;
 }
 
+static json_t *time_json(uint64_t time_ms)
+{
+    return time_ms == 0 ? json_string("") : out_json_time(time_ms);
+}
+
 static void put_observed(json_t *object, const struct row_observed *observed)
 {
-    const uint64_t since_ms = observed->stopped_since_ms;
-
     out_put_pack(object, "observations", "s", observed->text);
     out_put(object, "observed_running_ms", out_json_number(observed->running_ms.value));
     out_put(object, "observed_stopped_ms", out_json_number(observed->stopped_ms.value));
     out_put(object, "not_observed_ms", out_json_number(observed->unobserved_ms.value));
-    out_put(object, "observed_stopped_since",
-            since_ms == 0 ? json_string("") : out_json_time(since_ms));
+    out_put(object, "observed_stopped_since", time_json(observed->stopped_since_ms));
+    out_put(object, "observation_overdue_ms", out_json_number(observed->overdue_ms.value));
+    out_put(object, "observation_overdue_since", time_json(observed->overdue_since_ms));
+    out_put(object, "last_confirmed", time_json(observed->confirmed_ms));
 }
 
 static json_t *refusals_json(const struct row_refusals *refusals, struct region *region)

@@ -57,7 +57,10 @@ static void put_observed(FILE *to, const struct row_observed *observed)
     put_number(to, observed->running_ms.value);
     put_number(to, observed->stopped_ms.value);
     put_number(to, observed->unobserved_ms.value);
+    put_number(to, observed->overdue_ms.value);
     put_number(to, observed->stopped_since_ms);
+    put_number(to, observed->overdue_since_ms);
+    put_number(to, observed->confirmed_ms);
 }
 
 static void put_refusals(FILE *to, const struct row_refusals *refusals)
@@ -207,7 +210,10 @@ static struct row_observed get_observed(struct bytes_reader *from, struct region
     observed.running_ms = (struct optional_number){true, get_number(from)};
     observed.stopped_ms = (struct optional_number){true, get_number(from)};
     observed.unobserved_ms = (struct optional_number){true, get_number(from)};
+    observed.overdue_ms = (struct optional_number){true, get_number(from)};
     observed.stopped_since_ms = get_number(from);
+    observed.overdue_since_ms = get_number(from);
+    observed.confirmed_ms = get_number(from);
     return observed;
 }
 

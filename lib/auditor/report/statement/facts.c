@@ -50,10 +50,9 @@ const struct kind_words unknown_kinds[UNKNOWN_KINDS] = {
     [UNKNOWN_REASON] = {"reason", "The reason for a request",
                         "Approvals whose reason is a document that was not supplied, was "
                         "erased or cannot be shown."},
-    [UNKNOWN_RUNNING] =
-        {"running", "Whether a version really ran",
-         "Exceptions of the first two kinds that no gate observed for all or "
-         "part of their time. A server that ended without a report is not counted here."},
+    [UNKNOWN_RUNNING] = {"running", "Whether a version really ran",
+                         "Exceptions of the first two kinds that no gate observed for all or "
+                         "part of their time, as when its observation was overdue."},
     [UNKNOWN_VERSION] = {"version", "Which version served",
                          "Exceptions and go-lives whose records identify only an artifact."},
     [UNKNOWN_LOST_RECORDS] = {"lost_records", "Whether records were lost",
@@ -84,6 +83,7 @@ static const struct row_column exception_columns[] = {
     {"what", TEXT_AT(struct exception, what)},
     {"observed", TEXT_AT(struct exception, observed.text)},
     {"index", OPTIONAL_NUMBER_AT(struct exception, index)},
+    {"last_confirmed", TIME_AT(struct exception, observed.confirmed_ms)},
 };
 const struct row_layout exception_layout = {ROW_LAYOUT(struct exception, exception_columns)};
 
@@ -97,6 +97,8 @@ static const struct row_column go_live_columns[] = {
     {"why", TEXT_AT(struct go_live, why)},
     {"manifest_root", HASH_AT(struct go_live, manifest_root)},
     {"index", NUMBER_AT(struct go_live, index)},
+    {"last_confirmed", TIME_AT(struct go_live, confirmed_ms)},
+    {"observation_overdue_since", TIME_AT(struct go_live, overdue_since_ms)},
 };
 const struct row_layout go_live_layout = {ROW_LAYOUT(struct go_live, go_live_columns)};
 
@@ -383,7 +385,7 @@ static enum tally_err take_refusal(void *context, const struct register_refusal 
                        service_key(facts->report->region, one->place, &one->manifest_root));
     facts->unknown_counts[UNKNOWN_VERSION] += one->version == NULL;
     facts->unknown_counts[UNKNOWN_RUNNING] +=
-        one->observed.time.unobserved_ms > 0 ||
+        one->observed.time.unobserved_ms > 0 || one->observed.was_overdue ||
         !(one->observed.was_running || one->observed.was_stopped);
     add_exception(
         facts, (struct exception){
@@ -420,36 +422,82 @@ static void count_go_live(struct region *region, struct approval_totals *totals,
 
 static const char *way_of(const struct timeline_period *period)
 {
+    if (timeline_is_only_observed(period)) return "observation";
     if (period->deployed == NULL) return "alias";
     return period->deployed->start == SERVICE_RESTORED ? "rollback" : "deployment";
 }
 
+static void set_end(const struct period_facts *facts, const struct timeline_period *period,
+                    struct go_live *one)
+{
+    const struct observed_last last =
+        timeline_last_word(register_timeline(facts->collector), period);
+
+    one->until_ms = period->until.time_ms;
+    one->why = period->why;
+    one->confirmed_ms = last.confirmed_ms;
+    one->overdue_since_ms =
+        observed_is_overdue(last, facts->report->last_ms) ? last.overdue_from_ms : 0;
+}
+
+static void add_go_live(struct period_facts *facts, const struct timeline_period *period,
+                        bool has_exception)
+{
+    struct region *region = facts->report->region;
+    struct go_live one = {.time_ms = period->from.time_ms,
+                          .version = period->version,
+                          .environment = period->environment,
+                          .place = period->place,
+                          .how = way_of(period),
+                          .manifest_root = period->root,
+                          .index = period->from.index,
+                          .has_exception = has_exception};
+
+    set_end(facts, period, &one);
+    REGION_APPEND(region, facts->go_lives, facts->go_lives_count, one);
+    count_go_live(region, &facts->totals, &one);
+    count_go_live(region, totals_of(facts, one.environment), &one);
+    facts->unknown_counts[UNKNOWN_VERSION] += one.version == NULL;
+}
+
+/* If a deployment in the period takes the place of an observation, that is the go-live. */
+static bool is_go_live(const struct report *report, const struct timeline_period *period)
+{
+    return report_inside(report, period->from.time_ms) &&
+           !(timeline_is_only_observed(period) &&
+             period->undeployed->end == UNDEPLOYED_DEPLOYED &&
+             report_inside(report, period->until.time_ms));
+}
+
+/* An observation that closely follows its artifact's service there is a restart, or a replica
+ * that outlives its deployment. It is no go-live, and a restart continues the previous one. */
 static void list_go_lives(struct period_facts *facts)
 {
+    struct previous {
+        uint64_t ended_ms;
+        size_t observed; /* 1 + the position of its go-live, if that is an observation */
+    };
     const struct timeline *timeline = register_timeline(facts->collector);
     struct region *region = facts->report->region;
+    MAP_OF(struct previous) services = {0}; /* by service_key() */
 
     for (size_t i = 0; i < timeline->count; i++) {
         const struct timeline_period *period = &timeline->periods[i];
-        const struct go_live one = {
-            .time_ms = period->from.time_ms,
-            .until_ms = period->until.time_ms,
-            .version = period->version,
-            .environment = period->environment,
-            .place = period->place,
-            .how = way_of(period),
-            .why = period->why,
-            .manifest_root = period->root,
-            .index = period->from.index,
-            .has_exception = MAP_GET(&facts->refused, service_key(region, period->place,
-                                                                  &period->root)) != NULL};
+        const char *key = service_key(region, period->place, &period->root);
+        struct previous *previous = REGION_MAP_PUT(region, &services, key);
+        const bool is_observed = timeline_is_only_observed(period);
 
-        if (timeline_is_only_observed(period) || !report_inside(facts->report, one.time_ms))
-            continue;
-        REGION_APPEND(region, facts->go_lives, facts->go_lives_count, one);
-        count_go_live(region, &facts->totals, &one);
-        count_go_live(region, totals_of(facts, one.environment), &one);
-        facts->unknown_counts[UNKNOWN_VERSION] += one.version == NULL;
+        if (is_observed && previous->ended_ms != 0 &&
+            period->from.time_ms <= previous->ended_ms + GATE_GAP_MAX_MS) {
+            if (previous->observed != 0)
+                set_end(facts, period, &facts->go_lives[previous->observed - 1]);
+        } else {
+            const bool is_listed = is_go_live(facts->report, period);
+
+            if (is_listed) add_go_live(facts, period, MAP_GET(&facts->refused, key) != NULL);
+            previous->observed = is_listed && is_observed ? facts->go_lives_count : 0;
+        }
+        previous->ended_ms = max_u64(previous->ended_ms, period->until.time_ms);
     }
 }
 

@@ -63,15 +63,18 @@ static inline bool exception_is_service(const struct exception *one)
     return one->kind == SERVED_WHILE_STOPPED || one->kind == SERVED_WITHOUT_APPROVAL;
 }
 
-/* A version went live at an endpoint, or became the target of an environment's alias. */
+/* A version went live at an endpoint, began to be observed there without a deployment, or
+ * became the target of an environment's alias. */
 struct go_live {
     uint64_t time_ms, until_ms; /* the latter is 0 if it serves at the end of the log */
     const char *version;        /* NULL if the records name only the artifact */
     const char *environment, *place;
-    const char *how; /* "deployment", "rollback" or "alias" */
+    const char *how; /* "deployment", "rollback", "observation" or "alias" */
     const char *why; /* it ended; or NULL */
     struct tally_hash manifest_root;
     uint64_t index;
+    /* Of an observation without an end. The second is 0 unless it is overdue. */
+    uint64_t confirmed_ms, overdue_since_ms;
     bool has_exception; /* of service, for this artifact and place; it is no column */
 };
 extern const struct row_layout exception_layout, go_live_layout;

@@ -49,6 +49,15 @@ static const char *durations_text(struct writer *writer, const struct gate_summa
     return text;
 }
 
+static const char *ungated_text(struct writer *writer, const struct gate_summary *one)
+{
+    enum { NAMES_MAX = 3 };
+    const struct row_texts names = {one->ungated_count, one->ungated};
+
+    if (names.count == 0) return NULL;
+    return PHRASE(writer, "No gate reported %s.", phrase_list(writer, names, NAMES_MAX));
+}
+
 static void put_endpoint(struct writer *writer, const struct gate_summary *one)
 {
     char counts[GATE_COUNTS_TEXT_SIZE];
@@ -56,7 +65,8 @@ static void put_endpoint(struct writer *writer, const struct gate_summary *one)
     SHEET_ROW(&writer->sheet, SHEET_PLAIN,
               PHRASE(writer, "%s\n%s", one->endpoint, one->environment),
               PHRASE(writer, "%s\n%s", gate_state_words[one->state].text,
-                     durations_text(writer, one)),
+                     phrase_add(writer, durations_text(writer, one), "\n",
+                                ungated_text(writer, one))),
               one->replicas_count == 0 ? "none" : gate_counts_text(one->replicas, counts),
               one->renewed_ms == 0 ? "none" : phrase_time(writer, one->renewed_ms));
 }
@@ -77,11 +87,12 @@ void gates_table(struct writer *writer, size_t max)
             if (is_production(facts, &facts->gates.items[i]) == (pass == 0) && shown++ < max)
                 put_endpoint(writer, &facts->gates.items[i]);
     sheet_table_end(&writer->sheet);
-    sheet_put(&writer->sheet, SHEET_NOTE,
-              GATE_COVERAGE_CAVEAT
-              " A gate is overdue after two intervals without a renewal. No gate is known for "
-              "an older gate, for a deployment without an observation, or for an alias. A "
-              "gap of up to an hour before or after an observation, as in a restart, is listed "
-              "but does not decide the state.%s",
-              shown > max ? " " APPENDIX_GATES " has all endpoints." : "");
+    sheet_put(
+        &writer->sheet, SHEET_NOTE,
+        GATE_COVERAGE_CAVEAT
+        " A gate is overdue after two intervals without a renewal. No gate is known for "
+        "an older gate, for a live artifact without its own observation, or for an alias. A "
+        "gap of up to an hour before or after an observation, as in a restart, is listed "
+        "but does not decide the state.%s",
+        shown > max ? " " APPENDIX_GATES " has all endpoints." : "");
 }

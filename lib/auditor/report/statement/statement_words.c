@@ -219,7 +219,8 @@ static const char *approvers_answer(struct writer *writer)
 
 /* The exceptions of service, by what was observed. One can count as running and as stopped. */
 struct observed_counts {
-    uint64_t all, running, stopped, unobserved, only_observed;
+    uint64_t all, running, stopped, overdue, unobserved, only_observed;
+    uint64_t silent;                /* only observed, and overdue instead of running */
     uint64_t over_minute, over_day; /* running that long; the former include the latter */
     uint64_t longest_ms;            /* that one was observed running */
 };
@@ -237,8 +238,12 @@ static struct observed_counts count_observed(const struct period_facts *facts)
         counts.over_minute += one->observed.time.running_ms > MINUTE_MS;
         counts.over_day += one->observed.time.running_ms > DAY_MS;
         counts.stopped += one->observed.was_stopped;
-        counts.unobserved += !one->observed.was_running && !one->observed.was_stopped;
+        counts.overdue += one->observed.was_overdue;
+        counts.unobserved += !one->observed.was_running && !one->observed.was_stopped &&
+                             !one->observed.was_overdue;
         counts.only_observed += one->is_only_observed;
+        counts.silent +=
+            one->is_only_observed && one->observed.was_overdue && !one->observed.was_running;
         counts.longest_ms = max_u64(counts.longest_ms, one->observed.time.running_ms);
     }
     return counts;
@@ -262,6 +267,7 @@ static const char *observed_answer(struct writer *writer, struct observed_counts
                  {has_many ? counts.running - counts.over_minute : 0,
                   "observed running for at most a minute"},
                  {counts.stopped, "observed stopped at some time"},
+                 {counts.overdue, "unconfirmed because its observation was overdue"},
                  {counts.unobserved, "not observed"}};
     const char *text = "";
 
@@ -277,9 +283,9 @@ static const char *observed_answer(struct writer *writer, struct observed_counts
         text = PHRASE(writer, "%s. The longest that one was observed running is %s", text,
                       longest);
     return phrase_add(writer, text, ". ",
-                      counts.over_minute == 0
-                          ? NULL
-                          : "A server counts as running until its end is recorded");
+                      counts.over_minute == 0 ? NULL
+                                              : "A server counts as running until its end is "
+                                                "recorded or its observation is overdue");
 }
 
 static const char *service_answer(struct writer *writer)
@@ -305,9 +311,14 @@ static const char *service_answer(struct writer *writer)
         text = phrase_add(writer, text, ", and ",
                           PHRASE(writer, "%s without an approval in force",
                                  times_text(writer, counts.all - stopped)));
+    if (counts.silent == counts.all)
+        return PHRASE(writer,
+                      "Not known. A model may have served %s. It was %s. See section 4.", text,
+                      observed_answer(writer, counts));
     return PHRASE(writer, "%s model was %s %s. It was %s. See section 4.",
-                  counts.running + counts.only_observed > 0 ? "Yes. A"
-                                                            : "Nobody observed that, but a",
+                  counts.running + counts.only_observed > counts.silent
+                      ? "Yes. A"
+                      : "Nobody observed that, but a",
                   how, text, observed_answer(writer, counts));
 }
 
@@ -470,7 +481,8 @@ static void put_totals(struct writer *writer)
                   &facts->totals);
     sheet_table_end(&writer->sheet);
     SAY(NOTE, "A recipe is a set of conditions that people approved in advance. A go-live is a "
-              "deployment, a rollback or the move of an alias; its approval can precede the "
+              "deployment, a rollback, the move of an alias, or the first observation of a "
+              "version that is not deployed, apart from restarts; its approval can precede the "
               "period. " APPENDIX_REGISTER " lists the approvals, and " APPENDIX_GO_LIVES
               " the go-lives.");
     if (facts->totals.renewals > 0)
@@ -514,7 +526,8 @@ static void put_findings(struct writer *writer)
         "both of the first two kinds. Observations count from their records on, and are the "
         "claims of gates, the programs that enforce checks at a model server. \"Observed "
         "stopped\" means that a gate reported the end of the server's process; that removes no "
-        "exception. A server that ended without a report still counts as running.");
+        "exception. A server that ends without a report counts as running until its "
+        "observation is overdue, and is unconfirmed from then on.");
     if (facts->exceptions_count > ROWS_MAX)
         SAY(CAPTION,
             "The longest or first of each kind and reason; " APPENDIX_EXCEPTIONS " has all %s",

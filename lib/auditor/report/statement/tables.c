@@ -148,14 +148,30 @@ static const char *rule_cell(struct writer *writer, const struct register_row *r
                                    phrase_count(writer, row->results.count, "result"))));
 }
 
+/* Describes the end of a service that no record has ended. */
+static const char *open_end(struct writer *writer, struct observed_last last)
+{
+    const bool is_overdue = observed_is_overdue(last, writer->facts->report->last_ms);
+
+    return phrase_add(writer, is_overdue ? "not known" : "still at the end of the log",
+                      "; last confirmed at ",
+                      last.confirmed_ms == 0 ? NULL : phrase_time(writer, last.confirmed_ms));
+}
+
 static const char *service_cell(struct writer *writer, const struct register_row *row)
 {
     if (row->served_at.count == 0) return "none recorded";
-    return lines(
-        writer, phrase_list(writer, row->served_at, NAMES_MAX),
-        PHRASE(writer, "from %s\n%s%s", phrase_time(writer, row->served_from_ms),
-               row->served_until_ms == 0 ? "still at the end of the log" : "until ",
-               row->served_until_ms == 0 ? "" : phrase_time(writer, row->served_until_ms)));
+    const bool lasts = row->served_until_ms == 0;
+    const bool is_silent =
+        observed_is_overdue(row->served_last, writer->facts->report->last_ms);
+
+    return lines(writer, phrase_list(writer, row->served_at, NAMES_MAX),
+                 PHRASE(writer, "from %s\n%s%s", phrase_time(writer, row->served_from_ms),
+                        !lasts      ? "until "
+                        : is_silent ? "its end is "
+                                    : "",
+                        lasts ? open_end(writer, row->served_last)
+                              : phrase_time(writer, row->served_until_ms)));
 }
 
 static const char *end_cell(struct writer *writer, const struct register_row *row)
@@ -237,16 +253,20 @@ void tables_go_lives(struct writer *writer)
     sheet_table(&writer->sheet, columns);
     for (size_t i = 0; i < facts->go_lives_count; i++) {
         const struct go_live *one = &facts->go_lives[i];
+        const struct observed_last last = {one->confirmed_ms, one->overdue_since_ms};
+        const char *way = text_same(one->how, "rollback")      ? "by a rollback"
+                          : text_same(one->how, "observation") ? "(only observed)"
+                                                               : NULL;
 
         SHEET_ROW(&writer->sheet, one->has_exception ? SHEET_MARKED : SHEET_PLAIN,
                   phrase_add(writer, artifact_name(writer, one->version, &one->manifest_root),
-                             " by ", text_same(one->how, "rollback") ? "a rollback" : NULL),
+                             " ", way),
                   phrase_time(writer, one->time_ms),
                   lines(writer, phrase_add(writer, one->environment, ", ", one->place),
                         one->has_exception
                             ? "It has an exception here; see " APPENDIX_EXCEPTIONS "."
                             : NULL),
-                  one->until_ms == 0 ? "still at the end of the log"
+                  one->until_ms == 0 ? open_end(writer, last)
                                      : phrase_add(writer, phrase_time(writer, one->until_ms),
                                                   ", ", phrase_short(writer, one->why)));
     }

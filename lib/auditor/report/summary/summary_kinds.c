@@ -74,6 +74,9 @@ static void add_live(struct summary *summary, const struct row *row)
 
     if (cell(row, "observed_stopped_since")[0] != '\0')
         note.example = region_printf(row->region, "%s (observed stopped)", note.example);
+    if (cell(row, "observation_overdue_since")[0] != '\0')
+        note.example = region_printf(row->region, "%s (overdue, last confirmed at %s)",
+                                     note.example, cell(row, "last_confirmed"));
     /* In a summary of periods, "observed" alone stands for an artifact that is not deployed. */
     summary_count(summary, text_same(state, "observed") ? "deployed and observed" : state);
     if (text_same(cell(row, "may_run"), "no")) summary_note(summary, note);
@@ -106,6 +109,13 @@ static const char *observed_mark(const struct row *row, const struct row_observe
                          has_stopped ? ", and also observed stopped" : "");
 }
 
+static const char *overdue_mark(const struct row *row, const struct row_observed *observed)
+{
+    if (observed->overdue_ms.value == 0 && observed->overdue_since_ms == 0) return "";
+    return region_printf(row->region, " (overdue, last confirmed at %s)",
+                         minute_text(row, observed->confirmed_ms));
+}
+
 static void add_period(struct summary *summary, const struct row *row)
 {
     const struct row_refusals *refusals = value_of(row, "not_allowed");
@@ -116,11 +126,12 @@ static void add_period(struct summary *summary, const struct row *row)
     for (size_t i = 0; i < refusals->count; i++) {
         const struct row_refusal *part = &refusals->items[i];
         const char *example = region_printf(
-            row->region, "%s at %s%s, from %s until %s%s", version_text(row, version),
+            row->region, "%s at %s%s, from %s until %s%s%s", version_text(row, version),
             place_of(row), mark, minute_text(row, part->from_ms),
             part->until_ms == UINT64_MAX ? "the end of the log"
                                          : minute_text(row, part->until_ms),
-            way[0] == '\0' ? observed_mark(row, &part->observed) : "");
+            way[0] == '\0' ? observed_mark(row, &part->observed) : "",
+            overdue_mark(row, &part->observed));
 
         summary_note(summary, (struct summary_note){part->reason, false,
                                                     either(version, place_of(row)), example});
