@@ -64,6 +64,9 @@ int cli_run(const char *format, ...)
         ASSERT(count < WORDS_MAX);
         words[count++] = word;
     }
+    if (count > 2 && count < WORDS_MAX && strcmp(words[1], "check") == 0 &&
+        strstr(format, "--unverified") == NULL)
+        words[count++] = "--unverified";
     memset(cli_run_out, 0, out_size);
     memset(cli_run_err, 0, err_size);
     FILE *out = fmemopen(cli_run_out, sizeof cli_run_out - 1, "w");

@@ -19,7 +19,8 @@ void cli_run_open(void);
 void cli_run_close(void);
 const char *cli_run_folder(void); /* its absolute path */
 
-/* Run "tally <line>", the line split at spaces. Returns the exit status. */
+/* Run "tally <line>", the line split at spaces. Returns the exit status. Most clusters in these
+ * tests give no proofs, so `tally check` gets --unverified, which a trust file overrides. */
 int cli_run(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Files in the folder. A failure is a wrong test. */
