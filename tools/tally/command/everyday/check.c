@@ -344,8 +344,7 @@ static enum tally_err print_answer(const struct check *check)
                                    .files = &artifact->manifest,
                                    .base_files = &check->question.base.manifest};
 
-    if (check->named_base[0] != '\0' || check->use.has_named_base)
-        extras.named_base = check->question.base.directory;
+    if (check->named_base[0] != '\0') extras.named_base = check->question.base.directory;
     if (!cli_flag(cli, "quiet")) find_differences(check, &extras);
     const enum tally_err err = answer_print(cli->output, result, &extras);
 
@@ -553,7 +552,10 @@ static enum tally_err deliver_outcome(struct check *check, struct question_stage
     if (!check->blocked) err = prepare_start(check, stages);
     if (err == TALLY_OK && check->result != NULL) err = print_answer(check);
     if (err != TALLY_OK || !check->blocked) return err;
-    if (check->result == NULL) (void)cluster_fail(check->cli->output, found->code, &found->why);
+    if (found->code == TALLY_E_PROOF && check->gate.trust == NULL)
+        cli_note(check->cli, "%s", found->why.text); /* no proof has failed */
+    else if (check->result == NULL)
+        (void)cluster_fail(check->cli->output, found->code, &found->why);
     return found->code;
 }
 
@@ -658,7 +660,7 @@ static bool is_gate(const struct check *check)
 }
 
 /* Adds the base that an adapter names to the question, or notes why there is none. */
-static enum tally_err read_named_base(struct check *check, struct tally_stage *stage)
+static void read_named_base(struct check *check, struct tally_stage *stage)
 {
     struct cli *cli = check->cli;
     const struct question_artifact *artifact = &check->question.artifact;
@@ -666,20 +668,32 @@ static enum tally_err read_named_base(struct check *check, struct tally_stage *s
 
     if (!is_gate(check) || artifact->directory == NULL ||
         cli_any(cli, "base", "any-base", "hosted"))
-        return TALLY_OK;
-    enum tally_err err =
-        adapter_base_need(artifact->directory, &artifact->manifest, &check->adapter, &why);
+        return;
+    enum tally_err err = TALLY_OK;
 
-    if (err == TALLY_OK)
+    if (check->use.named_base != NULL)
+        (void)snprintf(check->named_base, sizeof check->named_base, "%s",
+                       check->use.named_base);
+    else
+        err =
+            adapter_base_need(artifact->directory, &artifact->manifest, &check->adapter, &why);
+    if (err == TALLY_OK && check->adapter.needs_base)
         err =
             adapter_base_locate(artifact->directory, &check->adapter, check->named_base, &why);
+    if (check->named_base[0] != '\0') {
+        err = question_read_base(cli, check->named_base, stage, &check->question);
+        tally_diag_set(&why, "the adapter's base model in %.120s cannot be read",
+                       check->named_base);
+    }
+    if (err == TALLY_OK) return;
+    check->named_base[0] = '\0';
+    check->question.base.directory = NULL;
+    check->question.asked.base_root = NULL;
     check->no_base.err = err;
     tally_diag_set(
         &check->no_base.why,
         "%.170s; give the base with --base=DIR, or run without checking it with --any-base",
         why.text);
-    if (err != TALLY_OK || !check->adapter.needs_base) return TALLY_OK;
-    return question_read_base(cli, check->named_base, stage, &check->question);
 }
 
 /* A question has only one base, so it cannot cover the model on which an adapter among its
@@ -710,7 +724,7 @@ static enum tally_err read_files(struct check *check, const char *directory,
     const bool accept_name = !is_gate(check) && !cli_any(cli, "quiet", "strict", "cache");
 
     TRY(question_read(cli, directory, accept_name, stages, &check->question));
-    TRY(read_named_base(check, stages.base));
+    read_named_base(check, stages.base);
     refuse_adapter_as_base(check);
     if (cli_flag(cli, "copy-base") && check->question.base.directory == NULL)
         return cli_invalid(cli, "%s", copy_lacks_base);

@@ -100,7 +100,7 @@ static bool is_mentioned(const struct cli *cli, const char *path)
     return false;
 }
 
-/* Sets --base to the folder of its hub id, or to that of the base that the adapter names, because
+/* Finds the folder of a hub id in --base, or that of the base that the adapter names, because
  * the command's variables are fixed before the check. The check reports a missing base. */
 static void find_base(struct cli *cli, struct checked_base *to, struct follow_names *names)
 {
@@ -116,9 +116,8 @@ static void find_base(struct cli *cli, struct checked_base *to, struct follow_na
                adapter_base_need(artifact, NULL, &to->adapter, NULL) == TALLY_OK &&
                to->adapter.needs_base &&
                adapter_base_locate(artifact, &to->adapter, to->folder, NULL) == TALLY_OK) {
-        cli_default(cli, "base", to->folder);
         names->base = to->adapter.name;
-        names->base_is_named = true;
+        names->named_base = to->folder;
     }
 }
 
@@ -259,6 +258,7 @@ static enum tally_err run_exec(struct cli *cli)
         .artifact = is_mentioned(cli, cli->arguments[0]) ? cli->arguments[0] : NULL};
 
     find_base(cli, &exec.found_base, &names);
+    exec.base.served = names.named_base;
     /* The check reads the resolved paths from `cli`. */
     cli->arguments[0] = resolve_source(cli->arguments[0], &exec.artifact);
     replace_option(cli, "base", resolve_source(cli_text(cli, "base"), &exec.base));

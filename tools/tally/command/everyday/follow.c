@@ -71,7 +71,8 @@ static struct follow_names names_of_check(struct check *check)
     if (artifact != NULL && base == NULL && !hash_is_zero(&check->question.base.listing))
         (void)!adapter_base_need(artifact, NULL, &check->adapter, NULL);
     if (base == NULL && check->adapter.name[0] != '\0' && check->no_base.err == TALLY_OK)
-        return (struct follow_names){artifact, check->adapter.name, .base_is_named = true};
+        return (struct follow_names){artifact, check->adapter.name,
+                                     .named_base = check->named_base};
     const bool is_folder = check->question.base.directory != NULL ||
                            !hash_is_zero(&check->question.base.listing) ||
                            (base != NULL && location_is_given(base));
@@ -93,7 +94,7 @@ static enum tally_err follow_files(struct follow *follow)
         .base = folder_of(check, &check->question.base, "copy-base", names.base),
         .waivers = (is_unverified ? TALLY_WAIVE_PROOF : 0U) |
                    (cli_flag(cli, "any-base") ? TALLY_WAIVE_BASE : 0U),
-        .base_name = names.base_is_named ? names.base : NULL};
+        .base_name = names.named_base != NULL ? names.base : NULL};
     struct tally_diag diag = {""};
 
     if (!check->can_repeat) return TALLY_OK;
@@ -258,8 +259,8 @@ enum tally_err follow_check(struct follow *follow)
     const struct check_use use = {.watches = true,
                                   .mode_switch = follow->mode_switch,
                                   .in_outage = earlier.outcome == TALLY_OUTCOME_OUTAGE,
-                                  .has_named_base =
-                                      follow->names != NULL && follow->names->base_is_named};
+                                  .named_base =
+                                      follow->names != NULL ? follow->names->named_base : NULL};
 
     (void)close_contents(follow, true);
     follow->current = follow->worst = &follow->contents[0];

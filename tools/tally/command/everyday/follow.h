@@ -14,7 +14,8 @@
  * mean other files. NULL stands for the folder itself. */
 struct follow_names {
     const char *artifact, *base;
-    bool base_is_named; /* `base` is from the adapter's configuration */
+    const char
+        *named_base; /* the folder of `base`, if that is from the adapter's configuration */
 };
 
 /* It contains pointers into itself, so it must not be copied. */
