@@ -23,6 +23,8 @@ struct caller {
     bool by_roles; /* `name` is a principal, whose roles take the place of `scope` */
     char name[CALLER_NAME_SIZE];
     char scope[SCOPE_SIZE];
+    /* Of a gate's key, the scope in which it reads and records observations; or empty. */
+    char endpoints[SCOPE_SIZE];
     /* The name of the principal to whom the credential belongs, without "principal/", if the
      * ledger has such a principal. It is empty if the credential cannot be a person's. */
     char person[CALLER_NAME_SIZE];
@@ -40,6 +42,11 @@ struct caller {
     bool may_stop;   /* the caller may still submit a signed stop */
     char detail[CALLER_DETAIL_SIZE]; /* more about the refusal, for the log alone; or empty */
 };
+
+static inline bool caller_observes(const struct caller *caller, const char *endpoint)
+{
+    return caller->endpoints[0] != '\0' && scope_covers(caller->endpoints, endpoint);
+}
 
 /* Returns the HTTP status of a caller's refusal. */
 static inline unsigned caller_refusal_status(const struct caller *caller)

@@ -32,6 +32,8 @@ struct key_reader {
     bool suspended, is_person;
     bool doubtful; /* a role may depend on a compromised key, so ask again next time */
     char principal[CALLER_NAME_SIZE];
+    char endpoints[SCOPE_SIZE];  /* the scopes of a service's roles at endpoints */
+    uint64_t endpoints_until_ms; /* when the first of those roles expires */
 };
 
 static struct key_reader recall(struct api_table *readers, const char *id)
@@ -73,6 +75,17 @@ static bool is_in_doubt(const struct history *revocations, uint64_t index)
     return false;
 }
 
+/* A scope that does not fit is left out, because a part of it could name another endpoint. */
+static void add_endpoint(struct key_reader *reader, const char *scope, uint64_t until_ms)
+{
+    const size_t size = strlen(reader->endpoints);
+
+    if (size + strlen(scope) + 1 >= sizeof reader->endpoints) return;
+    (void)snprintf(&reader->endpoints[size], sizeof reader->endpoints - size, "%s%s",
+                   size == 0 ? "" : ",", scope);
+    reader->endpoints_until_ms = min_u64(reader->endpoints_until_ms, until_ms);
+}
+
 /* Only a grant that is in doubt needs the copy of the log, which a new server lacks for
  * long. */
 static void take_roles(struct call *call, const struct staff_principal *principal,
@@ -81,15 +94,17 @@ static void take_roles(struct call *call, const struct staff_principal *principa
     MAP_EACH (&principal->roles, role) {
         const struct identity_role *grant = &role->grant;
         const uint64_t until_ms = grant->expires_ms == 0 ? UINT64_MAX : grant->expires_ms;
+        const bool is_of_gate = !reader->is_person && text_is_below(grant->scope, "endpoint");
 
-        if (role->revoked || until_ms <= reader->full_until_ms ||
-            (!reader->is_person && text_is_below(grant->scope, "endpoint")))
+        if (role->revoked || until_ms <= (is_of_gate ? clock_wall_ms() : reader->full_until_ms))
             continue;
-        if (!is_in_doubt(revocations, role->index) ||
-            call_has_role(call, grant->name, grant->scope))
-            reader->full_until_ms = until_ms;
-        else
+        if (is_in_doubt(revocations, role->index) &&
+            !call_has_role(call, grant->name, grant->scope))
             reader->doubtful = true;
+        else if (is_of_gate)
+            add_endpoint(reader, grant->scope, until_ms);
+        else
+            reader->full_until_ms = until_ms;
     }
     reader->doubtful &= reader->full_until_ms <= clock_wall_ms();
 }
@@ -135,7 +150,9 @@ static enum tally_err look_up(struct call *call, const char *id, struct key_read
     bool suspended = false;
 
     TRY(read_size(call, reader, &records));
-    if (records == reader->records && !reader->doubtful) return TALLY_OK;
+    if (records == reader->records && !reader->doubtful &&
+        clock_wall_ms() < reader->endpoints_until_ms)
+        return TALLY_OK;
     TRY(key_callers_confirm(call, &suspended));
     const struct cluster cluster = cluster_of(call->client);
 
@@ -145,7 +162,8 @@ static enum tally_err look_up(struct call *call, const char *id, struct key_read
     *reader = (struct key_reader){.records = records,
                                   .spared_from_ms = principal.spared_from_ms,
                                   .suspended = suspended,
-                                  .is_person = principal.kind == POLICY_ACTOR_HUMAN};
+                                  .is_person = principal.kind == POLICY_ACTOR_HUMAN,
+                                  .endpoints_until_ms = UINT64_MAX};
     memcpy(reader->principal, call->caller.name, sizeof reader->principal);
     take_roles(call, &principal, &revocations, reader);
     remember(&call->api->key_readers, id, reader);
@@ -164,6 +182,23 @@ static enum tally_err limit(struct call *call, unsigned status, const char *refu
     return TALLY_OK;
 }
 
+/* Roles at endpoints would otherwise open the documents of the deployments there. */
+static enum tally_err admit_gate(struct call *call, const struct key_reader *reader)
+{
+    struct caller *caller = &call->caller;
+
+    if (call->route != nullptr && call->route->takes_keys) {
+        caller->by_roles = false;
+        memcpy(caller->scope, SCOPE_NONE, sizeof SCOPE_NONE);
+        return TALLY_OK;
+    }
+    if (clock_wall_ms() < reader->endpoints_until_ms)
+        memcpy(caller->endpoints, reader->endpoints, sizeof caller->endpoints);
+    return limit(call, 403,
+                 "the key's roles cover only endpoints, so it can only check, and record its "
+                 "replicas at those endpoints; use another context, or ask an administrator");
+}
+
 /* A person's suspension stops no model, whereas that of a service is meant to. A route that
  * takes keys applies the roles by itself. */
 static enum tally_err judge(struct call *call, const struct key_reader *reader, bool is_current)
@@ -179,9 +214,11 @@ static enum tally_err judge(struct call *call, const struct key_reader *reader, 
                      "the credential is older than its holder's suspension for a compromise; "
                      "repeat the command");
     if (!is_current && api_mirror_size() > reader->records) return limit(call, 504, NO_NODE);
-    if (clock_wall_ms() < reader->full_until_ms ||
-        (call->route != nullptr && call->route->takes_keys))
-        return TALLY_OK;
+    if (clock_wall_ms() < reader->full_until_ms) return TALLY_OK;
+    /* A server at which keys open only the documents knows no gates. */
+    if (reader->endpoints[0] != '\0' && !hash_is_zero(&call->api->keys_ledger))
+        return admit_gate(call, reader);
+    if (call->route != nullptr && call->route->takes_keys) return TALLY_OK;
     return limit(call, 403,
                  "the key's principal has no current role that permits reading, so it can only "
                  "check; ask an administrator");

@@ -2,6 +2,7 @@
  *
  * A principal with a current role has full access, unless it is a service whose roles cover
  * only endpoints. Any other, and a suspended person, can only check and deliver signed stops.
+ * Such a service also lists what serves at its endpoints, and records its replicas there.
  *
  * Each request asks the nodes for the size of the log, and looks the key up again if that has
  * changed. While they do not respond, the last result applies, but it gives full access only if

@@ -64,10 +64,19 @@ static enum tally_err refuse_level(struct call *call, enum rpc_kind kind)
                      call->caller.name, access_name(call->caller.access), rpc_kind_name(kind));
 }
 
-/* A stop needs only its signatures, so a caller can have `may_stop` without any credential. */
+/* A stop needs only its signatures, so a caller can have `may_stop` without any credential. A
+ * gate's roles let it stop nothing. */
 static bool may_draft_stop(const struct caller *caller)
 {
-    return caller->may_stop && caller->access == ACCESS_GATE && !caller->anonymous;
+    return caller->may_stop && caller->access == ACCESS_GATE && !caller->anonymous &&
+           caller->endpoints[0] == '\0';
+}
+
+/* With `after`, the request can list approvals and versions instead. */
+static bool lists_own_endpoint(const struct caller *caller, const struct rpc_request *request)
+{
+    return request->kind == RPC_SERVING && request->serving.after[0] == '\0' &&
+           caller_observes(caller, request->serving.endpoint);
 }
 
 static enum tally_err admit(struct call *call, const struct rpc_request *request,
@@ -77,9 +86,10 @@ static enum tally_err admit(struct call *call, const struct rpc_request *request
 
     if (call->caller.access < (rpc_is_open_to_gates(kind) ? ACCESS_GATE : ACCESS_FULL)) {
         if (may_draft_stop(&call->caller) && rpc_drafts_stop(request)) return TALLY_OK;
+        if (lists_own_endpoint(&call->caller, request)) return TALLY_OK;
         if (kind == RPC_APPEND && call->caller.may_stop &&
             admit_append(call, request->append.batch, ret_is_stop) == TALLY_OK)
-            return TALLY_OK; /* the writer admits only stops from this caller */
+            return TALLY_OK; /* the writer admits only stops, and a gate's observations */
         return refuse_level(call, kind);
     }
     if (kind == RPC_TRANSFER)

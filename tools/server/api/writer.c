@@ -11,6 +11,7 @@
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdlib.h>
+#include <string.h>
 #include <tally/receipt.h>
 
 #include "auditor/log/cluster.h"
@@ -483,8 +484,20 @@ static enum tally_err admit_stops(struct call *call, const struct batch *batch)
         key_trial_fault(&trial) != NULL || key_trial_failed(&trial, RULE_SUSPENDED);
 
     key_trial_end(&trial);
-    out_put(call->parameters, "skip_effects", json_true()); /* they name what is serving */
     return futile ? TALLY_E_ACCESS : TALLY_OK;
+}
+
+/* An observation without a replica would replace those of others. */
+static bool has_only_own_observations(const struct caller *caller, const struct batch *batch)
+{
+    for (uint32_t i = 0; i < batch->events_count; i++) {
+        const struct event *event = &batch->events[i];
+
+        if (event->type != EVENT_DEPLOYMENT_OBSERVED || event->deployment.replica[0] == '\0' ||
+            strcmp(event->actor, caller->name) != 0 || !caller_observes(caller, event->subject))
+            return false;
+    }
+    return true;
 }
 
 enum tally_err writer_admit_batch(struct call *call, struct bytes batch,
@@ -493,8 +506,11 @@ enum tally_err writer_admit_batch(struct call *call, struct bytes batch,
     enum tally_err err =
         batch_decode(batch, &call->ledger_id, call->arena, ret_batch, &call->diag);
 
-    if (err == TALLY_OK && call->caller.access < ACCESS_FULL)
-        err = admit_stops(call, ret_batch);
+    if (err == TALLY_OK && call->caller.access < ACCESS_FULL) {
+        if (!has_only_own_observations(&call->caller, ret_batch))
+            err = admit_stops(call, ret_batch);
+        out_put(call->parameters, "skip_effects", json_true()); /* they name what is serving */
+    }
     for (uint32_t i = 0; err == TALLY_OK && i < ret_batch->events_count; i++)
         err = writer_admit(call, &ret_batch->events[i]);
     return err == TALLY_OK ? screen_batch(call, ret_batch) : err;
