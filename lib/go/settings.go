@@ -17,7 +17,7 @@ const maxSettingsSize = 64 << 10 // in bytes
 // settingNames are the variables that a context can set.
 var settingNames = []string{
 	"TALLY_CLUSTER", "TALLY_TRUST", "TALLY_KEY", "TALLY_LOG_CA",
-	"TALLY_CERT", "TALLY_CERT_KEY", "TALLY_CA", "TALLY_RECEIPTS",
+	"TALLY_CERT", "TALLY_CERT_KEY", "TALLY_CA", "TALLY_RECEIPTS", "TALLY_ENDPOINT",
 }
 
 var contextName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`)
@@ -122,7 +122,7 @@ func addSetting(settings map[string]string, line, folder string) (problem string
 	if _, repeated := settings[name]; repeated {
 		return name + " is set twice; remove one of the lines"
 	}
-	isPath := name != "TALLY_CLUSTER" && !(name == "TALLY_KEY" && strings.Contains(value, "://"))
+	isPath := name != "TALLY_CLUSTER" && name != "TALLY_ENDPOINT" && !(name == "TALLY_KEY" && strings.Contains(value, "://"))
 	switch home := os.Getenv("HOME"); {
 	case value == "" || !isPath || filepath.IsAbs(value):
 	case !strings.HasPrefix(value, "~/"):

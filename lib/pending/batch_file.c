@@ -17,7 +17,8 @@ static bool is_administrative(enum event_type type)
 {
     return type == EVENT_PRINCIPAL_REGISTERED || type == EVENT_PRINCIPAL_UPDATED ||
            type == EVENT_KEY_ENROLLED || type == EVENT_ROLE_GRANTED ||
-           type == EVENT_DELEGATION_GRANTED || type == EVENT_PRINCIPAL_NAMED;
+           type == EVENT_DELEGATION_GRANTED || type == EVENT_PRINCIPAL_NAMED ||
+           type == EVENT_ENDPOINT_REGISTERED;
 }
 
 enum tally_err batch_file_new(const struct bytes *events, uint32_t count, struct region *region,

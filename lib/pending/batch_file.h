@@ -21,6 +21,9 @@ struct batch_file {
     /* The first event, which lists the signers of all, and the signatures of the whole batch.
      * It is only for pending_missing() and the functions that report its result. */
     struct pending signing;
+    /* A delegation that the actor has signed in advance, and that the last signer records after
+     * the events; or NULL. It travels through a server, but is no part of the .pending file. */
+    const struct batch_file *sequel;
 };
 
 /* Begins a file without signatures; it borrows the events' bytes. Errors: those of

@@ -5,6 +5,7 @@
 
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/scoped.h"
 #include "base/text/base64.h"
 #include "client/read/cluster.h"
 #include "client/stops.h"
@@ -66,6 +67,30 @@ static enum tally_err parse_file(const json_t *item, struct region *region,
     const enum tally_err err = decode(item, "pending", region_arena(region), &text, diag);
 
     return err == TALLY_OK ? batch_file_parse(text, region, ret_file, diag) : err;
+}
+
+/* Anybody can send a request again, and must not replace its sequel with an earlier
+ * delegation. */
+enum tally_err waiting_read_sequel(const json_t *item, struct batch_file *file,
+                                   struct tally_diag *diag)
+{
+    if (json_object_get(item, "sequel") == NULL) return TALLY_OK;
+    struct batch_file *sequel = region_zalloc(file->region, 1, sizeof *sequel);
+    struct bytes text = {};
+
+    TRY(decode(item, "sequel", region_arena(file->region), &text, diag));
+    TRY(batch_file_parse(text, file->region, sequel, diag));
+    const struct event *first = &file->events[0], *grant = &sequel->events[0];
+
+    if (file->count == 1 || sequel->count > 1 || !batch_file_is_signed(sequel) ||
+        grant->type != EVENT_DELEGATION_GRANTED || strcmp(grant->actor, first->actor) != 0 ||
+        strcmp(grant->subject, first->subject) != 0 ||
+        grant->claimed_time_ms < first->claimed_time_ms)
+        return fail(diag, TALLY_E_MISMATCH,
+                    "'sequel' must follow a batch, and be a new, signed delegation with its "
+                    "actor and its subject");
+    file->sequel = sequel;
+    return TALLY_OK;
 }
 
 /* Stops at the key whose id is `context`. */
@@ -153,6 +178,7 @@ enum tally_err waiting_verify(const struct waiting_source *source, const json_t 
     *ret_event = (struct waiting_event){.signed_by = json_array(), .waiting_for = json_array()};
     enum tally_err err = parse_file(item, region, &ret_event->file, diag);
 
+    if (err == TALLY_OK) err = waiting_read_sequel(item, &ret_event->file, diag);
     if (err != TALLY_OK) return err;
     if (!out_is(item, "event_hash", OUT_HEX(event->hash.bytes)) ||
         !hash_equal(&event->ledger_id, &source->ledger_id))
@@ -215,6 +241,8 @@ static json_t *request_body(const struct batch_file *file, const struct document
     json_t *body =
         text.data == NULL ? NULL : json_pack("{s:s}", "pending", base64_of(text, file->region));
 
+    if (body != NULL && file->sequel != NULL)
+        out_set_text(body, "sequel", base64_of(batch_file_encode(file->sequel), file->region));
     if (comment->data == NULL || text.size + comment->size > SIGNATURE_REQUEST_SIZE_MAX)
         return body;
     return out_extended(

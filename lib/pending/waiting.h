@@ -66,6 +66,12 @@ TALLY_NODISCARD enum tally_err waiting_verify(const struct waiting_source *sourc
                                               struct tally_diag *diag);
 void waiting_event_free(struct waiting_event *event);
 
+/* Sets the `sequel` of a file from that member of a request or an item, if it has one. Errors:
+ * TALLY_E_MISMATCH (it does not belong to the file), and those of batch_file_parse(). */
+TALLY_NODISCARD enum tally_err waiting_read_sequel(const struct json_t *item,
+                                                   struct batch_file *file,
+                                                   struct tally_diag *diag);
+
 /* Does the event enrol this key, or list it as a new root key? */
 bool waiting_introduces_key(const struct event *event, struct tally_hash key_id);
 

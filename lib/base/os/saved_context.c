@@ -19,12 +19,13 @@
 #define BLANKS " \t\r\n"
 
 enum { FILE_SIZE_MAX = 64 * 1024 };
-enum { CLUSTER, TRUST, LOG_CA, KEY };
+enum { CLUSTER, TRUST, LOG_CA, KEY, ENDPOINT };
 
 static const char *const names[SAVED_CONTEXT_VALUES] = {[CLUSTER] = "TALLY_CLUSTER",
                                                         [TRUST] = "TALLY_TRUST",
                                                         [LOG_CA] = "TALLY_LOG_CA",
                                                         [KEY] = "TALLY_KEY",
+                                                        [ENDPOINT] = "TALLY_ENDPOINT",
                                                         "TALLY_CERT",
                                                         "TALLY_CERT_KEY",
                                                         "TALLY_CA",
@@ -145,7 +146,8 @@ enum tally_err saved_context_current(char ret_name[SAVED_CONTEXT_NAME_MAX + 1],
 static enum tally_err take_value(struct saved_context *context, size_t i, const char *value,
                                  struct tally_diag *diag)
 {
-    const bool is_path = i != CLUSTER && (i != KEY || strstr(value, "://") == nullptr);
+    const bool is_path =
+        i != CLUSTER && i != ENDPOINT && (i != KEY || strstr(value, "://") == nullptr);
     char *expanded = nullptr, path[2 * PATH_MAX];
 
     if (is_path && text_begins(value, "~/")) {
@@ -171,7 +173,7 @@ static enum tally_err take_line(struct saved_context *context, char *line, unsig
     if (value == nullptr || i == COUNT(names))
         return fail(diag, TALLY_E_INVALID,
                     "write TALLY_NAME=VALUE, where NAME is CLUSTER, TRUST, KEY, LOG_CA, CERT, "
-                    "CERT_KEY, CA or RECEIPTS");
+                    "CERT_KEY, CA, RECEIPTS or ENDPOINT");
     if ((*seen >> i & 1) != 0)
         return fail(diag, TALLY_E_INVALID, "%s is set twice; remove one line", names[i]);
     *seen |= 1U << i;

@@ -12,7 +12,7 @@
 #define SAVED_CONTEXT_CURRENT  ".current" /* the file that names the current one */
 #define SAVED_CONTEXT_SETTINGS "settings"
 
-enum { SAVED_CONTEXT_NAME_MAX = 64, SAVED_CONTEXT_VALUES = 8 };
+enum { SAVED_CONTEXT_NAME_MAX = 64, SAVED_CONTEXT_VALUES = 9 };
 
 struct saved_context {
     const char *folder; /* absolute */

@@ -25,7 +25,7 @@ END = "the end of a command"
 BEGIN = "set -Eo pipefail; trap 'status=$?' ERR\n"
 STEP = "status=0\n{ %s\n} </dev/null\nprintf '\\n%s: %%d\\n' $status\n"
 APPEND = "# Append to "
-MESSAGES = {"LINK": ("tally invite", r"\S+/join/[0-9a-f]{64}"), "LINE": ("tally join", r"\S+\+[0-9a-f]{8}\+\S+")}
+MESSAGES = {"LINK": ("tally invite", r"\S+/join/[0-9a-f]{64}"), "LINE": ("tally join", r"[\w.-]+\+[0-9a-f]{8}\+\S+")}
 MESSAGES["tally sign HASH"] = ("tally principal onboard", r"tally sign [0-9a-f]{64}")
 sent: dict[str, str] = {}
 

@@ -53,6 +53,7 @@ static enum tally_err add_entry(struct call *call, json_t *entry, json_t *list)
     if (!covered) {
         (void)json_object_del(entry, "pending");
         (void)json_object_del(entry, "comment");
+        (void)json_object_del(entry, "sequel");
     }
     out_append(list, covered ? "items" : "out_of_scope", json_incref(entry));
     return err;
@@ -249,6 +250,7 @@ static enum tally_err check_request(struct call *call, struct batch_file *ret_fi
 {
     const size_t size =
         decoded_size(call_text(call, "pending")) +
+        decoded_size(out_text_in(call->body, "sequel")) +
         decoded_size(out_text_in(json_object_get(call->body, "comment"), "content"));
 
     if (size > SIGNATURE_REQUEST_SIZE_MAX)
@@ -258,6 +260,7 @@ static enum tally_err check_request(struct call *call, struct batch_file *ret_fi
                          size, SIGNATURE_REQUEST_SIZE_MAX);
     enum tally_err err = signature_entry_parse(call->body, call->region, ret_file, &call->diag);
 
+    if (err == TALLY_OK) err = waiting_read_sequel(call->body, ret_file, &call->diag);
     if (err != TALLY_OK) return err;
     const struct event *first = &ret_file->events[0];
     const uint64_t now_ms = clock_wall_ms(), claimed_ms = first->claimed_time_ms;
@@ -344,6 +347,8 @@ static enum tally_err new_entry(struct call *call, struct request *request, json
                                "lists as new; add such a signature, or pass the file on");
     *ret_entry = signature_entry_new(&request->file, &request->owners);
     if (comment != NULL) out_put(*ret_entry, "comment", json_incref(comment));
+    if (request->file.sequel != NULL)
+        out_set_text(*ret_entry, "sequel", call_text(call, "sequel"));
     if (json_array_size(json_object_get(*ret_entry, "waiting_for")) > 0) return TALLY_OK;
     return call_fail(call, TALLY_E_SIGNERS,
                      "the event waits for no enrolled key; record it once it has all of its "
@@ -365,6 +370,8 @@ static enum tally_err merge_stored(void *context, json_t *entry, const json_t *s
                     "another file that begins with the same event waits here; complete that "
                     "one, or sign new events");
     batch_file_merge(&request->file, &other);
+    if (request->file.sequel == NULL && json_object_get(stored, "sequel") != NULL)
+        out_set_text(entry, "sequel", out_text_in(stored, "sequel"));
     signature_entry_update(entry, &request->file, &request->owners);
     return TALLY_OK;
 }
@@ -430,6 +437,11 @@ static enum tally_err post_request(struct call *call)
 #define COMMENT                                                                                \
     PART("comment", &attached_schema, "The comment that the event commits to.", MAYBE)
 
+#define SEQUEL                                                                                 \
+    BASE64("sequel",                                                                           \
+           "A complete .pending file with a delegation, to be recorded after the batch.",      \
+           MAYBE)
+
 #define EVENT_FIELDS                                                                           \
     HASH("event_hash", "The hash of the event."),                                              \
         TEXT("type", "The type of the event.", .example = "version.revoked"),                  \
@@ -469,6 +481,7 @@ static const struct api_field entry_fields[] = {
          MAYBE),
     PENDING,
     COMMENT,
+    SEQUEL,
 };
 static const struct api_schema entry_schema = {
     "SignatureRequest",
@@ -476,12 +489,13 @@ static const struct api_schema entry_schema = {
     API_FIELDS(entry_fields)};
 SCHEMA(new_entry_schema, "NewSignatureRequest",
        "An event that its actor has signed, and that needs other signers.", PENDING, COMMENT,
+       SEQUEL,
        PART("report", &attached_schema, "The report that the event names, which is stored.",
             MAYBE),
        WRITER_STORE_CREDENTIALS);
 static const struct api_schema summary_schema = {
     "SignatureRequestSummary", "An event that waits for a signature, without its file.",
-    .fields = entry_fields, .fields_count = COUNT(entry_fields) - 2};
+    .fields = entry_fields, .fields_count = COUNT(entry_fields) - 3};
 
 SCHEMA(list_schema, "SignatureRequestList", "The events that wait for a signature.",
        LIST("items", &entry_schema, "The events, oldest first."),

@@ -54,6 +54,7 @@ json_t *signatures_requested(const struct notify_log *log, const json_t *entry, 
     /* A comment must stay erasable, and a signature is only for the server's callers. */
     (void)json_object_del(data, "comment");
     (void)json_object_del(data, "pending");
+    (void)json_object_del(data, "sequel");
     return notify_message_new(log, &head, data);
 }
 

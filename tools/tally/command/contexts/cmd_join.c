@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "auditor/log/cluster.h"
+#include "auditor/status/staff.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/os/home.h"
@@ -16,9 +18,11 @@
 #include "command/contexts/context_folder.h"
 #include "command/contexts/link.h"
 #include "command/contexts/restore.h"
+#include "command/options.h"
 #include "command/people/new_key.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
+#include "governance/policy/policy_words.h"
 #include "server/serve/invitation.h"
 #include "submit/confirm.h"
 
@@ -29,7 +33,8 @@ struct joining {
     struct key_spec given;              /* of --key or --restore; secret */
     const struct saved_context *former; /* of this person on this ledger, or NULL */
     const char *folder, *key_file;
-    bool key_is_new; /* this run has created it */
+    const char *endpoint; /* the name of a gate's, or NULL */
+    bool key_is_new;      /* this run has created it */
     struct tally_diag diag;
 };
 
@@ -180,7 +185,7 @@ static bool holds_given(const struct joining *joining, const char *key_file)
 static enum tally_err make_key(struct joining *joining, struct key_spec *ret_spec)
 {
     struct cli *cli = joining->cli;
-    const bool is_plain = cli_flag(cli, "service");
+    const bool is_plain = cli_any(cli, "service", "endpoint");
 
     *ret_spec = joining->given;
     if (cli_flag(cli, "key")) return TALLY_OK;
@@ -219,10 +224,30 @@ static enum tally_err save_key(struct joining *joining, const char *name)
     return err;
 }
 
+static enum tally_err write_context(struct joining *joining, const struct saved_context *former,
+                                    const char *endpoint)
+{
+    const char *cluster = saved_context_value(former, "TALLY_CLUSTER");
+
+    return context_write(
+        joining->cli, joining->folder,
+        &(struct context_content){
+            /* Whoever has a reader certificate for the nodes keeps using them. */
+            .cluster = cluster == nullptr || server_is_address(cluster)
+                           ? joining->link.server.text
+                           : cluster,
+            .trust = joining->link.trust_text,
+            .authority = joining->link.certificate,
+            .key = joining->key_file,
+            .cert = saved_context_value(former, "TALLY_CERT"),
+            .endpoint = endpoint,
+            .former = former},
+        &joining->diag);
+}
+
 static enum tally_err save(struct joining *joining)
 {
     const struct saved_context *former = joining->former;
-    const char *cluster = saved_context_value(former, "TALLY_CLUSTER");
     const bool is_current = former != nullptr && !has_changed(joining);
 
     joining->key_file = saved_context_value(former, "TALLY_KEY");
@@ -235,19 +260,61 @@ static enum tally_err save(struct joining *joining)
     if (former != nullptr && !is_current) TRY(confirm_change(joining));
     if (is_current && joining->key_file != nullptr) return TALLY_OK;
     if (joining->key_file == nullptr) TRY(save_key(joining, CONTEXT_KEY));
-    return context_write(
-        joining->cli, joining->folder,
-        &(struct context_content){
-            /* Whoever has a reader certificate for the nodes keeps using them. */
-            .cluster = cluster == nullptr || server_is_address(cluster)
-                           ? joining->link.server.text
-                           : cluster,
-            .trust = joining->link.trust_text,
-            .authority = joining->link.certificate,
-            .key = joining->key_file,
-            .cert = saved_context_value(former, "TALLY_CERT"),
-            .former = former},
-        &joining->diag);
+    return write_context(joining, former, nullptr);
+}
+
+/* ---- a gate ---- */
+
+/* The server refuses the lookup for a gate's key, and for one that is not enrolled yet. */
+static enum tally_err read_kind(struct joining *joining, const char *name, uint32_t *ret_kind)
+{
+    struct cli *cli = joining->cli;
+    const struct tally_client_options options = {.urls = joining->link.server.text,
+                                                 .timeout_ms =
+                                                     options_timeout_ms(cli, CLUSTER_TIMEOUT_S),
+                                                 .fresh = true};
+    struct tally_client *client = nullptr;
+    struct staff_principal principal = {};
+
+    TRY(tally_client_open_as(&options,
+                             &(struct tally_certificate){.key_file = joining->key_file},
+                             &client, &joining->diag));
+    const enum tally_err err =
+        staff_read_one(cluster_of(client), region_printf(cli->region, "principal/%s", name),
+                       cli->region, &principal, &joining->diag);
+
+    tally_client_close(client);
+    *ret_kind = principal.kind;
+    return err == TALLY_E_ACCESS ? TALLY_OK : err;
+}
+
+/* A gate signs without being asked, which must never happen in the name of a person. */
+static enum tally_err refuse_person(struct joining *joining)
+{
+    struct key_spec *key = &joining->given;
+    uint32_t kind = 0;
+
+    TRY(key_spec_read(joining->key_file, key, &joining->diag));
+    if (key->custody != KEY_ENCRYPTED) TRY(read_kind(joining, key->name, &kind));
+    if (key->custody != KEY_ENCRYPTED && kind != POLICY_ACTOR_HUMAN) return TALLY_OK;
+    return fail(&joining->diag, TALLY_E_INVALID,
+                "the key of %s belongs to a person or has a passphrase, so the context %.100s "
+                "cannot be a gate's; give the gate a key of its own with --as=NAME",
+                key->name, context_word(joining->folder));
+}
+
+/* Call it once the context is saved, which has the server's certificate. */
+static enum tally_err save_endpoint(struct joining *joining)
+{
+    const struct saved_context *saved = nullptr;
+
+    TRY(saved_context_read(joining->folder, false, &saved, &joining->diag));
+    const char *present = saved_context_value(saved, "TALLY_ENDPOINT");
+
+    if (joining->endpoint == nullptr) joining->endpoint = present;
+    if (text_same(joining->endpoint, present)) return TALLY_OK;
+    if (!joining->key_is_new || cli_flag(joining->cli, "key")) TRY(refuse_person(joining));
+    return write_context(joining, saved, joining->endpoint);
 }
 
 /* ---- restoring ---- */
@@ -285,6 +352,31 @@ static enum tally_err restore(struct joining *joining)
 
 /* ---- the result ---- */
 
+static void print_next_step(const struct joining *joining, const char *line,
+                            const char *gate_command)
+{
+    struct cli *cli = joining->cli;
+    const char *send = cli_flag(cli, "restore") ? "If the old key is declared compromised, send"
+                       : joining->former == nullptr && !cli_flag(cli, "key")
+                           ? "Send"
+                           : "Unless your key is enrolled already, send";
+
+    if (gate_command != nullptr) {
+        cli_line(cli, nullptr,
+                 "%s this command to an administrator, who adds --with=SECOND_ADMIN, and "
+                 "--environment=NAME if the endpoint is new:",
+                 send);
+        cli_line(cli, nullptr, "%s", gate_command);
+        return;
+    }
+    cli_line(cli, nullptr,
+             "Keep a copy of %s elsewhere, such as in a password manager. With it, 'tally join "
+             "--restore' replaces a lost key.",
+             joining->key_file);
+    cli_line(cli, nullptr, "%s this line to an administrator:", send);
+    cli_line(cli, nullptr, "%s", line);
+}
+
 static enum tally_err print_result(struct joining *joining)
 {
     struct cli *cli = joining->cli;
@@ -297,13 +389,20 @@ static enum tally_err print_result(struct joining *joining)
     (void)public_file_code(&(struct public_file){.key = spec->key}, code);
     text_cut_end(line);
     const char *advice = context_offer(cli, joining->folder);
+    const char *gate_command =
+        joining->endpoint == nullptr
+            ? nullptr
+            : region_printf(cli->region,
+                            "tally principal onboard %s --public-key=%s --endpoint=%s",
+                            spec->name, line, joining->endpoint);
 
     if (cli_flag(cli, "json"))
-        return cli_json(cli, "{s:s, s:s, s:b, s:s, s:s, s:s, s:s, s:s}", "context",
+        return cli_json(cli, "{s:s, s:s, s:b, s:s, s:s, s:s, s:s, s:s, s:s*, s:s*}", "context",
                         context_word(joining->folder), "folder", joining->folder, "in_use",
                         advice == nullptr, "principal", spec->name, "key", joining->key_file,
                         "public_key", line, "key_code", code, "link_code",
-                        link_code(cli, &joining->link));
+                        link_code(cli, &joining->link), "endpoint", joining->endpoint, "next",
+                        gate_command);
     cli_line(cli, nullptr, "Joined %s as %s, in the context %s.", joining->link.server.text,
              spec->name, context_word(joining->folder));
     if (advice != nullptr) cli_line(cli, nullptr, "%s", advice);
@@ -315,16 +414,7 @@ static enum tally_err print_result(struct joining *joining)
                  "Your old key no longer signs events or reads. If it may have been used, or "
                  "its computer had other "
                  "credentials, tell an administrator.");
-    cli_line(cli, nullptr,
-             "Keep a copy of %s elsewhere, such as in a password manager. With it, 'tally join "
-             "--restore' replaces a lost key.",
-             joining->key_file);
-    cli_line(cli, nullptr, "%s this line to an administrator:",
-             cli_flag(cli, "restore") ? "If the old key is declared compromised, send"
-             : joining->former == nullptr && !cli_flag(cli, "key")
-                 ? "Send"
-                 : "Unless your key is enrolled already, send");
-    cli_line(cli, nullptr, "%s", line);
+    print_next_step(joining, line, gate_command);
     return TALLY_OK;
 }
 
@@ -334,14 +424,20 @@ static enum tally_err join(struct joining *joining)
     TRY(find_person(joining));
     TRY(link_download(joining->cli, &joining->link, &joining->diag));
     TRY(find_context(joining));
-    return save(joining);
+    TRY(save(joining));
+    return save_endpoint(joining);
 }
 
 static enum tally_err run(struct cli *cli)
 {
     struct joining *joining = region_zalloc(cli->region, 1, sizeof *joining);
+    const char *endpoint = nullptr;
 
+    TRY(cli_subject(cli, SUBJECT_ENDPOINT, &endpoint));
+    if (endpoint != nullptr && cli_flag(cli, "restore"))
+        return cli_invalid(cli, "a gate's key cannot be restored; join under a new name");
     joining->cli = cli;
+    joining->endpoint = endpoint == nullptr ? nullptr : text_last_segment(endpoint);
     enum tally_err err = cli_status(cli, join(joining), &joining->diag);
 
     if (err == TALLY_OK && cli_flag(cli, "restore")) err = restore(joining);
@@ -358,6 +454,8 @@ static const struct cli_option options[] = {
     OPTION_TEXT("as", "NAME",
                 "your id in the ledger (a-z 0-9 . _ -), which can never be removed from it"),
     OPTION_FLAG("service", "create a key without a passphrase, for a program"),
+    OPTION_TEXT("endpoint", "NAME",
+                "join as a gate, a service that records what it runs at this endpoint"),
     OPTION_TEXT("key", "FILE", "use a copy of this existing key, and create none"),
     OPTION_TEXT(
         "restore", "FILE",
@@ -394,6 +492,8 @@ const struct cli_command command_join = {
         "invite', creates your key, and saves them as a context. It prints one line, with "
         "which "
         "the administrators run 'tally principal onboard'. Your key then opens the ledger.\n\n"
+        "With --endpoint, the context is a gate's. Under it, 'tally exec', 'tally check "
+        "--watch', Python's watch() and the vLLM plugin record what they run.\n\n"
         "Compare two codes by telephone: the link's with the person who invited you, and your "
         "key's with each administrator who signs. Otherwise, whoever can change your messages "
         "could substitute another ledger or another key.\n\n"
@@ -401,6 +501,7 @@ const struct cli_command command_join = {
         "your key. After the loss of a computer, --restore replaces the key that was on it.",
     .examples = "tally join LINK --as=carol\n"
                 "tally join LINK --as=registry --service\n"
+                "tally join LINK --as=chat-gate --endpoint=chat\n"
                 "tally join LINK --restore=copy-of-key",
     CLI_EXITS(exits),
     .run = run,

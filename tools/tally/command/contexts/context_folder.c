@@ -117,6 +117,9 @@ enum tally_err context_write(struct cli *cli, const char *folder,
         {"TALLY_TRUST", TRUST_FILE},
         {"TALLY_LOG_CA", pins ? AUTHORITY_FILE : nullptr},
         {"TALLY_KEY", content->key},
+        {"TALLY_ENDPOINT", content->endpoint != nullptr
+                               ? content->endpoint
+                               : saved_context_value(former, "TALLY_ENDPOINT")},
         {"TALLY_CERT", content->cert},
         {"TALLY_CERT_KEY", saved_context_value(former, "TALLY_CERT_KEY")},
         {"TALLY_CA", saved_context_value(former, "TALLY_CA")},

@@ -30,6 +30,7 @@ struct context_content {
     struct bytes trust;
     struct bytes authority; /* PEM for the server's HTTPS, or empty */
     const char *key, *cert; /* paths, which may be relative to the folder; or NULL */
+    const char *endpoint;   /* of a gate; NULL keeps that of `former` */
     const struct saved_context *former; /* its other settings stay; or NULL */
 };
 /* Writes the files, and then the settings. Errors: TALLY_E_IO. */

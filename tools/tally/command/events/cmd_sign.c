@@ -345,6 +345,12 @@ static enum tally_err show_several(struct cli *cli, const struct batch_file *fil
         JSON_EACH (json_object_get(described, "key_codes"), code)
             out_append(object, "key_codes", json_string(json_string_value(code)));
     }
+    if (file->sequel != NULL && !cli->output->json) {
+        cli_line(cli, "then",
+                 "the last signer also records this event, which its actor has signed alone");
+        if (describe(cli, &file->sequel->events[0]) == NULL)
+            return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    }
     enum tally_err err = dry_run_several(cli, file, object);
 
     if (err != TALLY_OK || !cli_flag(cli, "dry-run")) return err;

@@ -7,6 +7,7 @@
 #include "auditor/status/effects.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "client/workflow/warnings.h"
 #include "formats/event/draft.h"
@@ -225,18 +226,13 @@ void admin_batch_close(struct admin_batch *batch)
 
 /* ---- the events ---- */
 
-static bool is_actors_own(enum event_type type)
-{
-    return type == EVENT_DELEGATION_GRANTED;
-}
-
 /* Returns the number of steps from `first` on that have the same signers. */
 static uint32_t run_length(const struct admin_batch *batch, uint32_t first)
 {
     uint32_t end = first;
 
     while (end < batch->steps_count &&
-           is_actors_own(batch->steps[end].type) == is_actors_own(batch->steps[first].type))
+           batch->steps[end].is_actors_own == batch->steps[first].is_actors_own)
         end++;
     return end - first;
 }
@@ -255,8 +251,8 @@ uint64_t admin_batch_time_ms(const struct admin_batch *batch, enum event_type ty
     return earlier != NULL ? earlier->claimed_time_ms : batch->now_ms;
 }
 
-void admin_batch_add(struct admin_batch *batch, enum event_type type, json_t *payload,
-                     const char *action)
+struct admin_step *admin_batch_add(struct admin_batch *batch, enum event_type type,
+                                   json_t *payload, const char *action)
 {
     struct cli *cli = batch->cli;
     char *key = region_strdup(cli->region, event_type_name(type));
@@ -266,7 +262,8 @@ void admin_batch_add(struct admin_batch *batch, enum event_type type, json_t *pa
 
     if (batch->submit.options.as_root) out_put(draft, "actor", json_string(""));
     REGION_APPEND(cli->region, batch->steps, batch->steps_count,
-                  (struct admin_step){type, cli_keep(cli, draft), action, 0});
+                  (struct admin_step){type, cli_keep(cli, draft), .action = action});
+    return &batch->steps[batch->steps_count - 1];
 }
 
 static enum tally_err encode_step(struct admin_batch *batch, uint32_t at,
@@ -274,7 +271,7 @@ static enum tally_err encode_step(struct admin_batch *batch, uint32_t at,
 {
     const struct submit *submit = &batch->submit;
     const struct admin_step *step = &batch->steps[at];
-    const uint32_t cosigners = is_actors_own(step->type) ? 0 : submit->signers_count;
+    const uint32_t cosigners = step->is_actors_own ? 0 : submit->signers_count;
     struct tally_signer signers[LIMIT_EVENT_SIGNERS] = {submit->actor};
     const struct draft_fill fill = {
         .ledger_id = &submit->ledger_id,
@@ -287,7 +284,7 @@ static enum tally_err encode_step(struct admin_batch *batch, uint32_t at,
     for (uint32_t i = 0; i < cosigners; i++) {
         const uint8_t *key = submit->signers[i].public_key.bytes;
 
-        if (pubkey_is_passkey(pubkey_unwrap(key)) && run_length(batch, 0) > 1)
+        if (pubkey_is_passkey(pubkey_unwrap(key)) && run_length(batch, at) > 1)
             return fail(
                 diag, TALLY_E_INVALID,
                 "--with: a passkey signs only one event at a time; name a key of another "
@@ -368,6 +365,25 @@ static enum tally_err sign_and_store(struct admin_batch *batch, struct tally_dia
     return err;
 }
 
+/* A delegation needs another meaning of the actor's signature, so it cannot be in the batch. */
+static enum tally_err sign_sequel(struct admin_batch *batch, struct tally_diag *diag)
+{
+    const uint32_t last = batch->steps_count - 1;
+    struct batch_file *sequel = region_zalloc(batch->cli->region, 1, sizeof *sequel);
+
+    if (!batch->steps[last].is_sequel || !admin_batch_waits(batch) || batch->file.count == 1)
+        return TALLY_OK;
+    TRY(new_file(batch, last, sequel, diag));
+    TRY(batch_file_sign(sequel, &batch->submit.key.signer, diag));
+    batch->file.sequel = sequel;
+    return TALLY_OK;
+}
+
+bool admin_batch_has_left_sequel(const struct admin_batch *batch)
+{
+    return batch->file.sequel != NULL && batch->submit.on_server;
+}
+
 bool admin_batch_waits(const struct admin_batch *batch)
 {
     return batch->has_file && !batch_file_is_signed(&batch->file);
@@ -407,6 +423,7 @@ enum tally_err admin_batch_record(struct admin_batch *batch)
             batch->has_file ? TALLY_OK : new_file(batch, first, &batch->file, &diag);
 
         if (err == TALLY_OK) err = sign_and_store(batch, &diag);
+        if (err == TALLY_OK) err = sign_sequel(batch, &diag);
         if (err != TALLY_OK) return cli_fail(batch->cli, err, &diag);
         err = send_file(batch);
         if (err == TALLY_OK) err = conclude(batch, &batch->steps[first]);
@@ -458,6 +475,7 @@ static enum tally_err record_foreign(struct admin_batch *batch)
     struct cli *cli = batch->cli;
     const struct batch_file *file = &batch->file;
     struct tally_diag diag = {""};
+    const uint32_t first = batch->steps_count;
     struct record record;
 
     for (const struct event *event = file->events; event < file->events + file->count; event++)
@@ -468,13 +486,17 @@ static enum tally_err record_foreign(struct admin_batch *batch)
                                                                   event->subject)});
     enum tally_err err = find_record(batch, &file->events[0], &record, &diag);
 
-    if (err == TALLY_OK) return conclude(batch, batch->steps);
+    if (err == TALLY_OK) return conclude(batch, &batch->steps[first]);
     if (err == TALLY_E_NOT_FOUND)
         err = admin_batch_foresee(cli, batch->submit.client, file->events, file->count, &diag);
-    if (err == TALLY_E_DENIED) return cli_failf(cli, err, "nothing was recorded");
+    if (err == TALLY_E_DENIED)
+        return cli_failf(cli, err, "%s",
+                         first == 0 ? "nothing was recorded"
+                                    : "the batch is recorded, but not its delegation; its "
+                                      "actor must repeat the original command");
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     err = send_file(batch);
-    return err == TALLY_OK ? conclude(batch, batch->steps) : err;
+    return err == TALLY_OK ? conclude(batch, &batch->steps[first]) : err;
 }
 
 enum tally_err admin_batch_submit(struct cli *cli, const struct batch_file *file,
@@ -490,6 +512,10 @@ enum tally_err admin_batch_submit(struct cli *cli, const struct batch_file *file
     enum tally_err err = submit_open(cli->output, &options, &batch.submit);
 
     if (err == TALLY_OK) err = record_foreign(&batch);
+    if (err == TALLY_OK && file->sequel != NULL) {
+        batch.file = *file->sequel;
+        err = record_foreign(&batch);
+    }
     if (err == TALLY_OK || (err == TALLY_E_SIGNERS && admin_batch_waits(&batch))) {
         json_t *object = cli_keep(cli, allocated(admin_batch_json(&batch)));
 

@@ -2,9 +2,8 @@
  *
  * A command opens the batch, reads the ledger, adds the events that are still needed, checks
  * them and records them. They form one Batch, so either all or none get a record. The ledger
- * decides each in turn, however, and may deny one if it has changed since the check. A
- * delegation needs a signature with another meaning, so it follows in a batch that only the
- * actor signs.
+ * decides each in turn, however, and may deny one if it has changed since the check. Events
+ * that need no further signer can precede or follow, in batches that only the actor signs.
  *
  * The pending file (batch_file.h) is written before the batch is sent, and is removed after the
  * receipts are saved. The same command can therefore be repeated after any interruption.
@@ -22,13 +21,15 @@ struct admin_step {
     enum event_type type;
     struct json_t *draft; /* kept by the command */
     const char *action;   /* such as "grant the role author" */
+    bool is_actors_own;   /* nobody else signs it */
+    bool is_sequel;       /* it is last, and waits on the server with the steps before it */
     uint64_t index;       /* of its record, once that is known to be allowed; otherwise 0 */
 };
 
 struct admin_batch {
     struct cli *cli;
     struct submit submit; /* has the client, the actor's key and the ledger's id */
-    const char *subject;  /* of all events */
+    const char *subject;  /* of the events, unless a step's draft is changed */
     const char *path;     /* of the pending file */
     struct admin_step *steps;
     uint32_t steps_count;
@@ -57,10 +58,10 @@ const struct event *admin_batch_earlier(const struct admin_batch *batch, enum ev
 /* Returns the time that an event of this type will claim. Derive any expiry from it, so that a
  * repeated command builds the same event. */
 uint64_t admin_batch_time_ms(const struct admin_batch *batch, enum event_type type);
-/* Adds an event, and takes over `payload`. Add a delegation last. `action` must outlive the
- * batch. */
-void admin_batch_add(struct admin_batch *batch, enum event_type type, struct json_t *payload,
-                     const char *action);
+/* Adds an event, and takes over `payload`. `action` must outlive the batch. The step can be
+ * changed until the next call. Only one run of steps may need further signers. */
+struct admin_step *admin_batch_add(struct admin_batch *batch, enum event_type type,
+                                   struct json_t *payload, const char *action);
 /* Encodes the events, asks a node about them and prints their warnings; it signs and writes
  * nothing. Errors: TALLY_E_DENIED, TALLY_E_CONFLICT (the pending file has other events),
  * TALLY_E_INVALID, and those of draft_encode() and of the client. */
@@ -71,13 +72,15 @@ TALLY_NODISCARD enum tally_err admin_batch_check(struct admin_batch *batch);
 TALLY_NODISCARD enum tally_err admin_batch_record(struct admin_batch *batch);
 /* After admin_batch_record(): does the pending file wait for an absent signer? */
 bool admin_batch_waits(const struct admin_batch *batch);
+/* Will the last signer also record the last step? */
+bool admin_batch_has_left_sequel(const struct admin_batch *batch);
 /* Prints each step as planned or done. */
 void admin_batch_print(const struct admin_batch *batch);
 /* Returns a new object with the steps as `events`, any `warnings`, and what is missing if the
  * batch waits. NULL: out of memory. */
 struct json_t *admin_batch_json(const struct admin_batch *batch);
 
-/* Records a batch that another command has drafted, saves its receipts and prints the result,
+/* Records a batch that another command has drafted, and any sequel, saves the receipts and prints the result,
  * with the members of `extra`, which may be NULL. It needs no open batch, --key or --with. The
  * file at `path` is kept; it is NULL only for a complete batch. Errors: those of
  * admin_batch_record(), and TALLY_E_QUORUM. */

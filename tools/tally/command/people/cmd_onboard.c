@@ -15,6 +15,8 @@
 #include "crypto/keys/public_file.h"
 #include "submit/key_codes.h"
 
+#define GATE_DELEGATION_LIFE "366d" /* without --expires */
+
 struct onboarding {
     struct cli *cli;
     struct workflow_run run; /* has the subject, and stages the name */
@@ -24,10 +26,35 @@ struct onboarding {
 
 /* ---- the options ---- */
 
+/* A gate is a service with fixed terms, for which the options stand. */
+static enum tally_err read_gate_options(struct cli *cli, struct principal_plan *plan)
+{
+    const char *fixed = cli_first_given(cli, "roles", "scope", "events");
+
+    TRY(cli_subject(cli, SUBJECT_ENDPOINT, &plan->endpoint));
+    if (plan->endpoint == nullptr)
+        return cli_flag(cli, "environment")
+                   ? cli_invalid(cli, "--environment applies only to a gate; add --endpoint")
+                   : TALLY_OK;
+    if (fixed != nullptr || text_same(cli_text(cli, "kind"), "human"))
+        return cli_invalid(cli,
+                           "a gate is a service that only records what runs at its endpoint; "
+                           "omit --%s",
+                           fixed != nullptr ? fixed : "kind");
+    cli_default(cli, "kind", "service");
+    cli_default(cli, "roles", "deployer");
+    cli_default(cli, "scope", plan->endpoint);
+    cli_default(cli, "events", event_type_name(EVENT_DEPLOYMENT_OBSERVED));
+    cli_default(cli, "expires", GATE_DELEGATION_LIFE);
+    return TALLY_OK;
+}
+
 static enum tally_err read_options(struct onboarding *onboarding)
 {
     struct cli *cli = onboarding->cli;
     struct principal_plan *plan = &onboarding->plan;
+
+    TRY(read_gate_options(cli, plan));
     const char *kind = cli_text_or(cli, "kind", "human"), *key = cli_text(cli, "public-key");
     struct tally_diag diag = {""};
 
@@ -92,11 +119,53 @@ static enum tally_err plan_name(struct onboarding *onboarding)
     run->earlier = run->before == NULL ? NULL : run->event; /* which reuses the commitment */
     err = notes_take_name(run);
     if (err != TALLY_OK) return err;
-    admin_batch_add(batch, EVENT_PRINCIPAL_NAMED, json_incref(run->payload),
-                    "record the name, of which the ledger gets only a salted hash");
-    out_put(batch->steps[batch->steps_count - 1].draft, "commitments",
+    const struct admin_step *step =
+        admin_batch_add(batch, EVENT_PRINCIPAL_NAMED, json_incref(run->payload),
+                        "record the name, of which the ledger gets only a salted hash");
+
+    out_put(step->draft, "commitments",
             json_incref(json_object_get(run->event, "commitments")));
     return workflow_screen_staged(run);
+}
+
+/* The actor registers the endpoint alone and at once. If that waited with the other events, the
+ * batch of a second gate for the same endpoint would be denied. */
+static enum tally_err plan_endpoint(struct onboarding *onboarding)
+{
+    struct cli *cli = onboarding->cli;
+    struct principal_plan *plan = &onboarding->plan;
+    struct workflow_run *run = &onboarding->run;
+    const char *wanted = nullptr;
+    struct history found;
+
+    TRY(cli_subject(cli, SUBJECT_ENVIRONMENT, &wanted));
+    if (wanted != nullptr) wanted = text_last_segment(wanted);
+    const enum tally_err err =
+        history_read(run->cluster, plan->endpoint, EVENT_ENDPOINT_REGISTERED, run->arena,
+                     &found, &run->diag);
+
+    if (err != TALLY_OK) return cluster_fail(cli->output, err, &run->diag);
+    if (found.count > 0) {
+        const char *present = found.events[0].event.environment;
+
+        if (wanted != nullptr && !text_same(wanted, present))
+            return cli_invalid(
+                cli, "%s is in %s, and not in %s; a gate there needs another endpoint",
+                plan->endpoint, present, wanted);
+        out_pushf(plan->already, "%s is registered in %s", plan->endpoint, present);
+        return TALLY_OK;
+    }
+    if (wanted == nullptr)
+        return cli_invalid(cli, "%s is not registered; add --environment=NAME to register it",
+                           plan->endpoint);
+    struct admin_step *step = admin_batch_add(
+        &plan->batch, EVENT_ENDPOINT_REGISTERED,
+        json_pack("{s:s, s:s}", "environment", wanted, "kind", "ENDPOINT_KIND_ONLINE"),
+        region_printf(cli->region, "register %s in %s", plan->endpoint, wanted));
+
+    out_set_text(step->draft, "subject", plan->endpoint);
+    step->is_actors_own = !cli_flag(cli, "as-root");
+    return TALLY_OK;
 }
 
 static enum tally_err make_plan(struct onboarding *onboarding)
@@ -105,6 +174,7 @@ static enum tally_err make_plan(struct onboarding *onboarding)
 
     TRY(principal_plan_read(plan));
     if (!plan->is_enrolled) TRY(take_new_key(onboarding));
+    if (plan->endpoint != nullptr) TRY(plan_endpoint(onboarding));
     TRY(principal_plan_add(plan, onboarding->run.payload));
     if (cli_flag(onboarding->cli, "name")) TRY(plan_name(onboarding));
     TRY(principal_plan_delegate(plan));
@@ -138,6 +208,13 @@ static json_t *first_steps(struct onboarding *onboarding)
     const bool has_server = knows_server(onboarding);
     json_t *steps = cli_keep(cli, allocated(json_array()));
 
+    if (onboarding->plan.endpoint != nullptr) {
+        out_pushf(
+            steps,
+            "under the context that 'tally join --endpoint' has saved, %s records what it runs",
+            id);
+        return steps;
+    }
     if (origin.size > 0) {
         out_pushf(steps, "%s opens %.*s, and signs there with the passkey", id,
                   (int)origin.size, (const char *)origin.data);
@@ -236,8 +313,12 @@ static const struct cli_option options[] = {
                 .required = true),
     OPTION_TEXT("roles", "ROLE[,...]",
                 "the roles, such as approver,deployer; a service without any can only check",
-                .unless = (const char *const[]){"kind", nullptr}),
+                .unless = (const char *const[]){"kind", "endpoint", nullptr}),
     OPTION_TEXT("kind", "WORD", "human or service (default: human)"),
+    OPTION_TEXT("endpoint", "NAME",
+                "register a gate, a service that may only record what runs at this endpoint"),
+    OPTION_TEXT("environment", "NAME",
+                "with --endpoint: its environment, in which the command registers a new one"),
     OPTION_TEXT("scope", "SCOPE[,...]",
                 "limit a person's roles (default: all), or a service's delegation, to these "
                 "subjects, such as model/scorer"),
@@ -246,7 +327,8 @@ static const struct cli_option options[] = {
                 "evaluate, release, deploy, monitor and retire"),
     OPTION_TEXT("expires", "WHEN",
                 "the end of a person's roles (default: never), or of a service's delegation "
-                "(default: " PLAN_DELEGATION_LIFE "), such as 365d or 2027-12-31"),
+                "(default: " PLAN_DELEGATION_LIFE ", for a gate " GATE_DELEGATION_LIFE
+                "), such as 365d or 2027-12-31"),
     OPTION_TEXT("responsible", "NAME",
                 "the person who is responsible for a service (default: the present one, or "
                 "else you)"),
@@ -290,6 +372,9 @@ const struct cli_command command_principal_onboard = {
         "delegation. If it is you, repeat the command after the second signature; otherwise "
         "the "
         "command prints the line for that person to run.\n\n"
+        "A gate gets the role deployer at its endpoint, and a delegation for "
+        "deployment.observed there. You sign it in advance, so the second administrator's "
+        "'tally sign HASH' completes the gate.\n\n"
         "The command records only what the ledger lacks, so it is safe to repeat, and it "
         "changes no current role, name or delegation. It warns if it restores a revoked role. "
         "It records nothing if a node would deny one of the "
@@ -299,7 +384,9 @@ const struct cli_command command_principal_onboard = {
                 "--key=alice --with=bob\n"
                 "tally principal onboard registry --public-key=registry.pub --kind=service "
                 "--roles=author,evaluator --scope=model/scorer --events=train,evaluate "
-                "--key=alice --with=bob",
+                "--key=alice --with=bob\n"
+                "tally principal onboard chat-gate --public-key=chat-gate.pub --endpoint=chat "
+                "--environment=production --key=alice --with=bob",
     CLI_EXITS(exits),
     .run = run,
 };

@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/scoped.h"
 #include "base/text/duration.h"
@@ -13,7 +14,10 @@
 #include "formats/event/delegation.h"
 #include "governance/policy/policy.h"
 
-enum { DAY_MS = 24 * 60 * 60 * 1000 };
+enum {
+    DAY_MS = 24 * 60 * 60 * 1000,
+    SKEW_MS = 10 * 60 * 1000, /* by which this clock may be ahead of the ledger's */
+};
 
 #define TEXT(plan, ...) region_printf((plan)->cli->region, __VA_ARGS__)
 
@@ -35,7 +39,7 @@ static enum tally_err read_grants(struct principal_plan *plan)
 {
     struct cli *cli = plan->cli;
     const char *roles = cli_text(cli, "roles");
-    const char *scopes = plan->is_service ? NULL : cli_text(cli, "scope");
+    const char *scopes = plan->is_service ? plan->endpoint : cli_text(cli, "scope");
     /* The other events are the registration, the key, the name and the responsible person. */
     const size_t count_max = BATCH_FILE_EVENTS_MAX - (plan->is_service ? 4 : 3);
     char part[2 * LIMIT_SUBJECT_SIZE];
@@ -295,12 +299,19 @@ static void add_delegation(struct principal_plan *plan, json_t *payload)
             shell_word(cli->region, expires));
         return;
     }
-    const uint64_t expires_ms = expiry_for(plan, EVENT_DELEGATION_GRANTED, expires);
+    const uint64_t latest_ms = admin_batch_time_ms(&plan->batch, EVENT_DELEGATION_GRANTED) +
+                               (uint64_t)DELEGATION_DAYS_MAX * DAY_MS - SKEW_MS;
+    const uint64_t expires_ms =
+        min_u64(expiry_for(plan, EVENT_DELEGATION_GRANTED, expires), latest_ms);
 
     out_put(payload, "expires_ms", out_json_number(expires_ms));
-    admin_batch_add(
+    struct admin_step *step = admin_batch_add(
         &plan->batch, EVENT_DELEGATION_GRANTED, json_incref(payload),
         TEXT(plan, "delegate %s for %s until %s", events, scope, OUT_TIME_MS(expires_ms)));
+
+    step->is_actors_own = true;
+    /* Whoever can see a sequel can record it at once, which matters for wider terms. */
+    step->is_sequel = plan->endpoint != NULL;
 }
 
 enum tally_err principal_plan_delegate(struct principal_plan *plan)
@@ -356,7 +367,7 @@ void principal_plan_print(const struct principal_plan *plan)
 
     JSON_EACH (plan->already, each) cli_line(cli, "already", "%s", json_string_value(each));
     admin_batch_print(&plan->batch);
-    if (cli_flag(cli, "events"))
+    if (cli_flag(cli, "events") && plan->endpoint == NULL)
         cli_line(cli, "votes",
                  "%s counts as an author of what %s trains, and cannot approve its recipes",
                  text_last_segment(plan->responsible), plan->name);
@@ -377,7 +388,7 @@ json_t *principal_plan_json(const struct principal_plan *plan)
                         admin_batch_json(&plan->batch));
 }
 
-/* The last signature records the batch, but not the delegation, which is a batch of its own. */
+/* The last signature records the batch, but the delegation only if that waits with it. */
 static void tell_of_delegation(const struct principal_plan *plan)
 {
     struct cli *cli = plan->cli;
@@ -396,7 +407,8 @@ static void tell_of_delegation(const struct principal_plan *plan)
                  text_last_segment(plan->responsible));
         cli_note(cli, "%s: %s", waits ? "after the signatures" : "next",
                  plan->delegation_command);
-    } else if (waits && batch->steps[batch->steps_count - 1].type == EVENT_DELEGATION_GRANTED) {
+    } else if (waits && !admin_batch_has_left_sequel(batch) &&
+               batch->steps[batch->steps_count - 1].type == EVENT_DELEGATION_GRANTED) {
         cli_note(cli,
                  "after the signatures, repeat your command, which then grants the delegation; "
                  "until then, %s cannot work unattended",

@@ -19,6 +19,7 @@ struct principal_plan {
     /* The command sets these, and opens the batch after principal_plan_options(). */
     struct cli *cli;
     bool is_service;
+    const char *endpoint; /* the subject to which a gate's roles are limited, or NULL */
     struct pubkey key;
     const char *key_phrase; /* follows "the", such as "key in carol.pub" */
     struct admin_batch batch;

@@ -148,6 +148,7 @@ json_t *waiting_state_json(const char *copy)
     if (read_events(events_folder(copy, folder), &entries, NULL) != TALLY_OK) return NULL;
     JSON_EACH (entries, entry) {
         (void)json_object_del(entry, "pending");
+        (void)json_object_del(entry, "sequel");
         (void)json_object_del(entry, "comment");
     }
     return entries;
