@@ -250,8 +250,8 @@ set(main
   behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted job_keys join
   mistakes onboard onboard_service policy_report prompts repeated_jobs root signer_add signers silent_server stops workflow
   # gates and libraries
-  enforcement exec known_links library loaded lost_stops observer old_node python refused_stops round_trips static store
-  store_distance store_folders store_ollama switch
+  enforcement exec gate_context known_links library loaded lost_stops observer old_node python refused_stops round_trips static
+  store store_distance store_folders store_ollama switch
   # the server, the console and the notifier
   console_files console_reports curl_example gateway gateway_keys job_signer notify officer_week restored_tokens rpc_access
   rpc_faults serve serve_barriers serve_restriction sign_in_claims sign_in_tokens

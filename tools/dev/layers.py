@@ -69,7 +69,7 @@ MAY = {
     "lib/client/workflow": FORMATS | below("lib", "artifact governance/policy client client/documents client/job client/read"),
     "lib/client/recorder": FORMATS | below("lib", "client client/read client/workflow"),
     "lib/gate/enforcement": {"lib/governance/eligibility", "lib/wire"},
-    "lib/gate/replica": EVENT,
+    "lib/gate/replica": EVENT | {"lib/wire"},
     "lib/gate/check": CLIENT | below("lib", "artifact governance/state client/read client/workflow gate/enforcement"),
     "lib/gate/watch": FORMATS | below("lib", "artifact wire client client/read gate/check gate/enforcement"),
     "lib/config": EVENT | {"lib/governance/policy"},  # a policy as YAML

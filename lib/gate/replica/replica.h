@@ -4,6 +4,9 @@
 
 #include <tally/replica.h>
 
+/* The variable in which `tally exec` tells its command which folder it records. */
+#define REPLICA_OBSERVED_DIR "TALLY_OBSERVED_DIR"
+
 /* What a gate knows about the artifacts of its replica. */
 struct replica_answers {
     bool tolerated; /* one runs without a yes */

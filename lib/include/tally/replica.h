@@ -217,6 +217,56 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_replica_name_claim(
  * name at once. A zeroed or released structure is accepted. */
 TALLY_API void tally_replica_name_release(struct tally_replica_name *name);
 
+/* What a gate records with, under the context that `tally join --endpoint` has saved. The
+ * strings stay valid until the process ends. */
+struct tally_replica_settings {
+    /* The name of the endpoint. */
+    const char *endpoint;
+    /* The file of the key that signs, and that opens the server. */
+    const char *key_file;
+    /* The server's address, or NULL if the context names the nodes. A gate that checks at the
+     * nodes records through the server, because its certificate only permits checks. */
+    const char *server;
+    /* The value of TALLY_REPLICA, or NULL for a default name. */
+    const char *name;
+};
+
+/* Decides whether a gate records what it runs, without asking a node. `context` selects as in
+ * tally_setting(). `key_file` is the key that the caller was given instead of the context's,
+ * and `endpoint` the one that its checks name; either may be NULL. A gate whose checks name an
+ * environment must also call tally_replica_confirm().
+ *
+ * The errors are those of tally_setting(), and these, after which `diag` has the cause:
+ *   TALLY_E_NOT_FOUND  The context is not a gate's.
+ *   TALLY_E_MISMATCH   The caller uses another key or another endpoint than the context. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_replica_settings_find(
+    const char *context, const char *key_file, const char *endpoint,
+    struct tally_replica_settings *ret_settings, struct tally_diag *diag);
+
+/* Asks a node whether the endpoint is in the environment that a gate checks. An observation at
+ * any other endpoint would be false. The access level `gate` suffices.
+ *
+ * The errors are those of tally_client_check(), and these:
+ *   TALLY_E_NOT_FOUND  The endpoint is not registered.
+ *   TALLY_E_MISMATCH   It is in another environment. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_replica_confirm(struct tally_client *client,
+                                                               const char *endpoint,
+                                                               const char *environment,
+                                                               struct tally_diag *diag);
+
+/* Returns true if this process runs under a `tally exec` that records the artifact in `path`. A
+ * gate then records only its other artifacts, so that none counts twice. */
+TALLY_API bool tally_replica_is_left_to_exec(const char *path);
+
+/* Lets a process record its stop before SIGTERM ends it. The function installs a handler and
+ * returns true, unless the program handles or ignores that signal, or is PID 1, which the
+ * signal does not end. A forked process still ends at once. */
+TALLY_API bool tally_replica_hold_sigterm(void);
+
+/* Waits for the SIGTERM that tally_replica_hold_sigterm() holds. The caller then records its
+ * stop, and sends the signal again. After five seconds, the process ends in any case. */
+TALLY_API void tally_replica_await_sigterm(void);
+
 #ifdef __cplusplus
 }
 #endif

@@ -7,7 +7,9 @@
 
 #include "base/buffer.h"
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/scoped.h"
 #include "base/text/duration.h"
 #include "base/text/spelling.h"
 #include "base/text/text.h"
@@ -28,6 +30,12 @@ struct served {
 
 struct observer {
     struct output *output;
+    struct observer_options options;
+    enum {
+        ENVIRONMENT_UNKNOWN,
+        ENVIRONMENT_SAME,
+        ENVIRONMENT_OTHER
+    } environment; /* of the endpoint */
     struct tally_client *client;
     struct tally_signer signer;
     struct tally_replica_name name;
@@ -74,15 +82,20 @@ static void report(const struct observer *observer, enum tally_err err,
     const bool start = replica->roots_count > 0;
     const char *change = !start ? "stop" : observer->changes_set ? "models" : "start";
 
-    if (err != TALLY_OK) {
+    if (observer->environment == ENVIRONMENT_OTHER) {
+        output_note(observer->output, OBSERVER_RECORDS_NOTHING, diag->text);
+    } else if (err != TALLY_OK) {
         output_note(observer->output, "warning: cannot %s the %s of replica %s: %s",
                     start && observer->recorded ? "confirm" : "record", change, replica->name,
                     diag->text[0] == '\0' ? tally_err_text(err) : diag->text);
         if (err == TALLY_E_DENIED || err == TALLY_E_SIGNERS || err == TALLY_E_UNKNOWN_KEY)
-            output_note(observer->output,
-                        "--key must be the key of a service that has a delegation for "
-                        "deployment.observed; see 'tally help delegation grant'%s",
-                        start && !may_retry(err) ? ", and then restart this command" : "");
+            output_note(
+                observer->output, "%s%s",
+                observer->options.by_context
+                    ? "ask the gate's responsible person to repeat 'tally principal onboard'"
+                    : "--key must be the key of a service that has a delegation for "
+                      "deployment.observed; see 'tally help delegation grant'",
+                start && !may_retry(err) ? ", and then restart this command" : "");
     } else if (is_limited_by_level(result)) {
         if (start && !observer->recorded) output_note(observer->output, "%s", result->note);
     } else if (!observer->output->quiet && result->started + result->stopped > 0) {
@@ -119,6 +132,26 @@ static bool await_level(struct observer *observer)
     return false;
 }
 
+/* Takes the steps that a context leaves to the thread, because they could delay a start. */
+static enum tally_err get_ready(struct observer *observer, struct tally_diag *diag)
+{
+    const struct observer_options *options = &observer->options;
+
+    if (observer->signer.public_key == NULL)
+        TRY(tally_signer_open(options->key_file, &observer->signer, diag));
+    if (options->environment == NULL || observer->environment == ENVIRONMENT_SAME)
+        return TALLY_OK;
+    const enum tally_err err =
+        tally_replica_confirm(observer->client, options->endpoint, options->environment, diag);
+
+    if (err == TALLY_OK) observer->environment = ENVIRONMENT_SAME;
+    if (err == TALLY_E_MISMATCH) {
+        observer->environment = ENVIRONMENT_OTHER;
+        tally_replica_name_release(&observer->name);
+    }
+    return err;
+}
+
 /* Records the replica's present state. A start is repeated until the replica stops, to renew
  * it, and in case another server with its name has ended the observation. The attempts for a
  * stop end when the caller no longer waits. The caller holds the lock. */
@@ -128,7 +161,7 @@ static void record(struct observer *observer)
     enum tally_err reported = TALLY_OK;
     uint64_t pause_ms = PAUSE_MS_MIN;
 
-    for (bool again = true; again;) {
+    for (bool again = observer->environment != ENVIRONMENT_OTHER; again;) {
         const struct replica_answers answers = {observer->served.tolerated > 0,
                                                 observer->approved.roots,
                                                 observer->approved.count, observer->modes};
@@ -136,13 +169,17 @@ static void record(struct observer *observer)
         struct tally_diag diag = {""};
 
         (void)pthread_mutex_unlock(&observer->lock);
-        const enum tally_err err = replica_record(observer->client, &observer->replica,
-                                                  &observer->memory, answers, &result, &diag);
+        enum tally_err err = get_ready(observer, &diag);
+
+        if (err == TALLY_OK)
+            err = replica_record(observer->client, &observer->replica, &observer->memory,
+                                 answers, &result, &diag);
         (void)pthread_mutex_lock(&observer->lock);
         if (observer->abandoned) return;
         if (err == TALLY_OK) observer->approved.count = 0;
         if (err == TALLY_OK || err != reported) report(observer, err, &result, &diag);
         if (err == TALLY_OK && !start) return; /* only a start is repeated */
+        if (observer->environment == ENVIRONMENT_OTHER) return;
         if (observer->stopping && !tally_err_retry(err)) return;
         reported = err;
         observer->recorded |= err == TALLY_OK;
@@ -156,7 +193,8 @@ static void record(struct observer *observer)
             again = rest(observer, pause_ms);
             pause_ms = min_u64(2 * pause_ms, PAUSE_MS_MAX);
         } else { /* an expired delegation may be granted again before the next renewal */
-            again = start && observer->states && rest(observer, observer->renew_within_ms);
+            again = start && (observer->states || observer->options.by_context) &&
+                    rest(observer, observer->renew_within_ms);
         }
     }
 }
@@ -197,45 +235,56 @@ static void *run(void *context)
     return NULL;
 }
 
-static enum tally_err read_interval(struct observer *observer)
+static enum tally_err read_interval(uint64_t *ret_ms, struct tally_diag *diag)
 {
     char buffer[32];
     const char *text = text_variable("TALLY_RENEW_WITHIN", buffer, sizeof buffer);
-    uint64_t *ms = &observer->renew_within_ms;
 
-    *ms = TALLY_REPLICA_RENEW_MS;
-    if (text == NULL || (duration_parse(text, ms) && *ms >= TALLY_REPLICA_RENEW_MS_MIN &&
-                         *ms <= RENEWAL_MAX_MS))
+    *ret_ms = TALLY_REPLICA_RENEW_MS;
+    if (text == NULL || (duration_parse(text, ret_ms) &&
+                         *ret_ms >= TALLY_REPLICA_RENEW_MS_MIN && *ret_ms <= RENEWAL_MAX_MS))
         return TALLY_OK;
-    return output_failf(observer->output, TALLY_E_INVALID,
-                        "TALLY_RENEW_WITHIN is '%s', which is not a duration from one second "
-                        "to 366 days; write it like 30m or 12h",
-                        text);
+    return fail(diag, TALLY_E_INVALID,
+                "TALLY_RENEW_WITHIN is '%s', which is not a duration from one second "
+                "to 366 days; write it like 30m or 12h",
+                text);
 }
 
-static enum tally_err prepare(struct observer *observer, const struct observer_options *options)
+static enum tally_err find_name(struct observer *observer, struct tally_diag *diag)
 {
-    struct tally_diag diag = {""};
+    const struct observer_options *options = &observer->options;
+    const char *setting = options->by_context ? "TALLY_REPLICA" : "--replica";
+    struct tally_diag why = {""};
 
+    observer->replica.name = options->replica == NULL ? observer->name.text : options->replica;
     if (options->replica != NULL && !event_segment_valid(options->replica))
-        return output_failf(observer->output, TALLY_E_INVALID,
-                            "--replica=%s: use 1 to 64 characters of [a-z0-9._-]%s",
-                            options->replica, NAME_REMEDY(options->replica));
-    enum tally_err err = read_interval(observer);
+        return fail(diag, TALLY_E_INVALID, "%s=%s: use 1 to 64 characters of [a-z0-9._-]%s",
+                    setting, options->replica, NAME_REMEDY(options->replica));
+    if (options->replica != NULL) return TALLY_OK;
+    const enum tally_err err =
+        tally_replica_name_claim(options->endpoint, &observer->name, &why);
 
-    if (err != TALLY_OK) return err;
-    err = tally_signer_open(options->key_file, &observer->signer, &diag);
-    if (err != TALLY_OK) return output_fail(observer->output, err, &diag);
-    if (options->replica == NULL)
-        err = tally_replica_name_claim(options->endpoint, &observer->name, &diag);
-    if (err != TALLY_OK)
-        return output_failf(observer->output, err, "%s (--replica=NAME)", diag.text);
-    observer->replica = (struct tally_replica){
-        .endpoint = options->endpoint,
-        .name = options->replica == NULL ? observer->name.text : options->replica,
-        .roots = observer->served.roots,
-        .signer = &observer->signer};
-    return cluster_open(observer->output, &options->cluster, true, &observer->client);
+    return err == TALLY_OK ? err : fail(diag, err, "%s (%s=NAME)", why.text, setting);
+}
+
+static enum tally_err prepare(struct observer *observer, struct tally_diag *diag)
+{
+    const struct observer_options *options = &observer->options;
+    const struct tally_client_options server = {
+        .urls = options->server, .timeout_ms = options->cluster.timeout_ms, .fresh = true};
+
+    observer->replica = (struct tally_replica){.endpoint = options->endpoint,
+                                               .roots = observer->served.roots,
+                                               .signer = &observer->signer};
+    TRY(read_interval(&observer->renew_within_ms, diag));
+    if (!options->by_context)
+        TRY(tally_signer_open(options->key_file, &observer->signer, diag));
+    TRY(find_name(observer, diag));
+    if (options->server == NULL)
+        return cluster_connect(&options->cluster, true, &observer->client, diag);
+    return tally_client_open_as(&server,
+                                &(struct tally_certificate){.key_file = options->key_file},
+                                &observer->client, diag);
 }
 
 static void release(struct observer *observer)
@@ -250,13 +299,14 @@ static void release(struct observer *observer)
 }
 
 enum tally_err observer_open(struct output *output, const struct observer_options *options,
-                             struct observer **ret_observer)
+                             struct observer **ret_observer, struct tally_diag *diag)
 {
     struct observer *observer = alloc_or_stop(sizeof *observer);
 
-    *observer = (struct observer){.output = output, .lock = PTHREAD_MUTEX_INITIALIZER};
+    *observer = (struct observer){
+        .output = output, .options = *options, .lock = PTHREAD_MUTEX_INITIALIZER};
     clock_condition_init(&observer->changed);
-    const enum tally_err err = prepare(observer, options);
+    const enum tally_err err = prepare(observer, diag);
 
     if (err == TALLY_OK)
         *ret_observer = observer;

@@ -13,22 +13,30 @@
 #include "base/bytes.h"
 #include "output/output.h"
 
+/* The note of a gate that records nothing, with the cause. */
+#define OBSERVER_RECORDS_NOTHING "this gate does not record what it runs: %s"
+
 /* The strings are borrowed until observer_close(). */
 struct observer_options {
     struct cluster_options cluster;
     const char *key_file;
     const char *endpoint;
     const char *replica; /* or NULL for a name that is derived from the host's */
+    /* The settings are those of tally_replica_settings_find(). The thread then opens the key,
+     * and keeps trying after every failure. */
+    bool by_context;
+    const char *server;      /* which the key opens, in place of `cluster`; or NULL */
+    const char *environment; /* nothing is recorded unless the endpoint is in it; or NULL */
 };
 
 struct observer;
 
-/* Reads the key and $TALLY_RENEW_WITHIN, and contacts no node. Errors, reported through
- * output_fail: TALLY_E_INVALID, and those of tally_signer_open(),
- * tally_replica_name_claim() and cluster_open(). */
+/* Reads the key and $TALLY_RENEW_WITHIN, and contacts no node. Errors: TALLY_E_INVALID,
+ * and those of tally_signer_open(), tally_replica_name_claim() and cluster_connect(). */
 TALLY_NODISCARD enum tally_err observer_open(struct output *output,
                                              const struct observer_options *options,
-                                             struct observer **ret_observer);
+                                             struct observer **ret_observer,
+                                             struct tally_diag *diag);
 
 /* Starts the thread. `cache` is that of the gate, or NULL. `trust` is the content of the
  * trust file, or empty. A repeated call has no effect. */

@@ -1,26 +1,77 @@
 /* `tally check` reports whether an artifact may run in an environment. */
 #include <ctype.h>
+#include <signal.h>
+#include <stdatomic.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/count.h"
 #include "base/os/disk.h"
+#include "base/scoped.h"
 #include "cli/cli.h"
 #include "command/everyday/follow.h"
+#include "command/everyday/recording.h"
 #include "gate/supervisor/supervisor.h"
 
 enum { TURN_MS = 500 }; /* how soon a change of the mode is noticed; a no is noticed at once */
 
+static const int ending_signals[] = {SIGHUP, SIGINT, SIGTERM};
+static atomic_int deferred_signal; /* the one that has arrived, or 0 */
+
+static void defer_signal(int number)
+{
+    deferred_signal = number;
+}
+
+/* Lets the watch record its end first. A second signal of the same kind acts at once. */
+static void defer_signals(void)
+{
+    const struct sigaction deferred = {.sa_handler = defer_signal,
+                                       .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
+    struct sigaction present;
+
+    for (size_t i = 0; i < COUNT(ending_signals); i++)
+        if (sigaction(ending_signals[i], NULL, &present) == 0 && present.sa_handler != SIG_IGN)
+            (void)sigaction(ending_signals[i], &deferred, NULL);
+}
+
+/* Returns the status of the block, or TALLY_OK after a signal. */
+static enum tally_err keep_watching(struct follow *follow, struct recording *recording,
+                                    struct observer *observer)
+{
+    if (observer != NULL) defer_signals();
+    for (uint32_t wait_ms = 0; deferred_signal == 0; wait_ms = TURN_MS) {
+        if (!follow_next(follow, wait_ms)) {
+            observer_set_mode(observer, follow->mode);
+            return follow_report(follow);
+        }
+        recording_tell(follow->check.cli, recording);
+        follow_observe(follow, observer, recording->observes_tolerated);
+    }
+    return TALLY_OK;
+}
+
 static enum tally_err watch(struct cli *cli)
 {
+    struct observer *observer = NULL;
+    struct recording recording;
     struct follow follow;
 
     supervisor_default_signals();
+    TRY(recording_read(cli, &recording));
     enum tally_err err = follow_open(cli, cli_flag(cli, "gate"), &follow);
 
     if (err == TALLY_OK) err = follow_check(&follow);
-    for (uint32_t wait_ms = 0; err == TALLY_OK; wait_ms = TURN_MS)
-        if (!follow_next(&follow, wait_ms)) err = follow_report(&follow);
-    if (!follow_close(&follow)) _exit((int)err);
+    if (err == TALLY_OK) err = recording_open(cli, &recording, &observer);
+    if (err == TALLY_OK) err = keep_watching(&follow, &recording, observer);
+    const bool observer_closed = observer_close(observer);
+    const bool closed = follow_close(&follow) && observer_closed;
+
+    if (err == TALLY_OK) {
+        (void)raise(deferred_signal);
+        _exit(128 + deferred_signal); /* PID 1 survives its own signals */
+    }
+    if (!closed) _exit((int)err);
     return err;
 }
 
@@ -104,6 +155,7 @@ const struct cli_command command_check = {
         "together with the prompts and settings in DIR.\n\n"
         "A process that can write to DIR could change the files between the check and the "
         "load. To prevent this, have model servers load the copy that --copy makes.\n\n"
+        "Under a gate's context ('tally help join'), --watch records that the artifact runs. "
         "docs/reference/check.md describes proofs, caches and watches.",
     .examples =
         "tally check --environment=production ./credit-scorer-lora\n"

@@ -4,15 +4,15 @@
 #include <tally/watch.h>
 
 #include "base/os/clock.h"
+#include "base/scoped.h"
 #include "base/text/duration.h"
-#include "base/text/text.h"
-#include "command/options.h"
+#include "gate/replica/replica.h"
 
 enum {
     GRACE_S = 10,
     LEASE_MS_MIN = 5000,
     STUCK_MS = 5000, /* after SIGKILL, before a note says that a process is left */
-    VARIABLES_MAX = 6,
+    VARIABLES_MAX = 8,
 };
 
 /* ---- preparing ---- */
@@ -28,15 +28,24 @@ static uint64_t lease_ms(const struct cli *cli)
     return ms < LEASE_MS_MIN ? LEASE_MS_MIN : ms;
 }
 
-static size_t list_variables(struct cli *cli, const struct exec_paths *paths,
+/* The command can have a gate of its own under the same context. That gate records only further
+ * artifacts, such as adapters, and must not take over the name of this replica. */
+static size_t list_variables(const struct exec_server *server, const struct exec_paths *paths,
                              struct supervisor_variable to[VARIABLES_MAX])
 {
+    const struct observer_options *records = &server->recording.options;
+    struct cli *cli = server->cli;
     size_t count = 0;
 
     to[count++] = (struct supervisor_variable){"TALLY_CHECKED_DIR", paths->artifact};
     to[count++] = (struct supervisor_variable){"TALLY_CHECKED_BASE_DIR", paths->base};
     if (cli_flag(cli, "key"))
         to[count++] = (struct supervisor_variable){"TALLY_PASSPHRASE_FILE", NULL};
+    if (records->key_file != NULL)
+        to[count++] = (struct supervisor_variable){REPLICA_OBSERVED_DIR, paths->artifact};
+    if (records->by_context && records->replica != NULL)
+        to[count++] = (struct supervisor_variable){
+            "TALLY_REPLICA", region_printf(cli->region, "%s_2", records->replica)};
     if (!paths->is_ollama_store) return count;
     to[count++] = (struct supervisor_variable){"OLLAMA_MODELS", paths->artifact};
     to[count++] = (struct supervisor_variable){"OLLAMA_NOPRUNE", "1"};
@@ -53,7 +62,7 @@ static enum tally_err open_supervisor(struct exec_server *server,
     const struct supervisor_options options = {
         .argv = argv,
         .variables = variables,
-        .variables_count = list_variables(cli, paths, variables),
+        .variables_count = list_variables(server, paths, variables),
         .read_only = paths->read_only,
         .read_only_count =
             (size_t)(paths->read_only[0] != NULL) + (paths->read_only[1] != NULL),
@@ -66,51 +75,21 @@ static enum tally_err open_supervisor(struct exec_server *server,
     return cli_status(cli, supervisor_open(&options, &server->supervisor, &diag), &diag);
 }
 
-static enum tally_err read_observer_options(struct exec_server *server)
-{
-    struct cli *cli = server->cli;
-    char buffer[16];
-    const char *variable = text_variable("TALLY_OBSERVE_TOLERATED", buffer, sizeof buffer);
-    const char *needs_key = cli_first_given(cli, "replica", "observe-tolerated");
-
-    if (cli_flag(cli, "key") && !cli_flag(cli, "endpoint"))
-        return cli_invalid(cli,
-                           "--key records what an endpoint serves; give --endpoint instead of "
-                           "--environment");
-    if (needs_key != NULL && !cli_flag(cli, "key"))
-        return cli_invalid(cli, "--%s requires --key, which records it", needs_key);
-    if (variable != NULL && !text_word_in("0 1", variable, strlen(variable)))
-        return cli_invalid(cli, "TALLY_OBSERVE_TOLERATED is '%s'; set it to 0 or 1", variable);
-    server->observes_tolerated = cli_flag(cli, "observe-tolerated") || text_same(variable, "1");
-    return TALLY_OK;
-}
-
-static enum tally_err open_observer(struct exec_server *server)
-{
-    struct cli *cli = server->cli;
-    const struct observer_options options = {.cluster = options_cluster(cli),
-                                             .key_file = cli_text(cli, "key"),
-                                             .endpoint = cli_text(cli, "endpoint"),
-                                             .replica = cli_text(cli, "replica")};
-
-    if (options.key_file == NULL) return TALLY_OK;
-    return observer_open(cli->output, &options, &server->observer);
-}
-
 enum tally_err exec_open(struct cli *cli, const struct exec_paths *paths,
                          struct exec_server *ret_server)
 {
     *ret_server = (struct exec_server){.cli = cli};
-    enum tally_err err = read_observer_options(ret_server);
-
-    if (err == TALLY_OK) err = open_supervisor(ret_server, paths);
-    if (err != TALLY_OK) return err;
+    TRY(recording_read(cli, &ret_server->recording));
+    ret_server->observes_tolerated = ret_server->recording.observes_tolerated;
+    TRY(open_supervisor(ret_server, paths));
     if (ret_server->supervisor.ancestors_fixed)
         cli_note(cli,
                  "no mount namespace is available, so Landlock protects the copy; '%s' then "
                  "cannot create files directly in the folders above %s",
                  cli->program[0], paths->artifact);
-    err = open_observer(ret_server);
+    const enum tally_err err =
+        recording_open(cli, &ret_server->recording, &ret_server->observer);
+
     if (err != TALLY_OK) supervisor_close(&ret_server->supervisor);
     return err;
 }
@@ -119,6 +98,7 @@ enum tally_err exec_open(struct cli *cli, const struct exec_paths *paths,
 
 bool exec_start(struct exec_server *server)
 {
+    recording_tell(server->cli, &server->recording);
     const int error = supervisor_start(&server->supervisor);
 
     if (error != 0)

@@ -4,8 +4,8 @@
 #define EVERYDAY_EXEC_H
 
 #include "cli/cli.h"
+#include "command/everyday/recording.h"
 #include "gate/supervisor/supervisor.h"
-#include "submit/observer.h"
 
 enum { EXEC_TURN_MS = 100 }; /* how soon the end of the command is noticed */
 
@@ -13,7 +13,8 @@ enum { EXEC_TURN_MS = 100 }; /* how soon the end of the command is noticed */
 struct exec_server {
     struct cli *cli;
     struct supervisor supervisor;
-    struct observer *observer; /* NULL without --key */
+    struct recording recording;
+    struct observer *observer; /* NULL: nothing is recorded */
     bool observes_tolerated;
     uint64_t stuck_ms; /* private */
 };

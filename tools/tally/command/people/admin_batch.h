@@ -80,10 +80,10 @@ void admin_batch_print(const struct admin_batch *batch);
  * batch waits. NULL: out of memory. */
 struct json_t *admin_batch_json(const struct admin_batch *batch);
 
-/* Records a batch that another command has drafted, and any sequel, saves the receipts and prints the result,
- * with the members of `extra`, which may be NULL. It needs no open batch, --key or --with. The
- * file at `path` is kept; it is NULL only for a complete batch. Errors: those of
- * admin_batch_record(), and TALLY_E_QUORUM. */
+/* Records a batch that another command has drafted, and any sequel, saves the receipts and
+ * prints the result, with the members of `extra`, which may be NULL. It needs no open batch,
+ * --key or --with. The file at `path` is kept; it is NULL only for a complete batch. Errors:
+ * those of admin_batch_record(), and TALLY_E_QUORUM. */
 TALLY_NODISCARD enum tally_err admin_batch_submit(struct cli *cli,
                                                   const struct batch_file *file,
                                                   const char *path, struct json_t *extra);
