@@ -18,7 +18,7 @@ import pytest
 from support import digest, until
 from test_eligibility import PRODUCTION, approved_version, people, promote  # noqa: F401
 
-from tally_ledger import _replica, _serving, _vllm, _vllm_interface, errors, manifest_root
+from tally_ledger import _replica, _serving, _vllm, _vllm_interface, connect, errors, manifest_root
 
 ONE_WORKER = {
     "distributed_executor_backend": "uni",
@@ -233,6 +233,7 @@ def endpoint(people, service, monkeypatch):  # noqa: F811
     grant = {"scope": f"endpoint/{name}", "events": "deployment.observed", "expires": "30d"}
     people.deployer.command("delegation grant", principal=name, **grant)
     monkeypatch.setattr(_replica, "TIMEOUT_S", 60)
+    monkeypatch.setattr(_vllm, "TIMEOUT_S", 60)
     monkeypatch.setenv("TALLY_ENDPOINT", name)
     monkeypatch.setenv("TALLY_KEY", str(key))
     monkeypatch.setenv("TALLY_REPLICA", "one")
@@ -298,14 +299,16 @@ def test_a_successor_records_the_modes_of_an_outage(endpoint, people, monkeypatc
     def fail(*_, **__):
         raise errors.DeadlineError("no node answered")
 
-    arguments = endpoint, os.environ["TALLY_KEY"], "one", str(tmp_path / "cache")
+    def replica():
+        return _replica.Replica(endpoint, connect(), "one", str(tmp_path / "cache"))
+
     with monkeypatch.context() as patch:
         patch.setattr(_replica.Replica, "_record", fail)
-        first = _replica.Replica(*arguments)
+        first = replica()
         for mode in [1, 2] + [0, 1] * 50:  # the oldest changes are merged, and keep `report`
             first.serves([digest("served")], mode=mode)
         first.close()
-    second = _replica.Replica(*arguments)
+    second = replica()
     second.serves([])
     until(stated, "the changes are recorded")
     second.close()
@@ -325,7 +328,7 @@ def test_a_stop_hides_no_namesake(stopped, endpoint, people, cluster, monkeypatc
 
     if stopped:  # only a repetition restores the observation that the successor took over
         monkeypatch.setattr(_replica, "REPEAT_S", 0.05)
-    servers = [_replica.Replica(endpoint, os.environ["TALLY_KEY"], "one") for _ in range(2)]
+    servers = [_replica.Replica(endpoint, connect(), "one") for _ in range(2)]
     for server in servers:
         before = records()
         server.serves([digest("served")])

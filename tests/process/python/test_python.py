@@ -23,7 +23,7 @@ from python_environments import BUILD, PACKAGE, TESTS, install, isolation, tools
 from support import SOURCE, check, good
 
 MAIN_PARTS = ["test_%s.py" % name for name in (
-    "contexts", "fields", "files", "gate", "import_plan", "import_registry", "ledger", "litellm", "loaded", "modes", "offline", "once", "transformers", "truth", "vllm", "watch")]
+    "contexts", "fields", "files", "gate", "gate_context", "import_plan", "import_registry", "ledger", "litellm", "loaded", "modes", "offline", "once", "transformers", "truth", "vllm", "watch")]
 WITH_OWN_PACKAGES = ["test_mlflow.py", "test_mlflow_fields.py", "test_mlflow_modes.py", "test_reports.py", "test_trainer.py"]
 FILES = {"package": MAIN_PARTS, "litellm": ["real_litellm/check_proxy.py"]}
 FILES["rest"] = sorted({path.name for path in TESTS.glob("test_*.py")} - {*MAIN_PARTS, *WITH_OWN_PACKAGES})

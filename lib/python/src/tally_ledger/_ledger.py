@@ -50,6 +50,7 @@ from ._status import Status, status_of
 from ._tally import ffi, lib
 from ._thresholds import Metric, metrics_of
 from ._watch import Watch
+from ._watch_replica import observe
 from .errors import (
     InvalidError,
     TallyError,
@@ -102,7 +103,9 @@ class Ledger:
         max_proof_age: timedelta | None = None,
         default_key: str | None = None,
         unverified: bool = False,
+        context: str | None = "none",
     ) -> None:
+        self._context = context
         self._waivers = lib.TALLY_WAIVE_PROOF if unverified else 0
         self._max_proof_age = max_proof_age
         self._documents = documents
@@ -286,6 +289,10 @@ class Ledger:
             watch.wait(0)  # a cached yes may be too old by now
             watch.folder = source.to_load() if copy is None else copy
             watch.base = question.base and question.base.folder()
+            has_files = bool(folder or hosted or root is not ...) and not any_prompt
+            watch._record_with(
+                observe(self, yes.answer, endpoint, folder and source.path, has_files=has_files)
+            )
             watch._hand_over(on_stop)
             on_error.pop_all()
         return watch
@@ -1059,6 +1066,22 @@ class Ledger:
                     self._opened.set_witness_wait(self._witness_wait)
             return self._opened
 
+    def _signing_with(self, key: str, server: str | None, timeout_s: float) -> Ledger:
+        """Return another connection, which opens the key when it first signs."""
+        ca, cert = (None, None) if server else (self._ca, self._cert)
+        return Ledger(
+            server or self._cluster,
+            ca,
+            self._trust,
+            keys=None,
+            outbox=None,
+            timeout_s=timeout_s,
+            left_over=None,
+            cert=cert,
+            cert_key=self._cert_key,
+            default_key=key,
+        )
+
     def _certificate(self, keep: list[Any]) -> Any:
         certificate = ffi.new("struct tally_certificate *")
         certificate.cert_file = chars(rereadable(self._cert), keep)
@@ -1247,5 +1270,5 @@ def connect(
     timeout, witness_wait = seconds(timeout), plain(witness_wait)
     limits = witness_wait, max_proof_age
     places = outbox, timeout, left_over, documents
-    default_key = saved("TALLY_KEY", context)
-    return Ledger(cluster, ca, trust, keys, *places, *reader, *limits, default_key, unverified)
+    others = saved("TALLY_KEY", context), unverified, context
+    return Ledger(cluster, ca, trust, keys, *places, *reader, *limits, *others)

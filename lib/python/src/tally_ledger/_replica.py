@@ -4,19 +4,23 @@ from __future__ import annotations
 
 import atexit
 import contextlib
+import functools
 import logging
 import os
 import threading
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from ._calls import call, chars, text
+from ._durations import renewal_interval
 from ._gate import Gate
-from ._ledger import connect
 from ._tally import ffi, lib
-from .errors import DeniedError, InvalidError, NotFoundError, TallyError
+from .errors import DeniedError, InvalidError, MismatchError, NotFoundError, TallyError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
+
+    from ._ledger import Ledger
 
 log = logging.getLogger("tally_ledger")
 TIMEOUT_S = 5.0  # of one call, and of the wait for the last one
@@ -24,6 +28,44 @@ RETRY_S, RETRY_S_MAX = 1.0, 60.0
 REPEAT_S: float = lib.TALLY_REPLICA_REPEAT_MS / 1000
 RENEW_S: float = lib.TALLY_REPLICA_RENEW_MS / 1000
 REPLICAS_LEVEL = 5  # the first feature level with replicas
+
+
+@functools.cache
+def say_unrecorded(why: str) -> None:
+    """Log a cause for which a gate records nothing, once in each process."""
+    log.warning("this gate does not record what it runs: %s", why)
+
+
+@functools.cache
+def is_left_to_exec(folder: str) -> bool:
+    return bool(lib.tally_replica_is_left_to_exec(os.fsencode(folder)))
+
+
+@dataclass(frozen=True)
+class Joined:
+    """The settings of a gate's context; see struct tally_replica_settings."""
+
+    endpoint: str
+    key: str
+    server: str | None
+    name: str | None
+
+    @classmethod
+    def find(cls, context: str | None, key: str | None, endpoint: str | None) -> Joined:
+        """Raise `TallyError` with the cause if a gate with these settings records nothing."""
+        keep: list[Any] = []
+        found = ffi.new("struct tally_replica_settings *")
+        given = (chars(one, keep) for one in (context, key, endpoint))
+        call(lib.tally_replica_settings_find, *given, found)
+        server, name = (text(one) if one else None for one in (found.server, found.name))
+        return cls(text(found.endpoint), os.fsdecode(ffi.string(found.key_file)), server, name)
+
+    def replica(
+        self, checking: Ledger, environment: str, name: str | None, cache: str | None = None
+    ) -> Replica:
+        """Return the replica of a gate that checks for `environment`. It reads no key yet."""
+        ledger = checking._signing_with(self.key, self.server, TIMEOUT_S)
+        return Replica(self.endpoint, ledger, name, cache, renewal_interval(), environment)
 
 
 class Replica:
@@ -36,15 +78,21 @@ class Replica:
     def __init__(
         self,
         endpoint: str,
-        key: str,
+        ledger: Ledger,
         name: str | None,
         cache: str | None = None,
         renew_within: float | None = None,
+        environment: str | None = None,
     ) -> None:
-        """Read the key. Without `name`, the replica is named after its host."""
+        """Take over a ledger that signs. Without `name`, the replica is named after its host.
+
+        A gate's context gives `environment`. Nothing is recorded unless the endpoint is in it.
+        """
         self._endpoint, self._name = endpoint, name
         self._cache, self._renew_s = cache, renew_within or RENEW_S
-        self._ledger = connect(key=key, timeout=TIMEOUT_S)
+        self._ledger = ledger
+        self._is_joined, self._unconfirmed = environment is not None, environment
+        self._elsewhere = False  # the endpoint is in another environment
         self._claim = ffi.new("struct tally_replica_name *")
         self._memory = ffi.new("struct tally_replica_memory *")
         self._modes: Any = None  # struct tally_replica_modes, once the replica has a name
@@ -89,6 +137,10 @@ class Replica:
             self._note()
             self._changed.notify()
 
+    def skips(self, folder: str) -> bool:
+        """Return True if this process runs under a `tally exec` that records the folder."""
+        return self._is_joined and is_left_to_exec(folder)
+
     def close(self) -> None:
         """Record that the replica has stopped, and wait a few seconds for that."""
         if self._process != os.getpid():
@@ -111,7 +163,10 @@ class Replica:
         options = ffi.new("struct tally_replica_modes_options *")
         options.endpoint, options.cache = chars(self._endpoint, keep), chars(self._cache, keep)
         if self._name is None:
-            call(lib.tally_replica_name_claim, options.endpoint, self._claim)
+            try:
+                call(lib.tally_replica_name_claim, options.endpoint, self._claim)
+            except TallyError as problem:
+                raise type(problem)(f"{problem.why} (TALLY_REPLICA=NAME)") from None
             self._name = text(self._claim.text)
         options.name, options.renew_within_ms = chars(self._name, keep), round(self._renew_s * 1000)
         opened = ffi.new("struct tally_replica_modes **")
@@ -138,7 +193,7 @@ class Replica:
 
         That renews the observations, and restores those that a server with this name has ended.
         """
-        if not settled or not self._states:
+        if not settled or self._elsewhere or not (self._states or self._is_joined):
             return None
         if self._logged and not self._limited:  # an expired delegation may be granted again
             return self._renew_s
@@ -198,6 +253,8 @@ class Replica:
         """Return False if the same set should be tried again."""
         try:
             self._limited = False
+            if not self._confirm_environment():
+                return True
             note, settled = self._record(roots, tolerates=bool(tolerated)), True
             self._limited, self._states = bool(note), True
             if note and tolerated:  # the feature level is too low, so nothing was recorded
@@ -211,6 +268,21 @@ class Replica:
         self._logged = note
         return settled
 
+    def _confirm_environment(self) -> bool:
+        """Return False if the endpoint is not in the environment that the gate checks."""
+        if self._unconfirmed is not None:
+            keep: list[Any] = []
+            names = chars(self._endpoint, keep), chars(self._unconfirmed, keep)
+            try:
+                with self._ledger._client() as client:
+                    call(lib.tally_replica_confirm, client, *names)
+            except MismatchError as mismatch:
+                self._elsewhere = True
+                lib.tally_replica_name_release(self._claim)
+                say_unrecorded(mismatch.why)
+            self._unconfirmed = None
+        return not self._elsewhere
+
     def _record(self, roots: frozenset[str], *, tolerates: bool) -> str:
         keep: list[Any] = []
         replica = ffi.new("struct tally_replica *")
@@ -219,7 +291,7 @@ class Replica:
             self._open_modes()
         hashes = ffi.from_buffer("struct tally_hash[]", bytes.fromhex("".join(roots)))
         gate = Gate(self._ledger._trust)
-        replica.name, replica.signer = chars(self._name, keep), self._ledger._signers.array
+        replica.name, replica.signer = chars(self._name, keep), self._ledger._signers.opened().array
         replica.roots, replica.roots_count = hashes, len(roots)
         replica.trust, replica.trust_size = gate.struct.trust, gate.struct.trust_size
         result = ffi.new("struct tally_replica_result *")

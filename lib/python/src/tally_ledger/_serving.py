@@ -26,6 +26,7 @@ from . import _gate, _scratch
 from ._assessment import Assessment
 from ._calls import setting, waits
 from ._changes import CHANGES_S, Changes
+from ._durations import renewal_interval, seconds
 from ._enforcement import FAILURE, Enforcement, explained, first_match
 from ._folder import Files, manifests
 from ._ledger import connect
@@ -60,28 +61,10 @@ LOOK_S = 0.25  # how soon an idle server logs and records the end of a watch
 WATCHES_MAX = 64  # each has a thread and connections
 TIMEOUT_S = 5.0
 OUTAGE_S = 15.0  # how long further questions rely on one that has waited for an outage
-UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 EXPIRED = (
     "the last positive answer has expired and the ledger has not renewed it; restore the "
     "connection to the ledger, or set TALLY_CACHE to serve during an outage"
 )
-
-
-def seconds(name: str) -> float | None:
-    """Read a duration such as 30s or 12h from the environment. The default unit is the second."""
-    value = setting(name)
-    if value is None:
-        return None
-    try:
-        number = float(value[:-1]) * UNITS[value[-1]] if value[-1] in UNITS else float(value)
-    except ValueError:
-        number = math.nan
-    if not 1 <= number <= 3650 * UNITS["d"]:
-        raise InvalidError(
-            f"{name} is '{value}', which is not a duration from one second to ten years",
-            "write it like 30s, 5m or 12h",
-        )
-    return number
 
 
 def cache_settings() -> tuple[str | None, float | None]:
@@ -120,9 +103,7 @@ class Settings:
         required, observe = _flag("TALLY_REQUIRE_APPROVED_MODEL"), _flag("TALLY_OBSERVE_TOLERATED")
         stop_within = seconds("TALLY_STOP_WITHIN") or cls.stop_within
         place = setting("TALLY_ENDPOINT"), setting("TALLY_REPLICA")
-        renew = seconds("TALLY_RENEW_WITHIN")
-        if renew is not None and renew > 366 * UNITS["d"]:
-            raise InvalidError("TALLY_RENEW_WITHIN is more than 366 days", "shorten it")
+        renew = renewal_interval()
         return cls(environment, stop_within, *cache_settings(), required, *place, observe, renew)
 
 
@@ -735,8 +716,10 @@ class Gate:
         return ""
 
     def _running_root(self, one: Artifact) -> str:
-        """Return the root of an artifact, or "" unless it is being served."""
+        """Return the root of an artifact, or "" unless it is served and this gate's to record."""
         if not (one.admitted and one.loaded and one.candidates) or one.refusal() is not None:
+            return ""
+        if self._replica is not None and self._replica.skips(one.source or one.path):
             return ""
         return one.root or one.candidates[0].root
 

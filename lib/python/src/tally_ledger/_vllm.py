@@ -8,7 +8,7 @@ the enforcement mode tolerates the lack of one.
   always mean the same files, in the workers' adapter cache and in the prefix cache.
 - The base in each question is the model that the engine has loaded, whatever an adapter names.
 - The engine ends the requests of a refused artifact before each step.
-- With an endpoint, the engine records what it serves, so a server with many workers is one replica.
+- Only the engine records what it serves, so a server with many workers is one replica.
 - A worker loads only such copies. It does not ask the ledger: it may have been forked, and an
   exception during a step would end the engine and all other requests.
 
@@ -30,12 +30,20 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from . import _vllm_interface
-from ._calls import saved, setting
+from ._calls import setting
 from ._enforcement import Enforcement
-from ._replica import Replica
+from ._ledger import connect
+from ._replica import TIMEOUT_S, Joined, Replica, say_unrecorded
 from ._serving import Gate, Settings, candidates_of, file_states, is_copy, roots_of, verify_copy
 from ._vllm_interface import unsupported
-from .errors import ForkedError, InvalidError, MismatchError, RefusedError, TallyError
+from .errors import (
+    ForkedError,
+    InvalidError,
+    MismatchError,
+    NotFoundError,
+    RefusedError,
+    TallyError,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -115,12 +123,6 @@ def _served_files(name: str, folder: str | None) -> list[Files]:
 
 def _replica(settings: Settings, parallel: Any) -> Replica | None:
     """Return the replica that this executor records, if any. Each data-parallel rank is one."""
-    key = saved("TALLY_KEY")
-    if settings.endpoint is None:
-        return None
-    if key is None:
-        log.warning("TALLY_KEY is not set, so nothing is recorded for %s", settings.endpoint)
-        return None
     if parallel.distributed_executor_backend == "external_launcher":  # each worker has an engine
         if int(os.environ.get("RANK", "0")) % (parallel.world_size // parallel.data_parallel_size):
             return None
@@ -128,7 +130,24 @@ def _replica(settings: Settings, parallel: Any) -> Replica | None:
         return None
     name, rank = settings.replica, parallel.data_parallel_index
     name = f"{name}-dp{rank}" if name and rank else name
-    return Replica(settings.endpoint, key, name, settings.cache, settings.renew_within)
+    if settings.endpoint and (key := setting("TALLY_KEY")):
+        ledger = connect(key=key, timeout=TIMEOUT_S)
+        return Replica(settings.endpoint, ledger, name, settings.cache, settings.renew_within)
+    try:
+        joined = Joined.find(None, None, settings.endpoint)
+        return joined.replica(connect(), settings.environment, name, settings.cache)
+    except TallyError as problem:
+        lacks_key = settings.endpoint and isinstance(problem, NotFoundError)
+        say_unrecorded("TALLY_ENDPOINT is set, but TALLY_KEY is not" if lacks_key else problem.why)
+        return None
+
+
+def _records(settings: Settings) -> bool:
+    """Return True if the engine may record what it serves."""
+    try:
+        return bool(settings.endpoint or Joined.find(None, None, None))
+    except TallyError:
+        return False
 
 
 class Engine:
@@ -389,7 +408,7 @@ async def _unload_route(original: Any, models: Any, request: Any, *args: Any, **
     assert installed is not None
     lora = models.lora_requests.get(request.lora_name)
     response = await original(models, request, *args, **kwargs)
-    if installed.endpoint and lora is not None and request.lora_name not in models.lora_requests:
+    if lora is not None and request.lora_name not in models.lora_requests and _records(installed):
         try:
             await models.engine_client.remove_lora(lora.lora_int_id)
         except Exception:

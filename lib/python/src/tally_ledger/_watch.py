@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from ._gate import Decision
     from ._ledger import Ledger
     from ._present import Answer
+    from ._watch_replica import Observation
 
 log = logging.getLogger("tally_ledger")
 SLICE_S = 0.1  # of a wait in C, during which Python handles no signal
@@ -53,6 +54,9 @@ class Watch:
     A forked process inherits the watch: `wait()`, a condition and `on_stop` work there too. The
     process that started the watch keeps following the yes. If it ends or closes the watch, the
     inherited ones end with `ForkedError`.
+
+    Under the context of `tally join --endpoint`, the watches of a process record what it runs, as
+    one replica. A watch's artifact stops counting when the watch ends or is closed.
 
     All threads may share a watch. As a context manager, it closes itself on exit. In a condition,
     it is true while `wait(0)` would return a yes, and false once it has ended or is closed.
@@ -85,6 +89,7 @@ class Watch:
         self._on_stop: Callable[[TallyError], object] | None = None
         self._stopper: threading.Thread | None = None  # it calls on_stop
         self._relay: Relay | None = None  # from the first fork on
+        self._observation: Observation | None = None
         self._inheritable = self._inherited = False
         self._in_helper = False  # multiprocessing has forked this process
         keep: list[Any] = []
@@ -124,6 +129,7 @@ class Watch:
         """
         self._handle, self._inheritable = None, False
         _with_callback.discard(self)
+        self._end_observation()
 
     def wait(self, timeout: float | None = None) -> Answer:
         """Wait until the artifact must stop, and raise the reason. Ctrl-C interrupts the wait.
@@ -187,6 +193,7 @@ class Watch:
             notes += self._take(ffi.gc(found[0], lib.tally_gate_result_free))
         if self._end is not None:
             self._handle = None
+            self._end_observation()
         self._looked = time.monotonic()
         return notes
 
@@ -205,9 +212,21 @@ class Watch:
             self._end = refusal(self._name, answer)
             return []
         self._answer = answer
+        if self._observation is not None:
+            self._observation.add(answer.manifest_root)
         if not answer.verified:
             warn_unverified(answer.unverified)
         return [one.text for one in answer.warnings if one not in before.warnings]
+
+    def _record_with(self, observation: Observation | None) -> None:
+        self._observation = observation
+        if observation is not None:
+            observation.add(self._answer.manifest_root)  # the files may have changed already
+            weakref.finalize(self, observation.end)
+
+    def _end_observation(self) -> None:
+        if self._observation is not None:
+            self._observation.end()
 
     def _hand_over(self, on_stop: Callable[[TallyError], object] | None) -> None:
         """Make this the watch of an application, which forked processes inherit."""
@@ -228,6 +247,7 @@ class Watch:
             if self._handle is not None and self._end is None:
                 self._end = TallyError(f"{self._name}: the watch has failed: {problem!r}")
                 self._handle = None
+                self._end_observation()
             return False
 
     def _stop(self) -> None:

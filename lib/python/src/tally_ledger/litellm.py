@@ -23,9 +23,10 @@ from litellm.integrations.custom_logger import CustomLogger
 
 from ._address import default_address
 from ._calls import saved, setting
+from ._durations import seconds
 from ._enforcement import Enforcement
 from ._litellm import ANY_TYPE, models_of
-from ._serving import Settings, cache_settings, seconds
+from ._serving import Settings, cache_settings
 from ._watched import Answers, Refusal
 from .errors import InvalidError, TallyError
 

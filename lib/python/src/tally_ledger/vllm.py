@@ -2,9 +2,10 @@
 
 vLLM loads the plugin through an entry point, and TALLY_ENVIRONMENT switches it on. The plugin
 checks every adapter that the engine loads against the ledger and the served base model, loads a
-private copy of the checked files, and stops serving an adapter when its approval ends. With
-TALLY_ENDPOINT and TALLY_KEY, it records what it serves. If VLLM_LORA_RESOLVER_CACHE_DIR is set, it
-also finds adapters by name in that folder. TALLY_ENFORCEMENT can let it serve without a yes.
+private copy of the checked files, and stops serving an adapter when its approval ends. Under a
+gate's context, or with TALLY_ENDPOINT and TALLY_KEY, it records what it serves. If
+VLLM_LORA_RESOLVER_CACHE_DIR is set, it also finds adapters by name in that folder.
+TALLY_ENFORCEMENT can let it serve without a yes.
 """
 
 from __future__ import annotations
