@@ -11,9 +11,10 @@ static json_t *summary_json(const struct gate_summary *one, bool is_period)
     for (size_t state = 0; state < GATE_STATES; state++)
         out_put(replicas, gate_state_words[state].key, out_json_number(one->replicas[state]));
     json_t *json =
-        json_pack("{s:s, s:s, s:s, s:o, s:o}", "endpoint", one->endpoint, "environment",
+        json_pack("{s:s, s:s, s:s, s:o, s:o, s:o}", "endpoint", one->endpoint, "environment",
                   one->environment, "state", gate_state_words[one->state].key, "replicas",
-                  replicas, "last_renewal", out_json_time_or_null(one->renewed_ms));
+                  replicas, "last_renewal", out_json_time_or_null(one->renewed_ms),
+                  "without_gate", out_json_texts(one->ungated, one->ungated_count));
 
     if (!is_period)
         return out_extended(json, json_pack("{s:s?, s:o}", "weakest_replica",

@@ -149,6 +149,33 @@ static struct overview_serving refused_first(const struct listing *listing)
     return serving;
 }
 
+/* An observation whose claim cannot be read still has the time of its record. */
+static void add_claims(struct cluster cluster, struct region *region,
+                       struct overview_serving *serving)
+{
+    struct observation_reader *reader = &serving->observations;
+    struct wanted_claim *wanted = NULL;
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < serving->count; i++) {
+        struct overview_entry *entry = &serving->entries[i];
+
+        if (entry->item.how != TALLY_SERVING_OBSERVED) continue;
+        entry->claim.time_ms = entry->item.time_ms;
+        REGION_APPEND(region, wanted, count,
+                      (struct wanted_claim){entry->item.index, &entry->claim});
+    }
+    serving->has_claims = observations_open(cluster, reader, NULL) == TALLY_OK &&
+                          observations_read_claims(reader, wanted, count) == TALLY_OK;
+    for (uint32_t i = 0; i < serving->count; i++) {
+        struct overview_entry *entry = &serving->entries[i];
+
+        if (entry->item.how == TALLY_SERVING_OBSERVED)
+            entry->confirmation =
+                confirmation_at(observed_last_of(&entry->claim), reader->now_ms);
+    }
+}
+
 enum tally_err overview_read_serving(struct output *output, struct tally_client *client,
                                      struct tally_serving_query query, struct region *region,
                                      struct overview_serving *ret_serving)
@@ -163,32 +190,44 @@ enum tally_err overview_read_serving(struct output *output, struct tally_client 
     err = mark_mismatches(client, &listing, &diag);
     if (err != TALLY_OK) return cluster_fail(output, err, &diag);
     *ret_serving = refused_first(&listing);
+    add_claims(cluster_of(client), region, ret_serving);
     return TALLY_OK;
 }
 
 /* ---- observed stops ---- */
 
-/* Each costs the history of its endpoint, and a wide stop must not delay the list. */
+/* Each costs the observations of its artifact, and a wide stop must not delay the list. */
 enum { STOPS_EXAMINED_MAX = 8 };
 
-void overview_read_stops(struct tally_client *client, struct region *region,
-                         struct overview_serving *serving)
+static bool is_observed(const struct overview_serving *serving,
+                        const struct tally_serving *live)
 {
-    struct tally_diag diag = {""};
-    struct service_reader reader = {
-        .cluster = cluster_of(client), .region = region, .diag = &diag};
+    for (uint32_t i = 0; i < serving->count; i++) {
+        const struct tally_serving *item = &serving->entries[i].item;
+
+        if (item->how == TALLY_SERVING_OBSERVED && strcmp(item->subject, live->subject) == 0 &&
+            memcmp(item->manifest_root, live->manifest_root, TALLY_HASH_BYTES) == 0)
+            return true;
+    }
+    return false;
+}
+
+void overview_read_stops(struct overview_serving *serving, struct region *region)
+{
     uint32_t examined = 0;
 
+    if (!serving->has_claims) return;
     for (uint32_t i = 0; i < serving->refused_count && examined < STOPS_EXAMINED_MAX; i++) {
         struct overview_entry *entry = &serving->entries[i];
         const struct tally_serving *item = &entry->item;
         const struct observed_periods *observed = NULL;
         struct tally_hash root;
 
-        if (item->how != TALLY_SERVING_LIVE) continue;
+        if (item->how != TALLY_SERVING_LIVE || is_observed(serving, item)) continue;
         examined++;
         memcpy(root.bytes, item->manifest_root, sizeof root.bytes);
-        if (undeployed_read_observed(&reader, item->subject, &observed) == TALLY_OK)
+        if (undeployed_read_observed(&serving->observations, item->subject, &root, region,
+                                     &observed) == TALLY_OK)
             entry->stopped_ms = undeployed_stopped_since(observed, item->subject, &root);
     }
 }

@@ -10,6 +10,8 @@
 #include "auditor/explain/builtin_policies.h"
 #include "auditor/log/recoveries.h"
 #include "auditor/status/policy_outlook.h"
+#include "auditor/status/replaced_approvals.h"
+#include "client/read/observations.h"
 #include "client/read/validity.h"
 #include "ledger/views/gate_coverage.h"
 #include "output/output.h"
@@ -24,15 +26,20 @@ struct overview_entry {
      * the query is strict. */
     bool differs;
     uint64_t stopped_ms; /* since when it is observed stopped (overview_read_stops()); or 0 */
+    /* Both are zeros unless it is an observation. */
+    struct observed_claim claim;
+    struct confirmation confirmation;
 };
 
 struct overview_serving {
     struct overview_entry *entries; /* those that may not run come first */
     uint32_t count;
-    uint32_t refused_count;      /* of those that may not run */
-    bool has_gates, lacks_gates; /* overview_read_gates() has succeeded, or has failed */
-    bool has_modes;              /* the feature level lets gates state their modes */
-    struct gate_summaries gates; /* of the entries' endpoints, the weakest first */
+    uint32_t refused_count; /* of those that may not run */
+    bool has_claims;        /* otherwise it is not known which observations are overdue */
+    struct observation_reader observations; /* that has read the claims */
+    bool has_gates;                         /* overview_add_gates() has succeeded */
+    bool has_modes;                         /* the feature level lets gates state their modes */
+    struct gate_summaries gates;            /* of the entries' endpoints, the weakest first */
 };
 
 /* A response that somebody owes, such as the review of an emergency. */
@@ -53,6 +60,7 @@ struct overview_notices {
     struct recovery_notice recovery;         /* that nobody has acknowledged */
     const struct newer_policy *newer_policy; /* that is installed but not published, or NULL */
     struct policy_outlook outlook;           /* empty, unless the caller sets it */
+    struct replaced_approvals replaced;      /* likewise */
     /* The delegations that no other renews, and whose expiry is near (nearness.h) or whose
      * giver could no longer grant them. */
     struct validity_list delegations;
@@ -70,8 +78,7 @@ TALLY_NODISCARD enum tally_err overview_read_serving(struct output *output,
                                                      struct overview_serving *ret_serving);
 /* Finds which of the first live deployments that may not run are observed stopped. A failure
  * only leaves that out. */
-void overview_read_stops(struct tally_client *client, struct region *region,
-                         struct overview_serving *serving);
+void overview_read_stops(struct overview_serving *serving, struct region *region);
 /* Reads the notices into the region; close them afterwards. `person` is the principal whose
  * requests are counted, or "" for all requests. */
 void overview_read_notices(struct output *output, struct tally_client *client,
@@ -86,10 +93,9 @@ const char *overview_duty_event(const struct overview_duty *duty);
 
 /* ---- overview_gates.c ---- */
 
-/* Adds the state of the gates at `now_ms`, in the region. A failure only leaves it out. */
-void overview_read_gates(struct tally_client *client, uint64_t now_ms, struct region *region,
-                         struct overview_serving *serving);
-/* Prints the `max` weakest endpoints, and counts the others. */
+/* Adds the state of the gates, in the region, if the claims are known. */
+void overview_add_gates(struct overview_serving *serving, struct region *region);
+/* Prints the `max` weakest endpoints and as many ungated versions of each. It counts the rest. */
 void overview_print_gates(struct output *output, const struct overview_serving *serving,
                           uint32_t max);
 
@@ -101,6 +107,10 @@ struct json_t *overview_json(const struct overview_serving *serving,
                              const struct overview_notices *notices);
 
 /* ---- overview_print.c ---- */
+
+#define OVERVIEW_OVERDUE_ACTION                                                                \
+    "find out whether each replica still runs, and record one that is gone with 'tally "       \
+    "observe --endpoint=NAME --replica=NAME --stopped'"
 
 /* Prints the entries as the command's result. */
 void overview_print(struct output *output, const struct overview_serving *serving);

@@ -1,124 +1,94 @@
-/* Reads and prints the state of each endpoint's gates (ledger/views/gate_coverage.h).
+/* Classifies and prints the state of each endpoint's gates (ledger/views/gate_coverage.h).
  *
- * The list of what serves names the newest record of each observation, so only those records
- * are read, however many renewals precede them. Neighbouring records share a query. */
-#include <stdlib.h>
-
-#include "auditor/log/cluster.h"
+ * A gate vouches only for the artifact that its observation names. An endpoint that serves any
+ * other artifact therefore has no known gate, whatever its replicas claim. */
 #include "auditor/status/overview.h"
+#include "auditor/status/serving_list.h"
 #include "base/count.h"
 #include "base/text/text.h"
-#include "client/read/history.h"
 #include "formats/event/feature.h"
 #include "formats/event/observations.h"
 #include "output/out.h"
 
-enum { GAP_MAX = 32 }; /* between two records of one query */
-
-/* ---- reading ---- */
-
-struct observation {
-    const struct tally_serving *item;
-    struct observed_claim claim; /* zeros until its record is read */
-};
-
-struct observations {
-    struct observation *items; /* by their records */
-    uint32_t count, read_count;
-};
-
-static int compare_observations(const void *one, const void *other)
-{
-    const struct observation *a = one, *b = other;
-
-    return (a->item->index > b->item->index) - (a->item->index < b->item->index);
-}
-
-static enum tally_err take_claim(void *context, const struct history_event *record)
-{
-    struct observations *all = context;
-    const struct observation key = {.item = &(struct tally_serving){.index = record->index}};
-    struct observation *found =
-        bsearch(&key, all->items, all->count, sizeof key, compare_observations);
-
-    if (found == NULL) return TALLY_OK;
-    all->read_count++;
-    /* The gate of a displaced observation no longer renews it. */
-    if (!text_same(found->item->name, REPLICA_DISPLACED))
-        found->claim = observed_claim_of(&record->event, record->time_ms);
-    return TALLY_OK;
-}
-
-/* Returns whether every claim is known. */
-static bool read_claims(struct cluster cluster, struct observations *all)
-{
-    if (all->count == 0) return true;
-    qsort(all->items, all->count, sizeof *all->items, compare_observations);
-    for (uint32_t next = 0; next < all->count;) {
-        struct tally_log_query query = {.from = all->items[next].item->index};
-
-        query.to = query.from;
-        while (next < all->count && all->items[next].item->index < query.to + GAP_MAX)
-            query.to = all->items[next++].item->index + 1;
-        if (history_scan_query(cluster, &query, take_claim, all, NULL) != TALLY_OK)
-            return false;
-    }
-    return all->read_count == all->count;
-}
+/* ---- classifying ---- */
 
 struct replica {
     enum gate_state state;
     uint64_t renewed_ms;
 };
 
+struct artifact {
+    bool has_gate;
+    MAP_OF(bool) names; /* the versions as which it serves, or else its manifest root */
+};
+
 struct gated_endpoint {
     const char *environment;
     MAP_OF(struct replica) replicas;
+    MAP_OF(struct artifact) artifacts; /* by manifest root in hexadecimal */
 };
 
-static void add_observation(struct gated_endpoint *endpoint, const struct observation *one,
-                            uint64_t now_ms, struct region *region)
+static void add_entry(struct gated_endpoint *endpoint, const struct overview_entry *entry,
+                      uint64_t now_ms, struct region *region)
 {
-    struct replica *replica = REGION_MAP_PUT(region, &endpoint->replicas, one->item->name);
-    const enum gate_state state = gate_state_at(&one->claim, now_ms);
+    const struct tally_serving *item = &entry->item;
+    const char *root = OUT_HEX(item->manifest_root), *version = serving_version(item);
+    struct artifact *artifact = REGION_MAP_PUT(region, &endpoint->artifacts, root);
+
+    endpoint->environment = item->environment;
+    (void)REGION_MAP_PUT(region, &artifact->names, version[0] != '\0' ? version : root);
+    if (item->how != TALLY_SERVING_OBSERVED) return;
+    struct replica *replica = REGION_MAP_PUT(region, &endpoint->replicas, item->name);
+    /* The gate of a displaced observation no longer renews it. */
+    const enum gate_state state = text_same(item->name, REPLICA_DISPLACED)
+                                      ? GATE_STATE_NONE
+                                      : gate_state_at(&entry->claim, now_ms);
 
     if (state > replica->state) replica->state = state;
-    if (state != GATE_STATE_NONE)
-        replica->renewed_ms = max_u64(replica->renewed_ms, one->claim.time_ms);
+    if (state == GATE_STATE_NONE) return;
+    replica->renewed_ms = max_u64(replica->renewed_ms, entry->claim.time_ms);
+    artifact->has_gate = true;
 }
 
-void overview_read_gates(struct tally_client *client, uint64_t now_ms, struct region *region,
-                         struct overview_serving *serving)
+static struct gate_summary summary_of(const struct gated_endpoint *endpoint,
+                                      struct region *region)
+{
+    struct gate_summary summary = gate_summary_begin(map_key(endpoint));
+
+    summary.environment = endpoint->environment;
+    MAP_EACH (&endpoint->replicas, replica)
+        gate_summary_add(&summary, map_key(replica), replica->state, replica->renewed_ms);
+    MAP_EACH (&endpoint->artifacts, artifact) {
+        if (artifact->has_gate) continue;
+        MAP_EACH (&artifact->names, name)
+            REGION_APPEND(region, summary.ungated, summary.ungated_count, map_key(name));
+    }
+    if (summary.ungated_count > 0 && summary.state != GATE_STATE_NONE) {
+        summary.state = GATE_STATE_NONE;
+        summary.weakest_replica = nullptr;
+        summary.weakest_renewed_ms = 0;
+    }
+    return summary;
+}
+
+void overview_add_gates(struct overview_serving *serving, struct region *region)
 {
     MAP_OF(struct gated_endpoint) endpoints = {0};
-    struct observations all = {.count = 0};
     struct gate_summaries *gates = &serving->gates;
 
-    for (uint32_t i = 0; i < serving->count; i++) {
-        const struct tally_serving *item = &serving->entries[i].item;
-
-        if (item->how == TALLY_SERVING_ALIAS) continue;
-        REGION_MAP_PUT(region, &endpoints, item->subject)->environment = item->environment;
-        if (item->how == TALLY_SERVING_OBSERVED)
-            REGION_APPEND(region, all.items, all.count, (struct observation){.item = item});
-    }
-    const struct cluster cluster = cluster_of(client);
-    uint32_t level = 0;
-    const bool has_level = cluster_level(cluster, &level, NULL) == TALLY_OK;
-
-    serving->has_modes = level_has(level, FEATURE_OBSERVED_GATE_MODE);
-    serving->has_gates = has_level && (!serving->has_modes || read_claims(cluster, &all));
-    serving->lacks_gates = !serving->has_gates;
+    serving->has_modes = level_has(serving->observations.level, FEATURE_OBSERVED_GATE_MODE);
+    serving->has_gates = serving->has_claims;
     if (!serving->has_gates) return;
-    for (uint32_t i = 0; i < all.count; i++)
-        add_observation(REGION_MAP_PUT(region, &endpoints, all.items[i].item->subject),
-                        &all.items[i], now_ms, region);
-    MAP_EACH (&endpoints, endpoint) {
-        struct gate_summary summary = gate_summary_begin(map_key(endpoint));
+    for (uint32_t i = 0; i < serving->count; i++) {
+        const struct overview_entry *entry = &serving->entries[i];
 
-        summary.environment = endpoint->environment;
-        MAP_EACH (&endpoint->replicas, replica)
-            gate_summary_add(&summary, map_key(replica), replica->state, replica->renewed_ms);
+        if (entry->item.how != TALLY_SERVING_ALIAS)
+            add_entry(REGION_MAP_PUT(region, &endpoints, entry->item.subject), entry,
+                      serving->observations.now_ms, region);
+    }
+    MAP_EACH (&endpoints, endpoint) {
+        const struct gate_summary summary = summary_of(endpoint, region);
+
         REGION_APPEND(region, gates->items, gates->count, summary);
     }
     gate_summaries_sort(gates->items, gates->count);
@@ -126,7 +96,7 @@ void overview_read_gates(struct tally_client *client, uint64_t now_ms, struct re
 
 /* ---- printing ---- */
 
-static void print_endpoint(struct output *output, const struct gate_summary *one)
+static void print_state(struct output *output, const struct gate_summary *one)
 {
     const bool is_renewed = one->renewed_ms != 0;
     char counts[GATE_COUNTS_TEXT_SIZE];
@@ -139,11 +109,19 @@ static void print_endpoint(struct output *output, const struct gate_summary *one
              gate_state_words[one->state].text, gate_counts_text(one->replicas, counts),
              is_renewed ? "; last renewal " : "",
              is_renewed ? OUT_TIME_MS(one->renewed_ms) : "");
-    if (one->replicas[one->state] == one->replicas_count || one->weakest_replica[0] == '\0')
-        return;
+    if (one->replicas[one->state] == one->replicas_count) return;
+    if (text_or_null(one->weakest_replica) == nullptr) return;
     out_line(output, "", "the weakest is the replica %s%s%s", one->weakest_replica,
              one->weakest_renewed_ms == 0 ? "" : ", last renewed ",
              one->weakest_renewed_ms == 0 ? "" : OUT_TIME_MS(one->weakest_renewed_ms));
+}
+
+static void print_endpoint(struct output *output, const struct gate_summary *one, uint32_t max)
+{
+    print_state(output, one);
+    for (uint32_t i = 0; i < one->ungated_count && i < max; i++)
+        out_line(output, "", "no gate reports %s", one->ungated[i]);
+    if (one->ungated_count > max) out_line(output, "", "and %u more", one->ungated_count - max);
 }
 
 void overview_print_gates(struct output *output, const struct overview_serving *serving,
@@ -153,9 +131,6 @@ void overview_print_gates(struct output *output, const struct overview_serving *
     uint32_t others[GATE_STATES] = {0};
     char counts[GATE_COUNTS_TEXT_SIZE];
 
-    if (serving->lacks_gates)
-        output_note(output, "the states of the gates are not shown, because the node did not "
-                            "return their observations; run the command again");
     if (gates->count == 0) return;
     /* The result keeps the lines that scripts know from these levels. */
     if (!serving->has_modes) {
@@ -167,7 +142,7 @@ void overview_print_gates(struct output *output, const struct overview_serving *
     }
     for (uint32_t i = 0; i < gates->count; i++) {
         if (i < max)
-            print_endpoint(output, &gates->items[i]);
+            print_endpoint(output, &gates->items[i], max);
         else
             others[gates->items[i].state]++;
     }

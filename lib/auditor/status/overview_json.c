@@ -4,6 +4,7 @@
 #include "auditor/status/gate_json.h"
 #include "auditor/status/overview.h"
 #include "auditor/status/serving_list.h"
+#include "client/read/confirmation_output.h"
 #include "client/read/delegations.h"
 #include "output/out.h"
 
@@ -23,9 +24,15 @@ static json_t *lists_json(const struct overview_serving *serving)
 
     for (uint32_t i = 0; i < serving->count; i++) {
         const struct overview_entry *entry = &serving->entries[i];
+        const bool is_observed = entry->item.how == TALLY_SERVING_OBSERVED;
         json_t *json = serving_json(&entry->item);
 
         out_put(json, "differs", json_boolean(entry->differs));
+        (void)confirmation_put_json(json, entry->confirmation);
+        out_put(json, "last_confirmed_index",
+                is_observed ? out_json_number(entry->item.index) : json_null());
+        if (is_observed && !serving->has_claims)
+            (void)json_object_del(json, "observation_overdue_since");
         if (is_listed_as_live(entry)) live = out_extended(live, json_incref(json));
         all = out_extended(all, json);
     }
@@ -72,6 +79,7 @@ static void put_notices(json_t *json, const struct overview_notices *notices)
     if (notices->newer_policy != NULL)
         out_put(json, "newer_policy", newer_policy_json(notices->newer_policy));
     policy_outlook_json(&notices->outlook, json);
+    replaced_approvals_json(&notices->replaced, json);
     if (notices->has_open_requests)
         out_put(json, "open_requests", out_json_number(notices->open_requests));
     out_put(json, "due", duties);

@@ -3,6 +3,7 @@
 #include "auditor/status/answer.h"
 #include "auditor/status/overview.h"
 #include "auditor/status/serving_list.h"
+#include "client/read/confirmation_output.h"
 #include "ledger/views/service_words.h"
 #include "output/out.h"
 
@@ -15,6 +16,8 @@ static void print_entry(struct output *output, const struct overview_entry *entr
 
     serving_print(output, may_run ? "yes" : "no", &entry->item);
     if (!may_run) out_line(output, "", "%s", answer->check.why);
+    if (entry->confirmation.count > 0)
+        out_line(output, "", "%s", CONFIRMATION_TEXT(entry->confirmation));
     for (size_t i = 0; i < answer->warnings_count; i++)
         answer_print_warning(output, "", "but ", answer->warnings[i].type,
                              answer->warnings[i].text);
@@ -97,6 +100,17 @@ static void note_mismatches(struct output *output, const struct overview_serving
         count);
 }
 
+static void note_overdue(struct output *output, const struct overview_serving *serving)
+{
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < serving->count; i++)
+        count += confirmation_is_overdue(serving->entries[i].confirmation);
+    if (count > 0)
+        output_note(output, "observations that are overdue: %zu; " OVERVIEW_OVERDUE_ACTION,
+                    count);
+}
+
 /* Says what to do about the entries that may not run. */
 static void note_refusals(struct output *output, const struct overview_serving *serving)
 {
@@ -129,6 +143,11 @@ static void note_refusals(struct output *output, const struct overview_serving *
 void overview_print_notices(struct output *output, const struct overview_serving *serving,
                             const struct overview_notices *notices)
 {
+    if (!serving->has_claims)
+        output_note(output,
+                    "the states of the gates are not shown, and an observation may be "
+                    "overdue, because the node did not return the observations; run the "
+                    "command again");
     for (uint32_t i = 0; i < serving->count; i++) note_stop(output, &serving->entries[i]);
     for (uint32_t i = 0; i < notices->duties_count; i++) note_duty(output, &notices->duties[i]);
     recovery_notice_print(output, &notices->recovery);
@@ -136,6 +155,7 @@ void overview_print_notices(struct output *output, const struct overview_serving
         note_delegation(output, &notices->delegations.items[i]);
     policy_outlook_print(output, &notices->outlook);
     if (notices->newer_policy != NULL) note_newer_policy(output, notices->newer_policy);
+    replaced_approvals_print(output, &notices->replaced);
     if (notices->open_requests > 0)
         output_note(output,
                     "approval requests that %s: %llu; run 'tally pending' to list yours",
@@ -148,5 +168,6 @@ void overview_print_notices(struct output *output, const struct overview_serving
 void overview_print_remedies(struct output *output, const struct overview_serving *serving)
 {
     note_mismatches(output, serving);
+    note_overdue(output, serving);
     note_refusals(output, serving);
 }

@@ -11,6 +11,7 @@
 #include "auditor/status/serving_list.h"
 #include "base/count.h"
 #include "base/text/text.h"
+#include "client/read/confirmation_output.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
 
@@ -20,6 +21,7 @@ enum { CAUSES_SHOWN = 5, VERSIONS_SHOWN = 5, PLACES_SHOWN = 3, GATES_SHOWN = 5 }
 
 struct place {
     MAP_OF(bool) replicas;
+    struct confirmation confirmation;
 };
 
 /* A version, or an artifact that no version has. */
@@ -44,9 +46,10 @@ static const char *place_of(const struct tally_serving *item, struct region *reg
                          item->name, item->environment);
 }
 
-static void extent_add(struct extent *extent, const struct tally_serving *item, const char *why,
-                       struct region *region)
+static void extent_add(struct extent *extent, const struct overview_entry *entry,
+                       const char *why, struct region *region)
 {
+    const struct tally_serving *item = &entry->item;
     const char *version = serving_version(item);
     const char *where = place_of(item, region);
     const char *name = version;
@@ -68,6 +71,7 @@ static void extent_add(struct extent *extent, const struct tally_serving *item, 
     struct place *place = REGION_MAP_PUT(region, &artifact->places, where);
 
     if (artifact->why == NULL) artifact->why = why;
+    confirmation_merge(&place->confirmation, entry->confirmation);
     if (item->how == TALLY_SERVING_OBSERVED && item->name[0] != '\0')
         (void)REGION_MAP_PUT(region, &place->replicas, item->name);
 }
@@ -83,7 +87,7 @@ struct overview_refused overview_count_refused(const struct overview_serving *se
     struct extent extent = {0};
 
     for (uint32_t i = 0; i < serving->refused_count; i++)
-        extent_add(&extent, &serving->entries[i].item, "", region);
+        extent_add(&extent, &serving->entries[i], "", region);
     return (struct overview_refused){extent.models.map.count, count_unregistered(&extent)};
 }
 
@@ -144,7 +148,7 @@ static const char *extent_text(const struct extent *extent, struct region *regio
 
 /* One reason for which an entry is listed. */
 struct mention {
-    const struct tally_serving *item;
+    const struct overview_entry *entry;
     const char *type; /* the reason of a no, or the type of a warning */
     const char *why;
     uint64_t index; /* of the record that causes it, or 0 */
@@ -174,7 +178,7 @@ struct causes {
 
 static void section_add(struct section *section, struct mention mention, struct region *region)
 {
-    extent_add(&section->extent, mention.item, mention.why, region);
+    extent_add(&section->extent, mention.entry, mention.why, region);
     REGION_APPEND(region, section->mentions, section->mentions_count, mention);
 }
 
@@ -188,10 +192,24 @@ static void cause_add(struct cause *cause, const struct mention *mention, struct
     if (cause->type == NULL)
         *cause = (struct cause){.type = mention->type, .why = mention->why};
     if (cause->why != NULL && strcmp(cause->why, mention->why) != 0) cause->why = NULL;
-    extent_add(&cause->extent, mention->item, mention->why, region);
+    extent_add(&cause->extent, mention->entry, mention->why, region);
 }
 
 /* ---- printing ---- */
+
+/* " (observed at gpu-1, last confirmed TIME)", or "" without an observation */
+static const char *observed_text(const struct place *place, struct region *region)
+{
+    const struct map *replicas = &place->replicas.map;
+    const char *confirmed = CONFIRMATION_TEXT(place->confirmation);
+
+    if (place->confirmation.count == 0) return "";
+    if (replicas->count == 0) return region_printf(region, " (observed, %s)", confirmed);
+    return region_printf(region, " (observed at %s, %s)",
+                         replicas->count == 1 ? map_key(map_next(replicas, NULL))
+                                              : counted(replicas->count, "replica", region),
+                         confirmed);
+}
 
 static const char *places_text(const struct artifact *artifact, struct region *region)
 {
@@ -199,15 +217,12 @@ static const char *places_text(const struct artifact *artifact, struct region *r
     size_t shown = 0;
 
     MAP_EACH (&artifact->places, place) {
-        const size_t replicas = place->replicas.map.count;
-
         if (shown == PLACES_SHOWN)
             return region_printf(
                 region, "%s, and %s", text,
                 counted(artifact->places.map.count - shown, "more place", region));
-        text = region_printf(region, "%s%s%s", text, shown++ == 0 ? "" : ", ", map_key(place));
-        if (replicas > 0)
-            text = region_printf(region, "%s (%s)", text, counted(replicas, "replica", region));
+        text = region_printf(region, "%s%s%s%s", text, shown++ == 0 ? "" : ", ", map_key(place),
+                             observed_text(place, region));
     }
     return text;
 }
@@ -258,8 +273,8 @@ static void print_section(struct output *output, const struct section *section,
     for (uint32_t i = 0; i < section->mentions_count; i++) {
         const struct mention *mention = &section->mentions[i];
 
-        extent_add(REGION_MAP_PUT(region, &records, record_key(mention, region)), mention->item,
-                   "", region);
+        extent_add(REGION_MAP_PUT(region, &records, record_key(mention, region)),
+                   mention->entry, "", region);
     }
     for (uint32_t i = 0; i < section->mentions_count; i++) {
         const struct mention *mention = &section->mentions[i];
@@ -268,7 +283,7 @@ static void print_section(struct output *output, const struct section *section,
         const bool is_shared = mention->index != 0 && of_record->models.map.count > 1;
         struct causes *causes = REGION_MAP_PUT(region, &types, mention->type);
 
-        extent_add(&causes->extent, mention->item, "", region);
+        extent_add(&causes->extent, mention->entry, "", region);
         cause_add(REGION_MAP_PUT(region, &causes->by_record, is_shared ? key : ""), mention,
                   region);
     }
@@ -277,7 +292,7 @@ static void print_section(struct output *output, const struct section *section,
     out_line(output, "action", "%s", section->action);
 }
 
-enum { STOPPED, DIFFERS, WARNED, EXPIRING, SECTIONS };
+enum { STOPPED, DIFFERS, WARNED, EXPIRING, OVERDUE, SECTIONS };
 
 static const struct section empty_sections[SECTIONS] = {
     [STOPPED] = {"no", "must stop",
@@ -294,6 +309,7 @@ static const struct section empty_sections[SECTIONS] = {
     [EXPIRING] = {"expires", "expiring",
                   .action = "renew the approval with 'tally request VERSION', or deploy "
                             "another version; no renewal extends a grace period"},
+    [OVERDUE] = {"unknown", "overdue", .action = OVERVIEW_OVERDUE_ACTION},
 };
 
 /* A strict yes also ends when a result becomes too old. */
@@ -304,11 +320,11 @@ static const char strict_action[] =
 static int compare_ends(const void *left, const void *right)
 {
     const struct mention *a = left, *b = right;
-    const uint64_t a_ms = a->item->answer->valid_until_ms,
-                   b_ms = b->item->answer->valid_until_ms;
+    const uint64_t a_ms = a->entry->item.answer->valid_until_ms,
+                   b_ms = b->entry->item.answer->valid_until_ms;
 
     if (a_ms != b_ms) return a_ms > b_ms ? 1 : -1;
-    return strcmp(serving_version(a->item), serving_version(b->item));
+    return strcmp(serving_version(&a->entry->item), serving_version(&b->entry->item));
 }
 
 static void sort_entry(const struct overview_entry *entry, uint64_t now_ms,
@@ -322,21 +338,25 @@ static void sort_entry(const struct overview_entry *entry, uint64_t now_ms,
     /* An entry that fails only a strict check is listed by its warnings. */
     const bool is_stopped = !overview_may_run(entry) && answer->check.answer != TALLY_E_WARNING;
 
+    if (confirmation_is_overdue(entry->confirmation))
+        section_add(&sections[OVERDUE],
+                    (struct mention){entry, "overdue", "a gate has missed two renewals", 0},
+                    region);
     if (is_stopped)
         section_add(&sections[STOPPED],
-                    (struct mention){item, answer->reason, why, answer->cause.record}, region);
+                    (struct mention){entry, answer->reason, why, answer->cause.record}, region);
     for (size_t i = 0; i < answer->warnings_count; i++) {
         const struct tally_warning *warning = &answer->warnings[i];
         const bool differs = strcmp(warning->type, "not_deployed") == 0;
 
         section_add(&sections[differs ? DIFFERS : WARNED],
-                    (struct mention){item, warning->type, warning->text, warning->index},
+                    (struct mention){entry, warning->type, warning->text, warning->index},
                     region);
     }
     if (!overview_may_run(entry) || end_ms == 0 || now_ms < serving_end_nears_ms(answer))
         return;
     why = region_printf(region, "the yes ends at %s", OUT_TIME_MS(end_ms));
-    section_add(&sections[EXPIRING], (struct mention){item, "expiring", why, 0}, region);
+    section_add(&sections[EXPIRING], (struct mention){entry, "expiring", why, 0}, region);
 }
 
 static void print_selection(struct output *output, struct tally_serving_query query)
@@ -360,12 +380,12 @@ void overview_print_summary(struct output *output, struct tally_serving_query qu
     if (serving->count == 0) return;
     memcpy(sections, empty_sections, sizeof sections);
     for (uint32_t i = 0; i < serving->count; i++) {
-        const struct tally_serving *item = &serving->entries[i].item;
+        const struct overview_entry *entry = &serving->entries[i];
 
-        extent_add(&all, item, "", region);
-        if (item->answer->check.answer == TALLY_E_WARNING)
-            extent_add(&only_strict, item, "", region);
-        sort_entry(&serving->entries[i], now_ms, sections, region);
+        if (!confirmation_is_overdue(entry->confirmation)) extent_add(&all, entry, "", region);
+        if (entry->item.answer->check.answer == TALLY_E_WARNING)
+            extent_add(&only_strict, entry, "", region);
+        sort_entry(entry, now_ms, sections, region);
     }
     /* A list that is cut must have the earliest ends. */
     if (expiring->mentions_count > 1)
@@ -373,11 +393,12 @@ void overview_print_summary(struct output *output, struct tally_serving_query qu
               compare_ends);
     if (query.strict)
         expiring->action = region_printf(region, "%s; %s", expiring->action, strict_action);
-    out_line(output, "serving", "%s", extent_text(&all, region));
+    out_line(output, "serving", "%s",
+             all.places.map.count == 0 ? "nothing is confirmed" : extent_text(&all, region));
     for (size_t i = 0; i < COUNT(sections); i++) {
         if (sections[i].mentions_count == 0) continue;
         out_line(output, sections[i].total, "%s", extent_text(&sections[i].extent, region));
-        has_problem = true;
+        has_problem |= i != OVERDUE;
     }
     if (only_strict.places.map.count > 0) {
         out_line(output, "strict", "warnings fail --strict for %s",
@@ -385,7 +406,8 @@ void overview_print_summary(struct output *output, struct tally_serving_query qu
         has_problem = true;
     }
     for (size_t i = 0; i < COUNT(sections); i++) print_section(output, &sections[i], region);
-    if (!has_problem) {
+    if (!has_problem && all.places.map.count > 0) {
+        if (sections[OVERDUE].mentions_count > 0) (void)fputc('\n', output->out);
         out_line(output, "yes", "everything %s may run, and has no warning:",
                  is_selection ? "in this selection" : "that serves");
         print_artifacts(output, &all, false, region);

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "base/text/text.h"
+#include "client/read/confirmation_output.h"
 #include "ledger/views/service_words.h"
 #include "output/out.h"
 
@@ -73,6 +74,7 @@ static json_t *undeployed_json(const struct undeployed_item *item)
     out_put_pack(object, "ended", "s?", text_or_null(undeployed_end_words[period->end]));
     out_put_pack(object, "successor", "s?", period->successor);
     out_put_pack(object, "why", "s?", undeployed_end_text(period, text));
+    (void)confirmation_put_json(object, item->confirmation);
     return object;
 }
 
@@ -134,6 +136,7 @@ static json_t *undeployed_cells(const struct undeployed_item *item)
     const struct undeployed_period *period = item->period;
     const struct service_period named = {.version = item->version,
                                          .manifest_root = period->manifest_root};
+    const bool is_overdue = confirmation_is_overdue(item->confirmation);
     char name[SERVICE_TEXT_SIZE], place[SERVICE_TEXT_SIZE], why[SERVICE_TEXT_SIZE];
     json_t *cells =
         json_pack("[ss]", service_name_text(&named, name), undeployed_kind_words[period->kind]);
@@ -141,10 +144,14 @@ static json_t *undeployed_cells(const struct undeployed_item *item)
     out_pushf(cells, "%s in %s", undeployed_place_text(period, place), item->environment);
     out_push(cells, json_string(OUT_TIME_S(period->from.time_ms / 1000)));
     if (period->end == UNDEPLOYED_NOT_ENDED) {
-        out_push(cells, json_string("still serving"));
+        out_push(cells, json_string(is_overdue ? "unknown" : "still serving"));
+        if (item->confirmation.count > 0)
+            out_pushf(cells, "(%s)", CONFIRMATION_TEXT(item->confirmation));
     } else {
         out_push(cells, json_string(OUT_TIME_S(period->until.time_ms / 1000)));
-        out_push(cells, json_string(undeployed_end_text(period, why)));
+        out_pushf(cells, "%s%s%s", undeployed_end_text(period, why),
+                  is_overdue ? "; overdue by then, last confirmed " : "",
+                  is_overdue ? OUT_TIME_S(item->confirmation.last.confirmed_ms / 1000) : "");
     }
     return cells;
 }

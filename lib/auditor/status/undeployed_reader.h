@@ -1,14 +1,14 @@
 /* undeployed_reader - Reads the periods of aliases and observations
  * (ledger/views/undeployed_periods.h) from a node, and makes pages of them.
  *
- * A node cannot search observations by their artifact, and the periods of an endpoint depend on
- * its whole history. The reading is therefore bounded, and says if it left anything out. The
- * results are unverified responses, and live in the reader's region. Errors: those of the
+ * It reads every observation of the wanted artifact or endpoint, but only the newest events of
+ * aliases. The results are unverified responses, and live in the reader's region. Errors: those of the
  * service_reader. One thread. */
 #ifndef STATUS_UNDEPLOYED_READER_H
 #define STATUS_UNDEPLOYED_READER_H
 
 #include "auditor/status/service_reader.h"
+#include "client/read/observations.h"
 #include "ledger/views/undeployed_periods.h"
 
 struct undeployed_item {
@@ -17,33 +17,41 @@ struct undeployed_item {
     /* For an observation, the newest version of the query's subject that has the artifact; NULL
      * if it is not registered. */
     const char *version;
+    /* Of an observed period that has not ended, or that was overdue at its end; or zeros. */
+    struct confirmation confirmation;
 };
 
 struct undeployed_page {
+    uint64_t now_ms; /* at which its observations are judged */
     uint32_t count;
     struct undeployed_item *items; /* newest first */
     uint64_t next;                 /* the `to` of the next page; 0 if no period was left out */
-    bool is_partial;               /* a history was too long to be read */
-    /* Of the endpoints that undeployed_page_read() has read completely; otherwise NULL. */
-    const struct observed_periods *observed;
+    bool is_partial;               /* older events of aliases were not read */
+    const struct observed_periods *observed; /* it is complete for the query's artifacts */
 };
 
-/* Fills a page, which begins as zeros, with the view's periods that match the query and had not
+/* Fills a page, which has only `now_ms`, with the view's periods that match the query and had not
  * ended before the record query->from. The periods that one record began stay together, so a
  * page can exceed the limit. The view's events must have been added in the order of the log. */
 TALLY_NODISCARD enum tally_err undeployed_page_fill(struct service_reader *reader,
                                                     const struct service_query *query,
                                                     const struct undeployed_periods *periods,
                                                     struct undeployed_page *page);
-/* Likewise, but reads the events itself. The query has an endpoint, or else a version, whose
+/* Likewise, but reads the events and the time itself. The query has an endpoint, or else a version, whose
  * artifact is `root`. */
 TALLY_NODISCARD enum tally_err undeployed_page_read(struct service_reader *reader,
                                                     const struct service_query *query,
                                                     const struct tally_hash *root,
                                                     struct undeployed_page *page);
-/* Reads what was observed at one endpoint. The view is empty if the history is too long. */
+/* Judges the observations of an artifact at an endpoint, after either function has succeeded. */
+struct confirmation undeployed_page_confirmation(const struct undeployed_page *page,
+                                                 const char *endpoint,
+                                                 const struct tally_hash *root);
+
+/* Reads what was observed of one artifact at one endpoint. */
 TALLY_NODISCARD enum tally_err
-undeployed_read_observed(struct service_reader *reader, const char *endpoint,
+undeployed_read_observed(const struct observation_reader *reader, const char *endpoint,
+                         const struct tally_hash *root, struct region *region,
                          const struct observed_periods **ret_observed);
 /* Returns since when an artifact is observed stopped at the end of the view; or 0. */
 uint64_t undeployed_stopped_since(const struct observed_periods *observed, const char *endpoint,

@@ -8,6 +8,7 @@
 
 #include "base/map.h"
 #include "client/read/cluster.h"
+#include "formats/event/observed_claim.h"
 
 /* A list of names or subjects. */
 struct catalog_names {
@@ -20,6 +21,11 @@ struct catalog_serving {
     enum tally_serving_how how;
     const char *at; /* the subject of the endpoint, or the name of the alias */
     bool may_run;   /* the artifact may run there, if only as another version */
+    uint64_t index; /* of the record that put it into this state */
+    /* These are "" and zeros unless it is an observation. */
+    const char *replica;
+    struct observed_claim claim;
+    struct confirmation confirmation;
 };
 
 /* A request for approval. */

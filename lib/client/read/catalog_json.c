@@ -7,6 +7,7 @@
 #include "base/text/json_tree.h"
 #include "base/text/out_values.h"
 #include "client/read/cause_json.h"
+#include "client/read/confirmation_output.h"
 #include "formats/event/event.h"
 
 /* These two add a value and release it. If memory runs out, they release the container and set
@@ -57,7 +58,11 @@ static json_t *serving_json(const struct catalog_serving *serving)
     put(&object, "how", json_string(tally_serving_how_name(serving->how)));
     put(&object, "at", json_string(serving->at));
     put(&object, "may_run", json_boolean(serving->may_run));
-    return object;
+    if (serving->how != TALLY_SERVING_OBSERVED) return object;
+    put(&object, "replica", json_string(serving->replica));
+    if (confirmation_put_json(object, serving->confirmation)) return object;
+    json_decref(object);
+    return NULL;
 }
 
 json_t *catalog_reviews_json(const struct catalog_state *state)

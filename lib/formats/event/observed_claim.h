@@ -20,4 +20,28 @@ struct observed_claim observed_claim_of(const struct event *event, uint64_t time
  * renewal, and gives UINT64_MAX. */
 uint64_t observed_overdue_from_ms(const struct observed_claim *claim);
 
+/* The newest word from the replicas of an artifact at an endpoint. Zeros: it has none. */
+struct observed_last {
+    uint64_t confirmed_ms;    /* the time of the newest of their records */
+    uint64_t overdue_from_ms; /* from which all of them are overdue; UINT64_MAX: never */
+};
+struct observed_last observed_last_of(const struct observed_claim *claim);
+struct observed_last observed_last_join(struct observed_last a, struct observed_last b);
+
+static inline bool observed_is_overdue(struct observed_last last, uint64_t time_ms)
+{
+    return last.overdue_from_ms != 0 && time_ms >= last.overdue_from_ms;
+}
+
+/* Some observations as they are judged at one time. Zeros: there is none. */
+struct confirmation {
+    struct observed_last last;
+    uint32_t count, overdue_count;
+};
+/* Judges one observation, or several as one. */
+struct confirmation confirmation_at(struct observed_last last, uint64_t now_ms);
+void confirmation_merge(struct confirmation *confirmation, struct confirmation more);
+/* Are there observations, and is each of them overdue? */
+bool confirmation_is_overdue(struct confirmation confirmation);
+
 #endif

@@ -14,6 +14,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/event_terms.h"
 #include "governance/state/serving.h"
 
 enum observed_state {
@@ -113,17 +114,6 @@ static enum tally_err await_renewal(const struct step *step, struct observed_art
 }
 
 /* ---- the observations of an endpoint ---- */
-
-struct observed_last observed_last_of(const struct observed_claim *claim)
-{
-    return (struct observed_last){claim->time_ms, observed_overdue_from_ms(claim)};
-}
-
-struct observed_last observed_last_join(struct observed_last a, struct observed_last b)
-{
-    return (struct observed_last){max_u64(a.confirmed_ms, b.confirmed_ms),
-                                  max_u64(a.overdue_from_ms, b.overdue_from_ms)};
-}
 
 enum ending { ENDING_REPORTED, ENDING_UNREPORTED, ENDING_MERGED };
 
@@ -228,9 +218,9 @@ static enum tally_err observe(const struct step *step, const struct event *event
 {
     const struct event_deployment *payload = &event->deployment;
     const struct tally_hash *root = &payload->manifest_root;
-    const bool ends_all = payload->stopped ? hash_is_zero(root) : payload->mode == 0;
 
-    remove_observations(step, ends_all ? NULL : root, payload->replica, ENDING_REPORTED);
+    remove_observations(step, event_ends_all(payload) ? NULL : root, payload->replica,
+                        ENDING_REPORTED);
     if (payload->stopped) return TALLY_OK;
     const enum tally_err err = append_observation(step, event);
 

@@ -27,19 +27,6 @@
 /* A stop is late if it is recorded more than this long after the time that it states. */
 enum { OBSERVED_LATE_MS = 1000 };
 
-/* The newest word from the replicas of an artifact at an endpoint. Zeros: it has none. */
-struct observed_last {
-    uint64_t confirmed_ms;    /* the time of the newest of their records */
-    uint64_t overdue_from_ms; /* from which all of them are overdue; UINT64_MAX: never */
-};
-struct observed_last observed_last_of(const struct observed_claim *claim);
-struct observed_last observed_last_join(struct observed_last a, struct observed_last b);
-
-static inline bool observed_is_overdue(struct observed_last last, uint64_t time_ms)
-{
-    return last.overdue_from_ms != 0 && time_ms >= last.overdue_from_ms;
-}
-
 /* How a range of time divides. The first three add up to its length. */
 struct observed_time {
     uint64_t running_ms, stopped_ms, unobserved_ms;

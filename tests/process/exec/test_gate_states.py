@@ -69,6 +69,11 @@ def status_shows_each() -> None:
 
 def server_shows_each(address: str) -> None:
     with console(address, f"http://{address}/"):
+        for route, name in ("live", "replica"), ("endpoints/killed", "name"):
+            with urllib.request.urlopen(f"http://{address}/v1/{route}", timeout=60) as response:
+                observed = [row for row in json.load(response)["serving"] if row["last_confirmed"]]
+            overdue = [row[name] for row in observed if row["observation_overdue_since"]]
+            check(overdue == ["dead"], f"{route} has {observed}")
         with urllib.request.urlopen(f"http://{address}/api/overview", timeout=60) as response:
             check(json.load(response)["gates"] == status()["gates"], "the server differs from the command")
         if not CHROMIUM:
@@ -79,6 +84,9 @@ def server_shows_each(address: str) -> None:
             browser.call("Page.navigate", url=f"http://{address}/#/live")
             browser.wait("document.querySelector('table.gates tbody tr') !== null")
             browser.shows("1 of 5 endpoints enforcing", "No gate known", "Overdue", "the replica dead", "own claims")
+            browser.shows("No gate reports assistant one", "1 observation is overdue", "Last confirmed")
+            browser.wait("!document.querySelector('table.serving .lazy')")
+            check("Could not be loaded" not in browser.ask("document.body.innerText"), "a record is missing")
             check(not browser.ask("!!document.querySelector('table.gates .danger')"), "a state is red")
             if PICTURES:
                 browser.picture(str(PICTURES / "live.png"))
@@ -88,6 +96,10 @@ def server_shows_each(address: str) -> None:
             check(rows.count("replica dead") == 1, f"the history repeats renewals: {rows}")
             if PICTURES:
                 browser.picture(str(PICTURES / "endpoint.png"))
+            browser.ask("location.hash = '#/'")
+            browser.shows("Not confirmed by their gates", "(replica dead)", "may still be running")
+            if PICTURES:
+                browser.picture(str(PICTURES / "overview.png"))
             check(not browser.complaints, f"the browser complains: {browser.complaints}")
 
 

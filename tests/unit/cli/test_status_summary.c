@@ -181,6 +181,26 @@ START_TEST(a_selection_and_a_strict_no_are_named)
 }
 END_TEST
 
+START_TEST(an_overdue_observation_is_not_counted_as_serving)
+{
+    const struct tally_serving_query all = {0};
+    const struct observed_last last = {.confirmed_ms = 1000, .overdue_from_ms = 5000};
+    struct story story = {.region = region_open()};
+
+    (void)add_yes(&story);
+    struct overview_entry *entry = story.serving.entries;
+
+    entry->item.how = TALLY_SERVING_OBSERVED;
+    entry->item.name = "gpu-1";
+    entry->confirmation = confirmation_at(last, 4999);
+    expect_text(&story, all, 1, "(observed at gpu-1, last confirmed 1970-01-01T00:00:01Z)");
+    entry->confirmation = confirmation_at(last, 5000);
+    expect_text(&story, all, 1, "nothing is confirmed\noverdue    m4 2 at e14\n");
+    expect_text(&story, all, 1, "overdue: last confirmed 1970-01-01T00:00:01Z");
+    region_close(story.region);
+}
+END_TEST
+
 /* The earliest end is that of the last entry. In odd runs, it has a grace period. */
 START_TEST(the_earliest_end_is_always_listed)
 {
@@ -255,6 +275,7 @@ int main(void)
 
     tcase_add_loop_test(tests, the_totals_equal_a_plain_scan, 0, SEEDS);
     tcase_add_test(tests, a_selection_and_a_strict_no_are_named);
+    tcase_add_test(tests, an_overdue_observation_is_not_counted_as_serving);
     tcase_add_loop_test(tests, the_earliest_end_is_always_listed, 0, 4);
     tcase_add_test(tests, a_deadline_is_near_only_at_the_end_of_its_period);
     suite_add_tcase(suite, tests);

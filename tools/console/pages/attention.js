@@ -221,6 +221,7 @@ export async function readAttention(principal) {
     impossibleStops: outlook?.impossible_stops ?? [],
     stopped: serving.filter((row) => row.may_run !== true),
     mismatches: serving.filter((row) => row.differs),
+    overdue: serving.filter((row) => row.observation_overdue_since),
     /** @type {Deadline[]} */
     deadlines: (due?.deadlines ?? []).map(deadlineOf),
     incidents: openIncidents(incidents ?? []),

@@ -1,7 +1,7 @@
 // The state of each endpoint's gates, as `tally status` classifies it. No state is a fault in itself, so none is red.
 import { tableOf } from '../ui/dom.js';
 import { longList } from '../ui/long-list.js';
-import { subjectLink } from '../ui/names.js';
+import { rootLink, subjectLink } from '../ui/names.js';
 import { badge, card, dataRow, h } from '../ui/ui.js';
 import { counted, moment } from '../ui/words.js';
 
@@ -20,6 +20,15 @@ const STATES = new Map([
   ['enforcing', { label: 'Enforcing', count: 'enforcing', tone: 'success' }],
 ]);
 
+/** @param {string[]} names Versions, or the manifest roots of unregistered artifacts. */
+const ungatedNote = (names) =>
+  names.length > 0 &&
+  h.div(
+    { class: 'note' },
+    'No gate reports ',
+    names.map((name, i) => [i > 0 && ', ', name.startsWith('model/') ? subjectLink(name) : rootLink(name)]),
+  );
+
 /** @param {any} gate An item of `gates`. */
 function tableRow(gate) {
   const { label, tone } = STATES.get(gate.state) ?? { label: gate.state, tone: 'neutral' };
@@ -34,7 +43,7 @@ function tableRow(gate) {
     );
   return dataRow(HEADINGS, [
     [subjectLink(gate.endpoint), h.div({ class: 'note' }, gate.environment)],
-    badge(tone, label),
+    [badge(tone, label), ungatedNote(gate.without_gate)],
     [counts.join(', ') || 'None', weakest],
     gate.last_renewal ? moment(gate.last_renewal) : 'None',
   ]);
@@ -50,7 +59,8 @@ export function gatesCard({ gates, gates_caveat: caveat }, subject) {
   if (shown.length === 0) return false;
   const enforcing = shown.filter((gate) => gate.state === 'enforcing').length;
   const table = tableOf(HEADINGS, [], { class: 'stacked gates' });
-  const textOf = (/** @type {any} */ gate) => `${gate.endpoint} ${gate.environment} ${STATES.get(gate.state)?.label}`;
+  const textOf = (/** @type {any} */ gate) =>
+    [gate.endpoint, gate.environment, STATES.get(gate.state)?.label, ...gate.without_gate].join(' ').replaceAll('/version/', '/');
   return card(
     { title: 'Gates', aside: h.span({ class: 'quiet' }, `${enforcing} of ${counted(shown.length, 'endpoint')} enforcing`) },
     longList(shown, { list: table, body: table.tBodies[0], view: tableRow, size: PAGE, noun: 'endpoints', textOf }),

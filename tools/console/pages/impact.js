@@ -4,6 +4,7 @@ import { askJson, askRoute } from '../api.js';
 import { graphView } from '../ui/graph.js';
 import { cursorList, grouped, mirrored, sourceNote } from '../ui/mirrored.js';
 import { prose, subjectAddress, subjectLink } from '../ui/names.js';
+import { confirmedNote } from './observed.js';
 import { deferred, once } from '../ui/paging.js';
 import { readRollbacks } from './serving.js';
 import { reasonLabel, stateBadge } from '../ui/state.js';
@@ -55,11 +56,12 @@ export function impactQuery(subject, ask = askImpact) {
     });
 }
 
-/** @param {{name: string, how: string}} place Its name is endpoint/NAME or model/NAME@ALIAS. */
-function placeView({ name, how }) {
+/** @param {Json} place Its name is endpoint/NAME or model/NAME@ALIAS. */
+function placeView(place) {
+  const { name, how } = place;
   const [subject, alias] = name.split('@');
   const link = alias ? h.a({ href: subjectAddress(subject) }, alias) : subjectLink(subject);
-  return h.b(`${WAYS.get(how) ?? how} `, link);
+  return [h.b(`${WAYS.get(how) ?? how} `, link), confirmedNote([place])];
 }
 
 /** @param {Json} item @param {Json} answer @returns {Json[]} */

@@ -5,7 +5,7 @@ import { inert } from '../ui/inert.js';
 import { personLink, prose, rootLink, subjectAddress, subjectLink } from '../ui/names.js';
 import { requestButton } from '../sign/promotion.js';
 import { versionLink } from './sentences.js';
-import { stoppedNote } from './observed.js';
+import { confirmedNote, stoppedNote } from './observed.js';
 import { servedPlace } from './serving.js';
 import { versionState } from '../ui/state.js';
 import { badge, capitalised, card, dataRow, h, linkButton } from '../ui/ui.js';
@@ -60,6 +60,7 @@ const versionCell = (use) => [
   use.serving
     ? note(servedPlace(use), ` in ${use.environment}`, use.since && [' since ', day(use.since)])
     : note(use.environment ? `For ${use.environment}, but not serving there` : 'Newest version'),
+  confirmedNote([use]),
 ];
 
 export const DIFFERS = 'Endpoint serves an undeployed artifact';

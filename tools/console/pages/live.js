@@ -13,6 +13,7 @@ function summary(status, due) {
   const bad = serving.filter((row) => !row.may_run);
   const warned = serving.filter((row) => row.warnings.length > 0);
   const mismatched = new Set(serving.filter((row) => row.differs).map((row) => row.endpoint)).size;
+  const overdue = serving.filter((row) => row.observation_overdue_since).length;
   const deadlines = due?.deadlines.length;
   if (bad.length > 0)
     return callout(
@@ -29,6 +30,7 @@ function summary(status, due) {
   const concerns = [
     !due && 'The deadlines could not be read',
     deadlines > 0 && `${counted(deadlines, 'deadline needs', 'deadlines need')} attention`,
+    overdue > 0 && `${counted(overdue, 'observation is', 'observations are')} overdue`,
     warned.length > 0 && `${shareText(warned, serving)} ${extentOf(warned).models === 1 ? 'has' : 'have'} warnings`,
   ].filter(Boolean);
   if (concerns.length > 0)

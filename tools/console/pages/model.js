@@ -16,6 +16,7 @@ import { valueWord, versionLink } from './sentences.js';
 import { missingIncidents, openIncidents, setbackCards } from './setbacks.js';
 import { badge, capitalised, card, fields, h, pageHeader, riskBadge, tabs } from '../ui/ui.js';
 import { versionPage } from './version.js';
+import { confirmedNote } from './observed.js';
 import { placesText, readStates, stateView, versionBadge } from './version-state.js';
 import { moment, word } from '../ui/words.js';
 
@@ -52,6 +53,7 @@ function servingList(model, serving, setbacks) {
     return h.li(
       h.div({ class: 'row' }, versionLink(place.version), versionBadge(place, place.version, setbacks, true)),
       h.div({ class: 'note' }, `${placesText(same)} in ${place.environment}`),
+      confirmedNote(same),
     );
   }
   const isQuiet = (/** @type {any[]} */ [place]) => Number(place.approved && place.warnings.length === 0);

@@ -3,18 +3,19 @@
 import { askJson, askRoute, every, people } from '../api.js';
 import { shortfalls } from '../ui/concerns.js';
 import { readAttention, reviewAddress } from './attention.js';
-import { extentText, mentionsOfWarnings, refusalOf, shareText } from './affected.js';
+import { extentText, foldReplicas, mentionsOfWarnings, refusalOf, shareText } from './affected.js';
 import { causeList, command } from './causes.js';
 import { dropButton } from '../sign/drop.js';
 import { groupsOf } from '../ui/groups.js';
 import { longList } from '../ui/long-list.js';
 import { me, remember } from '../sign/identity.js';
 import { person, personLink, prose, subjectAddress, subjectLink, subjectName } from '../ui/names.js';
+import { isOverdue } from './observed.js';
 import { pendingNotice, stopNotices } from './policy-outlook.js';
 import { requestButton } from '../sign/promotion.js';
 import { mark } from '../receipts.js';
 import { rowMark } from '../ui/records.js';
-import { lazy } from './serving.js';
+import { foldedPlace, lazy, servedName } from './serving.js';
 import { cosignAddress } from '../sign/signing.js';
 import { actOf } from '../sign/statement.js';
 import { severityBadge, stateBadge } from '../ui/state.js';
@@ -50,6 +51,7 @@ function section(heading, entries, view, summary) {
 /** What a filter finds an entry by. @param {Json} entry @returns {string[]} */
 const namesIn = (entry) =>
   [entry, entry.row, entry.row?.payload, entry.event]
+    .flat()
     .flatMap((part) => Object.values(part instanceof Object ? part : {}))
     .filter((value) => typeof value === 'string' && !/^[0-9a-f]{64}$/.test(value));
 
@@ -74,6 +76,14 @@ const warningSection = (heading, mentions) =>
     { ...heading, aside: h.span(extentText(mentions.map(({ row }) => row))) },
     causeList(mentions),
   );
+
+/** @param {Json[]} rows The overdue observations of one artifact at one endpoint. */
+const overdueItem = (rows) =>
+  item(h.h3(servedName(rows[0])), [
+    h.div(foldedPlace(rows, ` in ${rows[0].environment}`)),
+    h.p('Find out whether each replica still runs. To record one that is gone:'),
+    command(`tally observe --endpoint=${rows[0].endpoint.replace('endpoint/', '')} --replica=REPLICA --stopped --key=YOUR-KEY`),
+  ]);
 
 // ---- deadlines ----
 
@@ -271,15 +281,17 @@ function unsignedSections(entries) {
  * @param {Json[]} serving
  */
 async function statesOf(version, serving) {
-  const places = serving.filter((row) => row.version === version).map((row) => row.environment);
+  const rows = serving.filter((row) => row.version === version);
+  const places = rows.map((row) => row.environment);
   const approvals = (await every({ subject: version, type: 'stage.transitioned' })).filter((row) => row.allowed);
   const environments = [...new Set([...places, ...approvals.map((row) => row.payload.environment)])];
   const answers = await Promise.all(environments.map((environment) => askJson('check', { version, environment })));
   return answers.map((answer, i) => {
     const context = { serving: places.includes(environments[i]) };
+    const serves = rows.filter((row) => row.environment === environments[i]).every(isOverdue) ? 'Possibly serving' : 'Serving';
     return h.span(
       { class: 'row' },
-      `${context.serving ? 'Serving' : 'Not serving'} in ${environments[i]}`,
+      `${context.serving ? serves : 'Not serving'} in ${environments[i]}`,
       stateBadge(answer, context),
     );
   });
@@ -413,6 +425,7 @@ export async function overviewPage() {
       { id: 'warned', title: 'Serving with warnings' },
       warnings.filter((one) => !isMismatch(one)),
     ),
+    section({ id: 'overdue', title: 'Not confirmed by their gates' }, foldReplicas(found.overdue), overdueItem),
     section({ id: 'tasks', title: 'Other tasks' }, found.tasks, taskItem),
     section({ id: 'stuck', title: 'Requests that must be made again' }, found.stuck, stuckItem),
     section({ id: 'suspended', title: 'Lapsed delegations' }, found.suspended, suspendedItem),

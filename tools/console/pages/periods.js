@@ -2,7 +2,7 @@
 // them (GET /v1/service-periods); the browser verifies the records that began and ended each one.
 // The periods of aliases and observations have a table of their own, below that of the deployments.
 import { askRoute } from '../api.js';
-import { observedNote } from './observed.js';
+import { confirmedNote, isOverdue, observedNote } from './observed.js';
 import { mark } from '../receipts.js';
 import { growingList } from '../ui/growing.js';
 import { mirrored, unverifiedNote } from '../ui/mirrored.js';
@@ -51,15 +51,17 @@ function fromCell(period) {
 
 /** @param {Period} period */
 function untilCell(period) {
-  if (!period.ended) return badge('info', period.undeployed ? 'Still serving' : 'Still live', { icon: 'clock' });
+  if (!period.ended && !period.undeployed) return badge('info', 'Still live', { icon: 'clock' });
+  if (!period.ended) return [!isOverdue(period) && badge('info', 'Still serving', { icon: 'clock' }), confirmedNote([period])];
   const payload = period.ended === 'rolled_back' ? { from_root: period.manifest_root } : {};
   const why = capitalised(period.why.replaceAll('/', ' ')); // the console writes scorer/2 as "scorer 2"
-  return [recordedAt(period, period.until_index, period.until, { payload }), h.div({ class: 'note why' }, why)];
+  const silence = period.undeployed && isOverdue(period) && ['; overdue by then, last confirmed ', moment(period.last_confirmed)];
+  return [recordedAt(period, period.until_index, period.until, { payload }), h.div({ class: 'note why' }, why, silence)];
 }
 
 /** A live period is not green, because it may not be allowed to run. @param {Period} period */
-function toneOf({ ended }) {
-  if (!ended) return 'info';
+function toneOf({ ended, undeployed, observation_overdue_since: overdue }) {
+  if (!ended) return undeployed && overdue ? 'neutral' : 'info';
   return ended === 'rolled_back' ? 'danger' : 'neutral';
 }
 

@@ -1,8 +1,8 @@
 // Parts of the rows of `tally status`, for the overview, the Live page and the pages of subjects.
-import { askJson, every, newest } from '../api.js';
+import { askJson, every, newest, rowOf } from '../api.js';
 import { readStatus } from './attention.js';
 import { extentText, foldReplicas, leadOf, replicasOf } from './affected.js';
-import { readObserved } from './observed.js';
+import { confirmedNote, readObserved } from './observed.js';
 import { tableOf } from '../ui/dom.js';
 import { longList } from '../ui/long-list.js';
 import { prose, rootLink, subjectAddress, subjectLink } from '../ui/names.js';
@@ -17,12 +17,13 @@ const PAGE = 20; // the rows of a table before "Show more"
 
 /**
  * For each way of serving: its description, the label of its start, and the types of the records that start it.
+ * An observation names its record, which a search would find only after the renewals of all other replicas.
  * @type {Record<string, {text: string, start: string, types: string[]}>}
  */
 const WAYS = {
   live: { text: 'Live at', start: 'Deployed', types: ['deployment.activated', 'deployment.rolled_back'] },
   rollout: { text: 'Rolling out to', start: 'Rollout began', types: ['deployment.started'] },
-  observed: { text: 'Observed at', start: 'Observed', types: ['deployment.observed'] },
+  observed: { text: 'Observed at', start: 'Observed', types: [] },
   alias: { text: 'Target of the', start: 'Alias set', types: ['alias.set'] },
 };
 
@@ -61,13 +62,13 @@ export const servedPlace = (row) => [
 ];
 
 /**
- * "Live at north", with the replicas that were observed there folded. A deployment that must not run also says what its
- * gates reported.
+ * "Live at north", with the replicas that were observed there folded. A deployment that must not run and has no
+ * observation says what its gates reported earlier.
  * @param {Row[]} rows Those of one artifact at one place. @param {string} [suffix] It follows the name of the place.
  */
 export function foldedPlace(rows, suffix = '') {
   const lead = leadOf(rows);
-  const observed = lead.how === 'live' && !lead.may_run && [' ', lazy(() => readObserved(lead))];
+  const observed = confirmedNote(rows) || (lead.how === 'live' && !lead.may_run && [' ', lazy(() => readObserved(lead))]);
   if (rows.length === 1) return [servedPlace(lead), suffix, observed];
   const replicas = replicasOf(rows);
   return [
@@ -122,6 +123,10 @@ export async function servingRecord(row) {
   const found = await Promise.all(
     WAYS[row.how].types.map((type) => newest({ subject: subjectOf(row), type }, /** @type {any} */ (keep))),
   );
+  if (row.how === 'observed') {
+    const named = /** @type {any} */ (rowOf(await askJson('record', { index: row.last_confirmed_index })));
+    if (named.type === 'deployment.observed' && named.subject === row.endpoint && keep(named)) found.push(named);
+  }
   const [record] = found.filter((one) => one !== null).sort((a, b) => b.index - a.index);
   if (!record) throw new Error('the node has no record of this deployment');
   const said = { event: record.event, mentions: row.manifest_root, allowed: true, time: record.time };
@@ -164,7 +169,7 @@ function tableRow(rows) {
     ),
     h.td(
       { class: 'note' },
-      lazy(() => proofs(row)),
+      lazy(() => proofs(row.how === 'observed' ? rows.at(-1) : row)), // the last observation is the newest
     ),
   );
 }

@@ -2,6 +2,7 @@
 // stopped it. A past approval is never green, because only the state of today says whether the version may run.
 // The rules and the hidden stops come from the server's copy of the log (tools/server/console/version_past.h).
 import { askJson, askRoute, isQuarantine, lastOfSeries } from '../api.js';
+import { isOverdue } from './observed.js';
 import { reviewAddress } from './attention.js';
 import { outcomeOf } from './evaluations.js';
 import { stepwiseList } from '../ui/folds.js';
@@ -150,6 +151,9 @@ function stoppedPromptly(period, stopMs) {
   return Boolean(since) && msOf(since) < stopMs + REACTION_MS;
 }
 
+/** Was it only observed, by gates that fell silent before the stop? @param {any} period @param {number} stopMs */
+const wasSilentBy = (period, stopMs) => period.undeployed && isOverdue(period) && msOf(period.last_confirmed) < stopMs;
+
 /**
  * Service after the version's retirement or expiry, or during a quarantine that has been released.
  * @param {Version} version @param {import('../ui/state.js').Stops} told @param {Service} service
@@ -169,6 +173,10 @@ function serviceCallout(version, { expiries }, { periods, isCut, findings }) {
       // A period does not tell when its replicas were stopped, if they started again after a release.
       const mayHaveWorked = Boolean(until) && same.every((period) => period.observed_stopped_ms > 0);
       const place = endpoint ? ['at ', subjectLink(endpoint)] : `behind the alias ${alias.split('@')[1]}`;
+      if (same.every((period) => wasSilentBy(period, msOf(from)))) {
+        const last = ['Its gates last confirmed it at ', moment(same[0].last_confirmed), '.'];
+        return { isGrave: false, line: h.p('It is not known whether it was still in service ', place, ' ', words, '. ', last) };
+      }
       const reaction = worked
         ? ' By the replicas’ reports the control worked within a minute.'
         : mayHaveWorked && ' Its replicas were reported stopped for a time; the evidence pack says whether that was prompt.';

@@ -3,6 +3,7 @@
 import { askJson } from '../api.js';
 import { groupsOf } from '../ui/groups.js';
 import { reviewAddress } from './attention.js';
+import { confirmedNote } from './observed.js';
 import { person, prose } from '../ui/names.js';
 import { warningsOf } from './serving.js';
 import { stateBadge } from '../ui/state.js';
@@ -100,6 +101,7 @@ export function stateView(state, { detailed = false } = {}) {
     { class: 'state', 'data-environment': state.environment },
     rejected ? badge('danger', 'Rejected') : versionBadge(answer, version, setbacks, places.length > 0),
     places.length > 0 && h.b(placesText(places)),
+    confirmedNote(places),
     answer.approved &&
       h.div({ class: 'note' }, answer.valid_until ? ['until ', moment(answer.valid_until)] : 'with no end date'),
     requestLine(state),

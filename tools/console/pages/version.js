@@ -29,6 +29,7 @@ import { completeness } from './subject.js';
 import { callout, card, dataTable, fields, h, pageHeader, withSidebar } from '../ui/ui.js';
 import { factsOf, readVersion, registration } from './version-facts.js';
 import { approvalsCard, pastStops, presentStops } from './version-past.js';
+import { confirmedNote, isOverdue } from './observed.js';
 import { placesText, readStates, stateView } from './version-state.js';
 import { counted } from '../ui/words.js';
 
@@ -45,8 +46,9 @@ const mustStop = (states) =>
     .map(({ answer, environment, places }) =>
       callout(
         'danger',
-        `This version is serving in ${environment}, but must not run`,
+        `This version ${places.every(isOverdue) ? 'may be' : 'is'} serving in ${environment}, but must not run`,
         h.p(`${reasonLabel(answer)}. ${placesText(places)}.`),
+        confirmedNote(places),
       ),
     );
 

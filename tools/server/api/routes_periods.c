@@ -77,12 +77,18 @@ SCHEMA(undeployed_schema, "UndeployedPeriod",
        NUMBER("replicas", "The most replicas that were observed at one time.", OR_NULL),
        TIME("from", "When the period began."),
        NUMBER("from_index", "The record that began it."),
-       TIME("until", "When it ended, or null if the artifact is still serving.", OR_NULL),
+       TIME("until", "When it ended, or null if no record has ended it.", OR_NULL),
        NUMBER("until_index", "The record that ended it.", OR_NULL),
        TEXT("ended", "This is moved, removed, stopped, replaced, discarded or deployed.",
             OR_NULL),
        TEXT("successor", "The version to which the alias was moved.", OR_NULL),
-       TEXT("why", "Why it ended, for people.", OR_NULL));
+       TEXT("why", "Why it ended, for people.", OR_NULL),
+       TIME("last_confirmed",
+            "Its newest observation, if it has not ended or was overdue at its end.", OR_NULL),
+       TIME("observation_overdue_since",
+            "Since when all its observations are overdue. The artifact may have stopped, or "
+            "may still be running.",
+            OR_NULL));
 SCHEMA(page_schema, "ServicePeriodPage", "One page of service periods.",
        LIST_FIELDS(&period_schema), TIME("time", "The time of the first page."),
        LIST("undeployed_periods", &undeployed_schema,
@@ -319,10 +325,10 @@ static enum tally_err observe_items(struct call *call, const struct list_cursor 
 }
 
 static enum tally_err put_undeployed(struct call *call, struct service_reader *reader,
-                                     struct service_query query,
+                                     struct service_query query, uint64_t now_ms,
                                      const struct undeployed_periods *periods, json_t *response)
 {
-    struct undeployed_page page = {.count = 0};
+    struct undeployed_page page = {.now_ms = now_ms};
 
     query.to = min_u64(query.to, call_number(call, "undeployed_before", UINT64_MAX));
     const enum tally_err err = undeployed_page_fill(reader, &query, periods, &page);
@@ -359,7 +365,7 @@ static enum tally_err respond(struct call *call, const struct list_cursor *curso
     err = observe_items(call, cursor, &page, &periods.observed,
                         json_object_get(response, "items"));
     if (err == TALLY_OK && is_first)
-        err = put_undeployed(call, &reader, *query, &periods, response);
+        err = put_undeployed(call, &reader, *query, cursor->time_ms, &periods, response);
     if (err == TALLY_OK) return list_respond(call, cursor, page.next, response);
     json_decref(response);
     return err;

@@ -5,7 +5,6 @@
 #include "auditor/review/review_json.h"
 #include "auditor/review/subject_state.h"
 #include "auditor/status/overview.h"
-#include "base/os/clock.h"
 #include "output/out.h"
 #include "server/api/api_mirror.h"
 #include "server/api/diff_turns.h"
@@ -80,9 +79,10 @@ enum tally_err reads_status(struct call *call)
     if (err != TALLY_OK) return err;
     if (call->route == &route_live) return call_json(call, overview_json(&serving, NULL));
 
-    overview_read_gates(call->client, clock_wall_ms(), call->region, &serving);
+    overview_add_gates(&serving, call->region);
     overview_read_notices(&call->output, call->client, "", call->region, &notices);
     notices.outlook = policy_outlook_read(cluster_of(call->client), call->region);
+    notices.replaced = replaced_approvals_read(&serving, call->region);
     err = call_json(call, overview_json(&serving, &notices));
     overview_close_notices(&notices);
     return err;

@@ -83,6 +83,13 @@ SHARED_SCHEMA(brief_answer_schema, "BriefAnswer",
 SCHEMA(serving, "Serving", "An artifact that is serving.", PLACE_FIELDS,
        FLAG("may_run", "The artifact may run there."),
        FLAG("differs", "The artifact was observed there, but is not deployed there."),
+       TIME("last_confirmed", "When an observation was last recorded or renewed.",
+            .nullable = true),
+       NUMBER("last_confirmed_index", "That record.", .nullable = true),
+       TIME("observation_overdue_since",
+            "Since when the observation is overdue. Its replica may have stopped, or may still "
+            "be running. It is absent if the node did not return the observation.",
+            MAYBE, .nullable = true),
        ANSWER_FIELDS);
 
 #define LIVE_FIELDS                                                                            \
@@ -145,7 +152,12 @@ SCHEMA(gate_counts, "GateCounts", "The number of known replicas in each state.",
 SCHEMA(gates, "EndpointGates", "What the gates of an endpoint claim.",
        TEXT("endpoint", "The subject of the endpoint."),
        TEXT("environment", "The name of its environment."),
-       TEXT("state", "The weakest state among its known replicas, as a key of `replicas`."),
+       TEXT("state", "The weakest state among its known replicas, as a key of `replicas`. It "
+                     "is no_gate_known unless `without_gate` is empty."),
+       TEXT("without_gate",
+            "The versions that serve there and that no gate reports. An unregistered artifact "
+            "appears as its manifest root.",
+            .list = true),
        PART("replicas", &gate_counts, "The known replicas."),
        TIME("last_renewal", "When a gate last stated its mode.", .nullable = true),
        TEXT("weakest_replica", "The replica in that state whose renewal is the oldest.",
@@ -153,11 +165,24 @@ SCHEMA(gates, "EndpointGates", "What the gates of an endpoint claim.",
        TIME("weakest_last_renewal", "When that replica last stated its mode.",
             .nullable = true));
 
+SCHEMA(replaced_approval, "ReplacedApproval",
+       "An approval whose version was replaced, and has no recorded service in 14 days.",
+       TEXT("version", "The subject of the version."),
+       TEXT("environment", "The name of the environment."),
+       TIME("approved", "When it was approved there."),
+       TEXT("successor", "The subject of a newer version that serves there."),
+       TEXT("withdraw", "The command that withdraws the approval, without its signer."));
+
 SHARED_SCHEMA(
     status_schema, "Status", "The output of `tally status --json`.", LIVE_FIELDS,
     LIST("gates", &gates, "Each endpoint, the weakest first; absent if it cannot be read.",
          MAYBE),
     TEXT("gates_caveat", "What `gates` does not show, for people.", MAYBE),
+    LIST("replaced_approvals", &replaced_approval,
+         "The approvals that are probably not needed; absent if they cannot be read.", MAYBE),
+    NUMBER("replaced_approvals_unexamined", "How many older approvals were not examined.",
+           MAYBE),
+    TEXT("replaced_approvals_caveat", "What a withdrawal can stop, for people.", MAYBE),
     PART("newer_policy", &newer, "A newer variant is installed with the gateway.", MAYBE),
     LIST("impossible_stops", &impossible_stop, "The stops that nobody can record.", MAYBE),
     PART("pending_policy", &pending_policy, "A policy is pending.", MAYBE),

@@ -4,7 +4,6 @@
 
 #include "auditor/status/overview.h"
 #include "auditor/status/serving_list.h"
-#include "base/os/clock.h"
 #include "base/text/text.h"
 #include "output/out.h"
 
@@ -61,7 +60,7 @@ enum tally_err console_overview(struct call *call)
     enum tally_err err = read_serving(call, &serving);
 
     if (err != TALLY_OK) return err;
-    overview_read_gates(call->client, clock_wall_ms(), call->region, &serving);
+    overview_add_gates(&serving, call->region);
     overview_read_notices(&call->output, call->client, "", call->region, &notices);
     err = send_brief(call, &serving, overview_count_refused(&serving, call->region), &notices);
     overview_close_notices(&notices);

@@ -455,8 +455,11 @@ json_t *notify_message_change(const struct notify_log *log, const struct answer_
     delivery_put_quoted(&text, may_run ? "May run again: " : "May not run: ",
                         change->version[0] != '\0' ? change->version : root);
     delivery_put_quoted(&text, " in ", item->environment);
-    delivery_put_quoted(&text, ", which ", place);
-    delivery_put_sentence(&text, " serves, because ", why);
+    /* An observation can be overdue, so it does not show that the artifact still serves. */
+    const bool is_observed = item->model[0] == '\0' && item->endpoint[0] != '\0';
+
+    delivery_put_quoted(&text, is_observed ? ", which was observed at " : ", which ", place);
+    delivery_put_sentence(&text, is_observed ? ", because " : " serves, because ", why);
     if (change->record != NULL)
         text_put(&text, "; record %" PRIu64, change->size - 1);
     else

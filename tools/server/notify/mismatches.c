@@ -79,7 +79,8 @@ static json_t *message_of(const struct comparison *comparison,
     struct text text = text_begin(line, sizeof line);
 
     delivery_put_quoted(&text, ended ? "Mismatch ended: " : "Mismatch: ", endpoint);
-    delivery_put_quoted(&text, ended ? " is no longer observed to serve " : " serves ",
+    delivery_put_quoted(&text,
+                        ended ? " is no longer observed to serve " : " was observed to serve ",
                         version[0] != '\0' ? version : root);
     text_put(&text, "%s; record %" PRIu64,
              ended ? " without a deployment" : ", which is not deployed there",

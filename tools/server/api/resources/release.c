@@ -2,6 +2,8 @@
 #include <jansson.h>
 
 #include "auditor/status/facts_json.h"
+#include "base/scoped.h"
+#include "client/read/confirmation_output.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/rules/release/requests.h"
 #include "ledger/answers/approval_check.h"
@@ -246,6 +248,23 @@ static enum tally_err warn_of_mismatch(struct view *view, const struct place *pl
     return mismatch_warn(place->subject, served, view->entries.arena, answer);
 }
 
+/* Adds when an observation was last confirmed. Its claim is only in its record. */
+static enum tally_err put_confirmation(struct view *view, const struct served *served,
+                                       json_t *json)
+{
+    struct confirmation confirmation = {.count = 0};
+    struct replay_item item;
+
+    if (served->how == SERVED_OBSERVED) {
+        TRY(mirror_record(view->call->reader, served->index, view->entries.arena, &item,
+                          &view->call->diag));
+        const struct observed_claim claim = observed_claim_of(&item.event, served->time_ms);
+
+        confirmation = confirmation_at(observed_last_of(&claim), view->checker.govern.time_ms);
+    }
+    return confirmation_put_json(json, confirmation) ? TALLY_OK : TALLY_E_NO_MEMORY;
+}
+
 /* Appends one artifact, and updates the endpoint's state and whether it matches the filters. */
 static enum tally_err put_served(struct view *view, const struct place *place,
                                  const struct served *served, json_t *list, int *state,
@@ -265,16 +284,17 @@ static enum tally_err put_served(struct view *view, const struct place *place,
 
     if (*state != REFUSED) *state = answer.check.answer == TALLY_OK ? SERVING : REFUSED;
     if (version[0] != '\0' && wants_version(view, version)) *wanted = true;
-    view_append(view, list,
-                json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "how",
-                          tally_serving_how_name((enum tally_serving_how)served->how), "name",
-                          resource_text(text_bytes(served->name)), "version",
-                          resource_text(text_bytes(version)), "manifest_root",
-                          resource_hash(&served->manifest_root), "index",
-                          out_json_number(served->index), "time",
-                          out_json_time(served->time_ms), "answer",
-                          view_brief_answer(view, &answer)));
-    return TALLY_OK;
+    json_t *json = json_pack(
+        "{s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "how",
+        tally_serving_how_name((enum tally_serving_how)served->how), "name",
+        resource_text(text_bytes(served->name)), "version", resource_text(text_bytes(version)),
+        "manifest_root", resource_hash(&served->manifest_root), "index",
+        out_json_number(served->index), "time", out_json_time(served->time_ms), "answer",
+        view_brief_answer(view, &answer));
+
+    err = put_confirmation(view, served, json);
+    view_append(view, list, json);
+    return err;
 }
 
 static enum tally_err describe_endpoint(struct view *view, const struct item *item)
@@ -303,11 +323,18 @@ SCHEMA(served, "EndpointArtifact", "An artifact at an endpoint.",
        HASH("manifest_root", "The manifest root of the artifact."),
        NUMBER("index", "The record since which it is serving in this way."),
        TIME("time", "The time of that record."),
+       TIME("last_confirmed", "The same time, if it is an observation.", OR_NULL),
+       TIME("observation_overdue_since",
+            "Since when the observation is overdue. Its replica may have stopped, or may still "
+            "be running.",
+            OR_NULL),
        PART("answer", &brief_answer_schema, "Whether it may run there."));
 static const struct api_field endpoints_fields[] = {
     ITEM_FIELDS,
     TEXT("environment", "The name of its environment."),
-    TEXT("state", "It is refused if one of its artifacts may not run, and idle if it has none.",
+    TEXT("state",
+         "It is refused if one of its artifacts may not run, and idle if it has none. An "
+         "overdue observation still counts.",
          .words = endpoint_states),
     LIST("serving", &served, "Its artifacts."),
 };

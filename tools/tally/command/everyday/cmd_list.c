@@ -53,9 +53,19 @@ static json_t *summary_cell(const struct catalog_summary *summary)
 static json_t *state_cell(const struct catalog_state *state)
 {
     const char *word = state->word == NULL ? "-" : state->word;
+    struct confirmation confirmation = {.count = 0};
 
-    if (state->serving_count > 0)
-        return json_sprintf("%s, %s", word, tally_serving_how_name(state->serving[0].how));
+    for (size_t i = 0; i < state->serving_count; i++) {
+        const struct catalog_serving *serving = &state->serving[i];
+
+        if (serving->how != TALLY_SERVING_OBSERVED)
+            return json_sprintf("%s, %s", word, tally_serving_how_name(serving->how));
+        confirmation_merge(&confirmation, serving->confirmation);
+    }
+    if (confirmation.count > 0)
+        return json_sprintf("%s, %s (last confirmed %s)", word,
+                            confirmation_is_overdue(confirmation) ? "overdue" : "observed",
+                            OUT_TIME_S(confirmation.last.confirmed_ms / 1000));
     return json_string(text_same(word, "not_approved") ? "-" : word);
 }
 
@@ -285,7 +295,9 @@ const struct cli_command command_list = {
     .description =
         "Each environment has a column. For a model, it names the newest version that may run "
         "there, and how many others may. For a version, it has the state, and only 'approved' "
-        "means that the version may run. Retracted versions are left out. The output is an "
+        "means that the version may run. A version that only gates report is 'observed', or "
+        "'overdue' if they have all missed two renewals. Retracted versions are left out. The "
+        "output is an "
         "unverified response from one node.\n\n"
         "At a terminal, the totals come first, and then the rows with a serving version that "
         "must stop. A pipe gets only the table, with every row.",

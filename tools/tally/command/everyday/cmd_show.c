@@ -20,6 +20,7 @@
 #include "client/documents/documents.h"
 #include "client/read/catalog_json.h"
 #include "client/read/cause_json.h"
+#include "client/read/confirmation_output.h"
 #include "client/read/mistakes.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
@@ -46,6 +47,7 @@ struct show_refusal {
     const char *version, *environment;
     const char *reason, *why; /* of the node's answer */
     struct tally_cause cause;
+    struct confirmation confirmation;
 };
 
 /* A data set or a base that is shown in place of a version. */
@@ -262,6 +264,7 @@ static void add_if_refused(struct show *show, const struct tally_serving *item)
         .reason = region_strdup(region, item->answer->reason),
         .why = region_strdup(region, item->answer->check.why),
         .cause = answer_keep_cause(region, &item->answer->cause),
+        .confirmation = undeployed_page_confirmation(&show->undeployed, show->endpoint, &root),
     };
 
     REGION_APPEND(region, show->refusals, show->refusals_count, refusal);
@@ -407,11 +410,14 @@ static json_t *endpoint_json(const struct show *show)
 
     for (size_t i = 0; i < show->refusals_count; i++) {
         const struct show_refusal *each = &show->refusals[i];
+        json_t *refusal =
+            json_pack("{s:s?, s:s, s:s, s:o, s:s, s:o}", "version", text_or_null(each->version),
+                      "environment", each->environment, "reason", each->reason, "cause",
+                      cause_json(&each->cause), "why", each->why, "manifest_root",
+                      out_json_hash(each->root.bytes));
 
-        out_push_pack(each->is_observed ? observed : live, "{s:s?, s:s, s:s, s:o, s:s, s:o}",
-                      "version", text_or_null(each->version), "environment", each->environment,
-                      "reason", each->reason, "cause", cause_json(&each->cause), "why",
-                      each->why, "manifest_root", out_json_hash(each->root.bytes));
+        (void)confirmation_put_json(refusal, each->confirmation);
+        out_push(each->is_observed ? observed : live, refusal);
     }
     return json_pack("{s:s, s:o, s:o}", "endpoint", show->endpoint, "must_stop", live,
                      "observed_must_stop", observed);
@@ -459,22 +465,66 @@ static void print_endpoint(struct output *output, const struct show *show)
         out_line(output, "service", "no service period is recorded");
     else if (show->periods.count > 0)
         out_line(output, "  in", "%s", show->periods.items[0].environment);
+    else if (show->undeployed.count > 0)
+        out_line(output, "  in", "%s", show->undeployed.items[0].environment);
     for (size_t i = 0; i < show->refusals_count; i++) {
         const struct show_refusal *each = &show->refusals[i];
         const struct service_period named = {.version = text_or_null(each->version),
                                              .manifest_root = each->root};
+        const char *how = "is still live";
         char name[SERVICE_TEXT_SIZE];
 
-        out_line(output, "warning", "%s is still %s but may not run in %s: %s",
-                 service_name_text(&named, name), each->is_observed ? "observed" : "live",
-                 each->environment, each->why);
+        if (each->is_observed)
+            how = confirmation_is_overdue(each->confirmation) ? "was observed"
+                                                              : "is still observed";
+        out_line(output, "warning", "%s %s but may not run in %s: %s",
+                 service_name_text(&named, name), how, each->environment, each->why);
+        if (each->confirmation.count > 0)
+            out_line(output, "", "%s", CONFIRMATION_TEXT(each->confirmation));
     }
     service_page_print(output, &show->periods);
     service_page_print_stops(output, &show->periods, show->undeployed.observed);
     undeployed_page_print(output, &show->undeployed);
 }
 
-static void print_environment(struct output *output, const struct show_environment *environment)
+/* The observations of a version at one endpoint. */
+struct show_replicas {
+    const char *name; /* of one of them */
+    struct confirmation confirmation;
+};
+
+static void print_serving(struct output *output, const struct catalog_state *state,
+                          struct region *region)
+{
+    MAP_OF(struct show_replicas) endpoints = {0};
+
+    for (size_t i = 0; i < state->serving_count; i++) {
+        const struct catalog_serving *serving = &state->serving[i];
+
+        if (serving->how != TALLY_SERVING_OBSERVED) {
+            out_line(output, "  serving", "%s (%s)", serving->at,
+                     tally_serving_how_name(serving->how));
+            continue;
+        }
+        struct show_replicas *replicas = REGION_MAP_PUT(region, &endpoints, serving->at);
+
+        replicas->name = serving->replica;
+        confirmation_merge(&replicas->confirmation, serving->confirmation);
+    }
+    MAP_EACH (&endpoints, replicas) {
+        const struct confirmation confirmation = replicas->confirmation;
+        const char *which = confirmation.count == 1
+                                ? replicas->name
+                                : region_printf(region, "%u replicas", confirmation.count);
+
+        out_line(output, confirmation_is_overdue(confirmation) ? "  unknown" : "  serving",
+                 "%s (observed%s%s, %s)", map_key(replicas), which[0] == '\0' ? "" : " at ",
+                 which, CONFIRMATION_TEXT(confirmation));
+    }
+}
+
+static void print_environment(struct output *output, const struct show_environment *environment,
+                              struct region *region)
 {
     const struct catalog_state *state = environment->state;
     const struct tally_answer *answer = environment->result->answer;
@@ -488,9 +538,7 @@ static void print_environment(struct output *output, const struct show_environme
     if (answer->valid_until_ms != 0)
         out_line(output, "  until", "%s", OUT_TIME_MS(answer->valid_until_ms));
 
-    for (size_t i = 0; i < state->serving_count; i++)
-        out_line(output, "  serving", "%s (%s)", state->serving[i].at,
-                 tally_serving_how_name(state->serving[i].how));
+    print_serving(output, state, region);
     if (state->has_rejection)
         out_line(output, "  rejected", "by %s: %s", state->rejection.by,
                  state->rejection.cause == NULL ? "" : state->rejection.cause);
@@ -504,7 +552,7 @@ static void print_environment(struct output *output, const struct show_environme
 static void print_answers(struct output *output, const struct show *show)
 {
     for (size_t i = 0; i < show->environments_count; i++)
-        print_environment(output, &show->environments[i]);
+        print_environment(output, &show->environments[i], show->cli->region);
     if (show->environments_count == 0)
         out_line(output, "no",
                  "no environment is registered; see 'tally help environment register'");

@@ -55,10 +55,12 @@ static enum tally_err show(struct cli *cli, const void *context, bool is_rehears
         overview_read_serving(cli->output, client, query, cli->region, &serving);
 
     if (err != TALLY_OK) return err;
-    overview_read_gates(client, clock_wall_ms(), cli->region, &serving);
-    overview_read_stops(client, cli->region, &serving);
+    overview_add_gates(&serving, cli->region);
+    overview_read_stops(&serving, cli->region);
     overview_read_notices(cli->output, client, asked->me, cli->region, &notices);
     notices.outlook = policy_outlook_read(cluster_of(client), cli->region);
+    if (query.weights == NULL)
+        notices.replaced = replaced_approvals_read(&serving, cli->region);
     if (is_rehearsal) {
         overview_close_notices(&notices);
         return TALLY_OK;
@@ -141,9 +143,16 @@ const struct cli_command command_status = {
         "An artifact that was observed at an endpoint where it is neither live nor being "
         "rolled out has the warning not_deployed, which fails --strict. An endpoint at which "
         "no deployment was ever started has no such warning.\n\n"
+        "Each observation has the time of its last confirmation. After two missed renewals it "
+        "is overdue: its replica may have stopped, or may still be running.\n\n"
         "For each endpoint, the command shows the weakest state among its known replicas: "
-        "enforcing, fail-open, reporting, overdue, or no gate known. These are the gates' own "
-        "claims, which need feature level 8, and they never change the exit status.\n\n"
+        "enforcing, fail-open, reporting, overdue, or no gate known. It names each version "
+        "that no gate reports there, and the endpoint then has no known gate. These are the "
+        "gates' own claims, which need feature level 8, and they never change the exit "
+        "status.\n\n"
+        "If a version was replaced and has not been recorded as serving for 14 days, the "
+        "command prints how to withdraw its approval. A gate that records nothing could still "
+        "serve that version.\n\n"
         "The command also reports the number of open approval requests, the emergencies that "
         "must be reviewed and the erasures that are due. If a newer variant of the policy in "
         "force is installed with this program, it lists the differences. It warns about a "
