@@ -112,6 +112,9 @@ func (w *Writer) predict(ctx context.Context, d *draft, event *tallypb.Event) (e
 			d.notef("warning: with this event, %v", effect)
 		}
 	}
+	for _, stop := range expected.Effects.Unseen {
+		d.notef("warning: %s", stop.Text)
+	}
 	return expected, err
 }
 

@@ -65,11 +65,25 @@ type Effects struct {
 	Known bool `json:"known"`
 	// Complete is false if the effects are unknown, or if there may be more than Total.
 	Complete bool `json:"complete"`
-	// Total counts the effects, and Refused those that are a new no.
+	// Total counts the effects, including UnseenTotal. Refused counts the serving artifacts that
+	// get a new no.
 	Total   int `json:"total"`
 	Refused int `json:"refused"`
 	// Items has at most 256 effects. Those with a new no come first.
 	Items []Effect `json:"items"`
+	// Unseen has at most 256 of the UnseenTotal stops of what may be running unseen.
+	Unseen      []UnseenStop `json:"unseen"`
+	UnseenTotal int          `json:"unseen_total"`
+}
+
+// An UnseenStop is a stop of something that may be running, although no record shows that.
+type UnseenStop struct {
+	// Subject is a version whose yes ends, or the principal of a gate that loses its key.
+	Subject     string    `json:"subject"`
+	Environment string    `json:"environment"` // of the version
+	Endpoint    string    `json:"endpoint"`    // of the gate, or empty
+	From        time.Time `json:"from"`        // when the yes ends; zero if the stop is immediate
+	Text        string    `json:"text"`        // for people
 }
 
 // None reports whether the event is known to have no effects. Unknown effects have no Items either.

@@ -14,7 +14,7 @@ void disclosure_put_effects(struct driver *driver, struct bytes event)
 
     driver_must(driver, ledger_effects(run->store, event, run->chain.time_ms, &options,
                                        driver->scratch, &effects, &driver->diag));
-    ASSERT(effects.complete && effects.total == effects.items_count);
+    ASSERT(effects.complete && effects.total == effects.items_count + effects.unseen_total);
     for (size_t i = 0; i < effects.items_count; i++) {
         const struct tally_effect *effect = &effects.items[i];
 

@@ -4,6 +4,7 @@
 
 #include "auditor/status/answer.h"
 #include "auditor/status/serving_list.h"
+#include "base/text/text.h"
 #include "output/out.h"
 
 static json_t *answer_or_null(const struct tally_answer *answer)
@@ -24,18 +25,28 @@ static json_t *effect_json(const struct tally_effect *effect)
                                           "after", answer_or_null(effect->item.next_answer)));
 }
 
+static json_t *unseen_json(const struct tally_unseen_stop *stop)
+{
+    return json_pack("{s:s, s:s?, s:s?, s:o, s:s}", "subject", stop->subject, "environment",
+                     text_or_null(stop->environment), "endpoint", text_or_null(stop->endpoint),
+                     "from", out_json_time_or_null(stop->from_ms), "text", stop->text);
+}
+
 json_t *effects_json(const struct tally_effects *effects)
 {
     if (effects == NULL)
-        return json_pack("{s:b, s:b, s:n, s:n, s:n}", "known", 0, "complete", 0, "total",
-                         "refused", "items");
-    json_t *items = json_array();
+        return json_pack("{s:b, s:b, s:n, s:n, s:n, s:n, s:n}", "known", 0, "complete", 0,
+                         "total", "refused", "items", "unseen", "unseen_total");
+    json_t *items = json_array(), *unseen = json_array();
 
     for (size_t i = 0; i < effects->items_count; i++)
         items = out_extended(items, effect_json(&effects->items[i]));
-    return json_pack("{s:b, s:b, s:o, s:o, s:o}", "known", 1, "complete", effects->complete,
-                     "total", out_json_number(effects->total), "refused",
-                     out_json_number(effects->refused), "items", items);
+    for (size_t i = 0; i < effects->unseen_count; i++)
+        unseen = out_extended(unseen, unseen_json(&effects->unseen[i]));
+    return json_pack("{s:b, s:b, s:o, s:o, s:o, s:o, s:o}", "known", 1, "complete",
+                     effects->complete, "total", out_json_number(effects->total), "refused",
+                     out_json_number(effects->refused), "items", items, "unseen", unseen,
+                     "unseen_total", out_json_number(effects->unseen_total));
 }
 
 /* ---- text ---- */
@@ -58,10 +69,27 @@ void effects_print_answer(struct output *output, const char *when, const json_t 
                              out_text_in(warning, "text"));
 }
 
+/* The remarks of the dry run give the reason for each. */
+static void print_unseen(struct output *output, const json_t *effects)
+{
+    enum { LINES_MAX = 20 };
+    const long long total = out_number_in(effects, "unseen_total");
+    long long shown = 0;
+
+    JSON_EACH (json_object_get(effects, "unseen"), stop) {
+        if (shown == LINES_MAX) break;
+        out_line(output, shown++ == 0 ? "effects" : "", "%s", out_text_in(stop, "text"));
+    }
+    if (total > shown)
+        out_line(output, "", "Stops %lld more that may be running unseen.", total - shown);
+}
+
 void effects_print(struct output *output, const json_t *effects)
 {
     const json_t *items = json_object_get(effects, "items");
-    const unsigned long long total = (unsigned long long)out_number_in(effects, "total");
+    const unsigned long long total =
+        (unsigned long long)(out_number_in(effects, "total") -
+                             out_number_in(effects, "unseen_total"));
 
     if (!out_true_in(effects, "known")) {
         out_line(output, "effects",
@@ -83,8 +111,9 @@ void effects_print(struct output *output, const json_t *effects)
     if (total > json_array_size(items))
         out_line(output, "effects", "%llu more are not listed; %lld of all %llu are a new no",
                  total - json_array_size(items), out_number_in(effects, "refused"), total);
+    print_unseen(output, effects);
     if (!out_true_in(effects, "complete"))
         out_line(output, "effects",
                  "not all are known, because the node had no time to examine everything that "
-                 "is serving; compare 'tally status' before and after the event");
+                 "may be running; compare 'tally status' before and after the event");
 }

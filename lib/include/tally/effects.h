@@ -1,7 +1,8 @@
 /* tally/effects.h - Asks what an event would change for the artifacts that are serving.
  *
  * The effects of an event are the differences between the results of tally_client_serving()
- * before and after it. docs/reference/effects.md defines them.
+ * before and after it, and the stops of what may be running without being listed there.
+ * docs/reference/effects.md defines them.
  *
  * The rules for ownership and threads, and the common errors, are those of tally/client.h. The
  * effects come from one node and are unverified. */
@@ -38,19 +39,37 @@ struct tally_effect {
     uint64_t from_ms;
 };
 
+/* A stop of something that may be running, although no record shows that. */
+struct tally_unseen_stop {
+    /* A version whose yes ends, or the principal of a gate whose key is no longer accepted. */
+    const char *subject;
+    /* The name of the version's environment, or "" for a gate. */
+    const char *environment;
+    /* The endpoint of the gate, or "". */
+    const char *endpoint;
+    /* 0 if the stop is immediate. Otherwise the time at which the yes ends. */
+    uint64_t from_ms;
+    /* The same facts in sentences, for people. */
+    const char *text;
+};
+
 /* The effects of an event. An event that is denied or already recorded has none. Only the
  * library creates this structure, so later releases may add fields. */
 struct tally_effects {
     /* At most 256 effects. Those with a new no come first, and then those that stop serving. */
     const struct tally_effect *items;
     size_t items_count;
-    /* The number of effects, including those that did not fit into `items`. */
+    /* The number of effects, including `unseen_total` and those that did not fit into `items`. */
     uint64_t total;
-    /* How many of them have a new no: a yes becomes a no, or an item starts with a no. */
+    /* How many of those on serving artifacts have a new no: a yes becomes a no, or an item starts with a no. */
     uint64_t refused;
     /* False if the node reached its time limit before it had examined everything that is
      * serving. The event may then have more effects than `total`. */
     bool complete;
+    /* At most 256 stops of what may be running unseen, and the number of all such stops. */
+    const struct tally_unseen_stop *unseen;
+    size_t unseen_count;
+    uint64_t unseen_total;
 };
 
 /* Performs the dry run of tally_client_ask(), with the same parameters and errors, and also

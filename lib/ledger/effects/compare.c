@@ -1,5 +1,5 @@
 /* Implements ledger_effects(): applies an event to an overlay, and compares what is serving
- * without and with it. Nothing here depends on the event's type.
+ * without and with it. unseen.c adds the stops of what is not listed there. Nothing here depends on the event's type.
  *
  * The places that the event writes are always compared. The others are scanned until the time
  * limit, and the cache of reads lets the scan skip each answer that the event cannot change.
@@ -9,12 +9,14 @@
 
 #include "base/count.h"
 #include "base/limits.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/eligibility/verdict.h"
 #include "ledger/answers/check.h"
 #include "ledger/effects/overlay.h"
+#include "ledger/effects/unseen.h"
 #include "ledger/ledger.h"
 #include "ledger/read/read.h"
 #include "ledger/storage/codec.h"
@@ -79,7 +81,8 @@ static enum tally_err effect_list_add(struct effect_list *list,
 }
 
 /* Errors: TALLY_E_NO_MEMORY. */
-static enum tally_err effect_list_finish(const struct effect_list *list, bool complete,
+static enum tally_err effect_list_finish(const struct effect_list *list,
+                                         const struct unseen_search *unseen, bool complete,
                                          struct tally_effects *ret_effects)
 {
     struct tally_effect *items = arena_zalloc(list->copier.arena, ITEMS_MAX, sizeof *items);
@@ -87,7 +90,11 @@ static enum tally_err effect_list_finish(const struct effect_list *list, bool co
     if (items == NULL) return TALLY_E_NO_MEMORY;
     *ret_effects = (struct tally_effects){.items = items,
                                           .refused = list->groups[EFFECT_RANK_REFUSED].total,
-                                          .complete = complete};
+                                          .complete = complete,
+                                          .total = unseen->total,
+                                          .unseen = unseen->items,
+                                          .unseen_count = unseen->count,
+                                          .unseen_total = unseen->total};
     for (size_t rank = 0; rank < EFFECT_RANKS; rank++) {
         const struct effect_group *group = &list->groups[rank];
 
@@ -108,6 +115,7 @@ struct comparison {
     struct answer_pairs later; /* at overlay.later_ms */
     struct arena *arena;       /* holds one place, and is reset for the next */
     struct effect_list list;
+    struct unseen_search unseen;
     struct overlay overlay;
     struct arena *overlay_arena;
     bool expired;
@@ -212,6 +220,17 @@ static bool is_effect(const struct tally_effect *effect)
     return !eligibility_same(before, after);
 }
 
+static enum tally_err add_effect(struct comparison *comparison,
+                                 const struct tally_effect *effect)
+{
+    const struct tally_serving *item = &effect->item;
+
+    if (item->answer != NULL && item->answer->check.answer == TALLY_OK)
+        TRY(unseen_exclude(&comparison->unseen, item->answer->check.version,
+                           item->environment));
+    return effect_list_add(&comparison->list, effect);
+}
+
 /* At least one of `before` and `after` is not NULL. */
 static enum tally_err compare_item(const struct sides *sides, const struct served *before,
                                    const struct served *after)
@@ -229,7 +248,7 @@ static enum tally_err compare_item(const struct sides *sides, const struct serve
     if (err == TALLY_OK) err = row_of(sides, &sides->after, after, &rows[1]);
     if (err == TALLY_OK)
         err = find_answers(sides, &comparison->now, rows, overlay->time_ms, &now.item);
-    if (err == TALLY_OK && is_effect(&now)) err = effect_list_add(&comparison->list, &now);
+    if (err == TALLY_OK && is_effect(&now)) err = add_effect(comparison, &now);
     if (err != TALLY_OK || overlay->later_ms == 0 || now.kind != TALLY_EFFECT_CHANGES)
         return err;
     struct tally_effect later = {.item = now.item, .from_ms = overlay->later_ms};
@@ -238,7 +257,7 @@ static enum tally_err compare_item(const struct sides *sides, const struct serve
     if (err != TALLY_OK || !is_effect(&later) ||
         (is_effect(&now) && eligibility_same(now.item.next_answer, later.item.next_answer)))
         return err;
-    return effect_list_add(&comparison->list, &later);
+    return add_effect(comparison, &later);
 }
 
 /* A rollout or an observation does not stop if the event makes its artifact live. */
@@ -388,16 +407,22 @@ enum tally_err ledger_effects(struct store *store, struct bytes event, uint64_t 
         pairs.arena = comparison->later.arena;
         comparison->later = pairs;
         comparison->list = (struct effect_list){.copier.arena = arena};
+        comparison->unseen = (struct unseen_search){.pairs = &comparison->now,
+                                                    .options = &comparison->options,
+                                                    .arena = arena,
+                                                    .scratch = comparison->arena};
         arena_reset(comparison->overlay_arena);
         err = overlay_build(store, &batch, comparison->options.decided, time_ms,
                             comparison->overlay_arena, &comparison->overlay, diag);
         if (err == TALLY_OK) err = compare_all(comparison, diag);
+        if (err == TALLY_OK && !comparison->expired)
+            err = unseen_find(&comparison->unseen, batch.events->subject);
     }
     for (size_t i = 0; i < COUNT(arenas); i++) arena_close(*arenas[i]);
     if (err == TALLY_E_BUSY)
         tally_diag_set(diag, "the ledger kept changing while the event's effects were being "
                              "computed; try again");
-    return err == TALLY_OK
-               ? effect_list_finish(&comparison->list, !comparison->expired, ret_effects)
-               : err;
+    if (err != TALLY_OK) return err;
+    return effect_list_finish(&comparison->list, &comparison->unseen,
+                              !comparison->expired && !comparison->unseen.expired, ret_effects);
 }

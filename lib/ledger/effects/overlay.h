@@ -31,6 +31,8 @@ struct overlay {
     uint64_t later_ms; /* when a delayed policy that the event publishes takes effect; or 0 */
     bool is_reusable;  /* overlay_of_decision() has completed it */
     uint64_t block;    /* if so, the last block of the state on which it was decided */
+    /* The remarks on the decision found that every undeployed version keeps its yes. */
+    bool ends_no_yes;
 };
 
 /* Apply an event that `govern` has decided on the stored state at `applied`. `facts` are those

@@ -361,6 +361,10 @@ static enum tally_err scan_all(struct search *search)
         err = scan_stages(search, bytes_of(subject, strlen(subject) + 1), true);
     if (err == TALLY_OK && !is_local(remarks->event->type))
         err = scan_stages(search, text_bytes("model/"), false);
+    /* The search for the effects then need not scan the stages again. */
+    if (remarks->options.decided != NULL)
+        remarks->options.decided->ends_no_yes =
+            err == TALLY_OK && !search->expired && search->stops == 0;
     if (search->unlisted > 0)
         remarks_add_change(
             remarks, &unlisted,

@@ -26,6 +26,17 @@ def events(ledger):
     return [record["index"] for record in ledger.follow(wait=False) if "event" in record]
 
 
+def test_the_stop_of_an_unreported_version_is_an_effect(people, tmp_path):  # noqa: F811
+    serve(people, "unseen", tmp_path)
+    people.deployer.remove_version("unseen/1", endpoint="unseen")
+    options = {"version": "unseen/1", "cause": "safety"}
+    effects = people.approver.command("quarantine", dry_run=True, **options).effects
+    [stop] = effects.unseen
+    assert not effects.none
+    assert (stop.subject, stop.environment) == ("model/unseen/version/1", "production")
+    assert "may be running" in str(stop)
+
+
 def test_a_yes_that_turns_to_no_is_returned_and_logged(people, tmp_path, caplog):  # noqa: F811
     folder = serve(people, "stopped", tmp_path)
     options = {"version": "stopped/1", "cause": "safety"}

@@ -260,6 +260,54 @@ START_TEST(a_dry_run_writes_nothing)
 }
 END_TEST
 
+#define UNSEEN(version)                                                                        \
+    "effects    Stops " version " in production. No gate reports it, but it may be running.\n"
+
+/* m/1 is live, and m/2 is only approved. */
+START_TEST(a_stop_names_what_may_be_running_unseen)
+{
+    open_ledger(LEVEL_NEWEST);
+    cli_as("approver", 0, "quarantine --version=m/2 --cause=safety --dry-run");
+    cli_must_print(UNSEEN("m/2"));
+    ck_assert_ptr_null(strstr(cli_run_out, "none on"));
+    ck_assert_ptr_null(strstr(cli_run_out, "not listed"));
+
+    cli_as("everyone", 0, "dataset quarantine --dataset=d --cause=privacy --dry-run --json");
+    json_t *output = printed();
+    const json_t *effects = json_object_get(output, "effects");
+    const json_t *unseen = json_object_get(effects, "unseen");
+
+    ck_assert_uint_eq(json_array_size(unseen), 1);
+    ck_assert_str_eq(out_text_in(json_array_get(unseen, 0), "subject"), "model/m/version/2");
+    ck_assert_int_eq(out_number_in(effects, "total"), 2);
+    json_decref(output);
+
+    cli_as("everyone", 0,
+           "dataset withdraw --dataset=d --scope=all --effective=2100-01-01 --dry-run");
+    cli_must_print("Stops m/2 in production at 2100-01-01T00:00:00Z. No gate");
+
+    cli_as("everyone", 0, "observe --endpoint=f --method=files --root=two --replica=r1");
+    cli_as("approver", 0, "quarantine --version=m/2 --cause=safety --dry-run");
+    ck_assert_ptr_null(strstr(cli_run_out, "No gate reports"));
+}
+END_TEST
+
+START_TEST(ending_the_key_of_a_gate_stops_its_models)
+{
+    open_ledger(LEVEL_NEWEST);
+    ck_assert_int_eq(cli_run("keygen gate --out=gate"), 0);
+    cli_as("admin", 0, "principal register --principal=gate --kind=service");
+    cli_as("admin", 0, "key enrol --principal=gate --public-key=gate.pub");
+    cli_as("admin", 0, "role grant --principal=gate --role=deployer --scope=endpoint/e");
+    cli_as("admin", 0,
+           _i == 0 ? "principal suspend --principal=gate --cause=misuse --dry-run"
+                   : "key revoke --principal=gate --public-key=gate.pub --dry-run");
+    cli_must_print("effects    Stops the models of the gate principal/gate at endpoint/e, if");
+    cli_as("admin", 0, "principal suspend --principal=author --cause=misuse --dry-run");
+    cli_must_print("none on what is serving");
+}
+END_TEST
+
 START_TEST(every_signer_sees_the_effects)
 {
     /* The first signer's command records a quarantine. */
@@ -372,6 +420,8 @@ static Suite *make_suite(void)
     tcase_add_checked_fixture(all, NULL, cli_people_close);
     tcase_add_loop_test(all, effects_are_the_difference_of_status, 3, LEVEL_NEWEST + 1);
     tcase_add_test(all, a_dry_run_writes_nothing);
+    tcase_add_test(all, a_stop_names_what_may_be_running_unseen);
+    tcase_add_loop_test(all, ending_the_key_of_a_gate_stops_its_models, 0, 2);
     tcase_add_test(all, every_signer_sees_the_effects);
     tcase_add_test(all, a_delayed_policy_states_its_time);
     tcase_add_test(all, a_long_list_is_counted);

@@ -193,7 +193,7 @@ START_TEST(the_yes_of_an_undeployed_version_ends)
     team_approve("m/1");
     team_do("ria", "quarantine --version=m/1 --cause=safety --dry-run");
     cli_must_say("is approved for production, and after this event it may not run there");
-    cli_must_print("none on what is serving");
+    cli_must_print("Stops m/1 in production. No gate reports it, but it may be running.");
     remarked("eve", SAFETY " --tests=report --result=failed",
              "after this event it may not run");
     silent("eve", SAFETY " --tests=report --result=failed");

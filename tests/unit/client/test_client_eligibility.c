@@ -133,7 +133,8 @@ START_TEST(effects_response)
 {
     static const struct tally_answer no = {.check.answer = TALLY_E_REVOKED, .as_of_ms = 1};
     static const struct tally_effect item = {TALLY_EFFECT_STARTS, {.next_answer = &no}, 7};
-    static const struct tally_effects effects = {&item, 1, 3, 2, true};
+    static const struct tally_effects effects = {
+        .items = &item, .items_count = 1, .total = 3, .refused = 2, .complete = true};
     const struct rpc_response response = {.kind = RPC_EFFECTS, .ask.effects = &effects};
     struct buffer *bytes = NULL;
     struct rpc_response decoded;

@@ -67,12 +67,14 @@ function effect(item) {
  * @param {Message} effects
  * @returns {[import('../ui/ui.js').Tone, string]}
  */
-function headline({ complete, total, refused, items }) {
+function headline({ complete, total: all, refused, items, unseen_total: unseen = 0 }) {
+  const total = all - unseen;
   const stopped = items.filter((/** @type {Message} */ item) => item.effect === 'stops').length;
-  const some = (/** @type {number} */ count, all = complete) =>
-    `${all ? '' : 'at least '}${counted(count, 'serving artifact')}`;
+  const some = (/** @type {number} */ count, isAll = complete) =>
+    `${isAll ? '' : 'at least '}${counted(count, 'serving artifact')}`;
   if (refused > 0) return ['danger', `After this event, ${some(refused)} must not run`];
   if (stopped > 0) return ['danger', `This event stops ${some(stopped, complete && total === items.length)}`];
+  if (unseen > 0) return ['danger', 'This event stops something that may be running'];
   if (total > 0) return ['warning', `This event affects ${some(total)}`];
   return ['warning', 'The effects on serving artifacts are not fully known'];
 }
@@ -88,15 +90,16 @@ function content(effects) {
         'because the dry run failed or the console is read-only.',
       ),
     );
-  const { complete, total, items } = effects;
+  const { complete, total, items, unseen = [] } = effects;
   if (complete && total === 0)
-    return h.p('The node reports that this changes nothing for any serving artifact. It did not examine artifacts that are not serving.');
-  const folded = items.slice(OPEN_MAX);
+    return h.p('The node reports that this changes nothing for any serving artifact, and stops no approved version.');
+  const lines = [...items.map(effect), ...unseen.map((/** @type {Message} */ stop) => h.li(h.p(nodeText(stop.text))))];
+  const folded = lines.slice(OPEN_MAX);
   return callout(
     ...headline(effects),
-    items.length > 0 && h.ul(items.slice(0, OPEN_MAX).map(effect)),
-    folded.length > 0 && h.details(h.summary(`Show ${folded.length} more`), h.ul(folded.map(effect))),
-    total > items.length && h.p(`The list omits ${counted(total - items.length, 'further effect')}.`),
+    lines.length > 0 && h.ul(lines.slice(0, OPEN_MAX)),
+    folded.length > 0 && h.details(h.summary(`Show ${folded.length} more`), h.ul(folded)),
+    total > lines.length && h.p(`The list omits ${counted(total - lines.length, 'further effect')}.`),
     !complete && h.p('The node has not examined everything that is serving, so the event may have further effects.'),
     h.p({ class: 'note' }, 'This is the unverified result of a dry run on one node.'),
   );

@@ -51,7 +51,7 @@ async function remaining(model, event, { effects, remark_facts: remarks = [] }) 
   const isCertain =
     effects?.known === true &&
     effects.complete &&
-    effects.total === effects.items.length &&
+    effects.total === effects.items.length + (effects.unseen_total ?? 0) &&
     remarks.every((/** @type {Message} */ { kind }) => EXACT_REMARKS.has(kind)) &&
     kept.every((use) => use.manifest_root !== root);
   const name = subjectName(model);

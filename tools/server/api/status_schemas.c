@@ -212,19 +212,33 @@ SCHEMA(effect, "Effect", "What an event does to one artifact that is serving.",
        PART("after", &effect_answer, "The answer with the event; null if it stops serving.",
             .nullable = true));
 
-SHARED_SCHEMA(effects_schema, "Effects",
-              "The unverified result of a dry run. An event has no "
-              "effects only if `complete` is true and "
-              "`total` is 0.",
-              FLAG("known",
-                   "A dry run has reported the effects. Otherwise the event may have any."),
-              FLAG("complete", "The effects are known, and there are no more than `total`."),
-              NUMBER("total", "The number of effects, including those that `items` omits.",
-                     .nullable = true),
-              NUMBER("refused", "How many of them turn a yes into a no, or start with a no.",
-                     .nullable = true),
-              LIST("items", &effect, "At most 256 effects. Those with a new no come first.",
-                   .nullable = true));
+SCHEMA(unseen_stop, "UnseenStop",
+       "A stop of something that may be running, although no record shows that.",
+       TEXT("subject",
+            "A version whose yes ends, or the principal of a gate that loses its key."),
+       TEXT("environment", "The name of the version's environment.", .nullable = true),
+       TEXT("endpoint", "The endpoint of the gate.", .nullable = true),
+       TIME("from", "When the yes ends, unless the stop is immediate.", .nullable = true),
+       TEXT("text", "The same facts in sentences, for people."));
+
+SHARED_SCHEMA(
+    effects_schema, "Effects",
+    "The unverified result of a dry run. An event has no "
+    "effects only if `complete` is true and "
+    "`total` is 0.",
+    FLAG("known", "A dry run has reported the effects. Otherwise the event may have any."),
+    FLAG("complete", "The effects are known, and there are no more than `total`."),
+    NUMBER("total",
+           "The number of effects, including `unseen_total` and those that `items` omits.",
+           .nullable = true),
+    NUMBER("refused",
+           "How many of those on serving artifacts turn a yes into a no, or start with a no.",
+           .nullable = true),
+    LIST("items", &effect, "At most 256 effects. Those with a new no come first.",
+         .nullable = true),
+    LIST("unseen", &unseen_stop, "At most 256 stops of what may be running unseen.",
+         .nullable = true),
+    NUMBER("unseen_total", "The number of all such stops.", .nullable = true));
 
 /* ---- denials ---- */
 

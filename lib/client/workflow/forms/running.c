@@ -112,7 +112,8 @@ static bool is_partial(const struct tally_ask_result *foreseen)
 {
     const struct tally_effects *effects = foreseen == NULL ? NULL : foreseen->effects;
 
-    if (effects == NULL || !effects->complete || effects->total > effects->items_count)
+    if (effects == NULL || !effects->complete ||
+        effects->total - effects->unseen_total > effects->items_count)
         return true;
     for (size_t i = 0; i < foreseen->remarks_count; i++)
         if (foreseen->remark_facts[i].stops && foreseen->remark_facts[i].subject[0] == '\0')

@@ -15,7 +15,7 @@ from ._cause import Cause
 from ._command_types import Command
 from ._decision import Decision
 from ._dry_run import DryRun, Late, Remark
-from ._effects import Effect, Effects
+from ._effects import Effect, Effects, UnseenStop
 from ._folder import find_base, manifest_root
 from ._hosted import hosted_identifier
 from ._ledger import Ledger, connect
@@ -56,6 +56,7 @@ __all__ = [
     "Signer",
     "Status",
     "TallyError",
+    "UnseenStop",
     "Waiting",
     "Watch",
     "check_proof",

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Concatenate, Literal, ParamSpec, Protocol, cast, overload
 
 from ._calls import digest, text
-from ._effects import Effect, Effects
+from ._effects import Effect, Effects, UnseenStop
 from ._present import node_answer
 from ._receipt import Receipt, failed, moment
 from ._tally import lib
@@ -113,6 +113,16 @@ def _effect(found: Any) -> Effect:
     )
 
 
+def _unseen(stop: Any) -> UnseenStop:
+    return UnseenStop(
+        subject=text(stop.subject),
+        environment=text(stop.environment),
+        endpoint=text(stop.endpoint),
+        text=text(stop.text),
+        from_=moment(stop.from_ms) if stop.from_ms else None,
+    )
+
+
 def _remark(sentence: Any, facts: Any) -> Remark:
     return Remark(
         kind=text(facts.kind),
@@ -144,6 +154,8 @@ def dry_run_of(result: Any) -> DryRun:
             total=found.total,
             refused=found.refused,
             items=tuple(_effect(found.items[i]) for i in range(found.items_count)),
+            unseen=tuple(_unseen(found.unseen[i]) for i in range(found.unseen_count)),
+            unseen_total=found.unseen_total,
         )
     rules = failed(outcome.failed_rules_count, outcome.failed_rules)
     names = tuple(text(lib.tally_rule(rule).name) for rule in rules)

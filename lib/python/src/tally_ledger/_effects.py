@@ -61,6 +61,28 @@ class Effect:
 
 
 @dataclass(frozen=True)
+class UnseenStop:
+    """A stop of something that may be running, although no record shows that.
+
+    Attributes:
+        subject: A version whose yes ends, or the principal of a gate that loses its key.
+        environment: The name of the version's environment, or "".
+        endpoint: The endpoint of the gate, or "".
+        text: The same facts in sentences, which `str()` also returns.
+        from_: When the yes ends, or None if the stop is immediate.
+    """
+
+    subject: str
+    environment: str
+    endpoint: str
+    text: str
+    from_: datetime | None = None
+
+    def __str__(self) -> str:
+        return self.text
+
+
+@dataclass(frozen=True)
 class Effects:
     """What an event changes for the artifacts that are serving, according to a dry run.
 
@@ -71,9 +93,11 @@ class Effects:
         known: False if no dry run has reported the effects, for example because it failed or was
             skipped. `total`, `refused` and `items` are then None.
         complete: False if the effects are unknown, or if there may be more than `total`.
-        total: The number of effects, including those that `items` omits.
-        refused: How many of them are a new no; see `Effect.refused`.
+        total: The number of effects, including `unseen_total` and those that `items` omits.
+        refused: How many of those on serving artifacts are a new no; see `Effect.refused`.
         items: At most 256 effects. Those with a new no come first.
+        unseen: At most 256 stops of what may be running unseen.
+        unseen_total: The number of all such stops.
     """
 
     known: bool = False
@@ -81,6 +105,8 @@ class Effects:
     total: int | None = None
     refused: int | None = None
     items: tuple[Effect, ...] | None = None
+    unseen: tuple[UnseenStop, ...] = ()
+    unseen_total: int = 0
 
     @property
     def none(self) -> bool:

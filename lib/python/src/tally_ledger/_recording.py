@@ -213,6 +213,8 @@ def record(
     effects = expected.effects if expected is not None and expected.allowed else Effects()
     for refusal_text in refusals(effects):
         log.warning("after record %d, %s", receipt.index, refusal_text)
+    for stop in effects.unseen:
+        log.warning("record %d: %s", receipt.index, stop)
     _forms.warn(ledger, event, service.trust, recorded=True)
     if erasure := event.get("erasure_executed"):
         with ledger._client() as client:
