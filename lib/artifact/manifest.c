@@ -264,8 +264,8 @@ static int compare_folded(const void *a, const void *b)
 }
 
 /* Sorts the files and returns NULL, or returns a path that differs from another at most in
- * case. Some file systems treat those as one file, so the content would be ambiguous. Each element
- * has `size` bytes, and begins with a struct tally_manifest_file. */
+ * case. Some file systems treat those as one file, so the content would be ambiguous. Each
+ * element has `size` bytes, and begins with a struct tally_manifest_file. */
 static const char *sort_files(void *files, size_t count, size_t size)
 {
     qsort(files, count, size, compare_folded);

@@ -2,7 +2,8 @@
  * tests/process/client/test_library.py runs it against real nodes.
  *
  * gate_loader URLS CA TRUST ENVIRONMENT DIR [BASE]
- *   with tcp:// CA is "". BASE defaults to the base that an adapter names. The exit status says why it was refused (tally/err.h). */
+ *   with tcp:// CA is "". BASE defaults to the base that an adapter names.
+ *   The exit status says why it was refused (tally/err.h). */
 #include <stdio.h>
 #include <tally/gate.h>
 #include <tally/loaded.h>

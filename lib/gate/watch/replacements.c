@@ -1,6 +1,6 @@
 /* Invariant: a replacement gets a yes only on the base of the first question. A server may keep
- * the old base in memory and load only the new adapter, or the reverse, and no check has covered
- * such a pair. */
+ * the old base in memory and load only the new adapter, or the reverse, and no check has
+ * covered such a pair. */
 #include "gate/watch/replacements.h"
 
 #include <pthread.h>

@@ -1,4 +1,4 @@
-/* tally/loaded.h - Keeps a yes from standing for anything but what a model server loads.
+/* tally/loaded.h - Limits a yes to the files that a model server loads.
  *
  * A yes needs a proof, an adapter needs a checked base, and files that change need another
  * check. tally_gate_check() and tally_watch_open() apply these rules. This header has their

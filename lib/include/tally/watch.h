@@ -63,7 +63,8 @@ tally_watch_open(const struct tally_watch_options *options, const struct tally_g
  *
  * The warning "not_deployed" never ends a watch, even if its question is strict.
  *
- * The errors are those of tally_gate_read() and tally_gate_check() for changed files, and these:
+ * The errors are those of tally_gate_read() and tally_gate_check() for changed files, and
+ * these:
  *   TALLY_E_MISMATCH The base has been replaced, or the artifact has had more than 8 contents.
  *   TALLY_E_STALE    The yes has reached its `valid_until_ms`, and no node answered within
  *                    two more seconds.

@@ -1,6 +1,6 @@
 /* Goal: a folder counts as changed exactly if a new manifest would have another root, at the
- * stated time, and only touched files are hashed. Method: real files, seeded sequences of edits,
- * and a clock that the test advances. */
+ * stated time, and only touched files are hashed. Method: real files, seeded sequences of
+ * edits, and a clock that the test advances. */
 #include <check.h>
 #include <fcntl.h>
 #include <stdio.h>

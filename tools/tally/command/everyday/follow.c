@@ -1,5 +1,5 @@
-/* Invariant: the gate follows the answer for every content that its files have had since the last
- * check, and does what the worst of them demands. */
+/* Invariant: the gate follows the answer for every content that its files have had since the
+ * last check, and does what the worst of them demands. */
 #include "command/everyday/follow.h"
 
 #include <unistd.h>

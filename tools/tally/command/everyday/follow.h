@@ -1,8 +1,8 @@
 /* follow - The running gate of 'tally exec' and 'tally check --watch'.
  *
- * After its check, the gate follows the answer (followed.h) and the files. Each turn passes what
- * it knows and the present mode to tally_enforcement_decide(). No turn waits for a node or a
- * file, and printing never waits for a reader (output/relay.h). Only the main thread may use
+ * After its check, the gate follows the answer (followed.h) and the files. Each turn passes
+ * what it knows and the present mode to tally_enforcement_decide(). No turn waits for a node or
+ * a file, and printing never waits for a reader (output/relay.h). Only the main thread may use
  * it. */
 #ifndef EVERYDAY_FOLLOW_H
 #define EVERYDAY_FOLLOW_H
