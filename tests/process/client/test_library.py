@@ -77,7 +77,7 @@ def gated(cluster):
         check(result.status == status and says in result.text, "%s: exit %d\n%s" % (command, result.status, result.text))
 
     def load(status):
-        result = run("gate_loader", *where, cluster.env["TALLY_TRUST"], "production", adapter)
+        result = run("gate_loader", *where, cluster.env["TALLY_TRUST"], "production", adapter, cluster.path("base"))
         check(result.status == status and ("loading" in result.out) == (status == OK), "loader: %d\n%s" % (result.status, result.text))
 
     good(SOURCE + "/cluster/sample-adapter", adapter)

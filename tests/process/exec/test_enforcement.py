@@ -137,7 +137,7 @@ def cache_variables() -> None:
         with_variables(INVALID, f"TALLY_MAX_AGE is '{age}'", "kept", CACHE="unused", MAX_AGE=age)
     with_variables(0, "", "--cache=option", "--max-age=1h", "kept", CACHE="unused", MAX_AGE="soon")
     with_variables(0, "TALLY_CACHE is ignored", "kept", CACHE="unused")
-    with_variables(0, "TALLY_CACHE is ignored", "kept", CACHE="unused", MAX_AGE="1h", TRUST="")
+    with_variables(0, "TALLY_CACHE is ignored", "--unverified", "kept", CACHE="unused", MAX_AGE="1h", TRUST="")
     good("env", "TALLY_CACHE=unused", "TALLY_MAX_AGE=1h", "tally", "check", LIVE, "kept")
     check(not Path("unused").exists(), "a command has used a variable that does not apply to it")
 

@@ -234,7 +234,7 @@ def upgrades() -> None:
     """A running gate follows the feature level, and states nothing about the time before level 8."""
     approve("kept")
     del os.environ["TALLY_TRUST"]  # at level 4, no proof covers an endpoint
-    gate = Gate("old", "report", "kept", renew="1s")
+    gate = Gate("old", "report", "--unverified", "kept", renew="1s")
     gate.prints("feature level 4")
     for _ in range(3):
         record("admin", "cluster upgrade --with=keys/second")

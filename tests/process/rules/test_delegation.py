@@ -157,7 +157,7 @@ def no_authority(story):
     for who, command in (("author", "request"), ("second", "approve"), ("author", "promote")):
         story.does(who, command + where)
     story.does("author", "dataset quarantine --dataset=other --cause=privacy")
-    question = f"check {where} --json adapter".split()
+    question = f"check --unverified {where} --json adapter".split()
     answer = story.cluster.tally(*question, cwd=story.cluster.dir)
     check(answer.status == 0 and "outside_finding" in answer.text, answer.text)
 
@@ -210,7 +210,7 @@ def expiring(story):
 
 
 def compromised(story, first):
-    question = "check --version=scorer/1 --environment=production adapter".split()
+    question = "check --unverified --version=scorer/1 --environment=production adapter".split()
     check(story.cluster.tally(*question, cwd=story.cluster.dir).status == 0, "it may run")
     key = f"--public-key=keys/approver.pub --compromised-since={first['index']}"
     story.does("admin", "key revoke --principal=approver " + key)

@@ -127,7 +127,7 @@ class VersionClients(Clients):
 
     def ask_nodes(self, way: str, draw: random.Random, version: Version) -> Any:
         """Return the JSON of `tally check`, or None if it had no answer."""
-        trust = ["--trust=" + self.world.path("ledger.trust")] if "verified" in way else []
+        trust = ["--trust=" + self.world.path("ledger.trust")] if "verified" in way else ["--unverified"]
         result = self.world.tally("check", "--environment=production", "--root=" + version.root, "--json",
                                   "--timeout=2", *trust, urls=self.urls_for(way, draw))
         if result.status < 0 or result.status == 64:

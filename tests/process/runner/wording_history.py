@@ -52,7 +52,7 @@ def answered(status: int, number: int, options: str = "") -> str:
     """Return the steps that check the folder vNUMBER in every way."""
     return f"""\
 {status} check v{number} {PRODUCTION} {options}
-{status} unverified check v{number} {PRODUCTION} {options}"""
+{status} unverified check --unverified v{number} {PRODUCTION} {options}"""
 
 
 HISTORY = f"""\

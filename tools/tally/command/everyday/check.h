@@ -126,13 +126,14 @@ void check_close(struct check *check);
                 prefix "serve /livez, /readyz and /metrics at this address, over HTTP and "    \
                        "without credentials")
 
-#define CHECK_EXITS                                                                            \
+/* The exit statuses below and above those that only 'tally exec' has. */
+#define CHECK_FIRST_EXITS                                                                      \
     {TALLY_E_PROOF, "a yes has no valid proof, or there is no trust file to verify one"},      \
         {TALLY_E_NOT_FOUND, "a file, the environment or the endpoint does not exist, or a "    \
-                            "gate cannot find an adapter's base model"},                       \
-        {TALLY_E_CONFLICT,                                                                     \
-         "with --copy: TO already contains other files or links; with --out: "                 \
-         "FILE is a receipt, a key or a trust file"},                                          \
+                            "gate cannot find an adapter's base model"}
+#define CHECK_EXITS                                                                            \
+    {TALLY_E_CONFLICT, "with --copy: TO already contains other files or links; with --out: "   \
+                       "FILE is a receipt, a key or a trust file"},                            \
         {TALLY_E_QUORUM, "too few members or outside witnesses cosigned the yes"},             \
         {TALLY_E_MISMATCH, "a file changed while it was being read or copied, or a running "   \
                            "gate's base model was replaced"},                                  \

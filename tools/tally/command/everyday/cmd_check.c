@@ -129,7 +129,7 @@ static const struct cli_option check_options[] = {
                         "mode tolerates the lack of a yes"),
     ENFORCEMENT_OPTIONS("with --gate: "),
 };
-static const struct cli_exit check_exits[] = {CHECK_EXITS};
+static const struct cli_exit check_exits[] = {CHECK_FIRST_EXITS, CHECK_EXITS};
 const struct cli_command command_check = {
     .name = "check",
     .arguments = "[DIR]",

@@ -315,6 +315,7 @@ static const struct cli_option exec_options[] = {
     MONITORING_OPTION(""),
 };
 static const struct cli_exit exec_exits[] = {
+    CHECK_FIRST_EXITS,
     {TALLY_E_BUSY, "with --store: another gate uses the folder of --copy"},
     {TALLY_E_TIMEOUT, "no node answered at the start, or none confirmed the yes for --max-age"},
     CHECK_EXITS,
