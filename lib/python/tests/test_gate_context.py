@@ -1,5 +1,6 @@
 """Under a gate's context, watches and the vLLM plugin record what they run."""
 
+import shutil
 import signal
 import subprocess
 import sys
@@ -101,11 +102,20 @@ def test_the_watches_of_a_process_are_one_replica():
     expect()
 
 
+def test_replaced_files_run_beside_the_former_ones(tmp_path):
+    folder = shutil.copytree("a", tmp_path / "served")
+    with tally_ledger.connect() as ledger, ledger.watch(folder, on_stop=lambda _: None, **ASK):
+        expect("a")
+        shutil.copytree("b", folder, dirs_exist_ok=True)
+        expect("a", "b")
+    expect()
+
+
 def test_a_no_ends_the_observation():
     with tally_ledger.connect() as ledger:
         watch = ledger.watch("b", on_stop=lambda _: None, **ASK)
     expect("b")
-    admin("withdraw scorer/b --environment=production")
+    admin("withdraw scorer/b --approval --environment=production")
     expect()
     assert not watch
     good("tally", "request", "scorer/b", "--environment=production", "--context=bob")

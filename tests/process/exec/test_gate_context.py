@@ -67,7 +67,7 @@ def gate(line: str, who: str = "gate", **variables: object) -> Process:
 class World:
     def __init__(self, stack: contextlib.ExitStack, policy: str, roles: str) -> None:
         host = f"127.{20 + secrets.randbelow(200)}.{secrets.randbelow(250)}.1"
-        self.nodes = f"tls+tcp://{host}:7500"
+        self.stack, self.nodes = stack, f"tls+tcp://{host}:7500"
         certificate("https", f"IP:{host}")
         line = good("tallyd", "setup", "--name=n1", f"--address={host}").out.strip()
         server = f"--server=https://{host}:7700/ --tls-cert=https.crt --tls-key=https.key"
@@ -228,6 +228,18 @@ def a_no_ends_the_observation(_: World) -> None:
         check(running.popen.wait() == REVOKED and not replicas(), "the watch has not recorded its end")
 
 
+def an_outage_delays_no_start(world: World) -> None:
+    """The gate checks at the nodes, and records once the server is back."""
+    world.server.popen.terminate()
+    world.server.popen.wait()
+    nodes = {"TALLY_CONTEXT": "acme", "TALLY_CLUSTER": world.nodes, "TALLY_CERT": "gate.pem"}
+    with gate(f"exec {ASK} adapter -- tail -f base/model.bin", **nodes) as running:
+        running.says("sample weights")
+        world.server = world.stack.enter_context(Process("tally", "serve", "--config=server/server.yaml"))
+        expect("one")
+    expect()
+
+
 def main() -> None:
     for name in [name for name in os.environ if re.match("TALLY_(CONTEXT|CLUSTER|TRUST|KEY|CERT|LOG_CA)", name)]:
         del os.environ[name]
@@ -246,6 +258,7 @@ def main() -> None:
             a_store_is_recorded_through_the_server,
             nothing_false_is_recorded,
             a_failure_stops_no_model,
+            an_outage_delays_no_start,
             a_no_ends_the_observation,
         ):
             step(world)
