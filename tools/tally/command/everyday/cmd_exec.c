@@ -304,10 +304,9 @@ static const struct cli_option exec_options[] = {
         "key", "FILE",
         "with --endpoint: secret key of a service, which records the start and the exit"),
     OPTION_TEXT("replica", "NAME",
-                "with --key: name of this replica at its endpoint (default: from the host "
-                "name)"),
+                "name of this replica at its endpoint (default: from the host name)"),
     ENFORCEMENT_OPTIONS(""),
-    OPTION_FLAG("observe-tolerated", "with --key: also record an artifact that runs without a "
+    OPTION_FLAG("observe-tolerated", "also record an artifact that runs without a "
                                      "yes; $TALLY_OBSERVE_TOLERATED=1 does the same"),
     OPTION_FLAG(
         "wait",
@@ -345,9 +344,10 @@ const struct cli_command command_exec = {
         "names. TALLY_CHECKED_BASE_DIR has that path. Files that change are checked again. "
         "Standard output belongs to COMMAND, so the answer goes to standard error.\n\n"
         "COMMAND must run in the foreground. If it ends by itself, its exit status is passed "
-        "on. With --endpoint and --key, the start and the exit are recorded; $TALLY_KEY is "
-        "ignored. To clear a replica that was killed, run 'tally observe --replica=NAME "
-        "--stopped'. docs/reference/check.md describes signals and these records.",
+        "on. The start and the exit are recorded under a gate's context ('tally help join'), "
+        "or with --endpoint and --key. To clear a replica that was killed, run 'tally observe "
+        "--replica=NAME --stopped'. docs/reference/check.md describes signals and these "
+        "records.",
     .examples = "tally exec --environment=production --copy=checked ./model -- llama-server "
                 "--model checked/model.gguf\n"
                 "tally exec --environment=production --store=/srv/ollama --copy=checked -- "
