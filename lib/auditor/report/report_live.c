@@ -53,7 +53,8 @@ struct live_row {
         const char *version; /* that the observer claims */
         struct tally_hash root;
         uint64_t time_ms;
-        const char *replicas; /* that serve the artifact, separated by spaces */
+        const char *replicas;         /* that reported the artifact, separated by spaces */
+        const char *overdue_replicas; /* those of them whose observation is overdue */
     } observed;
     struct live_answer {
         struct tally_hash root; /* of the artifact that was checked */
@@ -94,6 +95,8 @@ static const struct row_column columns[] = {
     {"cause", CAUSE_AT(struct live_row, answer.cause)},
     OBSERVED_COLUMNS(struct live_row, since),
     OVERDUE_COLUMNS(struct live_row, since),
+    {"overdue_replicas", TEXT_AT(struct live_row, observed.overdue_replicas),
+     .csv_group = CSV_AFTER_DOCUMENTS},
 };
 static const struct row_layout layout = {ROW_LAYOUT(struct live_row, columns), .head_count = 6};
 
@@ -188,18 +191,44 @@ static struct live_deployment deployment_of(const struct endpoint *served,
                                     .since_ms = shown->time_ms};
 }
 
-static const char *replicas_of(const struct endpoint *served, const struct tally_hash *root,
-                               struct region *region)
+/* A report about the future knows no more than one about the present. */
+static uint64_t judged_ms(const struct report *report)
 {
+    return min_u64(report_moment(report), report_now(report));
+}
+
+struct overdue_search {
+    const struct served *item;
+    bool is_overdue;
+};
+
+static void judge_replica(void *context, const char *replica,
+                          const struct observed_claim *claim, uint64_t now_ms)
+{
+    struct overdue_search *search = context;
+
+    if (text_same(replica, search->item->name) && claim->time_ms == search->item->time_ms)
+        search->is_overdue = now_ms >= observed_overdue_from_ms(claim);
+}
+
+static const char *replicas_of(const struct report *report, const struct report_target *target,
+                               const struct tally_hash *root, bool only_overdue)
+{
+    const struct live *live = report->state;
     struct row_texts names = {.count = 0};
 
-    for (uint32_t i = 0; i < served->count; i++) {
-        const struct served *item = &served->items[i];
+    for (uint32_t i = 0; i < target->served.count; i++) {
+        const struct served *item = &target->served.items[i];
+        struct overdue_search search = {item, false};
 
         if (item->how != SERVED_OBSERVED || !hash_equal(&item->manifest_root, root)) continue;
-        if (item->name[0] != '\0') REGION_APPEND(region, names.items, names.count, item->name);
+        if (only_overdue)
+            observed_periods_each(&live->observed, target->endpoint, judge_replica, &search,
+                                  judged_ms(report));
+        if (item->name[0] != '\0' && search.is_overdue == only_overdue)
+            REGION_APPEND(report->of_row, names.items, names.count, item->name);
     }
-    return row_texts_join(&names, region);
+    return row_texts_join(&names, report->of_row);
 }
 
 static struct live_observation observation_of(const struct report *report,
@@ -217,7 +246,8 @@ static struct live_observation observation_of(const struct report *report,
         .version = claim == NULL ? NULL : *claim,
         .root = *root,
         .time_ms = seen->time_ms,
-        .replicas = replicas_of(&target->served, root, report->of_row),
+        .replicas = replicas_of(report, target, root, false),
+        .overdue_replicas = replicas_of(report, target, root, true),
     };
 }
 
@@ -243,7 +273,7 @@ static struct row_observed last_word(const struct report *report,
                                      const struct served *item)
 {
     const struct live *live = report->state;
-    const uint64_t now_ms = min_u64(report_moment(report), report_now(report));
+    const uint64_t now_ms = judged_ms(report);
     const struct observed_last last =
         observed_periods_last(&live->observed, target->endpoint, &item->manifest_root);
     char text[SERVICE_TEXT_SIZE];

@@ -1,5 +1,6 @@
 /* Implements ledger_effects(): applies an event to an overlay, and compares what is serving
- * without and with it. unseen.c adds the stops of what is not listed there. Nothing here depends on the event's type.
+ * without and with it. unseen.c adds the stops of what is not listed there. Nothing here
+ * depends on the event's type.
  *
  * The places that the event writes are always compared. The others are scanned until the time
  * limit, and the cache of reads lets the scan skip each answer that the event cannot change.

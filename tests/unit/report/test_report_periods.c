@@ -203,12 +203,15 @@ START_TEST(a_silent_replica_is_known_neither_to_run_nor_to_have_stopped)
     expect(rows_of("live"), 0, "state", is_deployed ? "deployed" : "overdue");
     expect(rows_of("live"), 0, "observations", "unknown since 2023-11-17T22:13");
     expect(rows_of("live"), 0, "last_confirmed", "2023-11-15T22:13");
+    expect(rows_of("live"), 0, "overdue_replicas", "one");
     expect(rows_of("live --at=2023-11-17"), 0, "state", is_deployed ? "observed" : "only");
 
     ck_assert_int_eq(cli_run("report inventory --from-log=log --trust=trust --json"), 0);
     cli_must_print("\"observation_overdue_since\": \"2023-11-17T22:13");
     ck_assert_int_eq(cli_run("report inventory --from-log=log --trust=trust"), 0);
     cli_must_print("its observation is overdue, and was last confirmed at 2023-11-15T22:13");
+    ck_assert_int_eq(cli_run("report pack a/1 --from-log=log --trust=trust --out=pack"), 0);
+    cli_must_say("while its observation was overdue; it was last confirmed at 2023-11-15");
     if (is_deployed) return;
     const json_t *places =
         json_object_get(json_array_get(rows_of("derived base/b"), 0), "observations");

@@ -299,3 +299,42 @@ void pack_choose_undeployed(struct pack_work *work)
         }
     }
 }
+
+/* ---- overdue observations ---------------------------------------------------------------- */
+
+static void note_overdue(const struct pack_work *work, const char *endpoint,
+                         const struct tally_hash *root, text_set *told)
+{
+    const struct report *report = work->report;
+    const uint64_t until_ms = min_u64(report_moment(report), report->last_ms + 1);
+    const struct observed_time time = observed_periods_time(
+        &work->undeployed.observed, endpoint, root, report->from_ms, until_ms);
+
+    if (time.overdue_ms == 0 || !is_followed(work, endpoint, NULL) ||
+        (report->subject != NULL && !hash_equal(root, &work->root)) ||
+        !text_set_add(report->region, told,
+                      region_printf(report->region, "%s %s", endpoint, OUT_HEX(root->bytes))))
+        return;
+    output_note(report->output,
+                "warning: the pack counts the artifact %.12s as running at %s while its "
+                "observation was overdue; it was last confirmed at %s, and 'tally report live "
+                "--periods' shows the time that is unknown",
+                OUT_HEX(root->bytes), endpoint, OUT_TIME_MS(time.silence.confirmed_ms));
+}
+
+/* A pack omits renewals, so its page cannot tell a silent replica from one that ran. */
+void pack_note_overdue(const struct pack_work *work)
+{
+    const struct service_list deployed = work->undeployed.observed.deployments.all;
+    text_set told = {0};
+
+    for (uint32_t i = 0; i < deployed.count; i++)
+        note_overdue(work, deployed.items[i]->endpoint, &deployed.items[i]->manifest_root,
+                     &told);
+    for (uint32_t i = 0; i < work->undeployed.count; i++) {
+        const struct undeployed_period *period = work->undeployed.items[i];
+
+        if (period->kind == UNDEPLOYED_OBSERVED)
+            note_overdue(work, period->subject, &period->manifest_root, &told);
+    }
+}

@@ -130,6 +130,8 @@ void pack_choose_optional(struct pack_work *work,
                           void (*support)(struct pack_work *work, uint32_t first));
 /* Tell the user how many optional records were left out. */
 void pack_note_omitted(const struct pack_work *work);
+/* Tell the user where the page counts overdue observations as running (pack_undeployed.c). */
+void pack_note_overdue(const struct pack_work *work);
 
 /* ---- pack_answers.c ---- */
 

@@ -499,6 +499,7 @@ static enum tally_err write_folder(struct report *report, const char *folder)
 
     if (err != TALLY_OK) report->refusal = report->work->diag;
     if (err == TALLY_OK) pack_note_omitted(report->work);
+    if (err == TALLY_OK) pack_note_overdue(report->work);
     pack_close(report);
     return err == TALLY_OK ? pack_write_page(report, folder) : err;
 }
