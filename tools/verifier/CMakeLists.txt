@@ -111,7 +111,7 @@ tally_objects(shared
   lib/formats/{event,event/json,event/rows,merkle,note,receipt,record,state_tree}/*.c
   lib/formats/{stops/stop_keys}.c
   lib/artifact/{faults,file_list,file_pass,hub,kind,leftovers,location,manifest,manifest_hash,object,ollama,weights/*}.c
-  lib/artifact/{adapter,prompt_layers,texts}.c
+  lib/artifact/{adapter,adapter_base,prompt_layers,texts}.c
   lib/artifact/formats/{gguf,inflate,onnx,pickle,safetensors,zip}.c
   lib/governance/{authority,eligibility,eligibility/legacy,policy,proof,rule_table,state,state/legacy}/*.c
   lib/client/{command_context,read/cause_json,workflow/workflow,workflow/workflow_documents,workflow/workflow_subject,read/names}.c

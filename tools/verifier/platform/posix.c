@@ -78,12 +78,13 @@ static bool resolve(const char *path, char resolved[PATH_MAX], int *links_left)
     return true;
 }
 
-/* The working directory is the root. */
 char *realpath(const char *path, char *ret_path)
 {
-    char resolved[PATH_MAX] = "";
+    char resolved[PATH_MAX];
     int links_left = 40; /* as on Linux */
 
+    if (getcwd(resolved, sizeof resolved) == NULL) return NULL;
+    if (strcmp(resolved, "/") == 0) resolved[0] = '\0';
     if (!resolve(path, resolved, &links_left)) return NULL;
     path = resolved[0] == '\0' ? "/" : resolved;
     return ret_path == NULL ? strdup(path) : strcpy(ret_path, path);
