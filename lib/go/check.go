@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"tally.example/tally.git/lib/go/internal/verifier"
 )
 
 // Check asks whether an artifact may run now, as "tally check" does.
@@ -26,24 +28,46 @@ import (
 // If a recovery of the ledger loses a stop that a check of c has seen, the answer remains no,
 // with the cause "lost_stop", until the stop is recorded again. A new Client knows no stops.
 func (c *Client) Check(ctx context.Context, q Question) (Answer, error) {
-	answer, _, err := c.check(ctx, q, c.postCheck)
+	answer, _, err := c.check(ctx, query{Question: q}, c.postCheck)
 	return answer, err
 }
 
-// check sends the module's requests through ask. It also returns the keys on which a yes depends.
-func (c *Client) check(ctx context.Context, q Question, ask func(context.Context, []byte) ([]byte, error)) (Answer, []mark, error) {
+// A query is a question with what only a watch adds to it.
+type query struct {
+	Question
+	digests *verifier.Digests // is set if a watch will follow the folders
+	repeat  string            // what the folders added to the question, if it has only their roots
+}
+
+func (q query) call(args ...string) (verifier.Call, error) {
+	if q.digests != nil {
+		args = append(args, "--watch")
+	}
+	if q.AnyBase {
+		args = append(args, "--any-base")
+	}
+	if q.repeat != "" {
+		args = append(args, "--repeat="+q.repeat)
+	}
+	call, err := q.Question.call(args...)
+	call.Digests, call.AsLoader = q.digests, q.digests != nil
+	return call, err
+}
+
+// check sends the module's requests through ask. It also returns the rest of the module's output.
+func (c *Client) check(ctx context.Context, q query, ask func(context.Context, []byte) ([]byte, error)) (Answer, answerOutput, error) {
 	// A stop can be verified while a check is in flight, so an honest server gets another attempt.
 	for range 3 {
-		answer, depends, err := c.checkOnce(ctx, q, ask)
-		if err != nil || !c.trust.knowsLaterStop(depends) {
-			return answer, depends, err
+		answer, out, err := c.checkOnce(ctx, q, ask)
+		if err != nil || !c.trust.knowsLaterStop(out.depends) {
+			return answer, out, err
 		}
 	}
-	return Answer{}, nil, errorf(ErrStale, "the status proof is older than a verified stop that may "+
+	return Answer{}, answerOutput{}, errorf(ErrStale, "the status proof is older than a verified stop that may "+
 		"concern the artifact; try again once the server can prove newer records")
 }
 
-func (c *Client) checkOnce(ctx context.Context, q Question, ask func(context.Context, []byte) ([]byte, error)) (Answer, []mark, error) {
+func (c *Client) checkOnce(ctx context.Context, q query, ask func(context.Context, []byte) ([]byte, error)) (Answer, answerOutput, error) {
 	seen := c.seen.load()
 	call, err := q.call("check", "--quiet",
 		fmt.Sprintf("--max-age=%ds", c.maxProofAge/time.Second),
@@ -53,17 +77,17 @@ func (c *Client) checkOnce(ctx context.Context, q Question, ask func(context.Con
 		err = c.trust.stops.passSeen(&call)
 	}
 	if err != nil {
-		return Answer{}, nil, err
+		return Answer{}, answerOutput{}, err
 	}
 	call.Now, call.Ask, call.Server = c.now, ask, c.url
 	var out answerOutput
-	depends, err := c.trust.runDepending(ctx, call, &out)
+	out.depends, err = c.trust.runDepending(ctx, call, &out)
 	answer, err := out.answer([]byte(out.ProofText), err)
 	// After a no, witnessed proofs that lag must still serve other artifacts.
 	if err == nil || !c.trust.witnessed {
 		c.seen.advance(out.Seen)
 	}
-	return answer, depends, err
+	return answer, out, err
 }
 
 // postCheck carries one request of the module to the server.

@@ -62,6 +62,7 @@ func TestCauses(t *testing.T) {
 			t.Errorf("got the cause %+v and the warnings %+v", yes.Cause, yes.Warnings)
 		}
 
+		q.AnyBase = true
 		watch := need(f.client.Watch(ctx, q, 0))
 		f.Run(t, "withdraw", "scorer/1", "--key=bob", "--with=carol", "--environment=production", "--approval")
 		withdrawn := Cause{Kind: "approval_withdrawn", Record: f.lastRecord(t, version, "approval.withdrawn"), Subject: version}

@@ -34,9 +34,13 @@ type Question struct {
 	Model string
 
 	// BaseDir or BaseRoot is the base model that will be loaded. Set one of them for an
-	// adapter, because an approval covers only one base.
+	// adapter, because an approval covers only one base. Without them, [Client.Watch] checks
+	// the base that the adapter in Dir names, and [Client.Check] checks none.
 	BaseDir  string
 	BaseRoot Hash
+	// AnyBase lets [Client.Watch] follow an adapter without checking a base. The yes then says
+	// nothing about the base that is loaded.
+	AnyBase bool
 
 	// Hosted is a model that runs at a provider, as "PROVIDER:ID". Dir or Root then gives
 	// its prompts, if it has any. AnyPrompt instead accepts any approved prompts.
@@ -212,6 +216,9 @@ type answerOutput struct {
 	Unverified string   `json:"unverified"`
 	ProofText  string   `json:"proof"`
 	Seen       position `json:"seen"`
+	Watch      watched  `json:"watch"`
+
+	depends []mark // the keys on which a yes depends
 }
 
 // answer combines the module's output with its error. No other function makes a yes.

@@ -61,8 +61,8 @@ func TestWatch(t *testing.T) {
 	})
 	t.Run("expiry", func(t *testing.T) {
 		w := need(f.client.Watch(t.Context(), byVersion, 0))
-		w.confirm(round{sent: time.Now(), answer: Answer{approved: true, ValidUntil: time.Now().Add(-expiryGrace)}})
-		w.confirm(round{sent: time.Now(), answer: Answer{approved: true}}) // too late
+		w.leases[0].confirm(round{sent: time.Now(), answer: Answer{approved: true, ValidUntil: time.Now().Add(-expiryGrace)}})
+		w.leases[0].confirm(round{sent: time.Now(), answer: Answer{approved: true}}) // too late
 		wantEnd(t, w, ErrStale)
 	})
 
@@ -82,9 +82,10 @@ func TestWatch(t *testing.T) {
 		need(f.client.Check(t.Context(), q))
 		f.replace(t, "/v1/check", yes)
 		w := need(f.client.Watch(t.Context(), q, 0))
-		w.mu.Lock()
-		w.stopGrace = 0
-		w.mu.Unlock()
+		l := w.leases[0]
+		l.mu.Lock()
+		l.stopGrace = 0
+		l.mu.Unlock()
 		quarantine(t, q)
 		if _, err := w.Answer(); err == nil {
 			t.Fatal("the watch still has a yes")
@@ -142,7 +143,7 @@ func TestWatch(t *testing.T) {
 		need(f.writer("carol").Promote(t.Context(), Promotion{Version: "scorer/1", Environment: "production"}))
 		prompts := need(f.client.Watch(t.Context(), byPrompts, 0))
 		for _, dir := range []string{byFiles.Dir, byFiles.BaseDir, byPrompts.Dir} {
-			need(0, os.RemoveAll(dir)) // the files are not read again
+			need(0, os.RemoveAll(dir)) // a folder that is gone ends nothing
 		}
 
 		for len(probed) > 0 {

@@ -1,6 +1,7 @@
 package verifier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing/fstest"
 
 	"github.com/tetratelabs/wazero"
@@ -66,16 +68,32 @@ func withFiles(ctx context.Context, config wazero.ModuleConfig, call Call) wazer
 	mounts := wazero.NewFSConfig().WithFSMount(memory, filepath.ToSlash(filepath.Clean(Memory)))
 	if call.Host {
 		mounts = mounts.(sysfs.FSConfig).WithSysFSMount(cancellable{&sysfs.ReadFS{FS: sysfs.DirFS("/")}, ctx}, "/")
-		if folder := keptDigests(); folder != "" {
+		folder := keptDigests()
+		if folder != "" {
 			mounts = mounts.WithDirMount(folder, folder)
-			config = config.WithEnv("TALLY_DIGESTS", folder)
 		}
+		// Without the variable, the module would look below HOME, in a folder that the host has refused.
+		config = config.WithEnv("TALLY_DIGESTS", cmp.Or(folder, "off"))
+	}
+	if call.AsLoader {
+		config = withLoaderEnvironment(config)
 	}
 	if call.Scratch != "" {
 		mounts = mounts.WithDirMount(call.Scratch, scratch)
 		config = config.WithEnv("TMPDIR", scratch)
 	}
 	return config.WithFSConfig(mounts)
+}
+
+func withLoaderEnvironment(config wazero.ModuleConfig) wazero.ModuleConfig {
+	for _, name := range []string{"HF_HUB_CACHE", "HUGGINGFACE_HUB_CACHE", "HF_HOME", "XDG_CACHE_HOME", "HOME"} {
+		config = config.WithEnv(name, os.Getenv(name))
+	}
+	// Unlike os.Getwd, this gives a path without links, so ".." has the same meaning for wazero as for a loader.
+	if current, err := syscall.Getwd(); err == nil {
+		config = config.WithEnv("PWD", current)
+	}
+	return config
 }
 
 // A cancellable file system fails after its context has ended, which stops the walk of a large folder.

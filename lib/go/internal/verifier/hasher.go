@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"sync"
 	"syscall"
+	"time"
 )
 
 const readSize = 256 << 10 // fits a core's cache
@@ -33,10 +34,11 @@ type part struct {
 
 type job struct {
 	part
-	file   os.FileInfo
-	done   chan struct{} // is closed when digest or err is set
-	digest []byte
-	err    error
+	file    os.FileInfo
+	started time.Time
+	done    chan struct{} // is closed when digest or err is set
+	digest  []byte
+	err     error
 }
 
 // A hasher computes the SHA-256 of parts of files on all processors, in the order in which they were started.
@@ -48,7 +50,8 @@ type hasher struct {
 	files map[string]os.FileInfo // as each was first seen
 	jobs  map[part]*job          // those that were started and not finished
 
-	beforeWait func() // is called by finish
+	beforeWait func()   // is called by finish
+	digests    *Digests // or nil
 
 	mutex   sync.Mutex // guards the fields below
 	queue   []*job
@@ -72,7 +75,11 @@ func (h *hasher) start(p part) bool {
 		}
 		h.files[p.path] = file
 	}
-	h.jobs[p] = &job{part: p, file: h.files[p.path], done: make(chan struct{})}
+	h.jobs[p] = &job{part: p, file: h.files[p.path], done: make(chan struct{}), started: time.Now()}
+	if j := h.jobs[p]; h.digests.load(j) {
+		close(j.done)
+		return true
+	}
 
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
@@ -97,6 +104,7 @@ func (h *hasher) finish(p part) ([]byte, error) {
 	if now, err := os.Stat(p.path); err != nil || !unchanged(j.file, now) {
 		return nil, errChanged
 	}
+	h.digests.store(j)
 	return j.digest, j.err
 }
 

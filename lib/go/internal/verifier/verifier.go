@@ -35,6 +35,11 @@ type Call struct {
 	Files map[string][]byte
 	// Host lets the module read this machine's files, at the paths that [Path] returns.
 	Host bool
+	// Digests keeps the digests of this machine's files for later calls. It may be nil.
+	Digests *Digests
+	// AsLoader lets the module find a model as a loader in this process would: from the working directory, and in
+	// the Hugging Face cache. It needs Host.
+	AsLoader bool
 	// Scratch is a folder to which the module may write. Only a zipped evidence pack needs one.
 	Scratch string
 	// Now is the module's clock. The default is [time.Now].
@@ -144,7 +149,7 @@ func (p *program) run(ctx context.Context, call Call) (Result, error) {
 	beforeWait := func() { admission.charge(memory.footprint()) }
 	if call.Host {
 		hasher := newHasher(ctx)
-		hasher.beforeWait = beforeWait
+		hasher.beforeWait, hasher.digests = beforeWait, call.Digests
 		defer hasher.close()
 		ctx = context.WithValue(ctx, hasherKey{}, hasher)
 	}
