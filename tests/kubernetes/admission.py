@@ -28,6 +28,9 @@ VIOLATIONS = (
     ("/spec/initContainers", lambda old: old[1:] + old[:1], "must follow"),
     ("/spec/initContainers", lambda old: [old[0], old[2], old[1]], "must follow"),
     ("/metadata/annotations/tally~1base", "", "must mount each volume"),
+    ("/metadata/annotations/tally~1any-base", "true", "must list volumes"),
+    (f"{GATE}/command", lambda old: [*old, "--any-base"], "tally-gate.command"),
+    (f"{GATE}/command", lambda old: [*old, "--unverified"], "tally-gate.command"),
     ("/spec/initContainers", lambda old: [SIDECAR, *old], "a sidecar"),
     (f"{GATE}/image", OTHER_IMAGE, "tally-gate.image"),
     (f"{WATCHER}/image", OTHER_IMAGE, "tally-watcher.image"),
@@ -125,6 +128,8 @@ def new_pods(release):
     inputs["base"] = {"volume": "base", "copyFrom": "store/base"}
     copying = with_template(release, pod("copying", "good", base="base", copy=True), **inputs)
     admitted(dry_run(copying), "a Pod that copies")
+    waiving = changed(pod("waiving", "good"), "/metadata/annotations/tally~1any-base", "model")
+    admitted(dry_run(with_template(release, waiving, model={"volume": "model"}, anyBase=True)), "a Pod without a base")
     reads_source = changed(copying, SERVER_MOUNTS, lambda old: [*old, mount("store", "/store")])
     denied(dry_run(reads_source), "the checked copy", "a server that mounts the source")
     admitted(dry_run(changed(unchecked(), "/spec/serviceAccountName", "monitoring")), "an exempt service account")
@@ -296,6 +301,7 @@ def updates(name):
     target = f"pod/{name}", "-n", NAMESPACE, "--dry-run=server"
     admitted(try_kubectl("label", *target, "reviewed=yes"), "a label")
     denied(try_kubectl("annotate", *target, "tally/volume-"), "cannot change", "the annotation's removal")
+    denied(try_kubectl("annotate", *target, "tally/any-base=model"), "cannot change", "a later waiver")
     for container in "tally-watcher", "tally-gate-2":
         denied(try_kubectl("set", "image", *target, f"{container}={BUSYBOX}"), "cannot change", f"{container}'s image")
 

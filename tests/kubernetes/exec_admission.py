@@ -77,7 +77,7 @@ REFUSED_WORDS = (
     "--ca=/downloads/ca --enforcement=report --enforcement=fail-open --enforcement-file=/downloads/mode --timeout=1 "
     "--root=00 --hosted=a/b --any-prompt --tile-servers=http://127.0.0.1:1 --out=/checked/model/x --key=/key --help "
     "$(MORE) --model=$(MORE) --cache=/a/$(MORE) --copy=/checked/../downloads --copy=relative --base=tiny "
-    "--max-age=1e9 -enforcement=report"
+    "--max-age=1e9 -enforcement=report --unverified"
 )
 REFUSED_VARIABLES = (
     "TALLY_CLUSTER TALLY_TRUST TALLY_ENFORCEMENT TALLY_ENFORCEMENT_FILE TALLY_DIGESTS TALLY_CA TALLY_GATEWAY "
@@ -156,6 +156,8 @@ VIOLATIONS: tuple[tuple[Change, str], ...] = (
 HARMLESS: tuple[Change, ...] = (
     option("--strict", "--wait", "--model=scorer", "--grace=10m", "--max-age=59m60s", "--monitoring=0.0.0.0:7780"),
     option("--base=/downloads/base", "--copy-base=/checked/base"),
+    option("--copy-base=/checked/base"),
+    option("--any-base"),
     at_endpoint("serving"),
     both(
         without("/downloads"),

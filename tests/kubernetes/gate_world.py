@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 import signal
+import struct
 from pathlib import Path
 
 from runner.installation import ADMINS, PEOPLE, Installation, tally
@@ -15,6 +16,7 @@ from kube import CHARTS, add_program, eventually, get, kubectl, load_image, try_
 
 NAMESPACE, BUSYBOX = "serving", "localhost/busybox:1"
 PODS = f"/api/v1/namespaces/{NAMESPACE}/pods"
+WEIGHTS = "model.safetensors"
 
 
 def add_observer(root):
@@ -40,19 +42,27 @@ def record(who, line):
     return tally(f"{line} --key={who} --ack=committed")
 
 
-def adapter(name, padding=0):
-    """Write store/NAME, an adapter whose weights are unlike any other's."""
+def model(name, padding=0):
+    """Write store/NAME, a whole model whose weights are unlike any other's."""
     folder = Path("store", name)
-    good(f"{SOURCE}/cluster/sample-adapter", folder)
-    weights = folder / "adapter_model.safetensors"
-    weights.write_bytes(weights.read_bytes()[:-16] + name.encode().ljust(16, b"\0"))
+    folder.mkdir(parents=True)
+    header = json.dumps({"lm_head.weight": {"dtype": "U8", "shape": [64], "data_offsets": [0, 64]}}).encode()
+    (folder / WEIGHTS).write_bytes(struct.pack("<Q", len(header)) + header + name.encode().ljust(64, b"\0"))
+    (folder / "config.json").write_text('{"model_type": "llama"}', encoding="ascii")
     if padding:
         (folder / "vocab.txt").write_text("a" * padding, encoding="ascii")
     return folder
 
 
 def approve(name, padding=0):
-    record("alice", f"register --model=scorer --version={name} --base=base/tiny {adapter(name, padding)}")
+    record("alice", f"register --model=scorer --version={name} --base=base/tiny {model(name, padding)}")
+    release_version(name)
+
+
+def approve_adapter(name):
+    """Its configuration names a base that no Pod has."""
+    good(f"{SOURCE}/cluster/sample-adapter", f"store/{name}")
+    record("alice", f"register --model=scorer --version={name} --base=base/tiny store/{name}")
     release_version(name)
 
 
@@ -217,7 +227,7 @@ def pod(name, folder, *, base=None, copy=False):
     server = {
         "name": "server",
         "image": BUSYBOX,
-        "command": ["sh", "-c", "trap exit TERM; cat /model/adapter_* >/dev/null || exit; sleep 9999 & wait"],
+        "command": ["sh", "-c", "trap exit TERM; cat /model/*.safetensors >/dev/null || exit; sleep 9999 & wait"],
         "securityContext": {"runAsUser": 1000, "runAsGroup": 1000},
         "volumeMounts": mounts,
     }

@@ -235,7 +235,7 @@ def from_report_to_enforce(release: Release) -> None:
 
 def modes(release: Release) -> None:
     world.approve("stopped")
-    world.adapter("unknown")
+    world.model("unknown")
     world.add_endpoint(REPORT)
     for name in FAIL_OPEN, REPORT:
         kubectl("create", "secret", "generic", "reader", "-n", name, f"--from-file=reader.pem={ENFORCE}.pem")

@@ -24,12 +24,11 @@ import admission
 import exec_admission
 import gate_world as world
 from exec_admission import Document
-from gate_world import NAMESPACE, PODS, create, dry_run, end_of, is_ready, mount
+from gate_world import NAMESPACE, PODS, WEIGHTS, create, dry_run, end_of, is_ready, mount
 from kube import eventually, get, kubectl
 
 REVOKED = 21
 VLLM, OLLAMA, KSERVE = 8000, 11434, 8080
-WEIGHTS = "adapter_model.safetensors"
 LIBRARY = "manifests/registry.ollama.ai/library"
 # Each script accepts only the arguments of its manifest.
 STAND_INS = {

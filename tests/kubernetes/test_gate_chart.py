@@ -63,10 +63,10 @@ def install(release):
 def only_approved_models_start(_):
     world.approve("withdrawn")
     world.revoke("withdrawn")
-    world.adapter("unregistered")
+    world.model("unregistered")
     for name in "altered", "cached":
         shutil.copytree("store/good", f"store/{name}")
-    Path("store/altered/adapter_config.json").write_text('{"peft_type": "LORA", "r": 1}', encoding="ascii")
+    Path("store/altered/config.json").write_text('{"model_type": "other"}', encoding="ascii")
     Path("store/cached/__pycache__").mkdir()
     Path("store/cached/__pycache__/model.pyc").touch()
     refused = {
@@ -94,6 +94,40 @@ def only_approved_models_start(_):
     check(order == ["download-model", "tally-gate", "tally-watcher"], order)
     check(world.root_of("good") in end_of(item, "tally-gate")["message"], "the status does not show the root")
     kubectl("delete", "pod", "correct", "webhook", "-n", NAMESPACE)
+
+
+def adapters_need_a_base(_):
+    world.approve_adapter("lora")
+    create(pod("baseless", "lora"))
+    create(pod("based", "lora", base="base"))
+    create(admission.changed(pod("waived", "lora"), "/metadata/annotations/tally~1any-base", "model"))
+    check("--any-base" in refusal("baseless")["message"], "the gate does not say what to give")
+    for name in "based", "waived":
+        eventually(lambda name=name: ready(name), f"{name} is ready")
+    variables = get(f"{PODS}/based")["spec"]["containers"][0]["env"]
+    check(variables == [{"name": "TALLY_CHECKED_BASE_DIR", "value": "/base"}], variables)
+    kubectl("delete", "pod", "baseless", "based", "waived", "-n", NAMESPACE)
+
+
+def shared_volume(release):
+    """mode=warn admits a Pod whose files others can replace. Its watcher then gives the answer for the new files."""
+    world.approve("shared")
+    document = pod("shared", "shared")
+    document["spec"] |= {"initContainers": [], "volumes": [world.store() | {"name": "model"}]}
+    document["spec"]["containers"][0]["volumeMounts"][0]["subPath"] = "shared"
+    release.upgrade(mode="warn")
+    eventually(lambda: dry_run(document).status == 0, "the policy only warns")
+    create(document)
+    admission.with_template(release, document, model={"volume": "model", "subPath": "shared"}, shared=True)
+    result = dry_run(admission.changed(document, "/metadata/name", "template"))
+    check("others could change" in result.err and "fields differ" not in result.err, result.err)
+    eventually(lambda: ready("shared"), "the Pod is ready")
+    shutil.copy(Path("store/withdrawn", world.WEIGHTS), "store/shared")
+    end = eventually(lambda: end_of(get(f"{PODS}/shared"), "tally-watcher"), "the watcher ends")
+    check(end["exitCode"] == REVOKED, json.dumps(end))
+    kubectl("delete", "pod", "shared", "-n", NAMESPACE)
+    release.upgrade(mode="deny")
+    eventually(lambda: dry_run(admission.unchecked()).status != 0, "the policy denies")
 
 
 def kept_digests(release):
@@ -266,7 +300,7 @@ def under_exec(release):
 def main():
     check(sys.argv[1:] in ([], ["--all"]), __doc__)
     kube.enter_lab()
-    steps = [install, only_approved_models_start, kept_digests, revocation]
+    steps = [install, only_approved_models_start, adapters_need_a_base, shared_volume, kept_digests, revocation]
     steps += [outage, member_replacement, under_exec] if sys.argv[1:] else []
     with world.ledger() as system:
         world.approve("good")

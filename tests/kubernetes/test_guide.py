@@ -31,10 +31,10 @@ exec {real} "$@"
 
 def load_own_images():
     """The reader's images. The server ends on SIGTERM."""
-    for name, source in ("scorer-files", "adapter"), ("server", None):
+    for name, folders in ("scorer-files", {"adapter": "model", "base": "base"}), ("server", {}):
         root = shutil.copytree(Path(os.environ["LAB_STATE"], "busybox"), f"image-{name}", symlinks=True)
-        if source:
-            shutil.copytree(source, f"{root}/files")
+        for source, target in folders.items():
+            shutil.copytree(source, f"{root}/files/{target}")
         script = "trap exit TERM; sleep 9999 & wait"
         good("lab-image", name, root, "--config.cmd=sh", "--config.cmd=-c", f"--config.cmd={script}")
         good("ctr", "-n", "k8s.io", "images", "tag", f"localhost/{name}:1", f"registry.example/{name}:1")

@@ -9,7 +9,6 @@ kinds of workloads.
 
 import os
 import re
-import shutil
 from pathlib import Path
 
 import kube  # sets the path of the other imports
@@ -33,10 +32,8 @@ CHANGE = re.compile(r"helm upgrade|kubectl (label|patch(?!.*--dry-run))")
 
 def register_models() -> None:
     """The version 1 is approved, and the version 2 waits for its approval."""
-    shutil.copytree("adapter", "store/scorer")
-    world.adapter("canary")
-    for version, folder in (1, "scorer"), (2, "canary"):
-        record("alice", f"register --model=scorer --version={version} --base=base/tiny-llama store/{folder}")
+    for version, name in (1, "scorer"), (2, "canary"):
+        record("alice", f"register --model=scorer --version={version} --base=base/tiny-llama {world.model(name)}")
         record("alice", f"request --version=scorer/{version} --environment=production")
     record("bob", "approve --version=scorer/1")
     record("carol", "promote --version=scorer/1 --environment=production")

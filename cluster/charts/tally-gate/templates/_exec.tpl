@@ -76,7 +76,7 @@ has another gate, or needs none.
   expression: >-
     variables.execs.map(e, e.own.filter(word, !(
       word in variables.execTargets || variables.execSettings.exists(s, word == s[0] + s[2]) ||
-      word.matches('^--(strict|wait|restart-on-add|quiet|verbose|json)$') ||
+      word.matches('^--(strict|any-base|wait|restart-on-add|quiet|verbose|json)$') ||
       word.matches('^(--(copy|store|base|copy-base|cache|cert|cert-key)=)?{{ $path }}$') ||
       (word.matches('^--key={{ $path }}$') && e.own.exists(other, other.startsWith('--endpoint='))) ||
       word.matches('^(ollama:|--(model|version|monitoring)=)[][A-Za-z0-9:/._+-]+$') ||
@@ -178,7 +178,7 @@ has another gate, or needs none.
     terminationMessagePath
 - expression: >-
     variables.execs.all(e, e.own.exists(word, word.startsWith('--copy=')) &&
-      e.own.exists(word, word.startsWith('--base=')) == e.own.exists(word, word.startsWith('--copy-base=')) &&
+      (!e.own.exists(word, word.startsWith('--base=')) || e.own.exists(word, word.startsWith('--copy-base='))) &&
       e.copies.all(copy, e.mounts.exists(one, copy.startsWith(one.folder) && !one.m.?readOnly.orValue(false) &&
         variables.volumes.exists(v, v.name == one.m.name && has(v.emptyDir)))))
   message: >-

@@ -27,6 +27,11 @@ without some of these is never more tolerant than its namespace.
 ({{ printf $required (first .) }} == {{ printf $required (last .) }} && {{ first . }}[1] == 'check')
 {{- end }}
 
+{{/* A CEL condition: is the volume of the input `i` out of the reach of other Pods and of the node's programs? */}}
+{{- define "tally-gate.isPrivate" -}}
+variables.volumes.exists(v, v.name == i.volume && (has(v.emptyDir) || (i.source == '' && v.?image.?reference.orValue('').contains('@sha256:'))))
+{{- end }}
+
 {{/* The API version of MutatingAdmissionPolicy, or nothing if the chart does not mutate. */}}
 {{- define "tally-gate.mutationVersion" -}}
 {{- if not .Values.mutate -}}
@@ -68,6 +73,9 @@ expression that replaces `object`, such as the template of a workload.
     !('{{ $key }}' in variables.notes) ? [] : size(variables.names) == 1 ? [string(variables.notes['{{ $key }}'])] :
       string(variables.notes['{{ $key }}']).split(',').map(entry, entry.trim())
 {{- end }}
+- name: anyBase
+  expression: >-
+    string(variables.notes[?'tally/any-base'].orValue('')).split(',').map(entry, entry.trim()).filter(entry, entry != '')
 # Each model has a gate, a watcher and a file of roots, whose names end with the model's suffix.
 - {name: positions, expression: "[0, 1, 2, 3, 4, 5, 6, 7].filter(n, n < size(variables.names))"}
 - {name: suffixes, expression: "variables.positions.map(n, n == 0 ? '' : '-' + string(n + 1))"}
@@ -88,6 +96,22 @@ expression that replaces `object`, such as the template of a workload.
         'source': string(i[3])})
 - {name: checked, expression: "variables.inputs.map(i, i.volume)"}
 - {name: copied, expression: "variables.inputs.filter(i, i.source != '')"}
+# A base that the Pod names is always checked.
+- name: waivers
+  expression: >-
+    variables.positions.map(n, ['--any-base'].filter(option, variables.names[n] in variables.anyBase &&
+      !variables.inputs.exists(i, i.role == 'base' && i.suffix == variables.suffixes[n])))
+# The inputs that can change after their check. Only mode=warn admits such a Pod.
+- name: lasting
+  expression: "variables.pod.containers + variables.inits.filter(c, c.?restartPolicy.orValue('') == 'Always')"
+- name: shared
+  expression: >-
+    variables.inputs.filter(i, !{{ include "tally-gate.isPrivate" . }} ||
+      variables.lasting.exists(c, c.?volumeMounts.orValue([]).exists(m, m.name == i.volume && !m.?readOnly.orValue(false))))
+# For each watcher, the inputs whose files it follows: none, or the model and its base.
+- name: followed
+  expression: >-
+    variables.suffixes.map(s, variables.inputs.filter(i, i.suffix == s && variables.shared.exists(other, other.suffix == s)))
 # In a namespace that is not listed, the ConfigMap tally-trust is not the chart's.
 - name: modeArguments
   expression: "['--gate', '--enforcement=enforce', '--enforcement-file=/tally/trust/enforcement'].filter(a, variables.isListed)"
@@ -144,7 +168,7 @@ expression that replaces `object`, such as the template of a workload.
   expression: >-
     variables.positions.map(n,
     {'name': dyn('tally-gate' + variables.suffixes[n]), 'image': dyn('{{ .Values.image }}'),
-     'resources': dyn(variables.resources), 'command': dyn(variables.common + variables.inputArguments[n]),
+     'resources': dyn(variables.resources), 'command': dyn(variables.common + variables.waivers[n] + variables.inputArguments[n]),
      {{- if .Values.digests }}
      'env': dyn([{'name': 'TALLY_DIGESTS', 'value': '/tally/trust'}] + variables.tileEnv),
      {{- else }}
@@ -152,7 +176,9 @@ expression that replaces `object`, such as the template of a workload.
      {{- end }}
      'volumeMounts': dyn(variables.mounts + variables.inputMounts[n]), 'securityContext': dyn(variables.rights),
      'terminationMessagePath': dyn('/dev/termination-log'), 'terminationMessagePolicy': dyn('FallbackToLogsOnError')})
-- {name: questions, expression: "variables.suffixes.map(s, variables.common + ['--roots=/tally/state/roots' + s])"}
+- name: questions
+  expression: >-
+    variables.positions.map(n, variables.common + variables.waivers[n] + ['--roots=/tally/state/roots' + variables.suffixes[n]])
 - {name: probes, expression: "variables.questions.map(question, {'command': question + ['--timeout=5s']})"}
 # The startup probe runs again after each restart of the watcher. The readiness probe covers a restart of the kubelet,
 # which can skip a pending startup probe.
@@ -161,7 +187,9 @@ expression that replaces `object`, such as the template of a workload.
     variables.positions.map(n,
     {'name': dyn('tally-watcher' + variables.suffixes[n]), 'image': dyn('{{ .Values.image }}'),
      'resources': dyn(variables.resources),
-     'command': dyn(variables.questions[n] + ['--watch'] + variables.ports[n].map(p, '--monitoring=0.0.0.0:' + string(p))),
+     'command': dyn(variables.questions[n] + ['--watch'] +
+       variables.followed[n].map(i, (i.role == 'base' ? '--base=' : '') + '/tally/' + i.role) +
+       variables.ports[n].map(p, '--monitoring=0.0.0.0:' + string(p))),
      ?'ports': optional.ofNonZeroValue(dyn(variables.ports[n].map(p,
        {'name': dyn('tally-metrics' + variables.suffixes[n]), 'containerPort': dyn(p)}))),
      ?'env': optional.ofNonZeroValue(dyn(variables.tileEnv)), 'restartPolicy': dyn('Always'),
@@ -173,7 +201,10 @@ expression that replaces `object`, such as the template of a workload.
        'periodSeconds': dyn(10), 'timeoutSeconds': dyn(15), 'successThreshold': dyn(1), 'failureThreshold': dyn(6)}),
      'startupProbe': dyn({'exec': dyn(variables.probes[n]),
        'periodSeconds': dyn(1), 'timeoutSeconds': dyn(15), 'successThreshold': dyn(1), 'failureThreshold': dyn(60)}),
-     'volumeMounts': dyn(variables.mounts), 'securityContext': dyn(variables.rights),
+     'volumeMounts': dyn(variables.mounts + variables.followed[n].map(i,
+       {'name': dyn(i.volume), 'mountPath': dyn('/tally/' + i.role), 'readOnly': dyn(true),
+        ?'subPath': optional.ofNonZeroValue(dyn(i.subPath))})),
+     'securityContext': dyn(variables.rights),
      'terminationMessagePath': dyn('/dev/termination-log'), 'terminationMessagePolicy': dyn('FallbackToLogsOnError')})
 # The watchers follow all gates, so that their startup probes confirm each yes after the slowest gate has ended.
 - {name: own, expression: variables.gates + variables.watchers}

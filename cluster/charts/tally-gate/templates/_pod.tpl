@@ -6,7 +6,9 @@ Both templates take a map with the values image, cluster, maxAge, readerSecret a
 and with:
   environment   the value of the namespace's label
   model, base   each a map of volume, subPath and copyFrom, as in the Pod's annotations and mounts; base is optional
-  more          optional: a list with a map of model and base for each further volume in the annotation tally/volume
+  anyBase       optional: true if the annotation tally/any-base lists the model's volume
+  shared        optional: true if the model or the base can change while the Pod runs, which only mode=warn admits
+  more          optional: a list with a map of the four values above for each further volume in the annotation tally/volume
   resources     optional
   digests       optional: true if the gates are to use the value digests of that release
   kubeVersion   optional: .Capabilities.KubeVersion.Version
@@ -30,14 +32,19 @@ and with:
 {{- with .tileServers }}
 {{- $env = append $env (dict "name" "TALLY_TILE_SERVERS" "value" (join "," .)) }}
 {{- end }}
-{{- $suffixes := list }}
-{{- range $position, $inputs := prepend (.more | default list) (pick . "model" "base") }}
+{{- $watchers := list }}
+{{- range $position, $inputs := prepend (.more | default list) (pick . "model" "base" "anyBase" "shared") }}
 {{- $suffix := ternary "" (print "-" (add1 $position)) (eq $position 0) }}
-{{- $suffixes = append $suffixes $suffix }}
-{{- $command := concat $common (list (print "--save-roots=/tally/state/roots" $suffix) "--report-roots=/dev/termination-log") }}
+{{- $check := $common }}
+{{- if and $inputs.anyBase (not $inputs.base) }}
+{{- $check = append $check "--any-base" }}
+{{- end }}
+{{- $command := concat $check (list (print "--save-roots=/tally/state/roots" $suffix) "--report-roots=/dev/termination-log") }}
 {{- $gateMounts := $mounts }}
 {{- $sourceMounts := list }}
 {{- $copies := list }}
+{{- $followed := list }}
+{{- $watcherMounts := $mounts }}
 {{- range $role := list "model" "base" }}
 {{- with get $inputs $role }}
 {{- $isBase := eq $role "base" }}
@@ -46,6 +53,10 @@ and with:
 {{- $mount := dict "name" .volume "mountPath" $path "subPath" (.subPath | default "") "readOnly" (not .copyFrom) }}
 {{- $gateMounts = append $gateMounts $mount }}
 {{- $command = append $command (print (ternary "--base=" "" $isBase) (ternary $path $source (not .copyFrom))) }}
+{{- if $inputs.shared }}
+{{- $followed = append $followed (print (ternary "--base=" "" $isBase) $path) }}
+{{- $watcherMounts = append $watcherMounts (merge (dict "readOnly" true) $mount) }}
+{{- end }}
 {{- with .copyFrom }}
 {{- $parts := splitList "/" . }}
 {{- $mount := dict "name" (first $parts) "mountPath" $source "subPath" (rest $parts | join "/") "readOnly" true }}
@@ -54,6 +65,7 @@ and with:
 {{- end }}
 {{- end }}
 {{- end }}
+{{- $watchers = append $watchers (dict "suffix" $suffix "check" $check "followed" $followed "mounts" $watcherMounts) }}
 {{- if $position }}{{ "\n" }}{{ end -}}
 - name: tally-gate{{ $suffix }}
   command: {{ concat $command $copies | toJson }}
@@ -65,10 +77,11 @@ and with:
   volumeMounts: {{ concat $gateMounts $sourceMounts | toJson }}
   {{- include "tally-gate.shared" $ | nindent 2 }}
 {{- end }}
-{{- range $position, $suffix := $suffixes }}
-{{- $question := append $common (print "--roots=/tally/state/roots" $suffix) }}
+{{- range $position, $watcher := $watchers }}
+{{- $suffix := $watcher.suffix }}
+{{- $question := append $watcher.check (print "--roots=/tally/state/roots" $suffix) }}
 - name: tally-watcher{{ $suffix }}
-  {{- $command := append $question "--watch" }}
+  {{- $command := concat $question (list "--watch") $watcher.followed }}
   {{- with $.metricsPort }}
   {{- $command = append $command (print "--monitoring=0.0.0.0:" (add . $position)) }}
   ports: [{name: tally-metrics{{ $suffix }}, containerPort: {{ add . $position }}}]
@@ -84,7 +97,7 @@ and with:
   {{- $probe := dict "command" (append $question "--timeout=5s") | toJson }}
   startupProbe: {exec: {{ $probe }}, periodSeconds: 1, timeoutSeconds: 15, failureThreshold: 60}
   readinessProbe: {exec: {{ $probe }}, periodSeconds: 10, timeoutSeconds: 15, failureThreshold: 6}
-  volumeMounts: {{ toJson $mounts }}
+  volumeMounts: {{ toJson $watcher.mounts }}
   {{- include "tally-gate.shared" $ | nindent 2 }}
 {{- end }}
 {{- end }}

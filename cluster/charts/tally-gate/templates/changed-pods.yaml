@@ -26,7 +26,7 @@ spec:
           !oldObject.spec.?ephemeralContainers.orValue([]).exists(old, old.name == c.name))
   validations:
     - expression: >-
-        ['tally/volume', 'tally/copy-from', 'tally/base', 'tally/base-copy-from'].all(k,
+        ['tally/volume', 'tally/copy-from', 'tally/base', 'tally/base-copy-from', 'tally/any-base'].all(k,
           variables.notes[?k].orValue('') == oldObject.metadata.?annotations[?k].orValue(''))
       message: the annotations that name the model's volumes cannot change; create a new Pod
     - expression: >-

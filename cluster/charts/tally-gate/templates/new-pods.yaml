@@ -94,10 +94,10 @@ spec:
         !variables.gated || variables.inputs.all(i,
           variables.serverMounts.exists(list, list.exists(m, m.name == i.volume)))
       message: a container must mount each volume that the annotations tally/volume and tally/base name
+    - expression: "!variables.gated || variables.anyBase.all(name, name in variables.names)"
+      message: the annotation tally/any-base must list volumes of the annotation tally/volume, separated by commas
     - expression: >-
-        !variables.gated || variables.inputs.all(i, variables.volumes.exists(v,
-          v.name == i.volume && (has(v.emptyDir) ||
-            (i.source == '' && v.?image.?reference.orValue('').contains('@sha256:')))))
+        !variables.gated || variables.inputs.all(i, {{ include "tally-gate.isPrivate" . }})
       message: >-
         others could change the model after its check, so it must be in an emptyDir or in an image volume that is named
         by digest; otherwise let the server mount an emptyDir, and name the source in the annotation tally/copy-from or
@@ -107,11 +107,6 @@ spec:
         'the init containers ' + variables.ownNames.map(name, string(name)).join(', ') + ' must follow, in this order, ' +
         'all others that mount a model or a base; if the cluster does not add them, include the template ' +
         'tally-gate.containers'
-    - expression: "!variables.gated || size(variables.differences) == 0"
-      messageExpression: >-
-        'these fields differ from those that the Helm release {{ .Release.Name }} requires: ' +
-        variables.differences.join(', ') + (variables.differences.exists(text, text.matches('[.](env|volumeMounts)')) ?
-          '; if an agent adds variables or mounts to every container, list them in the value "agents"' : '')
     - expression: "!variables.gated || variables.hasOwnVolumes"
       message: the volumes tally-state, tally-trust and tally-reader must be those of the template tally-gate.volumes
     - expression: >-
@@ -140,6 +135,15 @@ spec:
       message: >-
         a mount inside the folder of the model or the base would add files that were not checked; mount it elsewhere,
         and write all mount paths without ".."
+    # The required watcher depends on the mounts, so their rules come first.
+    - expression: "!variables.gated || size(variables.differences) == 0"
+      messageExpression: >-
+        'these fields differ from those that the Helm release {{ .Release.Name }} requires: ' +
+        variables.differences.join(', ') + (
+          size(variables.shared) > 0 && variables.differences.exists(text, text.startsWith('tally-watcher')) ?
+          '; the watcher must follow files that can change, so give the template tally-gate.containers "shared: true"' :
+          variables.differences.exists(text, text.matches('[.](env|volumeMounts)')) ?
+          '; if an agent adds variables or mounts to every container, list them in the value "agents"' : '')
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
