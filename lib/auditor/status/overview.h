@@ -95,7 +95,7 @@ const char *overview_duty_event(const struct overview_duty *duty);
 
 /* Adds the state of the gates, in the region, if the claims are known. */
 void overview_add_gates(struct overview_serving *serving, struct region *region);
-/* Prints the `max` weakest endpoints and as many ungated versions of each. It counts the rest. */
+/* Prints the `max` weakest endpoints and as many ungated versions of each; counts the rest. */
 void overview_print_gates(struct output *output, const struct overview_serving *serving,
                           uint32_t max);
 

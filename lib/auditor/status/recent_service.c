@@ -1,7 +1,7 @@
-/* An artifact that has served since the time either serves now, or a record since then has ended
- * its service. Most such records name the artifact. The others end everything of an endpoint or
- * a replica, and only for those is the earlier history read. The present is read first, so that
- * a service which ends meanwhile is found in the records. */
+/* An artifact that has served since the time either serves now, or a record since then has
+ * ended its service. Most such records name the artifact. The others end everything of an
+ * endpoint or a replica, and only for those is the earlier history read. The present is read
+ * first, so that a service which ends meanwhile is found in the records. */
 #include "auditor/status/recent_service.h"
 
 #include "auditor/status/live_reader.h"
@@ -13,8 +13,11 @@
 void recent_service_ask(struct recent_service *recent, const char *version,
                         const struct tally_hash *root)
 {
+    struct asked_model *model =
+        REGION_MAP_PUT(recent->region, &recent->models, SUBJECT_TOP(version));
+
+    (void)REGION_MAP_PUT(recent->region, &model->versions, version);
     (void)REGION_MAP_PUT(recent->region, &recent->artifacts, OUT_HEX(root->bytes));
-    (void)REGION_MAP_PUT(recent->region, &recent->models, SUBJECT_TOP(version));
     event_terms_add(&recent->roots, region_arena(recent->region), term_of_digest(root));
 }
 
@@ -44,10 +47,13 @@ static enum tally_err read_present(struct recent_service *recent)
 
 struct model_aliases {
     struct recent_service *recent;
-    MAP_OF(bool) seen; /* the names of those without an environment */
+    const struct asked_model *model;
+    size_t registered_count; /* of its versions, whose registrations were visited */
+    MAP_OF(bool) seen;       /* the names of the aliases without an environment */
 };
 
-/* The list of what serves omits an alias without an environment, but a program can follow it. */
+/* The list of what serves omits an alias without an environment, but programs can follow it.
+ * The search therefore goes back to the oldest registration of the wanted versions. */
 static enum tally_err take_alias(void *context, const struct history_event *item,
                                  bool *ret_stop)
 {
@@ -55,7 +61,12 @@ static enum tally_err take_alias(void *context, const struct history_event *item
     struct recent_service *recent = aliases->recent;
     const struct event *event = &item->event;
 
-    *ret_stop = false;
+    if (event->type == EVENT_VERSION_REGISTERED) {
+        aliases->registered_count +=
+            MAP_GET(&aliases->model->versions, event->subject) != nullptr;
+        *ret_stop = aliases->registered_count == aliases->model->versions.map.count;
+        return TALLY_OK;
+    }
     if (item->time_ms >= recent->since_ms) mark(recent, event->alias.old_root.bytes);
     if (text_or_null(event->environment) != nullptr) return TALLY_OK;
     bool *is_outdated = REGION_MAP_PUT(recent->region, &aliases->seen, event->alias.alias);
@@ -65,11 +76,13 @@ static enum tally_err take_alias(void *context, const struct history_event *item
     return TALLY_OK;
 }
 
-static enum tally_err read_aliases(struct recent_service *recent, const char *model)
+static enum tally_err read_aliases(struct recent_service *recent,
+                                   const struct asked_model *model)
 {
-    const struct history_search search = {model,
-                                          SEARCH_TYPES(EVENT_ALIAS_SET, EVENT_ALIAS_REMOVED),
-                                          .context = &(struct model_aliases){.recent = recent}};
+    const struct history_search search = {
+        map_key(model),
+        SEARCH_TYPES(EVENT_ALIAS_SET, EVENT_ALIAS_REMOVED, EVENT_VERSION_REGISTERED),
+        .context = &(struct model_aliases){.recent = recent, .model = model}};
 
     return search_each(recent->reader->cluster, &search, take_alias, recent->reader->diag);
 }
@@ -208,7 +221,7 @@ enum tally_err recent_service_read(struct recent_service *recent)
 
     if (recent->artifacts.map.count == 0) return TALLY_OK;
     TRY(read_present(recent));
-    MAP_EACH (&recent->models, model) TRY(read_aliases(recent, map_key(model)));
+    MAP_EACH (&recent->models, model) TRY(read_aliases(recent, model));
     TRY(read_changes(&changes));
     MAP_EACH (&changes.endpoints, ends) {
         if (ends->has_deployments) TRY(read_live(recent, map_key(ends)));

@@ -9,6 +9,10 @@
 #include "client/read/observations.h"
 #include "program/region.h"
 
+struct asked_model {
+    MAP_OF(bool) versions;
+};
+
 /* Set the members before `artifacts`, which are borrowed, and zero the rest. */
 struct recent_service {
     const struct observation_reader *reader;
@@ -17,7 +21,7 @@ struct recent_service {
     uint64_t from; /* the index of any record before that time, and the later the faster */
 
     MAP_OF(bool) artifacts; /* has it served? By manifest root in hexadecimal */
-    MAP_OF(bool) models;
+    MAP_OF(struct asked_model) models;
     struct event_terms roots;
 };
 

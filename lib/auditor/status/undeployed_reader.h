@@ -2,8 +2,8 @@
  * (ledger/views/undeployed_periods.h) from a node, and makes pages of them.
  *
  * It reads every observation of the wanted artifact or endpoint, but only the newest events of
- * aliases. The results are unverified responses, and live in the reader's region. Errors: those of the
- * service_reader. One thread. */
+ * aliases. The results are unverified responses, and live in the reader's region. Errors: those
+ * of the service_reader. One thread. */
 #ifndef STATUS_UNDEPLOYED_READER_H
 #define STATUS_UNDEPLOYED_READER_H
 
@@ -30,20 +30,20 @@ struct undeployed_page {
     const struct observed_periods *observed; /* it is complete for the query's artifacts */
 };
 
-/* Fills a page, which has only `now_ms`, with the view's periods that match the query and had not
- * ended before the record query->from. The periods that one record began stay together, so a
- * page can exceed the limit. The view's events must have been added in the order of the log. */
+/* Fills a page, which has only `now_ms`, with the view's periods that match the query and had
+ * not ended before the record query->from. The periods that one record began stay together, so
+ * a page can exceed the limit. The view's periods must be in the order of the log. */
 TALLY_NODISCARD enum tally_err undeployed_page_fill(struct service_reader *reader,
                                                     const struct service_query *query,
                                                     const struct undeployed_periods *periods,
                                                     struct undeployed_page *page);
-/* Likewise, but reads the events and the time itself. The query has an endpoint, or else a version, whose
- * artifact is `root`. */
+/* Likewise, but reads the events and the time itself. The query has an endpoint, or else a
+ * version, whose artifact is `root`. */
 TALLY_NODISCARD enum tally_err undeployed_page_read(struct service_reader *reader,
                                                     const struct service_query *query,
                                                     const struct tally_hash *root,
                                                     struct undeployed_page *page);
-/* Judges the observations of an artifact at an endpoint, after either function has succeeded. */
+/* Judges the observations of an artifact at an endpoint, once the page is filled. */
 struct confirmation undeployed_page_confirmation(const struct undeployed_page *page,
                                                  const char *endpoint,
                                                  const struct tally_hash *root);

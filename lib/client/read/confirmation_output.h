@@ -15,7 +15,8 @@ const char *confirmation_text(struct confirmation confirmation,
 #define CONFIRMATION_TEXT(confirmation)                                                        \
     confirmation_text(confirmation, (char[CONFIRMATION_TEXT_SIZE]){""})
 
-/* Sets `last_confirmed` and `observation_overdue_since` in an object. Returns false without memory. */
+/* Sets `last_confirmed` and `observation_overdue_since` in an object. Returns false without
+ * memory. */
 bool confirmation_put_json(struct json_t *object, struct confirmation confirmation);
 
 #endif
