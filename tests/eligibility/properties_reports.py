@@ -226,7 +226,7 @@ def compare_periods(trial: Trial) -> None:
 
 def lasting(rows: list[Json]) -> list[Json]:
     """Observed durations include the newest record's millisecond, and are worded as open, only in the present."""
-    durations = "observed_running_ms", "observed_stopped_ms", "not_observed_ms"
+    durations = "observed_running_ms", "observed_stopped_ms", "not_observed_ms", "observation_overdue_ms"
     return [
         row | {"observations": ""} | {name: round(row[name], -3) for name in durations if row.get(name)} for row in rows
     ]

@@ -83,7 +83,8 @@ static const struct row_column exception_columns[] = {
     {"what", TEXT_AT(struct exception, what)},
     {"observed", TEXT_AT(struct exception, observed.text)},
     {"index", OPTIONAL_NUMBER_AT(struct exception, index)},
-    {"last_confirmed", TIME_AT(struct exception, observed.confirmed_ms)},
+    {"last_confirmed", TIME_AT(struct exception, observed.confirmed_ms),
+     .csv_group = CSV_AFTER_DOCUMENTS},
 };
 const struct row_layout exception_layout = {ROW_LAYOUT(struct exception, exception_columns)};
 
