@@ -541,8 +541,10 @@ const struct file_stamp *manifest_stamps(const struct tally_manifest *manifest)
 bool manifest_is_from_elsewhere(const struct tally_manifest *manifest, const char *location)
 {
     const struct manifest_memory *memory = manifest->memory;
+    char read[PATH_MAX], given[PATH_MAX];
 
-    return manifest_stamps(manifest) != NULL && strcmp(memory->location, location) != 0;
+    return manifest_stamps(manifest) != NULL && file_resolve(memory->location, false, read) &&
+           file_resolve(location, false, given) && strcmp(read, given) != 0;
 }
 
 enum tally_err manifest_keep(const struct tally_manifest *manifest, struct arena *arena,

@@ -58,8 +58,9 @@ static bool set_variables(const struct keeper_setup *setup)
     for (size_t i = 0; i < setup->options->variables_count; i++) {
         const struct supervisor_variable *variable = &setup->options->variables[i];
 
-        if (variable->value == NULL ? unsetenv(variable->name) != 0
-                                    : setenv(variable->name, variable->value, 1) != 0)
+        if (variable->value == NULL || variable->value[0] == '\0'
+                ? unsetenv(variable->name) != 0
+                : setenv(variable->name, variable->value, 1) != 0)
             return false;
     }
     /* LISTEN_PIDFDID is a second, optional name of the process in LISTEN_PID. */

@@ -21,7 +21,8 @@ enum { SUPERVISOR_CANNOT_RUN = 126, SUPERVISOR_NOT_FOUND = 127 };
 
 struct supervisor_variable {
     const char *name;
-    const char *value; /* NULL removes the variable */
+    /* NULL or "" removes the variable. Each start reads it, so it may be in shared memory. */
+    const char *value;
 };
 
 struct supervisor_options {

@@ -25,15 +25,17 @@
 
 enum {
     LOOK_MS = 1000,
-    TIMEOUT_MS = 10000, /* of a question about new files */
-    CLOSE_MS = 500,     /* how long to wait for a thread that is busy */
+    TIMEOUT_MS = 10000,  /* of a question about new files */
+    REFUSALS_MAX = 2,    /* in a row, after which the thread pauses */
+    READING_FACTOR = 10, /* such a pause is this much longer than the last check */
+    CLOSE_MS = 500,      /* how long to wait for a thread that is busy */
 };
 enum { ARTIFACT, BASE, FOLDERS };
 
 struct folder {
-    const char *name;   /* for messages; NULL: it is not followed */
-    const char *hub_id; /* or NULL */
-    const char *location;
+    const char *name;     /* NULL: it is not followed */
+    const char *path;     /* that name as an absolute path */
+    const char *location; /* that path, or the snapshot if the name is a hub id */
     struct tally_changes *changes;
     struct tally_hash behaviour;
     bool has_changed; /* at the last look */
@@ -111,16 +113,24 @@ void replacement_refuse(struct replacement *replacement)
 
 /* ---- reading the new files ---- */
 
-/* A download can move a hub id to another snapshot. */
+/* Returns where a loader would find the folder now: at its path, or else in the Hub's cache. */
+static const char *locate(const struct folder *folder, char snapshot[DISK_PATH_MAX])
+{
+    if (location_is_given(folder->path)) return folder->path;
+    if (tally_hub_find(folder->name, snapshot, DISK_PATH_MAX, nullptr) == TALLY_OK)
+        return snapshot;
+    return folder->location != nullptr ? folder->location : folder->path;
+}
+
 static bool look(struct replacements *all, struct folder *folder)
 {
     char snapshot[DISK_PATH_MAX];
 
     if (folder->name == nullptr) return false;
-    if (folder->hub_id != nullptr &&
-        tally_hub_find(folder->hub_id, snapshot, sizeof snapshot, nullptr) == TALLY_OK &&
-        strcmp(snapshot, folder->location) != 0) {
-        const char *moved = arena_strdup(all->arena, snapshot);
+    const char *location = locate(folder, snapshot);
+
+    if (strcmp(location, folder->location) != 0) {
+        const char *moved = arena_strdup(all->arena, location);
         struct tally_changes *changes = nullptr;
 
         if (moved == nullptr ||
@@ -181,7 +191,9 @@ static enum tally_err read_files(struct replacements *all, struct replacement *t
         hosted_is_asked(first->check.manifest_root, first->weights, first->weights_count);
     const enum tally_err err = read_folder(all, ARTIFACT, is_hosted, to, diag);
 
-    TRY(read_folder(all, BASE, false, to, err == TALLY_OK ? diag : nullptr));
+    /* A base that the first check did not find matters only once it appears. */
+    if (first->base_root != nullptr || all->folders[BASE].has_changed)
+        TRY(read_folder(all, BASE, false, to, err == TALLY_OK ? diag : nullptr));
     TRY(err);
     TRY(gate_question_copy(first, to->arena, &to->question));
     if (to->base.manifest != nullptr) to->question.base_root = to->base.manifest->root.bytes;
@@ -300,9 +312,9 @@ static void free_all(struct replacements *all)
 
 /* Returns false if the thread must end. The caller holds the lock. While the queue is full, a
  * change stays unjudged, and the taker will find more contents than it can follow. */
-static bool await_turn(struct replacements *all)
+static bool await_turn(struct replacements *all, uint64_t pause_ms)
 {
-    const struct timespec until = clock_deadline(LOOK_MS);
+    const struct timespec until = clock_deadline(pause_ms);
 
     while (!all->stopping)
         if (pthread_cond_timedwait(&all->changed, &all->lock, &until) != 0) break;
@@ -311,19 +323,28 @@ static bool await_turn(struct replacements *all)
     return !all->stopping;
 }
 
+/* Under the mode `report`, a server that keeps writing to its folder must not cause endless
+ * hashing. */
 static void *run(void *context)
 {
     struct replacements *all = context;
     struct folder *artifact = &all->folders[ARTIFACT], *base = &all->folders[BASE];
+    uint64_t pause_ms = LOOK_MS, refusals = 0;
 
     (void)pthread_mutex_lock(&all->lock);
-    while (await_turn(all)) {
+    while (await_turn(all, pause_ms)) {
         (void)pthread_mutex_unlock(&all->lock);
+        const uint64_t began_ms = clock_monotonic_ms();
+
         artifact->has_changed = look(all, artifact);
         base->has_changed = look(all, base);
         struct replacement *new =
             artifact->has_changed || base->has_changed ? check_replacement(all) : nullptr;
 
+        pause_ms = LOOK_MS;
+        if (new != nullptr) refusals = new->watch != nullptr ? 0 : refusals + 1;
+        if (new != nullptr &&refusals > REFUSALS_MAX)
+            pause_ms += READING_FACTOR * (clock_monotonic_ms() - began_ms);
         (void)pthread_mutex_lock(&all->lock);
         if (new != nullptr) all->queue[all->queued++] = new;
     }
@@ -389,15 +410,11 @@ static enum tally_err keep_folder(struct arena *arena, const struct replacements
     char snapshot[DISK_PATH_MAX];
 
     if (given->name == nullptr) return TALLY_OK;
-    const bool is_hub_id =
-        !location_is_given(given->name) &&
-        tally_hub_find(given->name, snapshot, sizeof snapshot, nullptr) == TALLY_OK;
-
-    to->name = given->name;
-    to->location = is_hub_id ? snapshot : given->name;
+    to->name = to->path = given->name;
     TRY(keep_text(arena, &to->name, false));
-    TRY(keep_text(arena, &to->location, !is_hub_id));
-    if (is_hub_id) to->hub_id = to->name;
+    TRY(keep_text(arena, &to->path, true));
+    to->location = locate(to, snapshot);
+    TRY(keep_text(arena, &to->location, false));
     return changes_open(to->location, &given->origin, &to->changes);
 }
 

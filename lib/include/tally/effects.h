@@ -59,9 +59,11 @@ struct tally_effects {
     /* At most 256 effects. Those with a new no come first, and then those that stop serving. */
     const struct tally_effect *items;
     size_t items_count;
-    /* The number of effects, including `unseen_total` and those that did not fit into `items`. */
+    /* The number of effects, including `unseen_total` and those that did not fit into
+     * `items`. */
     uint64_t total;
-    /* How many of those on serving artifacts have a new no: a yes becomes a no, or an item starts with a no. */
+    /* How many of those on serving artifacts have a new no: a yes becomes a no, or an item
+     * starts with a no. */
     uint64_t refused;
     /* False if the node reached its time limit before it had examined everything that is
      * serving. The event may then have more effects than `total`. */

@@ -29,7 +29,8 @@ struct tally_watch_options {
     struct tally_client_options nodes;
     /* The reader certificate, as for tally_client_open_as(); or NULL. */
     const struct tally_certificate *certificate;
-    /* The gate that gave the yes. Its files are followed unless they are `copied`. Its
+    /* The gate that gave the yes. Its files are followed unless they are `copied`, so
+     * their directories and manifests must still be valid. Its
      * `max_age_ms` is how long a yes lasts after its last confirmation, also without a cache;
      * 0 selects the default. */
     struct tally_gate gate;

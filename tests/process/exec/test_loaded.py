@@ -22,7 +22,7 @@ from support import check, good, run, until
 
 LIVE = "--environment=live"
 PROOF, NOT_FOUND, MISMATCH, NOT_APPROVED, REVOKED, ABSENT = 3, 7, 15, 20, 21, 23
-SERVER = ("sh", "-c", 'echo "started on $TALLY_CHECKED_BASE_DIR" >&2; exec tail -f /dev/null')
+SERVER = ("sh", "-c", 'echo "started on $TALLY_CHECKED_DIR with $TALLY_CHECKED_BASE_DIR" >&2; exec tail -f /dev/null')
 PRINT_BASE = ("--", "printenv", "TALLY_CHECKED_BASE_DIR")
 
 
@@ -52,10 +52,10 @@ def gate(name: str, *words: str) -> Iterator[Gate]:
 
 
 @contextlib.contextmanager
-def serving(name: str, source: str, *options: str, arguments: tuple[str, ...] = ()) -> Iterator[Gate]:
+def serving(name: str, source: str, *options: str) -> Iterator[Gate]:
     """Serve a new copy of `source` from the folder `name`."""
     shutil.copytree(source, name)
-    with gate(name, "exec", LIVE, *options, name, "--", *SERVER, *arguments) as started:
+    with gate(name, "exec", LIVE, *options, name, "--", *SERVER) as started:
         started.prints("started on")
         yield started
 
@@ -217,17 +217,38 @@ def report_only_reports() -> None:
         server.ends(REVOKED)
 
 
-def a_link_counts_if_the_command_uses_it() -> None:
-    relink("g", "one")
+def a_link_and_its_first_target_count() -> None:
+    for name in ("g1", "g2"):
+        shutil.copytree("one", f"{name}-blue")
+        relink(name, f"{name}-blue")
     with (
-        gate("g-named", "exec", LIVE, "g", "--", *SERVER, "--model=g/model.safetensors") as named,
-        gate("g-resolved", "exec", LIVE, "g", "--", *SERVER) as resolved,
+        gate("g1", "exec", LIVE, "--wait", "g1", "--", *SERVER) as first,
+        gate("g2", "exec", LIVE, "g2", "--", *SERVER) as second,
     ):
-        named.prints("started on")
-        resolved.prints("started on")
-        relink("g", "revoked")
-        named.ends(REVOKED)
-        check(resolved.process.poll() is None, resolved.log.read_text())
+        first.prints("started on")
+        second.prints("started on")
+        relink("g1", "revoked")
+        relink("g2", "two")
+        second.prints("version/two")
+        deploy("revoked", "g2-blue")
+        second.prints("stopping")
+        first.prints("waiting until", 2)
+        check(first.log.read_text().count("started on") == 1, "the server has restarted behind a link to revoked files")
+        relink("g1", "two")
+        first.prints(f"started on {Path('two').resolve()}")
+
+
+def a_waiting_gate_finds_the_base_again() -> None:
+    model("k1", "k-base")
+    model("k2", "llama2")
+    shutil.copytree("k1", "k")
+    with gate("k", "exec", LIVE, "--wait", "k", "--", *SERVER) as server:
+        server.prints("waiting until")
+        shutil.copytree("llama", "k-base")
+        server.prints(f" with {Path('k-base').resolve()}")
+        deploy("k2", "k")
+        server.prints(f"{Path('llama2').resolve()}, which the adapter names")
+        check(server.log.read_text().count("started on") == 1, "an adapter runs on a base that it does not name")
 
 
 def a_replaced_base_ends_the_gate() -> None:
@@ -235,11 +256,15 @@ def a_replaced_base_ends_the_gate() -> None:
     snapshot("moving", "a", "llama")
     model("h1", "h-base")
     model("h2", "acme/moving")
-    with serving("h-folder", "h1") as on_folder, serving("h-hub", "h2") as on_hub:
+    snapshot("hidden", "a", "llama")
+    model("h3", "acme/hidden")
+    with serving("h-folder", "h1") as on_folder, serving("h-hub", "h2") as on_hub, serving("h-hidden", "h3") as hidden:
+        deploy("llama2", "acme/hidden")
         deploy("llama2", "h-base")
         snapshot("moving", "b", "llama2")
         on_folder.ends(NOT_APPROVED)
         on_hub.ends(NOT_APPROVED)
+        hidden.ends(NOT_APPROVED)
 
 
 def a_new_adapter_needs_the_checked_base() -> None:
@@ -264,6 +289,7 @@ def saved_roots_follow_their_folders() -> None:
         good("tally", "check", LIVE, f"--save-roots={folder}.roots", folder)
     deploy("revoked", "j-early")
     watch = ("check", "--watch", LIVE)
+    expect(NOT_FOUND, *watch, "--roots=j.roots", "mistyped", says="cannot follow")
     with (
         gate("j", *watch, "--roots=j.roots", "j") as late,
         gate("j-early", *watch, "--roots=j-early.roots", "j-early") as early,
@@ -296,7 +322,8 @@ with ledger(nodes=1):
         both_versions_count_after_an_approved_replacement,
         a_waiting_gate_notices_the_repair,
         report_only_reports,
-        a_link_counts_if_the_command_uses_it,
+        a_link_and_its_first_target_count,
+        a_waiting_gate_finds_the_base_again,
         a_replaced_base_ends_the_gate,
         a_new_adapter_needs_the_checked_base,
         saved_roots_follow_their_folders,

@@ -1,5 +1,6 @@
 /* Goal: a gate vouches only for its own artifact and only until it is overdue, and its renewals
- * neither postpone a deadline nor hide a period. Method: commands against a ledger in memory. */
+ * neither postpone a deadline nor hide a period. Method: commands against a ledger in
+ * memory. */
 #include <stdio.h>
 #include <string.h>
 
@@ -149,7 +150,8 @@ START_TEST(a_revoked_version_with_a_silent_replica_stays_in_view)
 }
 END_TEST
 
-/* The periods of m/1 precede more renewals than `show` once read, at its endpoint and in all. */
+/* The periods of m/1 precede more renewals than `show` once read, at its endpoint and in
+ * all. */
 START_TEST(renewals_hide_no_period)
 {
     open_approved(_i);

@@ -11,6 +11,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <tally/inputs.h>
 #include <unistd.h>
 
 #include "artifact/changes.h"
@@ -669,15 +670,10 @@ static void read_named_base(struct check *check, struct tally_stage *stage)
     if (!is_gate(check) || artifact->directory == NULL ||
         cli_any(cli, "base", "any-base", "hosted"))
         return;
-    enum tally_err err = TALLY_OK;
+    enum tally_err err =
+        adapter_base_need(artifact->directory, &artifact->manifest, &check->adapter, &why);
 
-    if (check->use.named_base != NULL)
-        (void)snprintf(check->named_base, sizeof check->named_base, "%s",
-                       check->use.named_base);
-    else
-        err =
-            adapter_base_need(artifact->directory, &artifact->manifest, &check->adapter, &why);
-    if (err == TALLY_OK && check->adapter.needs_base)
+    if (err == TALLY_OK)
         err =
             adapter_base_locate(artifact->directory, &check->adapter, check->named_base, &why);
     if (check->named_base[0] != '\0') {
@@ -731,15 +727,43 @@ static enum tally_err read_files(struct check *check, const char *directory,
     return TALLY_OK;
 }
 
+static bool can_find(const char *name)
+{
+    char snapshot[DISK_PATH_MAX];
+
+    return location_is_given(name) ||
+           tally_hub_find(name, snapshot, sizeof snapshot, NULL) == TALLY_OK;
+}
+
+/* A watch must see the folders that it is to follow, and the base that the roots' gate has
+ * read. */
+static enum tally_err read_roots(struct check *check, const char *roots, const char *directory)
+{
+    struct cli *cli = check->cli;
+    const char *base = cli_text(cli, "base"), *missing = NULL;
+
+    TRY(question_read_names(cli, &check->question));
+    TRY(roots_file_read(cli, roots, &check->question));
+    const bool has_base_folder = !hash_is_zero(&check->question.base.listing);
+
+    if (directory != NULL && has_base_folder && base == NULL &&
+        adapter_base_need(directory, NULL, &check->adapter, NULL) == TALLY_OK)
+        base = text_or_null(check->adapter.name);
+    if (has_base_folder && base != NULL && !can_find(base)) missing = base;
+    if (directory != NULL && !location_is_given(directory)) missing = directory;
+    if (missing == NULL) return TALLY_OK;
+    return cli_failf(cli, TALLY_E_NOT_FOUND,
+                     "%s does not exist, so the watch cannot follow its files", missing);
+}
+
 static enum tally_err read_question(struct check *check, const char *directory,
                                     struct question_stages stages)
 {
     struct cli *cli = check->cli;
     const char *roots = cli_text_if_any(cli, "roots");
-    enum tally_err err = roots != NULL ? question_read_names(cli, &check->question)
-                                       : read_files(check, directory, stages);
+    const enum tally_err err = roots != NULL ? read_roots(check, roots, directory)
+                                             : read_files(check, directory, stages);
 
-    if (err == TALLY_OK && roots != NULL) err = roots_file_read(cli, roots, &check->question);
     check->question.asked.check.proof = cli_flag(cli, "out");
     check->can_repeat = err == TALLY_OK;
     /* Without its copy, a server has nothing to load. */

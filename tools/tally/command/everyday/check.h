@@ -16,8 +16,6 @@ struct check_use {
     bool watches; /* it will follow the answer, so that --max-age needs no cache */
     struct tally_switch *mode_switch; /* borrowed; NULL: only a yes counts */
     bool in_outage; /* it has just met an outage, so the check does not wait for a quorum */
-    const char
-        *named_base; /* the folder that the adapter names, if it has found that; or NULL */
 };
 
 /* It contains pointers into itself, so it must not be copied. */

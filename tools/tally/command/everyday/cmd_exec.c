@@ -1,125 +1,21 @@
 /* `tally exec` runs a server for as long as its artifact may run.
  *
- * The paths are resolved once, before the check, so that the check and the server use the
- * same folders even if a symbolic link is moved. The server runs only while the gate does not
- * block, and each start reads the files again. gate/supervisor also stops it if this process
- * is killed or suspended. */
+ * The server runs only while the gate does not block, and each start resolves the paths and
+ * reads the files again. gate/supervisor also stops it if this process is killed or
+ * suspended. */
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <tally/inputs.h>
 #include <unistd.h>
 
-#include "artifact/location.h"
-#include "artifact/ollama.h"
-#include "base/os/disk.h"
-#include "base/os/file.h"
 #include "base/text/duration.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "command/everyday/exec.h"
+#include "command/everyday/exec_paths.h"
 #include "command/everyday/follow.h"
 #include "wire/http/server_address.h"
-
-/* ---- paths ----------------------------------------------------------------------------- */
-
-/* The paths of the artifact or of its base. It must not be copied, and must outlive the use of
- * the command line. */
-struct checked_path {
-    const char *served; /* what the server loads: the copy or the source; NULL: no path */
-
-    char source[PATH_MAX], copy[PATH_MAX], file[PATH_MAX];
-};
-
-/* A base that was not given as a path. */
-struct checked_base {
-    struct adapter_need adapter;
-    char folder[DISK_PATH_MAX];
-};
-
-static void replace_option(struct cli *cli, const char *option, const char *value)
-{
-    for (size_t i = 0; i < cli->command->options_count; i++)
-        if (strcmp(cli->command->options[i].name, option) == 0) cli->options[i].value = value;
-}
-
-/* Returns the location that the check reads. */
-static const char *resolve_source(const char *given, struct checked_path *to)
-{
-    if (given == NULL || ollama_is_named(given) || !disk_exists(given)) return given;
-    to->served = given;
-    if (!file_resolve(given, false, to->file)) return given;
-    to->served = to->file;
-    if (!location_is_virtual(given) || !file_resolve(given, true, to->source) ||
-        strcmp(strrchr(to->source, '/'), strrchr(to->file, '/')) == 0)
-        return strcpy(to->source, to->file);
-    /* Loaders need the extension, which a blob of the Hugging Face cache lacks. */
-    if (!location_is_virtual(to->file)) to->served = to->source;
-    return to->source;
-}
-
-static void resolve_copy(struct cli *cli, const char *option, struct checked_path *to)
-{
-    const char *given = cli_text(cli, option);
-
-    if (given == NULL) return;
-    to->served = file_resolve(given, false, to->copy) ? to->copy : given;
-    replace_option(cli, option, to->served);
-}
-
-/* Call it after the check. A .gguf file is checked under the name that was given, so a link to
- * a file with another name cannot be replaced. Errors, which it reports: TALLY_E_MISMATCH if
- * that link has moved. */
-static enum tally_err confirm_path(struct cli *cli, const struct checked_path *path)
-{
-    char now[PATH_MAX];
-
-    if (path->served != path->file ||
-        (file_resolve(path->source, false, now) && strcmp(now, path->file) == 0))
-        return TALLY_OK;
-    return cli_failf(cli, TALLY_E_MISMATCH,
-                     "%s was moved during the check; run the command again", path->source);
-}
-
-/* ---- what the server loads ---- */
-
-/* Does the command get this path from its own arguments, and not only from the variables? */
-static bool is_mentioned(const struct cli *cli, const char *path)
-{
-    const char *name = path != NULL && text_begins(path, "./") ? path + 2 : path;
-    size_t size = name == NULL ? 0 : strlen(name);
-
-    while (size > 1 && name[size - 1] == '/') size--;
-    for (size_t i = 1; size > 0 && i < cli->program_count; i++)
-        for (const char *word = cli->program[i], *at = word;
-             (at = memmem(at, strlen(at), name, size)) != NULL; at++)
-            if ((at == word || strchr(" =\"'/", at[-1]) != NULL) &&
-                strchr(" \"'/;", at[size]) != NULL)
-                return true;
-    return false;
-}
-
-/* Finds the folder of a hub id in --base, or that of the base that the adapter names, because
- * the command's variables are fixed before the check. The check reports a missing base. */
-static void find_base(struct cli *cli, struct checked_base *to, struct follow_names *names)
-{
-    const char *artifact = cli->arguments[0], *given = cli_text(cli, "base");
-
-    if (given != NULL && location_is_given(given)) {
-        if (is_mentioned(cli, given)) names->base = given;
-    } else if (given != NULL) {
-        if (tally_hub_find(given, to->folder, sizeof to->folder, NULL) != TALLY_OK) return;
-        replace_option(cli, "base", to->folder);
-        names->base = given;
-    } else if (artifact != NULL && !cli_any(cli, "any-base", "hosted", "store") &&
-               adapter_base_need(artifact, NULL, &to->adapter, NULL) == TALLY_OK &&
-               to->adapter.needs_base &&
-               adapter_base_locate(artifact, &to->adapter, to->folder, NULL) == TALLY_OK) {
-        names->base = to->adapter.name;
-        names->named_base = to->folder;
-    }
-}
 
 /* ---- the cache's variables ---- */
 
@@ -177,7 +73,6 @@ static enum tally_err take_cache_variables(struct cli *cli, struct cache_variabl
 struct exec {
     struct cli *cli;
     struct checked_path artifact, base;
-    struct checked_base found_base;
     struct exec_server server;
     struct follow follow;
     bool blocked; /* the gate has prevented or ended the last run */
@@ -217,12 +112,17 @@ static enum tally_err supervise(struct exec *exec)
 
 static enum tally_err check_and_run(struct exec *exec)
 {
+    const char *named_base = exec->follow.check.named_base;
+
+    exec_paths_resolve(exec->cli, &exec->artifact, &exec->base);
     enum tally_err err = follow_check(&exec->follow);
 
+    exec_set_paths(&exec->server, exec->artifact.served,
+                   exec->base.served != NULL ? exec->base.served : named_base);
     exec->blocked = exec->follow.check.blocked;
     if (exec->blocked) follow_catch_up(&exec->follow, exec->server.observer);
-    if (err == TALLY_OK) err = confirm_path(exec->cli, &exec->artifact);
-    if (err == TALLY_OK) err = confirm_path(exec->cli, &exec->base);
+    if (err == TALLY_OK) err = exec_paths_confirm(exec->cli, &exec->artifact);
+    if (err == TALLY_OK) err = exec_paths_confirm(exec->cli, &exec->base);
     return err == TALLY_OK ? supervise(exec) : err;
 }
 
@@ -254,31 +154,22 @@ static enum tally_err run_exec(struct cli *cli)
     enum tally_err err = take_cache_variables(cli, &variables);
 
     if (err != TALLY_OK) return err;
-    struct follow_names names = {
-        .artifact = is_mentioned(cli, cli->arguments[0]) ? cli->arguments[0] : NULL};
-
-    find_base(cli, &exec.found_base, &names);
-    exec.base.served = names.named_base;
-    /* The check reads the resolved paths from `cli`. */
-    cli->arguments[0] = resolve_source(cli->arguments[0], &exec.artifact);
-    replace_option(cli, "base", resolve_source(cli_text(cli, "base"), &exec.base));
-    resolve_copy(cli, "copy", &exec.artifact);
-    resolve_copy(cli, "copy-base", &exec.base);
+    exec.artifact.given = cli->arguments[0];
+    exec.base.given = cli_text(cli, "base");
+    exec_paths_resolve(cli, &exec.artifact, &exec.base);
     if (cli_flag(cli, "store") && server_is_address(cli_text(cli, "cluster")))
         return cli_usage(cli, "--store " SERVER_NEEDS_NODES);
     if (cli_flag(cli, "store")) return exec_store(cli, exec.base.served);
     if (cli_flag(cli, "restart-on-add"))
         return cli_invalid(cli, "--restart-on-add requires --store");
-    const struct exec_paths paths = {.artifact = exec.artifact.served,
-                                     .base = exec.base.served};
-
-    err = exec_open(cli, &paths, &exec.server);
+    err = exec_open(cli, &(struct exec_paths){}, &exec.server);
     if (err != TALLY_OK) return err;
     if (strcmp(text_last_segment(cli->program[0]), "ollama") == 0)
         cli_note(cli, "warning: Ollama serves every model of its store, and only one is "
                       "checked; use --store to check them all");
     err = follow_open(cli, true, &exec.follow);
-    exec.follow.names = &names;
+    exec.follow.artifact_name = exec.artifact.given;
+    exec.follow.base_name = exec.base.given;
     if (err == TALLY_OK) err = check_and_run(&exec);
     while (await_restart(&exec)) err = check_and_run(&exec);
     const bool server_closed = exec_close(&exec.server);

@@ -1,6 +1,9 @@
 #include "command/everyday/exec.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <tally/watch.h>
 
 #include "base/os/clock.h"
@@ -15,7 +18,18 @@ enum {
     VARIABLES_MAX = 8,
 };
 
+/* The keeper is forked before the first check, so it reads these from shared memory. */
+struct shared_paths {
+    char artifact[PATH_MAX], base[PATH_MAX];
+};
+
 /* ---- preparing ---- */
+
+void exec_set_paths(struct exec_server *server, const char *artifact, const char *base)
+{
+    (void)snprintf(server->paths->artifact, PATH_MAX, "%s", artifact != NULL ? artifact : "");
+    (void)snprintf(server->paths->base, PATH_MAX, "%s", base != NULL ? base : "");
+}
 
 /* A suspended process confirms nothing, so it gets as long as an outage does. check_run()
  * reports an invalid --max-age. */
@@ -37,12 +51,13 @@ static size_t list_variables(const struct exec_server *server, const struct exec
     struct cli *cli = server->cli;
     size_t count = 0;
 
-    to[count++] = (struct supervisor_variable){"TALLY_CHECKED_DIR", paths->artifact};
-    to[count++] = (struct supervisor_variable){"TALLY_CHECKED_BASE_DIR", paths->base};
+    to[count++] = (struct supervisor_variable){"TALLY_CHECKED_DIR", server->paths->artifact};
+    to[count++] = (struct supervisor_variable){"TALLY_CHECKED_BASE_DIR", server->paths->base};
     if (cli_flag(cli, "key"))
         to[count++] = (struct supervisor_variable){"TALLY_PASSPHRASE_FILE", NULL};
     if (records->key_file != NULL)
-        to[count++] = (struct supervisor_variable){REPLICA_OBSERVED_DIR, paths->artifact};
+        to[count++] =
+            (struct supervisor_variable){REPLICA_OBSERVED_DIR, server->paths->artifact};
     if (records->by_context && records->replica != NULL)
         to[count++] = (struct supervisor_variable){
             "TALLY_REPLICA", region_printf(cli->region, "%s_2", records->replica)};
@@ -81,6 +96,10 @@ enum tally_err exec_open(struct cli *cli, const struct exec_paths *paths,
     *ret_server = (struct exec_server){.cli = cli};
     TRY(recording_read(cli, &ret_server->recording));
     ret_server->observes_tolerated = ret_server->recording.observes_tolerated;
+    ret_server->paths = mmap(NULL, sizeof *ret_server->paths, PROT_READ | PROT_WRITE,
+                             MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (ret_server->paths == MAP_FAILED) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    exec_set_paths(ret_server, paths->artifact, paths->base);
     TRY(open_supervisor(ret_server, paths));
     if (ret_server->supervisor.ancestors_fixed)
         cli_note(cli,
@@ -153,5 +172,6 @@ bool exec_rest(struct exec_server *server)
 bool exec_close(struct exec_server *server)
 {
     supervisor_close(&server->supervisor);
+    (void)munmap(server->paths, sizeof *server->paths);
     return observer_close(server->observer);
 }

@@ -16,7 +16,8 @@ struct exec_server {
     struct recording recording;
     struct observer *observer; /* NULL: nothing is recorded */
     bool observes_tolerated;
-    uint64_t stuck_ms; /* private */
+    uint64_t stuck_ms;          /* private */
+    struct shared_paths *paths; /* private */
 };
 
 /* What the command loads. The paths are absolute, or NULL. */
@@ -29,6 +30,8 @@ struct exec_paths {
 /* Prepares the command of the command line. supervisor_open()'s rules apply. */
 TALLY_NODISCARD enum tally_err exec_open(struct cli *cli, const struct exec_paths *paths,
                                          struct exec_server *ret_server);
+/* Replaces the artifact and the base of struct exec_paths for the next start. */
+void exec_set_paths(struct exec_server *server, const char *artifact, const char *base);
 /* Returns false if the command could not be started. The supervisor has then ended. */
 bool exec_start(struct exec_server *server);
 /* Begins to stop the command. Call exec_has_stopped() until that returns true. */

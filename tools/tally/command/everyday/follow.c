@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/scoped.h"
+#include "base/text/text.h"
 #include "command/everyday/gate_metrics.h"
 #include "crypto/hash.h"
 #include "output/relay.h"
@@ -46,7 +47,6 @@ enum tally_err follow_report(struct follow *follow)
 
 /* ---- changed files ---- */
 
-/* `name` is that of struct follow_names. */
 static struct replacements_folder folder_of(const struct check *check,
                                             const struct question_artifact *checked,
                                             const char *copy_option, const char *name)
@@ -56,49 +56,62 @@ static struct replacements_folder folder_of(const struct check *check,
     if (check->copied && copy != NULL)
         return (struct replacements_folder){copy, {&checked->manifest, .is_copy = true}};
     if (checked->directory != NULL)
-        return (struct replacements_folder){name != NULL ? name : checked->directory,
-                                            {.manifest = &checked->manifest}};
-    if (!cli_any(check->cli, "roots")) return (struct replacements_folder){};
+        return (struct replacements_folder){name, {.manifest = &checked->manifest}};
     return (struct replacements_folder){name, {.listing = checked->listing}};
 }
 
-/* Returns the names of `tally check`, which resolves no paths. */
-static struct follow_names names_of_check(struct check *check)
+/* Returns the name by which a loader finds the base, also one that does not exist yet; or NULL
+ * if the base has no files. */
+static const char *name_of_base(const struct follow *follow)
 {
-    const char *artifact = check->cli->arguments[0], *base = cli_text(check->cli, "base");
+    const struct question_artifact *base = &follow->check.question.base;
 
-    /* Saved roots list a base that the gate which saved them has found by itself. */
-    if (artifact != NULL && base == NULL && !hash_is_zero(&check->question.base.listing))
-        (void)!adapter_base_need(artifact, NULL, &check->adapter, NULL);
-    if (base == NULL && check->adapter.name[0] != '\0' && check->no_base.err == TALLY_OK)
-        return (struct follow_names){artifact, check->adapter.name,
-                                     .named_base = check->named_base};
-    const bool is_folder = check->question.base.directory != NULL ||
-                           !hash_is_zero(&check->question.base.listing) ||
-                           (base != NULL && location_is_given(base));
-
-    return (struct follow_names){artifact, .base = is_folder ? base : NULL};
+    if (follow->base_name == NULL) return text_or_null(follow->check.adapter.name);
+    return base->directory != NULL || !hash_is_zero(&base->listing) ||
+                   location_is_given(follow->base_name)
+               ? follow->base_name
+               : NULL;
 }
 
+/* Makes a folder follow the path that was checked. Returns true if that differs from its
+ * name. */
+static bool pin(struct replacements_folder *folder, const struct question_artifact *checked,
+                struct region *region)
+{
+    const char *name = folder->name, *path = checked->directory;
+
+    if (path == NULL || folder->origin.is_copy) return false;
+    folder->name = path;
+    if (text_begins(name, "./")) name += 2;
+    const char *absolute = changes_anchor(name, region_arena(region));
+
+    return strcmp(name, path) != 0 && !text_same(absolute, path);
+}
+
+/* A server may load a folder by its name, which a link or a download can move, or by the path
+ * that the gate gave it. The gate follows both. */
 static enum tally_err follow_files(struct follow *follow)
 {
     struct check *check = &follow->check;
+    const struct question *question = &check->question;
     struct cli *cli = check->cli;
-    const struct follow_names names =
-        follow->names != NULL ? *follow->names : names_of_check(check);
     const bool is_unverified = cli_flag(cli, "unverified") && !cli_flag(cli, "trust");
-    const struct replacements_options options = {
+    struct replacements_options options = {
         .watch = followed_watch_options(check),
         .question = followed_question(&follow->contents[0]),
-        .artifact = folder_of(check, &check->question.artifact, "copy", names.artifact),
-        .base = folder_of(check, &check->question.base, "copy-base", names.base),
+        .artifact = folder_of(check, &question->artifact, "copy", follow->artifact_name),
+        .base = folder_of(check, &question->base, "copy-base", name_of_base(follow)),
         .waivers = (is_unverified ? TALLY_WAIVE_PROOF : 0U) |
                    (cli_flag(cli, "any-base") ? TALLY_WAIVE_BASE : 0U),
-        .base_name = names.named_base != NULL ? names.base : NULL};
+        .base_name = text_or_null(check->adapter.name)};
     struct tally_diag diag = {""};
 
     if (!check->can_repeat) return TALLY_OK;
-    return cli_status(cli, replacements_open(&options, &follow->replacements, &diag), &diag);
+    TRY(cli_status(cli, replacements_open(&options, &follow->by_name, &diag), &diag));
+    const bool is_resolved = pin(&options.artifact, &question->artifact, cli->region);
+
+    if (!pin(&options.base, &question->base, cli->region) && !is_resolved) return TALLY_OK;
+    return cli_status(cli, replacements_open(&options, &follow->by_folder, &diag), &diag);
 }
 
 static struct followed *find_content(struct follow *follow, const struct replacement *new)
@@ -122,8 +135,9 @@ static struct followed *add_content(struct follow *follow, struct replacement *n
 
 static void take_replacement(struct follow *follow)
 {
-    struct replacement *new = replacements_take(follow->replacements);
+    struct replacement *new = replacements_take(follow->by_name);
 
+    if (new == NULL) new = replacements_take(follow->by_folder);
     if (new == NULL) return;
     struct followed *content = find_content(follow, new);
     const bool is_news = content != follow->current;
@@ -242,9 +256,10 @@ void follow_observe(const struct follow *follow, struct observer *observer,
 /* Without `waits`, it returns false if a thread is left. */
 static bool close_contents(struct follow *follow, bool waits)
 {
-    bool closed = replacements_close(follow->replacements);
+    bool closed = replacements_close(follow->by_name);
 
-    follow->replacements = NULL;
+    closed &= replacements_close(follow->by_folder);
+    follow->by_name = follow->by_folder = NULL;
     while (follow->count > 0)
         closed &= followed_close(&follow->contents[--follow->count], waits);
     return closed;
@@ -258,9 +273,7 @@ enum tally_err follow_check(struct follow *follow)
     const struct tally_hash earlier_root = follow->current->root;
     const struct check_use use = {.watches = true,
                                   .mode_switch = follow->mode_switch,
-                                  .in_outage = earlier.outcome == TALLY_OUTCOME_OUTAGE,
-                                  .named_base =
-                                      follow->names != NULL ? follow->names->named_base : NULL};
+                                  .in_outage = earlier.outcome == TALLY_OUTCOME_OUTAGE};
 
     (void)close_contents(follow, true);
     follow->current = follow->worst = &follow->contents[0];
@@ -278,7 +291,9 @@ enum tally_err follow_check(struct follow *follow)
 
 enum tally_err follow_open(struct cli *cli, bool has_modes, struct follow *ret_follow)
 {
-    *ret_follow = (struct follow){.check.cli = cli};
+    *ret_follow = (struct follow){.check.cli = cli,
+                                  .artifact_name = cli->arguments[0],
+                                  .base_name = cli_text(cli, "base")};
     ret_follow->current = ret_follow->worst = &ret_follow->contents[0];
     cli->output->json_lines = true;
     enum tally_err err = open_relays(ret_follow, cli->output, false);

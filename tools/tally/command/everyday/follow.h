@@ -10,25 +10,18 @@
 #include "command/everyday/followed.h"
 #include "submit/observer.h"
 
-/* The paths or hub ids by which a model server may find the checked folders, which can come to
- * mean other files. NULL stands for the folder itself. */
-struct follow_names {
-    const char *artifact, *base;
-    const char
-        *named_base; /* the folder of `base`, if that is from the adapter's configuration */
-};
-
 /* It contains pointers into itself, so it must not be copied. */
 struct follow {
     struct check check;
-    const struct follow_names *names; /* borrowed; NULL: those of the command line */
-    enum tally_action action;         /* as of the last turn */
-    enum tally_enforcement mode;      /* likewise */
+    /* DIR and --base as they were given, or NULL. A caller that resolves them sets these. */
+    const char *artifact_name, *base_name;
+    enum tally_action action;    /* as of the last turn */
+    enum tally_enforcement mode; /* likewise */
 
     /* The other fields are private. */
     struct tally_switch *mode_switch; /* NULL: it only watches */
     struct relay *out, *err;
-    struct replacements *replacements;
+    struct replacements *by_name, *by_folder;
     struct followed contents[REPLACEMENTS_MAX + 1];
     size_t count;
     struct followed *current, *worst;
