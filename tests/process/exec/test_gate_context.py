@@ -47,7 +47,7 @@ class Process:
         with self.path.open("wb") as log:
             self.popen = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
-    def __enter__(self) -> "Process":
+    def __enter__(self) -> Process:
         return self
 
     def __exit__(self, failure: object, *_: object) -> None:
