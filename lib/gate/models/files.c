@@ -12,6 +12,7 @@
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
+#include "gate/models/bases.h"
 #include "gate/models/models_internal.h"
 #include "gate/models/served.h"
 
@@ -92,6 +93,7 @@ static void free_model(const struct model_store *store, struct model *model)
         tracker_drop(store->tracker, model->identities[i].followed);
     if (model->is_restored || model->noted_bases_count > 0)
         checked_copy_remove_folders(&store->options.copy, model->number);
+    base_release(model->base);
     tally_manifest_free(&model->files.manifest);
     region_close(model->region);
 }
@@ -279,6 +281,8 @@ static void look_at_source(struct files *files)
 
     if (stamp != files->stamp || files->unsettled || retries) list_source(files);
     if (retries) files->retry_ms = clock_monotonic_ms() + STORE_RETRY_MS;
+    for (struct model *model = store->models; model != NULL; model = model->next)
+        identities_renew_base(store, model);
     files->stamp = stamp;
     files->list_ms = clock_monotonic_ms() + max_u64(LIST_MS, pause_ms);
     (void)pthread_mutex_lock(&store->lock);

@@ -6,12 +6,14 @@
 #include <strings.h>
 
 #include "artifact/manifest.h"
+#include "base/count.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/prompts.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
 #include "gate/check/layers.h"
 #include "gate/models/answer_state.h"
+#include "gate/models/bases.h"
 #include "gate/models/models_internal.h"
 #include "gate/models/served.h"
 
@@ -57,23 +59,22 @@ static struct tally_gate_files files_of(const struct model *model)
 
 static void add_folder(struct adding *adding)
 {
-    const struct models_options *options = &adding->store->options;
     const struct tally_gate_files files = files_of(adding->model);
-    const uint8_t *base_root = options->question.base_root;
+    const struct base_question base = base_question(adding->model->base);
     struct tally_hash root;
 
-    adding->has_several = base_root != NULL && prompts_weights_file(files.manifest) == NULL;
-    add_identity(adding, &files.manifest->root, base_root, files, options->base);
+    adding->has_several = base.root != NULL && prompts_weights_file(files.manifest) == NULL;
+    add_identity(adding, &files.manifest->root, base.root, files, base.files);
     if (!adding->has_several) return;
-    prompts_root((const void *)base_root, &files.manifest->root, &root);
-    add_identity(adding, &root, base_root, files, options->base);
+    prompts_root((const void *)base.root, &files.manifest->root, &root);
+    add_identity(adding, &root, base.root, files, base.files);
 }
 
 /* The leftovers are hashed once, and are not copied. */
 static void add_leftovers(struct adding *adding)
 {
-    const struct models_options *options = &adding->store->options;
     struct model *model = adding->model;
+    const struct base_question base = base_question(model->base);
     const size_t at = adding->count;
     struct tally_manifest whole = {0};
 
@@ -83,9 +84,9 @@ static void add_leftovers(struct adding *adding)
         !folder_with_leftovers(model->entry.location, &model->files.manifest, &whole))
         return;
     adding->has_several = false;
-    add_identity(adding, &whole.root, options->question.base_root,
+    add_identity(adding, &whole.root, base.root,
                  (struct tally_gate_files){model->entry.location, &whole, .copied = true},
-                 options->base);
+                 base.files);
     model->identities[at].has_leftovers = adding->count > at;
     tally_manifest_free(&whole);
 }
@@ -165,21 +166,70 @@ static void add_ollama(struct adding *adding)
         add_layers(adding, model->noted_bases[i]);
 }
 
+/* The checks of any other model would read its successor's files. */
+static bool has_own_files(const struct model *model)
+{
+    return model->source == MODEL_CURRENT || model->is_restored;
+}
+
 void identities_add(struct model_store *store, struct model *model)
 {
     struct adding adding = {store, model, model->identities_count, true};
 
-    if (model->source != MODEL_CURRENT && !model->is_restored) return;
-    if (model->files.manifest.files_count == 0) return;
+    if (!has_own_files(model) || model->files.manifest.files_count == 0) return;
     if (store->options.source.is_ollama) {
         add_ollama(&adding);
     } else {
+        if (model->identities_count == 0 && model->base == NULL) {
+            struct model_base *base = bases_find(store, model);
+
+            (void)pthread_mutex_lock(&store->lock);
+            model->base = base;
+            (void)pthread_mutex_unlock(&store->lock);
+        }
         add_folder(&adding);
         add_leftovers(&adding);
     }
     (void)pthread_mutex_lock(&store->lock);
     model->identities_count = adding.count;
     (void)pthread_mutex_unlock(&store->lock);
+}
+
+static bool is_in_copy(struct model_store *store, const struct model *model)
+{
+    (void)pthread_mutex_lock(&store->lock);
+    const bool published = model->copy == MODEL_PUBLISHED;
+
+    (void)pthread_mutex_unlock(&store->lock);
+    return published;
+}
+
+void identities_renew_base(struct model_store *store, struct model *model)
+{
+    struct model_base *stale = model->base;
+    const size_t count = model->identities_count;
+
+    if (stale == NULL || !base_is_stale(stale) || !has_own_files(model) ||
+        is_in_copy(store, model))
+        return;
+    struct model_base *fresh = bases_find(store, model);
+    const bool has_same_questions =
+        base_question(stale).root == NULL && base_question(fresh).root == NULL;
+
+    (void)pthread_mutex_lock(&store->lock);
+    const bool renews = model->copy != MODEL_PUBLISHED; /* a mode may have added it meanwhile */
+
+    if (renews) {
+        model->base = fresh;
+        model->base_changed_ms = max_u64(model->base_changed_ms, base_changed_ms(stale));
+        if (!has_same_questions) model->identities_count = 0;
+    }
+    (void)pthread_mutex_unlock(&store->lock);
+    base_release(renews ? stale : fresh);
+    if (model->identities_count == count) return;
+    for (size_t i = 0; i < count; i++)
+        tracker_drop(store->tracker, model->identities[i].followed);
+    identities_add(store, model);
 }
 
 /* ---- the answers ---- */

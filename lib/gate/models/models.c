@@ -11,6 +11,7 @@
 #include "client/read/cause_json.h"
 #include "crypto/hash.h"
 #include "gate/enforcement/assessment.h"
+#include "gate/models/bases.h"
 #include "gate/models/models_internal.h"
 #include "gate/models/thread.h"
 #include "output/out.h"
@@ -123,6 +124,17 @@ static struct known known_error(const struct model *model, enum tally_err err, c
                           .root = model->files.manifest.root};
 }
 
+/* As in a check, the cause replaces a yes and an outage, so that only `report` tolerates it. */
+static struct known withhold(struct known known, const struct gate_withheld *cause)
+{
+    const bool may_run = known.assessment.outcome == TALLY_OUTCOME_YES ||
+                         known.assessment.outcome == TALLY_OUTCOME_OUTAGE;
+
+    if (cause != NULL && may_run)
+        known.assessment = assessment_of_error(cause->err, cause->why.text);
+    return known;
+}
+
 static struct known find_answer(const struct model_store *store, const struct model *model)
 {
     struct known answers[IDENTITIES_MAX];
@@ -140,8 +152,10 @@ static struct known find_answer(const struct model_store *store, const struct mo
     const bool has_old = model->identities[last].has_leftovers;
     const struct known *usual =
         identities_decide(answers, has_old ? last : last + 1, model->copy == MODEL_PUBLISHED);
+    const struct known *decisive =
+        has_old ? identities_fall_back(usual, &answers[last]) : usual;
 
-    return *(has_old ? identities_fall_back(usual, &answers[last]) : usual);
+    return withhold(withhold(*decisive, store->options.withheld), base_withheld(model->base));
 }
 
 static void wake_files(struct model_store *store)
@@ -264,11 +278,15 @@ static void show(struct turn *turn, const struct model *model, const struct know
                                 known->assessment,
                                 TALLY_ACTION_BLOCK,
                                 model->had_yes,
-                                model->fault != TALLY_OK};
+                                model->fault != TALLY_OK,
+                                base_withheld(model->base) != NULL};
 
-    if (model->copy == MODEL_PUBLISHED)
+    if (model->copy == MODEL_PUBLISHED) {
         shown.action = known->assessment.outcome == TALLY_OUTCOME_YES ? TALLY_ACTION_RUN
                                                                       : TALLY_ACTION_TOLERATE;
+        turn->view.base_changed_ms =
+            max_u64(turn->view.base_changed_ms, model->base_changed_ms);
+    }
     REGION_APPEND(region, turn->models, turn->view.count, shown);
 }
 
@@ -370,6 +388,8 @@ enum tally_err models_turn(struct model_store *store, enum tally_enforcement mod
             err = visit_published(&turn, model);
         else if (model->is_restored)
             (void)decide(&turn, model); /* a no can end it behind a tolerated successor */
+    for (const struct model *model = store->models; model != NULL; model = model->next)
+        turn.view.has_bases |= model->base != NULL;
     /* After an error, the caller stops the server instead. */
     for (const struct model *model = store->models; model != NULL && err == TALLY_OK;
          model = model->next)

@@ -3,6 +3,7 @@
  *   models.c        decides each model, and publishes or withdraws it, on the caller's thread
  *   files.c         follows the source, and copies files, on a thread of its own
  *   identities.c    finds the questions about a model, and combines their answers
+ *   bases.c         finds, hashes and follows the bases of adapters
  *   served.c        finds the earlier version of a model in the copy
  *   tracker.c       asks the nodes, on further threads
  *
@@ -14,6 +15,7 @@
 #ifndef MODELS_MODELS_H
 #define MODELS_MODELS_H
 
+#include "gate/check/gate.h"
 #include "gate/models/checked_copy.h"
 #include "gate/models/tracker.h"
 
@@ -24,6 +26,10 @@ struct models_options {
     struct tracker_options tracker;
     struct tally_question question; /* without a manifest root */
     struct tally_gate_files base;   /* behind its `base_root` */
+    /* If the command loads that base by a name that can move: the name, and where it led. */
+    const char *base_name, *base_path;
+    bool waives_base;                     /* an adapter needs no checked base */
+    const struct gate_withheld *withheld; /* why no model may get a yes, or NULL */
 };
 
 /* A name in the store. While its source is being replaced, this is the model in the copy. */
@@ -34,6 +40,7 @@ struct store_model {
     enum tally_action action; /* TALLY_ACTION_BLOCK unless it is in the copy */
     bool had_yes;             /* since it was added to the copy */
     bool is_faulty;           /* its files cannot be read or copied */
+    bool lacks_base;          /* its base cannot be found or read, or has changed */
 };
 
 /* The store after a turn. It is valid until the next one. */
@@ -43,6 +50,9 @@ struct models_view {
     bool added, removed; /* in this turn; a replacement is both */
     bool busy;           /* a model waits for its first check or for its copy */
     bool started;        /* no model of the first listing does */
+    bool has_bases;      /* a model needs a base, which the server may also serve alone */
+    /* The last time that a model in the copy got another base, on the monotonic clock; or 0. */
+    uint64_t base_changed_ms;
 };
 
 struct model_store;

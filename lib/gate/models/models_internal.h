@@ -44,6 +44,8 @@ struct model {
     enum model_age source;
     struct identity identities[IDENTITIES_MAX];
     size_t identities_count;
+    struct model_base *base;  /* of the identities (bases.h); NULL for Ollama, or without one */
+    uint64_t base_changed_ms; /* of the last base that it has lost, or 0 */
 
     /* Only the thread for files uses these. */
     struct tally_gate_files *noted_bases;
@@ -66,7 +68,8 @@ struct model {
 struct model_store {
     struct models_options options;
     struct tracker *tracker;
-    struct region *view; /* belongs to the turns */
+    struct region *view;           /* belongs to the turns */
+    struct model_base *given_base; /* of --base, or NULL; belongs to the thread for files */
 
     pthread_mutex_t lock;   /* guards the rest; only names in the copy change under it */
     pthread_cond_t changed; /* `has_work` was set */
@@ -83,6 +86,9 @@ void *models_run_files(void *context);
 /* Begins to follow each identity of the model that is not followed yet. Only the thread for
  * files may call it, without the lock. */
 void identities_add(struct model_store *store, struct model *model);
+/* Begins anew with a model that is not in the copy, if its base is stale. It is called like
+ * identities_add(). */
+void identities_renew_base(struct model_store *store, struct model *model);
 /* Returns the one of these answers that decides. `is_published`: the model is in the copy. */
 const struct known *identities_decide(const struct known *answers, size_t count,
                                       bool is_published);

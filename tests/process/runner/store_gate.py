@@ -16,13 +16,14 @@ exec tail -f /dev/null
 
 
 @contextlib.contextmanager
-def gate(words: str, program: str = "server", script: str = SERVER) -> Iterator[subprocess.Popen]:
+def gate(words: str, command: str = "server", script: str = SERVER) -> Iterator[subprocess.Popen]:
     """Run a gate with the copy `copy` and the log `log`. It ends by SIGKILL, as in a crash."""
+    program, *arguments = command.split()
     Path("starts").write_text("")
     Path(program).write_text(script)
     Path(program).chmod(0o755)
-    command = ["tally", "exec", "--copy=copy", *words.split(), "--", f"./{program}"]
-    with Path("log").open("w") as log, subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=log) as process:
+    line = ["tally", "exec", "--copy=copy", *words.split(), "--", f"./{program}", *arguments]
+    with Path("log").open("w") as log, subprocess.Popen(line, stdin=subprocess.DEVNULL, stderr=log) as process:
         try:
             yield process
         except BaseException:

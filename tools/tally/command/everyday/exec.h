@@ -45,8 +45,10 @@ enum tally_err exec_result(struct exec_server *server);
 /* Returns false if a thread is left, so that the process must end with _exit(). */
 TALLY_NODISCARD bool exec_close(struct exec_server *server);
 
-/* Runs 'tally exec --store', with the resolved path that the command gets for its base. It
- * returns only after an error that precedes the first check. */
-TALLY_NODISCARD enum tally_err exec_store(struct cli *cli, const char *base);
+/* Runs 'tally exec --store', with the resolved path that the command gets for its base, and the
+ * name by which it may load that base too. Either may be NULL. It returns only after an error
+ * that precedes the first check. */
+TALLY_NODISCARD enum tally_err exec_store(struct cli *cli, const char *base,
+                                          const char *base_name);
 
 #endif

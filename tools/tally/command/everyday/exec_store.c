@@ -41,6 +41,7 @@ struct store_gate {
     bool running;
     bool awaits_models;  /* an addition restarts the command */
     bool removed;        /* a model, since the command started */
+    uint64_t started_ms; /* of the command */
     uint64_t added_ms;   /* the first addition since then, or 0 */
     uint64_t changed_ms; /* the last change of the copy */
     char source[PATH_MAX];
@@ -61,6 +62,8 @@ static enum tally_err check_options(struct cli *cli)
         return cli_invalid(
             cli,
             "--store requires --copy=TO, the folder from which the command loads its models");
+    if (cli_flag(cli, "copy-base") && !cli_flag(cli, "base"))
+        return cli_invalid(cli, "--copy-base with --store requires --base=DIR");
     return check_shared_options(cli);
 }
 
@@ -168,6 +171,7 @@ static enum tally_err read_base(struct store_gate *gate)
                          &diag);
     tally_stage_close(stage);
     gate->options.question = question->asked;
+    gate->options.waives_base = cli_flag(cli, "any-base");
     gate->options.base = question_files(&question->base, to != NULL);
     if (to != NULL) gate->options.base.directory = to;
     if (err != TALLY_OK || !gate->options.source.is_ollama || !cli_flag(cli, "base") ||
@@ -180,8 +184,11 @@ static enum tally_err read_base(struct store_gate *gate)
 /* Settings that no check could use end the command, as they do for one artifact. */
 static enum tally_err try_settings(struct store_gate *gate)
 {
-    enum tally_err err = check_read_trust(&gate->check);
+    const struct gate_withheld *withheld = check_withheld(&gate->check);
+    enum tally_err err = withheld == NULL ? check_read_trust(&gate->check)
+                                          : cli_fail(gate->cli, withheld->err, &withheld->why);
 
+    gate->options.withheld = withheld;
     if (err == TALLY_OK) err = options_connect(gate->cli, true);
     if (err == TALLY_OK) options_disconnect(gate->cli);
     return check_read_mode(&gate->check).mode == TALLY_REPORT ? TALLY_OK : err;
@@ -233,8 +240,9 @@ static size_t count_in_copy(const struct models_view *view)
 /* A server of adapters also serves their base, for which only an adapter's yes vouches. */
 static bool may_start(const struct store_gate *gate)
 {
-    return gate->options.source.is_ollama || !cli_flag(gate->cli, "base") ||
-           count_in_copy(&gate->view) > 0;
+    const bool has_base = cli_flag(gate->cli, "base") || gate->view.has_bases;
+
+    return gate->options.source.is_ollama || !has_base || count_in_copy(&gate->view) > 0;
 }
 
 static enum tally_err take_turn(struct store_gate *gate)
@@ -321,7 +329,7 @@ static bool lacks_an_answer(const struct models_view *view)
     for (size_t i = 0; i < view->count; i++) {
         const struct store_model *model = &view->models[i];
 
-        if (model->action == TALLY_ACTION_BLOCK && !model->is_faulty &&
+        if (model->action == TALLY_ACTION_BLOCK && !model->is_faulty && !model->lacks_base &&
             model->assessment.outcome != TALLY_OUTCOME_NO)
             return true;
     }
@@ -378,6 +386,8 @@ static bool are_additions_complete(const struct store_gate *gate)
 static const char *cause_of_restart(const struct store_gate *gate)
 {
     if (gate->removed && gate->restarts) return "it may have a removed model loaded";
+    if (gate->view.base_changed_ms > gate->started_ms)
+        return "it may have loaded a base model that has changed since";
     return gate->awaits_models && are_additions_complete(gate) ? "a model was added" : NULL;
 }
 
@@ -404,6 +414,7 @@ static enum tally_err run_command(struct store_gate *gate, bool *ret_again)
     if (!cli_flag(cli, "quiet"))
         cli_note(cli, "starting '%s' with %zu of %zu models", cli->program[0],
                  count_in_copy(&gate->view), gate->view.count);
+    gate->started_ms = clock_monotonic_ms();
     gate->removed = false;
     gate->added_ms = 0;
     /* Otherwise a server that lists its models once would stay incomplete after an outage. */
@@ -434,7 +445,7 @@ static enum tally_err serve(struct store_gate *gate)
         if (!may_start(gate)) {
             observer_stop(gate->server.observer);
             err =
-                take_turns_until(gate, may_start, "waiting until a model may run on this base");
+                take_turns_until(gate, may_start, "waiting until a model may run on its base");
         }
         if (err == TALLY_OK) err = run_command(gate, &again);
     }
@@ -442,14 +453,19 @@ static enum tally_err serve(struct store_gate *gate)
     return err;
 }
 
-enum tally_err exec_store(struct cli *cli, const char *base)
+enum tally_err exec_store(struct cli *cli, const char *base, const char *base_name)
 {
+    char base_path[PATH_MAX];
     struct store_gate gate = {.cli = cli, .check.cli = cli};
     enum tally_err err = check_options(cli);
 
     if (err == TALLY_OK) err = check_read_cache_options(&gate.check, true);
     if (err == TALLY_OK) err = find_source(&gate);
     if (err == TALLY_OK) err = make_copies(cli);
+    if (base_name != NULL && base != NULL && file_resolve(base, false, base_path)) {
+        gate.options.base_name = base_name;
+        gate.options.base_path = base_path;
+    }
     const char *copy = cli_text(cli, "copy");
     const struct exec_paths paths = {
         copy, base, gate.options.source.is_ollama, {copy, cli_text(cli, "copy-base")}};
