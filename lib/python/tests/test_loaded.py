@@ -118,6 +118,18 @@ def test_an_adapter_without_a_base_needs_a_waiver(adapter, ledger, tmp_path):
     assert ledger.watch(version="scorer/1", **PRODUCTION).base is None
 
 
+def test_an_adapter_is_no_checked_base(people, adapter, ledger, tmp_path):
+    (tmp_path / "system_prompt.md").write_text("Be brief.")
+    people.author.command("model create", model="on-adapter", owner="author", risk_tier="low")
+    people.author.register(tmp_path, model="on-adapter", version="1", prompts_for="scorer/1")
+    people.author.request("on-adapter/1", **PRODUCTION)
+    promote(people, "on-adapter/1")
+    for method in (ledger.approved, ledger.watch):
+        with pytest.raises(errors.NotFoundError, match=r"is an adapter.*any_base=True"):
+            method(tmp_path, **PRODUCTION, base=adapter.folder)
+        assert method(tmp_path, **PRODUCTION, base=adapter.folder, any_base=True)
+
+
 def test_a_resolver_without_the_hooks_checks_the_served_base(vllm, adapter, named_base):
     def resolve() -> object:
         resolver = ApprovedResolver(str(adapter.folder.parent), "production")

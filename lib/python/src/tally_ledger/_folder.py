@@ -196,7 +196,7 @@ class Files:
 
     def folder(self) -> str | os.PathLike[str] | None:
         """Return where the files are, or None if only their root is known."""
-        return self.manifest and (self.directory or self.manifest._folder)
+        return (self.directory or self.manifest._folder) if self.manifest else None
 
     def fill(self, to: Any, keep: list[Any]) -> None:
         """Set a struct tally_gate_files."""
@@ -247,6 +247,13 @@ def named_base(artifact: Files) -> str | None:
     except NotFoundError as problem:
         raise NotFoundError(problem.why, HOW_TO_NAME_BASE) from None
     return os.fsdecode(ffi.string(path)) or None
+
+
+def is_adapter(files: Files) -> bool:
+    try:
+        return files.manifest is not None and named_base(files) is not None
+    except NotFoundError:
+        return True
 
 
 @waits

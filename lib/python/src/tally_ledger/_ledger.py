@@ -195,7 +195,7 @@ class Ledger:
             version: Count only approvals of this version, given as "MODEL/VERSION".
             base: The folder, manifest root or cached hub id of the base model that the artifact
                 will be loaded on. Any base other than the approved one is refused.
-            any_base: Without `base`, accept an adapter although its base is not checked.
+            any_base: Accept an adapter although its base is not checked. A `base` still counts.
             strict: Refuse the artifact if there is a warning, or if a folder that is not copied
                 has unchecked files such as `__pycache__`. By default, warnings are logged.
             copy: A new or empty folder that receives exactly the files that were checked. Use it if
@@ -288,11 +288,10 @@ class Ledger:
             watch = on_error.enter_context(Watch(self, yes, name, max_age, question.loaded()))
             watch.wait(0)  # a cached yes may be too old by now
             watch.folder = source.to_load() if copy is None else copy
-            watch.base = question.base and question.base.folder()
+            watch.base = question.base_folder()
             has_files = bool(folder or hosted or root is not ...) and not any_prompt
-            watch._record_with(
-                observe(self, yes.answer, endpoint, folder and source.path, has_files=has_files)
-            )
+            checked = os.fspath(source.path) if folder else None
+            watch._record_with(observe(self, yes.answer, endpoint, checked, has_files=has_files))
             watch._hand_over(on_stop)
             on_error.pop_all()
         return watch
@@ -358,9 +357,8 @@ class Ledger:
         decision = self._check(question, folder, base, gate)
         if not decision.answer.approved:
             raise refusal(question.name(folder), decision.answer)
-        if question.missing_base is not None:
-            raise question.missing_base
-        base_folder = question.base and question.base.folder()
+        question.demand_base()
+        base_folder = question.base_folder()
         if copy_base is not None and base_folder is None:
             raise InvalidError("copy_base requires the base model's folder", "pass base=FOLDER")
         if base is None and base_folder is not None:
@@ -1270,5 +1268,7 @@ def connect(
     timeout, witness_wait = seconds(timeout), plain(witness_wait)
     limits = witness_wait, max_proof_age
     places = outbox, timeout, left_over, documents
-    others = saved("TALLY_KEY", context), unverified, context
-    return Ledger(cluster, ca, trust, keys, *places, *reader, *limits, *others)
+    key_file = saved("TALLY_KEY", context)
+    return Ledger(
+        cluster, ca, trust, keys, *places, *reader, *limits, key_file, unverified, context
+    )

@@ -13,11 +13,19 @@ from typing import TYPE_CHECKING, Any
 from ._calls import call, chars, digest, saved, text, waits
 from ._cause import Cause, cause_of, deadline_of
 from ._files import read
-from ._folder import Files, Manifest, Resolved, base_folder, manifests, named_base
+from ._folder import Files, Manifest, Resolved, base_folder, is_adapter, manifests, named_base
 from ._hosted import hosted_root, hosted_struct
 from ._receipt import moment, trusted
 from ._tally import ffi, lib
-from .errors import BY_CODE, InvalidError, MismatchError, RefusedError, StaleError, TallyError
+from .errors import (
+    BY_CODE,
+    InvalidError,
+    MismatchError,
+    NotFoundError,
+    RefusedError,
+    StaleError,
+    TallyError,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -285,7 +293,7 @@ class Question:
         self.base: Files | None = None
         self.copied = self.base_copied = False  # whether the caller of ask() loads copies
         self.needs_base = False  # without a base, ask() takes the one that an adapter names
-        self.missing_base: TallyError | None = None  # why it has found none
+        self._missing_base: TallyError | None = None  # why it has found none
         self._stage = self._base_stage = ffi.NULL
         self.hosted: str | None = None
         self._any_prompt = False
@@ -329,6 +337,19 @@ class Question:
         for files, copy in ((self.artifact, to), (self.base, base_to)):
             if files and copy is not None:
                 files.directory = os.fspath(copy)
+
+    def base_folder(self) -> str | os.PathLike[str] | None:
+        return self.base.folder() if self.base else None
+
+    def demand_base(self) -> None:
+        """After a yes, raise an error if an adapter would run on a model that was not checked."""
+        if self._missing_base is not None:
+            raise self._missing_base
+        if self.needs_base and self.base and is_adapter(self.base):
+            raise NotFoundError(
+                f"the base {self.base_folder()} is an adapter, whose own base cannot be checked",
+                "register both in one folder, or pass any_base=True to leave that model unchecked",
+            )
 
     def loaded(self) -> tuple[Files | None, ...]:
         """Return the artifact and the base, as folders that others may be able to change."""
@@ -443,11 +464,11 @@ class Question:
             try:
                 base = named_base(artifact)
             except TallyError as problem:  # a no says more, so the ledger is still asked
-                self.missing_base = problem
+                self._missing_base = problem
         if isinstance(base, str) and base.startswith("ollama:") and not self.hosted:
             # The name is also a hosted identifier. A model in Ollama's store has priority.
             stored = None
-            with contextlib.suppress(BY_CODE[lib.TALLY_E_NOT_FOUND], InvalidError):
+            with contextlib.suppress(NotFoundError, InvalidError):
                 stored = next(manifests(base, strict=self.struct.strict, stage=self._base_stage))
             if stored:
                 self.about(artifact, Files.of(stored, copied=self.base_copied))

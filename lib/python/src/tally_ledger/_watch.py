@@ -48,8 +48,8 @@ class Watch:
     another node. A watch has its own thread and connections, and outlives its `Ledger`. It never
     resumes after a no.
 
-    If the files in `folder` or `base` change, the watch checks the new ones. After a yes, it
-    follows both answers, because the program may have loaded either.
+    If the files in `folder` change, the watch checks the new ones. After a yes, it follows both
+    answers, because the program may have loaded either. A change of `base` ends the watch.
 
     A forked process inherits the watch: `wait()`, a condition and `on_stop` work there too. The
     process that started the watch keeps following the yes. If it ends or closes the watch, the
@@ -140,6 +140,7 @@ class Watch:
 
         Raises:
             RefusedError: The answer has turned to no, or is no for files that have changed.
+            MismatchError: The files of the base have changed.
             DeadlineError: No node has confirmed the yes for `max_age`.
             AccessError: The nodes refuse the reader certificate.
             StaleError: The approval has expired, and no node has answered.
