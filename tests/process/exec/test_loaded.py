@@ -298,6 +298,7 @@ def saved_roots_follow_their_folders() -> None:
         deploy("llama2", "j-base")
         early.ends(REVOKED)
         late.ends(NOT_APPROVED)
+    expect(MISMATCH, "check", LIVE, "--roots=j.roots", says="have changed")
 
 
 def passes(case: Callable[[], None]) -> None:

@@ -11,6 +11,7 @@
 #include "cli/cli.h"
 #include "command/everyday/follow.h"
 #include "command/everyday/recording.h"
+#include "command/everyday/roots_file.h"
 #include "gate/supervisor/supervisor.h"
 
 enum { TURN_MS = 500 }; /* how soon a change of the mode is noticed; a no is noticed at once */
@@ -43,6 +44,8 @@ static enum tally_err keep_watching(struct follow *follow, struct recording *rec
     for (uint32_t wait_ms = 0; deferred_signal == 0; wait_ms = TURN_MS) {
         if (!follow_next(follow, wait_ms)) {
             observer_set_mode(observer, follow->mode);
+            if (follow_has_seen_changes(follow) && cli_flag(follow->check.cli, "roots"))
+                roots_file_outdate(follow->check.cli, cli_text(follow->check.cli, "roots"));
             return follow_report(follow);
         }
         recording_tell(follow->check.cli, recording);

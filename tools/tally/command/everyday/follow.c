@@ -154,14 +154,19 @@ static void take_replacement(struct follow *follow)
     if (is_news && follow->action != TALLY_ACTION_BLOCK) followed_print_yes(content);
 }
 
+bool follow_has_seen_changes(const struct follow *follow)
+{
+    return follow->count > 1;
+}
+
 bool follow_has_new_files(const struct follow *follow)
 {
-    return follow->count > 1 && follow->current->was_read;
+    return follow_has_seen_changes(follow) && follow->current->was_read;
 }
 
 bool follow_allows_new_files(const struct follow *follow)
 {
-    return follow->count > 1 && follow->current->action == TALLY_ACTION_RUN;
+    return follow_has_seen_changes(follow) && follow->current->action == TALLY_ACTION_RUN;
 }
 
 /* ---- turns ---- */

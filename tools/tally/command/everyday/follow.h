@@ -42,6 +42,8 @@ bool follow_next(struct follow *follow, uint32_t wait_ms);
 /* Replaces the proof of the yes, and prints why the gate blocks. Returns the exit status, which
  * is never TALLY_OK. */
 enum tally_err follow_report(struct follow *follow);
+/* Has a folder had other files since the check? */
+bool follow_has_seen_changes(const struct follow *follow);
 /* Has the folder got other files since the check, which another check could read? */
 bool follow_has_new_files(const struct follow *follow);
 /* Have those files a yes, so that only earlier ones can block? */

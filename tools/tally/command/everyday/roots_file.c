@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/os/file.h"
 #include "crypto/hash.h"
 #include "program/region.h"
 #include "submit/submit_receipt.h"
@@ -15,6 +16,7 @@ enum {
 /* A file that was cut short must not pass for one without a base or digests. */
 static const char last_line[] = "end\n";
 static const char tolerated_line[] = "tolerated\n";
+static const char changed_line[] = "changed\n";
 
 static void put_roots(FILE *file, const struct saved_roots *roots, bool complete)
 {
@@ -56,6 +58,15 @@ enum tally_err roots_file_write(struct cli *cli, const char *path,
                      strerror(errno));
 }
 
+void roots_file_outdate(struct cli *cli, const char *path)
+{
+    struct tally_diag diag = {""};
+
+    if (file_write(path, text_bytes(changed_line), 0644, &diag) != TALLY_OK)
+        cli_note(cli, "warning: the saved roots still stand for the earlier files: %s",
+                 diag.text);
+}
+
 /* Takes the line "NAME HEX" from the start of `text`, if it is there. */
 static bool take_line(struct bytes *text, const char *name, struct tally_hash *ret_hash)
 {
@@ -85,6 +96,12 @@ enum tally_err roots_file_read(struct cli *cli, const char *path, struct questio
                          "'%s' has no roots, because the gate that wrote it could not check "
                          "the files; correct the error in that gate's log, and run it again",
                          path);
+    if (bytes_equal(text, text_bytes(changed_line)))
+        return cli_failf(
+            cli, TALLY_E_MISMATCH,
+            "the files behind '%s' have changed, and their watch has ended; restart the model "
+            "server, and save the roots again",
+            path);
     const bool has_root = take_line(&text, "root", &question->artifact.manifest.root);
 
     asked->check.manifest_root = question->artifact.manifest.root.bytes;

@@ -19,6 +19,9 @@ struct saved_roots {
  * TALLY_E_CONFLICT if the file must be kept (submit_receipt.h), and TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err roots_file_write(struct cli *cli, const char *path,
                                                 const struct saved_roots *roots, bool complete);
+/* Makes the file give no further answer, because its folders have had other files. A failure is
+ * only printed. */
+void roots_file_outdate(struct cli *cli, const char *path);
 /* Makes `question` one about the artifact and the base in the file. It then borrows from
  * cli->arena. Errors: TALLY_E_MALFORMED, and those of disk_read(). */
 TALLY_NODISCARD enum tally_err roots_file_read(struct cli *cli, const char *path,
