@@ -159,7 +159,7 @@ static enum tally_err run_exec(struct cli *cli)
     exec_paths_resolve(cli, &exec.artifact, &exec.base);
     if (cli_flag(cli, "store") && server_is_address(cli_text(cli, "cluster")))
         return cli_usage(cli, "--store " SERVER_NEEDS_NODES);
-    if (cli_flag(cli, "store")) return exec_store(cli, exec.base.served, names.base);
+    if (cli_flag(cli, "store")) return exec_store(cli, exec.base.served, exec.base.given);
     if (cli_flag(cli, "restart-on-add"))
         return cli_invalid(cli, "--restart-on-add requires --store");
     err = exec_open(cli, &(struct exec_paths){}, &exec.server);
