@@ -35,18 +35,23 @@ static json_t *unseen_json(const struct tally_unseen_stop *stop)
 json_t *effects_json(const struct tally_effects *effects)
 {
     if (effects == NULL)
-        return json_pack("{s:b, s:b, s:n, s:n, s:n, s:n, s:n}", "known", 0, "complete", 0,
-                         "total", "refused", "items", "unseen", "unseen_total");
-    json_t *items = json_array(), *unseen = json_array();
+        return json_pack("{s:b, s:b, s:n, s:n, s:n}", "known", 0, "complete", 0, "total",
+                         "refused", "items");
+    json_t *items = json_array();
 
     for (size_t i = 0; i < effects->items_count; i++)
         items = out_extended(items, effect_json(&effects->items[i]));
+    json_t *object = json_pack("{s:b, s:b, s:o, s:o, s:o}", "known", 1, "complete",
+                               effects->complete, "total", out_json_number(effects->total),
+                               "refused", out_json_number(effects->refused), "items", items);
+
+    if (effects->unseen_total == 0) return object;
+    json_t *unseen = json_array();
+
     for (size_t i = 0; i < effects->unseen_count; i++)
         unseen = out_extended(unseen, unseen_json(&effects->unseen[i]));
-    return json_pack("{s:b, s:b, s:o, s:o, s:o, s:o, s:o}", "known", 1, "complete",
-                     effects->complete, "total", out_json_number(effects->total), "refused",
-                     out_json_number(effects->refused), "items", items, "unseen", unseen,
-                     "unseen_total", out_json_number(effects->unseen_total));
+    return out_extended(object, json_pack("{s:o, s:o}", "unseen", unseen, "unseen_total",
+                                          out_json_number(effects->unseen_total)));
 }
 
 /* ---- text ---- */

@@ -236,9 +236,8 @@ SHARED_SCHEMA(
            .nullable = true),
     LIST("items", &effect, "At most 256 effects. Those with a new no come first.",
          .nullable = true),
-    LIST("unseen", &unseen_stop, "At most 256 stops of what may be running unseen.",
-         .nullable = true),
-    NUMBER("unseen_total", "The number of all such stops.", .nullable = true));
+    LIST("unseen", &unseen_stop, "At most 256 stops of what may be running unseen.", MAYBE),
+    NUMBER("unseen_total", "The number of all such stops.", MAYBE));
 
 /* ---- denials ---- */
 
