@@ -66,11 +66,13 @@ def interface():
     which is part of every program that was compiled with the released headers."""
     headers = sorted(INCLUDE.glob("tally/*.h"))
     text = re.sub(r"/\*.*?\*/", "", "".join(header.read_text() for header in headers), flags=re.S)
+    growing = re.findall(r"may add fields\. \*/\n(struct \w+) \{", "".join(header.read_text() for header in headers))
     program = ['#include "%s"' % header for header in headers] + ["#include <stdio.h>", "int main(void) {"]
     for constant in re.findall(r"^(?:#define|   ) (TALLY_[A-Z_]+) +(?:= )?\d", text, re.M):
         program.append('printf("%s: %%d\\n", (int)%s);' % (constant, constant))
     for struct, members in re.findall(r"^(struct \w+) \{\n(.*?)^\};", text, re.M | re.S):
-        if not re.search(struct + r" \*\*", text):  # else only the library makes it, one at a time: it may grow at its end
+        # Otherwise only the library makes it, one at a time, so it may grow at its end.
+        if not re.search(struct + r" \*\*", text) and struct not in growing:
             program.append('printf("%s: %%zu bytes\\n", sizeof(%s));' % (struct, struct))
         for member in re.findall(r"(\w+)(?:\[\w+\])?[,;]", members):
             program.append('printf("%s: %s at %%zu, %%zu bytes\\n", offsetof(%s, %s), sizeof((%s){0}.%s));'
