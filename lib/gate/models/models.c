@@ -270,6 +270,18 @@ static enum tally_err publish(struct turn *turn, struct model *model, struct mod
     return TALLY_OK;
 }
 
+static void show_base(struct turn *turn, const struct model *model)
+{
+    const char *folder = base_question(model->base).files.directory;
+    struct models_view *view = &turn->view;
+
+    view->has_bases |= model->base != NULL;
+    if (model->copy != MODEL_PUBLISHED) return;
+    view->base_changed_ms = max_u64(view->base_changed_ms, model->base_changed_ms);
+    if (folder == NULL || text_same(view->base, folder)) return;
+    view->base = view->base == NULL ? region_strdup(turn->store->view, folder) : "";
+}
+
 static void show(struct turn *turn, const struct model *model, const struct known *known)
 {
     struct region *region = turn->store->view;
@@ -281,12 +293,9 @@ static void show(struct turn *turn, const struct model *model, const struct know
                                 model->fault != TALLY_OK,
                                 base_withheld(model->base) != NULL};
 
-    if (model->copy == MODEL_PUBLISHED) {
+    if (model->copy == MODEL_PUBLISHED)
         shown.action = known->assessment.outcome == TALLY_OUTCOME_YES ? TALLY_ACTION_RUN
                                                                       : TALLY_ACTION_TOLERATE;
-        turn->view.base_changed_ms =
-            max_u64(turn->view.base_changed_ms, model->base_changed_ms);
-    }
     REGION_APPEND(region, turn->models, turn->view.count, shown);
 }
 
@@ -389,7 +398,7 @@ enum tally_err models_turn(struct model_store *store, enum tally_enforcement mod
         else if (model->is_restored)
             (void)decide(&turn, model); /* a no can end it behind a tolerated successor */
     for (const struct model *model = store->models; model != NULL; model = model->next)
-        turn.view.has_bases |= model->base != NULL;
+        show_base(&turn, model);
     /* After an error, the caller stops the server instead. */
     for (const struct model *model = store->models; model != NULL && err == TALLY_OK;
          model = model->next)

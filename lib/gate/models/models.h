@@ -51,6 +51,8 @@ struct models_view {
     bool busy;           /* a model waits for its first check or for its copy */
     bool started;        /* no model of the first listing does */
     bool has_bases;      /* a model needs a base, which the server may also serve alone */
+    /* The folder of the base of the models in the copy. NULL: none has one; "": they differ. */
+    const char *base;
     /* The last time that a model in the copy got another base, on the monotonic clock; or 0. */
     uint64_t base_changed_ms;
 };

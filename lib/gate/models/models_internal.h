@@ -86,8 +86,8 @@ void *models_run_files(void *context);
 /* Begins to follow each identity of the model that is not followed yet. Only the thread for
  * files may call it, without the lock. */
 void identities_add(struct model_store *store, struct model *model);
-/* Begins anew with a model that is not in the copy, if its base is stale. It is called like
- * identities_add(). */
+/* Gives a model that is not in the copy a new base and new identities, if its base is stale.
+ * It is called like identities_add(). */
 void identities_renew_base(struct model_store *store, struct model *model);
 /* Returns the one of these answers that decides. `is_published`: the model is in the copy. */
 const struct known *identities_decide(const struct known *answers, size_t count,

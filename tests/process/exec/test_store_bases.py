@@ -40,6 +40,11 @@ def point(link: str, folder: str) -> None:
     Path("next").rename(link)
 
 
+def passed_base() -> str | None:
+    variables = dict(line.partition("=")[::2] for line in Path("environment").read_text().splitlines())
+    return variables.get("TALLY_CHECKED_BASE_DIR")
+
+
 def refused(words: str, status: int, says: str) -> None:
     result = run("tally", "exec", LIVE, "--copy=copy", *words.split(), "--", "touch", "ran")
     check(result.status == status and says in result.text and not Path("ran").exists(), f"{words}: {result.text}")
@@ -79,10 +84,12 @@ def named_bases_are_followed() -> None:
         serves("a", "b", "linked")
         logs(f"checking the base model {Path('one').resolve()}")
         logs("late: left out")
+        check(passed_base() == str(Path("one").resolve()), f"the server has got the base {passed_base()}")
         check(bytes_read(process) < 2.5 * BASE_SIZE, "a shared base was read for each adapter")
         Path("one/weights").touch()
         write_base("other", b"2")
         serves("a", "b", "late", "linked")  # the first server may have loaded the wrong base
+        check(passed_base() is None, "the server has got one base for adapters on two")
         check("removed" not in Path("log").read_text(), "touching a base stopped an adapter")
         point("current", "two")
         serves("a", "b", "late")

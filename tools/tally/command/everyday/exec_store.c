@@ -45,6 +45,8 @@ struct store_gate {
     uint64_t added_ms;   /* the first addition since then, or 0 */
     uint64_t changed_ms; /* the last change of the copy */
     char source[PATH_MAX];
+    char passed_base[PATH_MAX];  /* without --base, the one that the command has got, or "" */
+    enum tally_enforcement mode; /* of the last turn */
 };
 
 /* ---- preparing ---- */
@@ -254,6 +256,7 @@ static enum tally_err take_turn(struct store_gate *gate)
 
     if (err != TALLY_OK) return cli_fail(gate->cli, err, &diag);
     observer_set_mode(gate->server.observer, mode.mode);
+    gate->mode = mode.mode;
     gate->removed |= view->removed;
     if (view->added || view->removed) gate->changed_ms = clock_monotonic_ms();
     if (view->added && gate->added_ms == 0) gate->added_ms = gate->changed_ms;
@@ -382,12 +385,31 @@ static bool are_additions_complete(const struct store_gate *gate)
            (!gate->view.busy && now_ms >= gate->changed_ms + QUIET_MS);
 }
 
+/* Gives the command the base that the adapters in the copy name, if they agree. */
+static void pass_base(struct store_gate *gate)
+{
+    const char *base = gate->view.base;
+
+    if (cli_flag(gate->cli, "base")) return;
+    (void)snprintf(gate->passed_base, sizeof gate->passed_base, "%s", base == NULL ? "" : base);
+    exec_set_paths(&gate->server, cli_text(gate->cli, "copy"), base);
+}
+
+/* Could the command load an adapter on a base for which it was not checked? */
+static bool has_wrong_base(const struct store_gate *gate)
+{
+    const char *base = gate->view.base;
+
+    if (gate->view.base_changed_ms > gate->started_ms) return true;
+    return gate->passed_base[0] != '\0' && base != NULL && strcmp(base, gate->passed_base) != 0;
+}
+
 /* Returns why the command must start again, or NULL. */
 static const char *cause_of_restart(const struct store_gate *gate)
 {
     if (gate->removed && gate->restarts) return "it may have a removed model loaded";
-    if (gate->view.base_changed_ms > gate->started_ms)
-        return "it may have loaded a base model that has changed since";
+    if (gate->mode != TALLY_REPORT && has_wrong_base(gate))
+        return "it may have loaded another base model than an added adapter needs";
     return gate->awaits_models && are_additions_complete(gate) ? "a model was added" : NULL;
 }
 
@@ -414,6 +436,7 @@ static enum tally_err run_command(struct store_gate *gate, bool *ret_again)
     if (!cli_flag(cli, "quiet"))
         cli_note(cli, "starting '%s' with %zu of %zu models", cli->program[0],
                  count_in_copy(&gate->view), gate->view.count);
+    pass_base(gate);
     gate->started_ms = clock_monotonic_ms();
     gate->removed = false;
     gate->added_ms = 0;
