@@ -126,7 +126,7 @@ def every_command(ledger: Served) -> None:
         "export copy",
         "audit",
         "trust update",
-        "exec --environment=production adapter -- true",
+        "exec --environment=production --any-base adapter -- true",
     ):
         ledger.expect("tally " + line, ledger.job)
     names = re.findall(r"^  ([a-z][a-z-]*(?: [a-z-]+)?) +\S", ledger.expect("tally help --all", {}).out, re.MULTILINE)
