@@ -62,13 +62,13 @@ export const servedPlace = (row) => [
 ];
 
 /**
- * "Live at north", with the replicas that were observed there folded. A deployment that must not run and has no
- * observation says what its gates reported earlier.
+ * "Live at north", with the replicas that were observed there folded. A deployment that must not run also says what its
+ * gates reported.
  * @param {Row[]} rows Those of one artifact at one place. @param {string} [suffix] It follows the name of the place.
  */
 export function foldedPlace(rows, suffix = '') {
   const lead = leadOf(rows);
-  const observed = confirmedNote(rows) || (lead.how === 'live' && !lead.may_run && [' ', lazy(() => readObserved(lead))]);
+  const observed = [confirmedNote(rows), lead.how === 'live' && !lead.may_run && [' ', lazy(() => readObserved(lead))]];
   if (rows.length === 1) return [servedPlace(lead), suffix, observed];
   const replicas = replicasOf(rows);
   return [
