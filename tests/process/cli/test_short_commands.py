@@ -42,7 +42,7 @@ def versions():
     expect(0, f"check scorer/1 adapter {HERE}")
     expect(0, f"check adapter {HERE} --out=receipts/yes.status")
     expect(0, f"verify receipts/yes.status adapter {HERE}")
-    expect(0, f"exec scorer/1 adapter {HERE} -- true")
+    expect(0, f"exec scorer/1 adapter {HERE} --base=base -- true")
     expect(NOT_APPROVED, f"check assistant/1 adapter {HERE}")
 
 

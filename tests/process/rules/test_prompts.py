@@ -73,7 +73,7 @@ def proofs_name_the_weights():
     for arguments in ("prompts", "--base=base prompts", "adapter"):
         result = run("tally", "verify", "yes.status", "--environment=production", *arguments.split())
         check(result.status != 0, f"{arguments}: {result.text}")
-    tally(f"exec {ASK} --copy=copied -- true")
+    tally(f"exec {ASK} --any-base --copy=copied -- true")
     with socket.socket() as absent:
         absent.bind(("127.0.0.1", 0))
         outage = f"--cluster=tls+tcp://127.0.0.1:{absent.getsockname()[1]} --timeout=1"
@@ -98,7 +98,7 @@ def a_registration_cannot_hide_its_source():
 
 
 def revoking_the_source_stops_the_prompts():
-    with subprocess.Popen(["tally", "check", "--watch", *ASK.split()], stdout=subprocess.PIPE, text=True) as watch:
+    with subprocess.Popen(["tally", "check", "--watch", "--any-base", *ASK.split()], stdout=subprocess.PIPE, text=True) as watch:
         try:
             check(watch.stdout.readline().startswith("yes"), "the watch did not begin with a yes")
             tally("revoke --key=bob --with=carol --version=scorer/1 --cause=safety")
