@@ -267,9 +267,8 @@ def a_new_member(ledger: Served) -> None:
 def a_watch_polls(ledger: Served, front: Front) -> None:
     """The watch sees the revocation after four of its requests, which must not all come at once."""
     front.posts.clear()
-    ledger.start(
-        "watch", "tally check --environment=production --watch adapter", ledger.gate | {"TALLY_CLUSTER": front.url}
-    )
+    watch = "tally check --environment=production --watch --any-base adapter"
+    ledger.start("watch", watch, ledger.gate | {"TALLY_CLUSTER": front.url})
     until(lambda: len(front.posts) >= 4, "the watch polls")
     ledger.expect("tally revoke scorer/1 --key=alice --with=bob --cause=safety", ledger.job)
     check(ledger.processes["watch"].wait(30) == REVOKED, (ledger.folder / "watch.log").read_text())
@@ -278,7 +277,7 @@ def a_watch_polls(ledger: Served, front: Front) -> None:
 
 def outages(ledger: Served) -> None:
     """Nothing is stored about the second adapter, so fail-open would run it if the gate had the nodes' addresses."""
-    unknown = "tally check --gate --environment=production --timeout=2s --cache=cache --max-age=1h next"
+    unknown = "tally check --gate --any-base --environment=production --timeout=2s --cache=cache --max-age=1h next"
     (ledger.folder / "mode").write_text("fail-open\n")
     ledger.expect(f"{CACHED} --gate --enforcement=fail-open", ledger.gate, INVALID, "fail-open needs the nodes")
     ledger.stop("node")
