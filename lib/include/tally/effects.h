@@ -68,9 +68,10 @@ struct tally_effects {
     /* False if the node reached its time limit before it had examined everything that is
      * serving. The event may then have more effects than `total`. */
     bool complete;
-    /* At most 256 stops of what may be running unseen, and the number of all such stops. */
+    /* At most 256 stops of what may be running unseen. */
     const struct tally_unseen_stop *unseen;
     size_t unseen_count;
+    /* The number of all such stops. */
     uint64_t unseen_total;
 };
 
