@@ -85,7 +85,7 @@ def home_folder(home: Path) -> None:
     for name in "papers", "a.salt", "b.salt", "receipt", "more", "s/~receipt", "node.pub":
         check((home / name).exists(), f"{name} is not in the home folder")
     tally(f"{PUBLISH} --file=~/s/meant.yaml --dry-run")
-    tally("check adapter --environment=production --copy=~/copy")
+    tally("check adapter --environment=production --any-base --copy=~/copy")
     tally("model create --key=alice --model=t --owner=alice --risk-tier=low --name=~/t --draft", says='"~/t"')
     tally(f"{note} --documents=~nobody/papers", USAGE, "not expanded")
     os.environ["HOME"] = ""

@@ -231,7 +231,7 @@ def no_output_replaces_a_key():
     for line in (
         "prove --index=1 --out",
         f"check live-adapter {HERE} --out",
-        f"check live-adapter {HERE} --save-roots",
+        f"check live-adapter {HERE} --base=base --save-roots",
         "console --save-verifier",
         "snapshot save snapshot --metrics",
         "report pack assistant/1 --out=pack --progress-file",

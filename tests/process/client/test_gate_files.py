@@ -86,9 +86,15 @@ def original(seed: str, model: str = "scorer", base: str = "tiny", who: str = "a
     return f"--version={model}/{seed}-0"
 
 
+def with_options(words: str) -> list[str]:
+    """Complete a command. Most adapters here have a base without files, which a gate cannot check."""
+    command, *rest = words.split()
+    return [command, "--environment=production", *([] if command == "verify" else ["--any-base"]), *rest]
+
+
 def expect(status: int, words: str, warning: str = "") -> Any:
     """Run `tally check` or `tally verify`, and return its answer if it has one."""
-    result = run("tally", *words.split(), "--environment=production", "--json")
+    result = run("tally", *with_options(words), "--json")
     check(result.status == status, f"{words}: exit {result.status}: {result.text}")
     answer = result.json() if result.out else {"warnings": []}
     types = [one["type"] for one in answer["warnings"]]
@@ -273,7 +279,7 @@ def test_watched_behaviour(sidecar: Client) -> None:
     folder("l", "l")
     weights = described("l")["weights"]
     approve(sidecar, "l", weights=weights)
-    words = ["tally", "check", "--watch", "--environment=production", "l"]
+    words = ["tally", "check", "--watch", "--any-base", "--environment=production", "l"]
     with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as watch:
         try:
             check(watch.stdout and watch.stdout.readline().startswith("yes"), "there is no yes")
@@ -314,7 +320,7 @@ def test_late_yes_with_leftovers(sidecar: Client) -> None:
         leaf = struct.pack(">I", len(name)) + name + struct.pack(">Q", len(data)) + hashlib.sha256(data).digest()
         leaves += hashlib.sha256(b"\0tally/file/v1\0" + leaf).digest()
     log = Path("late.log")
-    words = ["tally", "exec", "--environment=production", "--enforcement=report", "late", "--", "sleep", "600"]
+    words = ["tally", *with_options("exec --enforcement=report late -- sleep 600")]
     with log.open("w") as out, subprocess.Popen(words, stdout=out, stderr=out) as gate:
         try:
             until(lambda: "tolerated" in log.read_text(), "a tolerated start")
@@ -356,7 +362,7 @@ def test_ignored_files() -> None:
         path.touch()
         answer = expect(status, "check --strict f", "unchecked_file" if status else "")
         check(not status or name in str(answer["warnings"]), f"the warning does not name {name}")
-        saving = run("tally", "check", "--environment=production", "--save-roots=f.roots", "f")
+        saving = run("tally", "check", "--any-base", "--environment=production", "--save-roots=f.roots", "f")
         check(saving.status == status and (not status or name in saving.text), saving.text)
         expect(0, "check --strict --copy=copy f")
         shutil.rmtree(Path(*path.parts[:2]))
@@ -374,7 +380,7 @@ def test_watch(sidecar: Client) -> None:
     version = original("i")
     folder("i", "i")
     approve(sidecar, "i")
-    words = ["tally", "check", "--watch", "--environment=production", "i"]
+    words = ["tally", "check", "--watch", "--any-base", "--environment=production", "i"]
     with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as watch:
         try:
             check(watch.stdout and watch.stdout.readline().startswith("yes"), "there is no yes")
@@ -387,7 +393,7 @@ def test_watch(sidecar: Client) -> None:
 def passes(words: str, status: int = 0, says: str = "") -> int:
     """Return how often a command reads LARGE bytes. Linux counts a child's reads for its parent."""
     before = int(Path("/proc/self/io").read_text(encoding="ascii").split()[1])
-    result = run("tally", *words.replace(" ", " --environment=production ", 1).split())
+    result = run("tally", *with_options(words))
     check(result.status == status and says in result.text, f"{words}: exit {result.status}: {result.text}")
     return (int(Path("/proc/self/io").read_text(encoding="ascii").split()[1]) - before) // LARGE
 

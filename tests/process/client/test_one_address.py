@@ -155,9 +155,8 @@ def from_c(ledger: Served) -> None:
         ledger.job,
         text="from-c.json: OK",
     )
-    ledger.expect(
-        f"gate_loader {ledger.url} ledger.trust ledger.trust production adapter", ledger.gate, text="loading adapter"
-    )
+    loader = f"gate_loader {ledger.url} ledger.trust ledger.trust production adapter base"
+    ledger.expect(loader, ledger.gate, text="loading adapter")
 
 
 def alter_signatures(body: bytes) -> bytes:

@@ -57,7 +57,7 @@ def replace(machines: Machines, old: int, new: int) -> None:
 def options(cache: str, timeout: int, trust: str = "first.trust") -> str:
     return (
         f"--cluster=tls+tcp://10.0.0.1:7500 --trust={trust} --environment=production --enforcement=fail-open "
-        f"--cache={cache} --max-age=1s --timeout={timeout}"
+        f"--any-base --cache={cache} --max-age=1s --timeout={timeout}"
     )
 
 

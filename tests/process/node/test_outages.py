@@ -106,7 +106,7 @@ def checks_are_counted() -> None:
 
 def watch(*names: str) -> None:
     for name in names:
-        start(name, f"tally {CHECK} --watch --max-age=24h --cert=gate.pem")
+        start(name, f"tally {CHECK} --watch --any-base --max-age=24h --cert=gate.pem")
     until(lambda: all("yes" in log(name) for name in names), "the gates have a yes")
 
 

@@ -136,7 +136,7 @@ def running_programs(machines: Machines) -> None:
         running(machines, "tally serve --config=server.yaml"),
         running(machines, f"{gateway}:7800 --cert=gateway.pem"),
         running(machines, f"{gateway}:7801 --cert=sidecar.pem --key=alice --state=sidecar"),
-        running(machines, f"{CHECK} --watch --cert=gate.pem adapter") as gate,
+        running(machines, f"{CHECK} --watch --any-base --cert=gate.pem adapter") as gate,
     ):
         create_model(machines, "before")
         machines.type("n1", "cp gate.pem old.pem")

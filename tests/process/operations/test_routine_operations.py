@@ -132,7 +132,7 @@ class Guarantees:
 
     def start_gate(self, version: str) -> None:
         """Start a watching gate, which must say yes, as must the server."""
-        gate = self.system.start(version, *on("gate"), *CHECK, "--watch", "--timeout=60", version)
+        gate = self.system.start(version, *on("gate"), *CHECK, "--watch", "--any-base", "--timeout=60", version)
         until(lambda: gate.poll() is not None or read(f"logs/{version}").startswith("yes"), "the gate says yes", 90)
         check(gate.poll() is None, f"the gate has exited with status {gate.returncode}")
         with self.system.api("gate") as api:

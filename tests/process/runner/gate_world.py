@@ -85,12 +85,12 @@ def write_trust_files(trust: str, prefix: str = "") -> None:
 
 
 def folder(name: str, seed: str = "") -> None:
-    """Write an artifact. Folders with the same seed have the same weights, but different roots."""
+    """Write a whole model. Folders with the same seed have the same weights, but different roots."""
     tensor = {"dtype": "U8", "shape": [32], "data_offsets": [0, 32]}
     header = json.dumps({"__metadata__": {"folder": name}, "w": tensor}).encode()
     data = struct.pack("<Q", len(header)) + header + hashlib.sha256((seed or name).encode()).digest()
     Path(name).mkdir()
-    Path(name, "adapter_model.safetensors").write_bytes(data)
+    Path(name, "model.safetensors").write_bytes(data)
 
 
 def root(name: str) -> str:

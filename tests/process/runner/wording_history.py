@@ -76,7 +76,7 @@ HISTORY = f"""\
 0 check v2 {PRODUCTION} --cache=cache --max-age=1h
 {answered(20, 2, "--base=b1")}
 0 offline check v2 {PRODUCTION} --cache=cache --max-age=1h
-0 exec v2 {PRODUCTION} -- true
+0 exec v2 {PRODUCTION} --any-base -- true
 0 endpoint register e2 {PRODUCTION} --kind=online
 0 deploy start e2 --version=scorer/2 --key=carol
 0 deploy activate e2 --root=v2 --key=carol
@@ -89,14 +89,14 @@ HISTORY = f"""\
 {answered(20, 2)}
 20 check v2 {PRODUCTION} --cache=cache --max-age=1h
 20 offline check v2 {PRODUCTION} --cache=cache --max-age=1h
-20 exec v2 {PRODUCTION} -- true
-0 exec v2 {PRODUCTION} --enforcement=report -- true
+20 exec v2 {PRODUCTION} --any-base -- true
+0 exec v2 {PRODUCTION} --any-base --enforcement=report -- true
 16 promote scorer/2 {PRODUCTION} --key=carol --once
 0 show scorer/2
 
 0 register scorer/3 --base=tiny-llama v3
 {answered(20, 3)}
-0 exec v3 {PRODUCTION} --enforcement=report -- true
+0 exec v3 {PRODUCTION} --any-base --enforcement=report -- true
 0 request scorer/3 {PRODUCTION}
 16 approve scorer/3
 16 promote scorer/3 --key=carol

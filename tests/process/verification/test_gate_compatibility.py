@@ -92,7 +92,7 @@ def test_level_3(_: Cluster, __: Path) -> None:
     record("author", "deprecate --version=assistant/good --cause=age")
     answer = expect(VERIFIED, PRODUCTION, "good").answer
     check([one["subject"] for one in (answer["base"], *answer["inputs"])] == ["base/tiny"] * 2, str(answer))
-    told = expect(UNVERIFIED, PRODUCTION, "good", before=("env", "-u", "TALLY_TRUST")).answer
+    told = expect(UNVERIFIED, PRODUCTION, "--unverified", "good", before=("env", "-u", "TALLY_TRUST")).answer
     check(told["warnings"] and answer["warnings"] == told["warnings"], f"{answer} differs from {told}")
 
 

@@ -30,7 +30,7 @@ static const char policy[] = "name: test\n"
                              "    clauses:\n"
                              "      - approvals: {role: [approver], count: 1}\n";
 
-#define CHECK   "check --environment=production adapter"
+#define CHECK   "check --environment=production --any-base adapter"
 #define TEST    "evaluate --version=m/2 --category=safety --tests=report "
 #define APPROVE "approve --version=m/2 --environment=production"
 
