@@ -244,7 +244,7 @@ def leaves_no_yes(status: int, words: str, earlier: str) -> None:
     """A check that refuses the files empties --out, with and without a trust file."""
     for trust in [], ["-u", "TALLY_TRUST"]:
         shutil.copy(earlier, "refused.status")
-        result = run("env", *trust, *f"tally check --environment=production --out=refused.status {words}".split())
+        result = run("env", *trust, "tally", *with_options(f"check --unverified --out=refused.status {words}"))
         check(result.status == status, f"{words}: {result.text}")
         check(not Path("refused.status").read_bytes(), f"{words}: the proof of a yes remains")
 

@@ -333,12 +333,13 @@ def test_malformed() -> None:
 def test_no_without_trust() -> None:
     """Without a trust file, --out writes the node's proof, and a no empties the file too."""
     command = "env", "-u", "TALLY_TRUST"
+    words = PRODUCTION, "--unverified", "--out=untrusted", "revoked"
     for mode in proofless(replay("no")), refuse_proofs(Refusal(TOO_LARGE), replay("no")):
         with mock_node(NODE, replay("old", uncosigned)) as url:
-            expect(UNVERIFIED, f"--cluster={url}", PRODUCTION, "--out=untrusted", "revoked", before=command)
+            expect(UNVERIFIED, f"--cluster={url}", *words, before=command)
         check(Path("untrusted").read_bytes() == uncosigned(SAVED["old"][Answer.PROOF]), "the proof is not the node's")
         with mock_node(NODE, mode) as url:
-            expect(REVOKED, f"--cluster={url}", PRODUCTION, "--out=untrusted", "revoked", before=command)
+            expect(REVOKED, f"--cluster={url}", *words, before=command)
         check(not Path("untrusted").read_bytes(), "the yes remains")
 
 
