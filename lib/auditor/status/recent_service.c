@@ -89,10 +89,16 @@ static enum tally_err read_aliases(struct recent_service *recent,
 
 /* ---- the records of endpoints since the time ---- */
 
+/* The progress of the search for what a replica served at the time. */
+struct replica_past {
+    bool is_complete;  /* the search has reached a record that ended all before it */
+    MAP_OF(bool) seen; /* the artifacts whose last record before the time was visited */
+};
+
 /* What those records have ended at one endpoint without naming it. */
 struct unnamed_ends {
     bool has_deployments;
-    MAP_OF(bool) replicas; /* "" stands for the observations that name none */
+    MAP_OF(struct replica_past) replicas; /* "" stands for the observations that name none */
 };
 
 struct changes {
@@ -159,10 +165,10 @@ static enum tally_err read_live(struct recent_service *recent, const char *endpo
     return TALLY_OK;
 }
 
-struct replica_past {
+struct endpoint_past {
     struct recent_service *recent;
-    const char *name;
-    MAP_OF(bool) seen; /* the artifacts whose last record before the time was visited */
+    struct unnamed_ends *ends;
+    size_t complete_count; /* of its replicas */
 };
 
 static bool replaced_all_before(void *since_ms, const struct history_event *item)
@@ -190,28 +196,34 @@ static enum tally_err mark_unless_discarded(struct recent_service *recent,
 static enum tally_err take_observation(void *context, const struct history_event *item,
                                        bool *ret_stop)
 {
-    struct replica_past *past = context;
-    struct recent_service *recent = past->recent;
+    struct endpoint_past *endpoint = context;
+    struct recent_service *recent = endpoint->recent;
     const struct event_deployment *payload = &item->event.deployment;
     const char *root = OUT_HEX(payload->manifest_root.bytes);
+    struct replica_past *past = MAP_GET(&endpoint->ends->replicas, payload->replica);
 
     if (item->time_ms >= recent->since_ms) return TALLY_OK;
-    if (!text_same(payload->replica, past->name)) return TALLY_OK;
-    *ret_stop = event_ends_all(payload);
+    if (past == nullptr || past->is_complete) return TALLY_OK;
+    past->is_complete = event_ends_all(payload);
+    endpoint->complete_count += past->is_complete;
+    *ret_stop = endpoint->complete_count == endpoint->ends->replicas.map.count;
     if (MAP_GET(&recent->artifacts, root) == nullptr) return TALLY_OK;
     if (MAP_GET(&past->seen, root) != nullptr) return TALLY_OK;
     (void)REGION_MAP_PUT(recent->region, &past->seen, root);
     return payload->stopped ? TALLY_OK : mark_unless_discarded(recent, item);
 }
 
-static enum tally_err read_replica(struct recent_service *recent, const char *endpoint,
-                                   const char *replica)
+/* One search serves all replicas, because a new name takes it to the start of the history. */
+static enum tally_err read_replicas(struct recent_service *recent, struct unnamed_ends *ends)
 {
     const struct observation_reader *reader = recent->reader;
-    struct history_search search =
-        observations_search(reader, endpoint, SEARCH_TERM(term_of_text(replica)));
+    struct event_terms names = {};
 
-    search.context = &(struct replica_past){.recent = recent, .name = replica};
+    MAP_EACH (&ends->replicas, replica)
+        event_terms_add(&names, region_arena(recent->region), term_of_text(map_key(replica)));
+    struct history_search search = observations_search(reader, map_key(ends), &names);
+
+    search.context = &(struct endpoint_past){.recent = recent, .ends = ends};
     return search_each(reader->cluster, &search, take_observation, reader->diag);
 }
 
@@ -225,8 +237,7 @@ enum tally_err recent_service_read(struct recent_service *recent)
     TRY(read_changes(&changes));
     MAP_EACH (&changes.endpoints, ends) {
         if (ends->has_deployments) TRY(read_live(recent, map_key(ends)));
-        MAP_EACH (&ends->replicas, replica)
-            TRY(read_replica(recent, map_key(ends), map_key(replica)));
+        TRY(read_replicas(recent, ends));
     }
     return TALLY_OK;
 }
