@@ -158,7 +158,7 @@ static json_t *undeployed_cells(const struct undeployed_item *item)
 
 void undeployed_page_print(struct output *output, const struct undeployed_page *page)
 {
-    const char *label = page->count == 0 ? "undeployed" : "";
+    const char *label = page->count == 0 ? "service" : "";
 
     if (page->count > 0) {
         json_t *table =
@@ -166,7 +166,7 @@ void undeployed_page_print(struct output *output, const struct undeployed_page *
 
         for (uint32_t i = 0; i < page->count; i++)
             out_push(table, undeployed_cells(&page->items[i]));
-        out_table(output, "undeployed", table);
+        out_table(output, "service", table);
     }
     if (page->next != 0 || page->is_partial)
         out_line(output, label,

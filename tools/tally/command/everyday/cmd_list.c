@@ -30,23 +30,37 @@ struct rows {
 
 /* ---- the rows ---- */
 
-/* Names the newest of some versions, as in "version 7 (+2)". */
-static void put_newest(struct text *text, const char *label,
-                       const struct catalog_names *versions)
+/* Returns the newest of the versions that serves in an environment, or else the newest. */
+static const char *foremost(const struct catalog *catalog, size_t environment,
+                            const struct catalog_names *versions)
+{
+    for (size_t i = versions->count; i-- > 0;) {
+        const struct catalog_version *version = MAP_GET(&catalog->versions, versions->items[i]);
+
+        if (version->states[environment].serving_count > 0) return versions->items[i];
+    }
+    return versions->items[versions->count - 1];
+}
+
+/* Names one of some versions and counts the others, as in "version 7 (+2)". */
+static void put_versions(struct text *text, const char *label, const struct catalog *catalog,
+                         size_t environment, const struct catalog_names *versions)
 {
     if (versions->count == 0) return;
     if (text->at > 0) text_put(text, ", ");
-    text_put(text, "%s %s", label, text_last_segment(versions->items[versions->count - 1]));
+    text_put(text, "%s %s", label, text_last_segment(foremost(catalog, environment, versions)));
     if (versions->count > 1) text_put(text, " (+%zu)", versions->count - 1);
 }
 
-static json_t *summary_cell(const struct catalog_summary *summary)
+static json_t *summary_cell(const struct catalog *catalog, const struct catalog_model *model,
+                            size_t environment)
 {
+    const struct catalog_summary *summary = &model->summaries[environment];
     char cell[2 * LIMIT_SUBJECT_SIZE];
     struct text text = text_begin(cell, sizeof cell);
 
-    put_newest(&text, "version", &summary->approved);
-    put_newest(&text, "must stop: version", &summary->must_stop);
+    put_versions(&text, "version", catalog, environment, &summary->approved);
+    put_versions(&text, "must stop: version", catalog, environment, &summary->must_stop);
     return json_string(text.at == 0 ? "-" : cell);
 }
 
@@ -127,7 +141,7 @@ static struct rows model_rows(const struct catalog *catalog, struct region *regi
 
         out_pushf(cells, "%zu", model->versions_count);
         for (size_t k = 0; k < catalog->environments.count; k++)
-            out_push(cells, summary_cell(&model->summaries[k]));
+            out_push(cells, summary_cell(catalog, model, k));
         REGION_APPEND(region, rows.items, rows.count,
                       (struct row){cells, model_group(catalog, model)});
     }
@@ -294,7 +308,8 @@ const struct cli_command command_list = {
     .summary = "list the models, or the versions of one model",
     .description =
         "Each environment has a column. For a model, it names the newest version that may run "
-        "there, and how many others may. For a version, it has the state, and only 'approved' "
+        "there, preferring one that is recorded as serving, and how many others may. "
+        "For a version, it has the state, and only 'approved' "
         "means that the version may run. A version that only gates report is 'observed', or "
         "'overdue' if they have all missed two renewals. Retracted versions are left out. The "
         "output is an "
