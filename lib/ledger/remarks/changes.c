@@ -24,6 +24,7 @@ struct search {
     struct arena *arena;                 /* holds one stage, and is reset for the next */
     bool own;                            /* the scan is of the event's own version */
     bool expired;
+    bool skipped_a_yes; /* the event renews it, and so may shorten it */
     uint32_t changes, stops, unlisted;
     enum tally_err err;
     /* The stage that is being examined. */
@@ -287,10 +288,12 @@ static enum tally_err examine_stage(struct search *search)
     const bool requested = !hash_is_zero(&stage->request) &&
                            !hash_equal(&stage->request, &search->remarks->facts->request.name);
 
-    if ((!approved && !requested && !claimed) ||
-        (search->own && event->type == EVENT_STAGE_TRANSITIONED &&
-         strcmp(event->environment, search->environment) == 0))
+    if (!approved && !requested && !claimed) return TALLY_OK;
+    if (search->own && event->type == EVENT_STAGE_TRANSITIONED &&
+        strcmp(event->environment, search->environment) == 0) {
+        search->skipped_a_yes = approved;
         return TALLY_OK;
+    }
     struct subject_state version;
     enum tally_err err =
         subject_state_of(&search->before.govern.entries, search->version, &version);
@@ -364,7 +367,7 @@ static enum tally_err scan_all(struct search *search)
     /* The search for the effects then need not scan the stages again. */
     if (remarks->options.decided != NULL)
         remarks->options.decided->ends_no_yes =
-            err == TALLY_OK && !search->expired && search->stops == 0;
+            err == TALLY_OK && !search->expired && !search->skipped_a_yes && search->stops == 0;
     if (search->unlisted > 0)
         remarks_add_change(
             remarks, &unlisted,
