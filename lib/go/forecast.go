@@ -74,6 +74,8 @@ type Effects struct {
 	// Unseen has at most 256 of the UnseenTotal stops of what may be running unseen.
 	Unseen      []UnseenStop `json:"unseen"`
 	UnseenTotal int          `json:"unseen_total"`
+	// UnseenUnknown is true if the node is too old to search for such stops.
+	UnseenUnknown bool `json:"unseen_unknown"`
 }
 
 // An UnseenStop is a stop of something that may be running, although no record shows that.
@@ -87,7 +89,7 @@ type UnseenStop struct {
 }
 
 // None reports whether the event is known to have no effects. Unknown effects have no Items either.
-func (e Effects) None() bool { return e.Complete && e.Total == 0 }
+func (e Effects) None() bool { return e.Complete && e.Total == 0 && !e.UnseenUnknown }
 
 // An Effect is what an event does to one artifact at an endpoint or behind an alias.
 type Effect struct {

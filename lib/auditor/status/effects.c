@@ -18,6 +18,9 @@ static json_t *effect_json(const struct tally_effect *effect)
     json_t *object = json_pack("{s:s}", "effect", tally_effect_kind_name(effect->kind));
 
     object = out_extended(object, serving_place_json(&effect->item));
+    if (effect->item.how == TALLY_SERVING_OBSERVED && effect->kind != TALLY_EFFECT_STARTS)
+        object = out_extended(object, json_pack("{s:o}", "last_confirmed",
+                                                out_json_time_or_null(effect->item.time_ms)));
     return out_extended(object, json_pack("{s:o, s:o, s:o, s:o}", "from",
                                           out_json_time_or_null(from_ms), "from_ms",
                                           from_ms == 0 ? json_null() : out_json_number(from_ms),
@@ -45,6 +48,8 @@ json_t *effects_json(const struct tally_effects *effects)
                                effects->complete, "total", out_json_number(effects->total),
                                "refused", out_json_number(effects->refused), "items", items);
 
+    if (!effects->searches_unseen)
+        object = out_extended(object, json_pack("{s:b}", "unseen_unknown", 1));
     if (effects->unseen_total == 0) return object;
     json_t *unseen = json_array();
 
@@ -95,6 +100,7 @@ void effects_print(struct output *output, const json_t *effects)
     const unsigned long long total =
         (unsigned long long)(out_number_in(effects, "total") -
                              out_number_in(effects, "unseen_total"));
+    const bool is_unseen_unknown = out_true_in(effects, "unseen_unknown");
 
     if (!out_true_in(effects, "known")) {
         out_line(output, "effects",
@@ -102,12 +108,16 @@ void effects_print(struct output *output, const json_t *effects)
                  "before and after the event");
         return;
     }
-    if (effects_none(effects)) out_line(output, "effects", "none on what is serving");
+    if (effects_none(effects))
+        out_line(output, "effects", "none on what is %s",
+                 is_unseen_unknown ? "recorded as serving" : "serving");
     JSON_EACH (items, effect) {
         const char *from = out_text_or_null(effect, "from");
+        const char *confirmed = out_text_or_null(effect, "last_confirmed");
         const json_t *after = json_object_get(effect, "after");
 
         serving_print_json(output, out_text_in(effect, "effect"), effect);
+        if (confirmed != NULL) out_line(output, "", "last confirmed %s", confirmed);
         if (!json_is_object(after)) continue;
         if (from != NULL) out_line(output, "", "when the policy takes effect, at %s", from);
         effects_print_answer(output, "before:", json_object_get(effect, "before"));
@@ -117,6 +127,10 @@ void effects_print(struct output *output, const json_t *effects)
         out_line(output, "effects", "%llu more are not listed; %lld of all %llu are a new no",
                  total - json_array_size(items), out_number_in(effects, "refused"), total);
     print_unseen(output, effects);
+    if (is_unseen_unknown)
+        out_line(output, "effects",
+                 "this older node does not search for what may be running unseen, so the event "
+                 "may also stop an approved version or a gate");
     if (!out_true_in(effects, "complete"))
         out_line(output, "effects",
                  "not all are known, because the node had no time to examine everything that "

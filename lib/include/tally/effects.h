@@ -73,6 +73,9 @@ struct tally_effects {
     size_t unseen_count;
     /* The number of all such stops. */
     uint64_t unseen_total;
+    /* False if the node does not search for such stops, as in release 0.8.0. The event may
+     * then cause some even if `complete` is true. */
+    bool searches_unseen;
 };
 
 /* Performs the dry run of tally_client_ask(), with the same parameters and errors, and also

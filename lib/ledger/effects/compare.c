@@ -95,7 +95,8 @@ static enum tally_err effect_list_finish(const struct effect_list *list,
                                           .total = unseen->total,
                                           .unseen = unseen->items,
                                           .unseen_count = unseen->count,
-                                          .unseen_total = unseen->total};
+                                          .unseen_total = unseen->total,
+                                          .searches_unseen = true};
     for (size_t rank = 0; rank < EFFECT_RANKS; rank++) {
         const struct effect_group *group = &list->groups[rank];
 

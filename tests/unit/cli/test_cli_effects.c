@@ -392,6 +392,35 @@ static enum tally_err without_time(struct tally_client *client, const uint8_t *e
                           run->fixture.arena, &effects, diag);
 }
 
+static enum tally_err as_released(struct tally_client *client, const uint8_t *event,
+                                  size_t size, const struct tally_ask_result **ret_result,
+                                  struct tally_diag *diag)
+{
+    static struct tally_ask_result result;
+    static const struct tally_effects effects = {.complete = true};
+
+    ck_assert_int_eq(real->ask(client, event, size, ret_result, diag), TALLY_OK);
+    result = **ret_result;
+    result.effects = &effects;
+    *ret_result = &result;
+    return TALLY_OK;
+}
+
+START_TEST(an_older_node_rules_out_no_unseen_stop)
+{
+    open_ledger(LEVEL_NEWEST);
+    real = cluster_calls;
+    limited = *real;
+    cluster_calls = &limited;
+    limited.effects = as_released;
+    cli_as("approver", 0, "quarantine --version=m/2 --cause=safety --dry-run");
+    cli_must_print("does not search for what may be running unseen");
+    ck_assert_ptr_null(strstr(cli_run_out, "none on what is serving"));
+    cli_as("approver", 0, "quarantine --version=m/2 --cause=safety --dry-run --json");
+    cli_must_print("\"unseen_unknown\": true");
+}
+END_TEST
+
 START_TEST(unknown_effects_are_not_none)
 {
     open_ledger(LEVEL_NEWEST);
@@ -426,6 +455,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, a_delayed_policy_states_its_time);
     tcase_add_test(all, a_long_list_is_counted);
     tcase_add_test(all, unknown_effects_are_not_none);
+    tcase_add_test(all, an_older_node_rules_out_no_unseen_stop);
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -201,6 +201,20 @@ START_TEST(the_yes_of_an_undeployed_version_ends)
 }
 END_TEST
 
+START_TEST(a_renewal_that_shortens_a_yes_is_an_unseen_stop)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_approve("m/1");
+    publish("  - {id: 1300, require: brief, events: [stage.transitioned], clauses: "
+            "[{approvals: {role: [approver], count: 1}}, {valid_for: 30d}]}\n");
+    team_do("ann", REQUEST);
+    team_do("val", "approve --version=m/1 --environment=production");
+    team_do("ann", "promote --version=m/1 --environment=production --dry-run");
+    cli_must_print("Stops m/1 in production at ");
+    team_close();
+}
+END_TEST
+
 #define APPROVED "model/m/version/1 is approved for production, and after this event it "
 #define OPEN     "the open request of model/m/version/1 for production"
 
@@ -231,7 +245,7 @@ static enum tally_err without_time(struct tally_client *client, const uint8_t *e
                                    size_t size, const struct tally_ask_result **ret_result,
                                    struct tally_diag *diag)
 {
-    static const struct tally_effects no_effects = {.complete = true};
+    static const struct tally_effects no_effects = {.complete = true, .searches_unseen = true};
     static struct tally_ask_result result = {
         .outcome.allowed = true, .why = "", .miss = "none"};
     struct ledger_run *run = &ledger_cluster.run;
@@ -757,6 +771,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, a_request_cannot_lead_to_a_promotion, 4, end);
     tcase_add_loop_test(cases, a_finding_blocks_the_request, 4, end);
     tcase_add_loop_test(cases, the_yes_of_an_undeployed_version_ends, 4, end);
+    tcase_add_test(cases, a_renewal_that_shortens_a_yes_is_an_unseen_stop);
     tcase_add_loop_test(cases, an_input_changes_an_undeployed_version, 4, end);
     tcase_add_loop_test(cases, an_event_changes_an_open_request, 4, end);
     tcase_add_loop_test(cases, a_policy_is_coming, 4, end);

@@ -170,6 +170,50 @@ START_TEST(the_renewals_of_other_artifacts_are_not_read)
 }
 END_TEST
 
+START_TEST(the_history_is_read_once_for_all_ended_replicas)
+{
+    enum { RENEWALS = 100, PODS = 10 };
+
+    open_versions(8);
+    team_deploy("m/2", "v2");
+    for (int i = 0; i < RENEWALS; i++) team_do("ops", AT_F GATE "--root=v2 --replica=a");
+    team_do("ops", AT_F GATE "--root=v1 --replica=old");
+    wait_days(20);
+    team_do("ops", "observe --endpoint=f --replica=old --stopped");
+    for (int i = 0; i < PODS; i++) team_do("ops", AT_F "--root=v2 --replica=pod%d", i);
+    const uint64_t before = ledger_cluster.records_read;
+
+    lists("");
+    ck_assert_uint_lt(ledger_cluster.records_read - before, PODS * RENEWALS / 2);
+}
+END_TEST
+
+START_TEST(the_list_names_a_serving_version_first)
+{
+    open_versions(9);
+    ck_assert_int_eq(cli_run("list --cluster=u"), 0);
+    cli_must_print("version 2 (+1)");
+    team_do("ops", AT_F GATE "--root=v1 --replica=a");
+    ck_assert_int_eq(cli_run("list --cluster=u"), 0);
+    cli_must_print("version 1 (+1)");
+}
+END_TEST
+
+START_TEST(a_dry_run_says_when_an_observation_was_last_confirmed)
+{
+    open_versions(9);
+    team_do("ops", AT_F GATE "--root=v1 --replica=a");
+    wait_days(1);
+    team_do("ops", AT_F GATE "--root=v1 --replica=a");
+    const uint64_t renewed_ms = ledger_cluster.run.chain.time_ms;
+
+    wait_days(3);
+    team_do("ria", "quarantine m/1 --cause=safety --dry-run");
+    cli_must_print("observed at replica a\n           last confirmed ");
+    cli_must_print(OUT_TIME_MS(renewed_ms));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli replaced");
@@ -183,6 +227,9 @@ int main(void)
     tcase_add_test(all, a_successor_must_have_been_approved_for_14_days);
     tcase_add_test(all, a_renewal_replaces_no_newer_version);
     tcase_add_test(all, the_renewals_of_other_artifacts_are_not_read);
+    tcase_add_test(all, the_history_is_read_once_for_all_ended_replicas);
+    tcase_add_test(all, the_list_names_a_serving_version_first);
+    tcase_add_test(all, a_dry_run_says_when_an_observation_was_last_confirmed);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

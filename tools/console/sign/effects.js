@@ -53,6 +53,7 @@ function effect(item) {
   const until = after?.valid_until_ms;
   return h.li(
     title(item),
+    item.last_confirmed ? h.p('It was last confirmed at ', moment(item.last_confirmed), ' UTC.') : null,
     h.p(state(before), ' becomes ', state(after), from ? [' from ', moment(from), ' UTC'] : null),
     after && !after.may_run ? h.p('The answer would be: ', nodeText(after.why)) : null,
     after?.may_run && before?.may_run && until !== before.valid_until_ms
@@ -90,8 +91,8 @@ function content(effects) {
         'because the dry run failed or the console is read-only.',
       ),
     );
-  const { complete, total, items, unseen = [] } = effects;
-  if (complete && total === 0)
+  const { complete, total, items, unseen = [], unseen_unknown: isUnseenUnknown = false } = effects;
+  if (complete && total === 0 && !isUnseenUnknown)
     return h.p('The node reports that this changes nothing for any serving artifact, and stops no approved version.');
   const lines = [...items.map(effect), ...unseen.map((/** @type {Message} */ stop) => h.li(h.p(nodeText(stop.text))))];
   const folded = lines.slice(OPEN_MAX);
@@ -101,6 +102,11 @@ function content(effects) {
     folded.length > 0 && h.details(h.summary(`Show ${folded.length} more`), h.ul(folded)),
     total > lines.length && h.p(`The list omits ${counted(total - lines.length, 'further effect')}.`),
     !complete && h.p('The node has not examined everything that is serving, so the event may have further effects.'),
+    isUnseenUnknown &&
+      h.p(
+        'This older node does not search for what may be running unseen, so the event may stop an approved version ',
+        'or a gate that no record shows as serving.',
+      ),
     h.p({ class: 'note' }, 'This is the unverified result of a dry run on one node.'),
   );
 }

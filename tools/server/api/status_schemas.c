@@ -205,6 +205,7 @@ SCHEMA(effect, "Effect", "What an event does to one artifact that is serving.",
        TEXT("effect",
             "This is changes (the answer or its warnings), stops or starts (serving)."),
        PLACE_FIELDS, ARTIFACT_FIELDS,
+       TIME("last_confirmed", "When an observation was last recorded or renewed.", MAYBE),
        TIME("from", "When a delayed policy causes the effect.", .nullable = true),
        NUMBER("from_ms", "The same in milliseconds since 1970.", .nullable = true),
        PART("before", &effect_answer,
@@ -224,8 +225,8 @@ SCHEMA(unseen_stop, "UnseenStop",
 SHARED_SCHEMA(
     effects_schema, "Effects",
     "The unverified result of a dry run. An event has no "
-    "effects only if `complete` is true and "
-    "`total` is 0.",
+    "effects only if `complete` is true, "
+    "`total` is 0, and `unseen_unknown` is absent.",
     FLAG("known", "A dry run has reported the effects. Otherwise the event may have any."),
     FLAG("complete", "The effects are known, and there are no more than `total`."),
     NUMBER("total",
@@ -237,7 +238,8 @@ SHARED_SCHEMA(
     LIST("items", &effect, "At most 256 effects. Those with a new no come first.",
          .nullable = true),
     LIST("unseen", &unseen_stop, "At most 256 stops of what may be running unseen.", MAYBE),
-    NUMBER("unseen_total", "The number of all such stops.", MAYBE));
+    NUMBER("unseen_total", "The number of all such stops.", MAYBE),
+    FLAG("unseen_unknown", "The node is too old to search for such stops.", MAYBE));
 
 /* ---- denials ---- */
 

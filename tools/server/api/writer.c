@@ -278,9 +278,10 @@ static void add_outcome(struct sending *sending, uint32_t n)
         "verdict", is_allowed(recorded) ? "allow" : "deny", "failed_rules", rules, "event_hash",
         out_json_hex(recorded->event_hash, TALLY_HASH_BYTES), "receipt",
         (const char *)recorded->receipt.data, recorded->receipt.size);
-    json_t *effects = is_allowed(recorded)
-                          ? json_incref(json_array_get(sending->effects, n))
-                          : effects_json(&(struct tally_effects){.complete = true});
+    json_t *effects =
+        is_allowed(recorded)
+            ? json_incref(json_array_get(sending->effects, n))
+            : effects_json(&(struct tally_effects){.complete = true, .searches_unseen = true});
 
     ALLOCATED(json_object_set_new(outcome, "effects", effects) == 0);
     if (recorded->unwitnessed) out_put(outcome, "unwitnessed", json_true());

@@ -352,7 +352,7 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
 /* Corrects submit->effects if the dry run failed or the record has another decision. */
 static enum tally_err settle_effects(struct submit *submit, const struct tally_outcome *outcome)
 {
-    static const struct tally_effects none = {.complete = true};
+    static const struct tally_effects none = {.complete = true, .searches_unseen = true};
     struct output *output = submit->output;
 
     if (outcome->allowed && !submit->unasked && !submit->expects_denial) return TALLY_OK;

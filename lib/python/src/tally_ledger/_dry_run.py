@@ -156,6 +156,7 @@ def dry_run_of(result: Any) -> DryRun:
             items=tuple(_effect(found.items[i]) for i in range(found.items_count)),
             unseen=tuple(_unseen(found.unseen[i]) for i in range(found.unseen_count)),
             unseen_total=found.unseen_total,
+            unseen_unknown=not found.searches_unseen,
         )
     rules = failed(outcome.failed_rules_count, outcome.failed_rules)
     names = tuple(text(lib.tally_rule(rule).name) for rule in rules)

@@ -98,6 +98,7 @@ class Effects:
         items: At most 256 effects. Those with a new no come first.
         unseen: At most 256 stops of what may be running unseen.
         unseen_total: The number of all such stops.
+        unseen_unknown: True if the node is too old to search for such stops.
     """
 
     known: bool = False
@@ -107,11 +108,12 @@ class Effects:
     items: tuple[Effect, ...] | None = None
     unseen: tuple[UnseenStop, ...] = ()
     unseen_total: int = 0
+    unseen_unknown: bool = False
 
     @property
     def none(self) -> bool:
         """True if the event is known to have no effects."""
-        return self.complete and self.total == 0
+        return self.complete and self.total == 0 and not self.unseen_unknown
 
 
 def refusals(effects: Effects) -> list[str]:
