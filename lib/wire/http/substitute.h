@@ -9,7 +9,7 @@
 
 struct http_reply;
 
-/* Returns true for an error or a web page without HTTP_OWN_HEADER. A refusal of the caller or
+/* Returns true for an error or a web page without Tally's marks. A refusal of the caller or
  * of its request is no substitute, nor is a redirect, which may lead to a sign-in page. */
 bool http_reply_is_substitute(const struct http_reply *reply);
 

@@ -11,7 +11,7 @@ from runner.mock_witness import Answer, MockWitness, trust_text
 
 
 @contextlib.contextmanager
-def stand_in(reply: Callable[[], tuple[int, bytes]]) -> Iterator[str]:
+def stand_in(reply: Callable[[], tuple[int, bytes]], headers: dict[str, str] | None = None) -> Iterator[str]:
     """Answer every GET with the status and body that `reply` returns. Yield the URL."""
 
     class Handler(http.server.BaseHTTPRequestHandler):
@@ -20,6 +20,8 @@ def stand_in(reply: Callable[[], tuple[int, bytes]]) -> Iterator[str]:
             with contextlib.suppress(ConnectionError):
                 self.send_response_only(status)
                 self.send_header("Content-Length", str(len(body)))
+                for name, value in (headers or {}).items():
+                    self.send_header(name, value)
                 self.end_headers()
                 self.wfile.write(body)
 

@@ -180,9 +180,13 @@ def test_lying_tile_server(log, witness):
     honest, other = log.get(query("one")).body, log.get(query("two")).body
     bare, (head, tail) = witness.without(honest), honest.split(b"\nindex ")
     invalid = "the tile server sent an invalid"
+    release_0_8 = {
+        "Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
+        "img-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+    }
 
-    def ask_liar(status, body, outcome, text, options="", members="members.trust"):
-        with stand_in(lambda: (status, body)) as url:
+    def ask_liar(status, body, outcome, text, options="", members="members.trust", headers=None):
+        with stand_in(lambda: (status, body), headers) as url:
             trust = witness.require(members, Path(url.rpartition(":")[2] + ".trust"), url)
             expect(outcome, f"--trust={trust} {BRIEF} {options} one", text)
 
@@ -204,6 +208,8 @@ def test_lying_tile_server(log, witness):
         (502, b"", TIMEOUT, "a proxy cannot reach"),
         (504, b"", 0, "cached", CACHE),
         (503, b"", TIMEOUT, "is not Tally's"),
+        (503, b"", QUORUM, "not ready", "", "members.trust", release_0_8),
+        (404, b"", QUORUM, "no cosigned checkpoint", "", "members.trust", release_0_8),
         (503, b"", 0, "cached", CACHE),
         (404, b"", 0, "cached", CACHE),
         (302, honest, 0, "cached", CACHE),
