@@ -26,9 +26,11 @@ static bool is_inside(const char *path, const char *folder)
            (strcmp(inner, outer) == 0 || text_is_below(inner, outer));
 }
 
-static enum tally_err inspect(const char *location, const struct tally_manifest *manifest,
-                              struct adapter_need *need, struct tally_diag *diag)
+static enum tally_err inspect(const struct tally_gate_files *files,
+                              const struct tally_manifest *manifest, struct adapter_need *need,
+                              struct tally_diag *diag)
 {
+    const char *location = files->directory;
     struct adapter adapter;
     struct kind_view kinds;
 
@@ -38,26 +40,52 @@ static enum tally_err inspect(const char *location, const struct tally_manifest 
     const char *name = adapter.config.base_name, *revision = adapter.config.base_revision;
     const bool names_base = name[0] != '\0', is_path = names_base && disk_exists(name);
 
+    if (kinds.adapter == nullptr) return TALLY_OK;
     /* Even beside a whole model, PEFT loads the base that the configuration names. */
-    need->needs_base = kinds.adapter != nullptr &&
-                       (kinds.whole == nullptr || (names_base && !is_inside(name, location)));
-    if (need->needs_base && names_base)
+    const bool has_base = kinds.whole != nullptr && (!names_base || is_inside(name, location));
+
+    need->names_source = has_base && names_base && files->copied;
+    need->needs_base = !has_base || need->names_source;
+    if (!has_base && names_base)
         (void)snprintf(need->name, sizeof need->name, "%s%s%s", name,
                        is_path || revision[0] == '\0' ? "" : "@", is_path ? "" : revision);
     return TALLY_OK;
 }
 
-enum tally_err adapter_base_need(const char *location, const struct tally_manifest *manifest,
+enum tally_err adapter_base_need(const struct tally_gate_files *files,
                                  struct adapter_need *ret_need, struct tally_diag *diag)
 {
-    const struct manifest_options configurations = {.how.directory = location,
+    const struct manifest_options configurations = {.how.directory = files->directory,
                                                     .hashed_size_max = ADAPTER_CONFIG_SIZE_MAX};
+    const bool has_manifest = files->manifest != nullptr && files->manifest->files_count > 0;
     SCOPED(tally_manifest_free) struct tally_manifest own = {};
 
     *ret_need = (struct adapter_need){};
-    if (ollama_is_named(location)) return TALLY_OK; /* such a model lists its base's weights */
-    if (manifest == nullptr) TRY(manifest_read(&configurations, &own, diag));
-    return inspect(location, manifest != nullptr ? manifest : &own, ret_need, diag);
+    /* An Ollama model lists its base's weights. */
+    if (files->directory == nullptr || ollama_is_named(files->directory)) return TALLY_OK;
+    if (!has_manifest) TRY(manifest_read(&configurations, &own, diag));
+    return inspect(files, has_manifest ? files->manifest : &own, ret_need, diag);
+}
+
+static enum tally_err refuse_copy(const char *location, struct tally_diag *diag)
+{
+    return fail(diag, TALLY_E_NOT_FOUND,
+                "%.60s names itself as its base, so a copy would load from the source; serve "
+                "it without a copy",
+                location);
+}
+
+enum tally_err adapter_base_require_whole(const struct tally_gate_files *lowest,
+                                          struct tally_diag *diag)
+{
+    struct adapter_need need;
+
+    TRY(adapter_base_need(lowest, &need, diag));
+    if (need.names_source) return refuse_copy(lowest->directory, diag);
+    if (!need.needs_base) return TALLY_OK;
+    return fail(diag, TALLY_E_NOT_FOUND,
+                "%.80s is an adapter, and the model that it runs on was not checked",
+                lowest->directory);
 }
 
 enum tally_err adapter_base_locate(const char *location, const struct adapter_need *need,
@@ -68,6 +96,7 @@ enum tally_err adapter_base_locate(const char *location, const struct adapter_ne
 
     to[0] = '\0';
     if (!need->needs_base) return TALLY_OK;
+    if (need->names_source) return refuse_copy(location, diag);
     if (path[0] == '\0')
         return fail(diag, TALLY_E_NOT_FOUND, "%.80s is an adapter, and names no base model",
                     location);
@@ -84,11 +113,10 @@ enum tally_err adapter_base_locate(const char *location, const struct adapter_ne
 enum tally_err tally_gate_find_base(const struct tally_gate_files *artifact, char *to,
                                     size_t to_size, struct tally_diag *diag)
 {
-    struct adapter_need need = {};
+    struct adapter_need need;
     char path[DISK_PATH_MAX];
 
-    if (artifact->directory != nullptr)
-        TRY(adapter_base_need(artifact->directory, artifact->manifest, &need, diag));
+    TRY(adapter_base_need(artifact, &need, diag));
     TRY(adapter_base_locate(artifact->directory, &need, path, diag));
     if ((size_t)snprintf(to, to_size, "%s", path) < to_size) return TALLY_OK;
     return fail(diag, TALLY_E_NOT_FOUND, "the path of the base model is too long: %.150s",

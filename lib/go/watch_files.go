@@ -22,6 +22,8 @@ const (
 type watched struct {
 	Folders   struct{ Artifact, Base checkedFolder } `json:"folders"`
 	Repeat    string                                 `json:"repeat"`
+	NeedsBase bool                                   `json:"needs_base"`
+	BaseName  string                                 `json:"base_name"`  // in the adapter's configuration
 	LacksBase bool                                   `json:"lacks_base"` // only the lack of a base has prevented the yes
 }
 
@@ -35,10 +37,15 @@ type checkedFolder struct {
 //
 // Stamps only say when to look at the content. The content decides, by comparison with the roots
 // that the check itself computed, so no change can fall between the check and the first stamps.
+//
+// New files get a yes only on the first base. The program may keep the old base in memory and load
+// only the new adapter, or the reverse, and no check has covered such a pair.
 type watchedFiles struct {
 	watch          *Watch
 	question       Question // the caller's
 	artifact, base folder
+	baseName       string // by which the adapter's configuration leads to the base, or ""
+	moved          folder // where that name leads now, unless that is the base's folder
 	digests        verifier.Digests
 
 	firstChange, lastChange time.Time // since the last decision; zero if there was none
@@ -46,26 +53,54 @@ type watchedFiles struct {
 
 func watchFiles(w *Watch, q Question) (*watchedFiles, error) {
 	f := &watchedFiles{watch: w, question: q}
-	return f, f.check(q)
+	read, err := f.check(q)
+	if err != nil {
+		return nil, err
+	}
+	if base := read.Folders.Base.Path; base != "" && read.BaseName != "" {
+		named, err := f.locate(read.BaseName)
+		if err != nil {
+			return nil, err
+		}
+		if q.BaseDir == "" || isSameFile(named, base) {
+			f.baseName = read.BaseName
+		}
+	}
+	return f, f.add(q, read)
 }
 
-// check reads the folders of q, and adds their yes to the watch.
-func (f *watchedFiles) check(q Question) error {
+func isSameFile(a, b string) bool {
+	one, errA := os.Stat(a)
+	other, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(one, other)
+}
+
+// locate returns the folder in which a loader would now find the base of that name, or "".
+func (f *watchedFiles) locate(name string) (string, error) {
+	var found struct{ Path string }
+	err := runVerifier(f.watch.ctx, verifier.Call{Args: []string{"base", name}, Host: true, AsLoader: true}, &found)
+	return found.Path, err
+}
+
+// check reads the folders of q, and asks about them.
+func (f *watchedFiles) check(q Question) (watched, error) {
 	c := f.watch.client
 	_, out, err := c.check(f.watch.ctx, query{Question: q, digests: &f.digests}, c.postCheck)
 	if lack, ok := errors.AsType[*Error](err); ok && out.Watch.LacksBase {
-		lack.Remedy = "give its folder as BaseDir, or set AnyBase to run the adapter on an unchecked base"
+		lack.Remedy = "give a whole model's folder as BaseDir, or set AnyBase to run the adapter on an unchecked base"
 	}
-	if err != nil {
-		return err
+	return out.Watch, err
+}
+
+// add adds the yes of a check to the watch.
+func (f *watchedFiles) add(q Question, read watched) error {
+	if artifact := read.Folders.Artifact; artifact.Path != "" {
+		f.artifact.checkedFolder, q.Dir, q.Root = artifact, "", artifact.Root
 	}
-	if read := out.Watch.Folders.Artifact; read.Path != "" {
-		f.artifact.checkedFolder, q.Dir, q.Root = read, "", read.Root
+	if base := read.Folders.Base; base.Path != "" {
+		f.base.checkedFolder, q.BaseDir, q.BaseRoot = base, "", base.Root
 	}
-	if read := out.Watch.Folders.Base; read.Path != "" {
-		f.base.checkedFolder, q.BaseDir, q.BaseRoot = read, "", read.Root
-	}
-	return f.watch.add(query{Question: q, repeat: out.Watch.Repeat}, f.base.Path)
+	return f.watch.add(query{Question: q, repeat: read.Repeat}, f.base.Path)
 }
 
 func (f *watchedFiles) follow() {
@@ -82,6 +117,10 @@ func (f *watchedFiles) follow() {
 // step looks at the stamps, and decides if that is due. The first step always finds a difference.
 // Its decision hashes only the files whose digests are not kept.
 func (f *watchedFiles) step(now time.Time) {
+	if err := f.followName(); err != nil {
+		f.watch.end(err)
+		return
+	}
 	f.look(now)
 	isQuiet, isOverdue := now.Sub(f.lastChange) >= quietTime, now.Sub(f.firstChange) >= decideLimit
 	if f.firstChange.IsZero() || !isQuiet && !isOverdue {
@@ -98,9 +137,24 @@ func (f *watchedFiles) step(now time.Time) {
 	}
 }
 
+// followName notices that a link or a branch in the cache has moved. The base's folder still counts,
+// because the program has been given its path. Nothing can be loaded by a name that leads nowhere.
+func (f *watchedFiles) followName() error {
+	if f.baseName == "" {
+		return nil
+	}
+	path, err := f.locate(f.baseName)
+	if path == f.base.Path {
+		f.moved = folder{}
+	} else if path != "" && path != f.moved.Path {
+		f.moved = folder{checkedFolder: checkedFolder{path, f.base.Root}}
+	}
+	return err
+}
+
 // look reports whether any entry has changed. Only the files of a manifest make a decision due.
 func (f *watchedFiles) look(now time.Time) (changed bool) {
-	for _, folder := range []*folder{&f.artifact, &f.base} {
+	for _, folder := range []*folder{&f.artifact, &f.base, &f.moved} {
 		if folder.Path == "" || !folder.stampEntries() {
 			continue
 		}
@@ -114,21 +168,52 @@ func (f *watchedFiles) look(now time.Time) (changed bool) {
 	return changed
 }
 
-// decide checks the folders again if their content has changed. A base that the adapter named
-// stays the same, because the program has been given its path.
+// decide checks the folders again if their content has changed.
 func (f *watchedFiles) decide() error {
-	artifactDiffers, err := f.artifact.differs(f.watch.ctx, &f.digests)
-	if err != nil {
-		return err
+	var changed *folder // a base takes precedence
+	for _, folder := range []*folder{&f.artifact, &f.moved, &f.base} {
+		if differs, err := folder.differs(f.watch.ctx, &f.digests); err != nil {
+			return err
+		} else if differs {
+			changed = folder
+		}
 	}
-	baseDiffers, err := f.base.differs(f.watch.ctx, &f.digests)
-	if err != nil || !artifactDiffers && !baseDiffers {
-		return err
+	if changed == nil {
+		return nil
 	}
 	q := f.question
 	f.artifact.ask(&q.Dir, &q.Root)
-	f.base.ask(&q.BaseDir, &q.BaseRoot)
-	return f.check(q)
+	if changed == &f.moved {
+		q.BaseDir, q.BaseRoot = f.moved.Path, Hash{}
+	} else {
+		f.base.ask(&q.BaseDir, &q.BaseRoot)
+	}
+	read, err := f.check(q)
+	base := read.Folders.Base
+	switch {
+	case errors.Is(err, ErrMayNotRun): // the ledger's no says the most
+		return err
+	case changed != &f.artifact, base.Path != "" && f.base.Path != "" && base.Root != f.base.Root:
+		return errorf(ErrMismatch, "the base model has changed, and either version may be loaded; "+
+			"load the model again under a new watch")
+	case read.LacksBase, err == nil && !f.coversBaseOf(read):
+		return errorf(ErrMismatch, "the new adapter needs a base that was not checked; "+
+			"load the model again under a new watch")
+	case err != nil:
+		return err
+	}
+	return f.add(q, read)
+}
+
+// coversBaseOf reports whether new files would be loaded on the watch's base.
+func (f *watchedFiles) coversBaseOf(read watched) bool {
+	switch {
+	case !read.NeedsBase || f.question.AnyBase:
+		return true
+	case f.baseName != "":
+		return read.BaseName == f.baseName
+	}
+	return f.base.Path != "" || f.question.BaseRoot != Hash{}
 }
 
 // A folder is a model's folder or GGUF file, with the stamps of its latest look.
@@ -161,7 +246,7 @@ func (f *folder) same(a, b verifier.Stamp) bool {
 	return a == b || f.ignoresInodes && sameButInode(a, b)
 }
 
-// stampEntries reports whether anything differs. It is all that a watch does while nothing changes.
+// stampEntries reports whether anything differs. It reads no file.
 func (f *folder) stampEntries() bool {
 	entries := stamps{}
 	entries.add(f.Path)

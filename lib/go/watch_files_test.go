@@ -116,6 +116,87 @@ func TestAWatchChecksTheBaseOfAnAdapter(t *testing.T) {
 	}
 }
 
+func TestAWatchStaysOnItsFirstBase(t *testing.T) {
+	f := newFixture(t)
+	t.Setenv("HF_HUB_CACHE", f.Path("hub"))
+	base, other, link := f.Path("base"), f.writeFolder("other", "weights"), f.Path("current")
+	f.Run(t, "base", "register", "--base=other", other)
+	naming := func(base string) string { return `"base_model_name_or_path": "` + base + `"` }
+	one, two := f.approveAdapter(t, "one", naming(link)), f.approveAdapter(t, "two", naming(link))
+	point := func(to string) {
+		need(0, os.RemoveAll(link))
+		need(0, os.Symlink(to, link))
+	}
+	open := func(t *testing.T, q Question) (w *steppedWatch, dir string) {
+		point(base)
+		q.Dir = replaceFolder(t.TempDir(), q.Dir)
+		w = f.openWatch(t, q)
+		w.settle()
+		return w, q.Dir
+	}
+
+	t.Run("even if the new pair is approved", func(t *testing.T) {
+		f.Run(t, "register", "scorer/next", "--base=other", writeWeights(t, f.Ledger, "next", "next"))
+		approveVersion(t, f.Ledger, "scorer/next")
+		served := replaceFolder(t.TempDir(), base)
+		w, dir := open(t, Question{Dir: one, BaseDir: served})
+		replaceFolder(dir, f.Path("next"))
+		replaceFolder(served, other)
+		w.settle()
+		w.wantEnded(t, ErrMismatch)
+	})
+	t.Run("if a new adapter names another", func(t *testing.T) {
+		stray := f.approveAdapter(t, "stray", naming(other))
+		for _, given := range []string{"", base} {
+			w, dir := open(t, Question{Dir: one, BaseDir: given})
+			replaceFolder(dir, two)
+			w.settle()
+			w.wantYes(t, "two")
+			replaceFolder(dir, stray)
+			w.settle()
+			w.wantEnded(t, ErrMismatch)
+		}
+	})
+	t.Run("if a link moves", func(t *testing.T) {
+		w, _ := open(t, Question{Dir: one})
+		same := replaceFolder(t.TempDir(), base)
+		point(same)
+		w.settle()
+		w.wantYes(t, "one")
+		replaceFolder(same, other)
+		w.settle()
+		w.wantEnded(t, ErrMayNotRun)
+	})
+	t.Run("if a branch in the cache moves", func(t *testing.T) {
+		download := func(digit, from string) {
+			commit := strings.Repeat(digit, 40)
+			replaceFolder(f.Path("hub/models--acme--tiny/snapshots", commit), from)
+			writeFile(t, f.Path("hub/models--acme--tiny/refs/main"), []byte(commit))
+		}
+		download("a", base)
+		w, _ := open(t, Question{Dir: f.approveAdapter(t, "cached", naming("acme/tiny"))})
+		download("b", other)
+		w.settle()
+		w.wantEnded(t, ErrMayNotRun)
+	})
+}
+
+func TestAnAdapterIsNoCheckedBase(t *testing.T) {
+	f := newFixture(t)
+	mid := writeWeights(t, f.Ledger, "mid", "mid")
+	writeFile(t, mid+"/adapter_config.json", []byte(`{"peft_type": "LORA", "base_model_name_or_path": "absent"}`))
+	f.Run(t, "base", "register", "--base=mid", mid)
+	top := writeWeights(t, f.Ledger, "top", "top")
+	writeFile(t, top+"/adapter_config.json", []byte(`{"peft_type": "LORA", "base_model_name_or_path": "`+mid+`"}`))
+	f.Run(t, "register", "scorer/top", "--base=mid", top)
+	approveVersion(t, f.Ledger, "scorer/top")
+	for _, given := range []string{"", mid} {
+		_, err := f.client.Watch(t.Context(), Question{Environment: "production", Dir: top, BaseDir: given}, 0)
+		wantError(t, err, ErrNotFound)
+		f.openWatch(t, Question{Dir: top, BaseDir: given, AnyBase: true}).wantYes(t, "top")
+	}
+}
+
 func TestAWatchNoticesChangedFiles(t *testing.T) {
 	f := newFixture(t)
 	const config = `"base_model_name_or_path": "absent"`

@@ -3,9 +3,12 @@
  *
  * Only programs write these command lines, so they are split here without popt. */
 #include <jansson.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "artifact/adapter_base.h"
 #include "artifact/manifest.h"
 #include "base/os/disk.h"
 #include "base/text/text.h"
@@ -66,6 +69,19 @@ static enum tally_err list_files(struct cli *cli, const char *directory, bool wh
     return cli_fail(cli, manifest_read(&options, &manifest, &diag), &diag);
 }
 
+static enum tally_err locate_base(struct cli *cli, const char *name)
+{
+    struct adapter_need need = {.needs_base = true};
+    char path[DISK_PATH_MAX];
+
+    (void)snprintf(need.name, sizeof need.name, "%s", name);
+    const bool is_found = adapter_base_locate("", &need, path, NULL) == TALLY_OK;
+
+    if (is_found && !bytes_utf8(path, strlen(path)))
+        return cli_invalid(cli, "the path of the base is not valid UTF-8; rename it");
+    return cli_json(cli, "{s:s}", "path", is_found ? path : "");
+}
+
 /* Returns false if the command has no such option, or no space for another argument. */
 static bool take_word(struct cli *cli, char *word)
 {
@@ -110,6 +126,7 @@ static int run_command(struct output *output, int argc, char **argv)
         return (int)receipts_find_stops(&cli, argv[2], argv[3]);
     if (argc == 3 && strcmp(argv[1], "trust") == 0) return (int)describe_trust(&cli, argv[2]);
     if (argc == 3 && strcmp(argv[1], "root") == 0) return (int)registration_root(&cli, argv[2]);
+    if (argc == 3 && strcmp(argv[1], "base") == 0) return (int)locate_base(&cli, argv[2]);
     if (argc >= 3 && strcmp(argv[1], "registration") == 0)
         return (int)registration_describe(&cli, argv + 2);
     if (argc == 4 && strcmp(argv[1], "files") == 0 &&
@@ -122,7 +139,7 @@ static int run_command(struct output *output, int argc, char **argv)
     output->command = NULL;
     cli_note(&cli, "the command or its arguments are unknown; use 'interface', 'verify ...', "
                    "'check ...', 'receipts TRUST_FILE RECEIPT...', 'registration ... DIR', "
-                   "'records RECOVERED_MS FILE', 'root PATH', 'trust FILE' or "
+                   "'records RECOVERED_MS FILE', 'root PATH', 'base NAME', 'trust FILE' or "
                    "'files model|whole DIR'");
     return CLI_USAGE;
 }
@@ -130,8 +147,9 @@ static int run_command(struct output *output, int argc, char **argv)
 int main(int argc, char **argv)
 {
     struct output output = {.out = stdout, .err = stderr, .command = command_verify.name};
-    const char *option = argc < 2 ? "" : argv[1];
+    const char *option = argc < 2 ? "" : argv[1], *current = getenv("PWD");
 
+    if (current != NULL) (void)chdir(current); /* where a loader starts the name of a base */
     if (strcmp(option, "--cause") == 0) {
         const int status = run_command(&output, argc - 1, argv + 1);
 

@@ -25,6 +25,7 @@ struct base_folder {
     char path[DISK_PATH_MAX];
     struct tally_manifest own; /* unless the question borrows that of --base */
     struct base_question question;
+    struct gate_withheld unfit;  /* why these files are no base, if `err` is not TALLY_OK */
     atomic_uint holders;         /* its thread is one of them */
     _Atomic uint64_t changed_ms; /* on the monotonic clock, or 0 */
 };
@@ -69,7 +70,8 @@ uint64_t base_changed_ms(const struct model_base *base)
 const struct gate_withheld *base_withheld(const struct model_base *base)
 {
     if (base == nullptr) return nullptr;
-    return base->folder == nullptr || base_changed_ms(base) != 0 ? &base->cause : nullptr;
+    if (base->folder == nullptr || base_changed_ms(base) != 0) return &base->cause;
+    return base->folder->unfit.err != TALLY_OK ? &base->folder->unfit : nullptr;
 }
 
 bool base_is_stale(const struct model_base *base)
@@ -170,6 +172,18 @@ static struct model_base *with_fault(struct model_base *base, enum tally_err err
     return base;
 }
 
+/* An unfit base stays in the question, so that a no stays a no. */
+static void judge_folder(struct base_folder *folder, const struct models_options *options)
+{
+    struct tally_diag why = {""};
+
+    if (options->waives_base) return;
+    folder->unfit.err = adapter_base_require_whole(&folder->question.files, &why);
+    tally_diag_set(&folder->unfit.why,
+                   "%.160s; give a whole model as the base, or waive this with --any-base",
+                   why.text);
+}
+
 /* Begins to follow the name, and the folder if it is new. */
 static struct model_base *with_folder(struct model_base *base, struct base_folder *folder)
 {
@@ -189,8 +203,10 @@ static struct model_base *with_folder(struct model_base *base, struct base_folde
     return base;
 }
 
-static struct model_base *read_base(struct model_base *base, const char *path, bool strict)
+static struct model_base *read_base(struct model_base *base, const char *path,
+                                    const struct models_options *options)
 {
+    const bool strict = options->question.strict;
     struct base_folder *folder = new_folder();
     struct tally_manifest *own = &folder->own;
     struct tally_diag why = {""};
@@ -204,6 +220,7 @@ static struct model_base *read_base(struct model_base *base, const char *path, b
     }
     (void)snprintf(folder->path, sizeof folder->path, "%s", path);
     folder->question = (struct base_question){own->root.bytes, {folder->path, .manifest = own}};
+    judge_folder(folder, options);
     return with_folder(base, folder);
 }
 
@@ -217,6 +234,7 @@ static struct model_base *take_given(const struct models_options *options)
 
     if (has_name) (void)snprintf(need.name, sizeof need.name, "%s", options->base_name);
     folder->question = (struct base_question){options->question.base_root, options->base};
+    judge_folder(folder, options);
     return with_folder(new_base(&need, has_name ? options->base_path : ""), folder);
 }
 
@@ -230,7 +248,7 @@ static struct model_base *read_given_again(const struct models_options *options,
     if (has_moved(&base->need, base->found, now))
         return with_fault(base, TALLY_E_NOT_FOUND, "--base now leads to another folder",
                           "restart the gate to serve that base model");
-    return read_base(base, options->base.directory, options->question.strict);
+    return read_base(base, options->base.directory, options);
 }
 
 static struct model_base *find_given(struct model_store *store)
@@ -273,8 +291,11 @@ static struct base_folder *find_shared_folder(const struct model_store *store, c
 static enum tally_err read_need(const struct model *model, struct adapter_need *ret_need,
                                 struct tally_diag *diag)
 {
+    const struct tally_gate_files files = {model->entry.location, &model->files.manifest,
+                                           .copied = true};
+
     if (model->base == nullptr || !model->base->need.needs_base)
-        return adapter_base_need(model->entry.location, &model->files.manifest, ret_need, diag);
+        return adapter_base_need(&files, ret_need, diag);
     *ret_need = model->base->need;
     return TALLY_OK;
 }
@@ -299,7 +320,7 @@ static struct model_base *find_named(struct model_store *store, const struct mod
     struct base_folder *shared = find_shared_folder(store, base->found);
 
     if (shared != nullptr) return with_folder(base, shared);
-    read_base(base, base->found, store->options.question.strict);
+    read_base(base, base->found, &store->options);
     if (base->folder != nullptr && !output->quiet)
         output_note(output, "checking the base model %s, which %s names", base->found,
                     model->entry.name);

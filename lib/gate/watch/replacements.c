@@ -224,7 +224,7 @@ static enum tally_err judge_base(const struct replacements *all, const struct re
     if (new->artifact.manifest == nullptr || (all->options.waivers & TALLY_WAIVE_BASE) != 0 ||
         (has_base && all->options.base_name == nullptr))
         return TALLY_OK;
-    TRY(adapter_base_need(new->artifact.directory, new->artifact.manifest, &need, diag));
+    TRY(adapter_base_need(&new->artifact, &need, diag));
     if (!need.needs_base || (has_base && strcmp(need.name, all->options.base_name) == 0))
         return TALLY_OK;
     return fail(diag, TALLY_E_MISMATCH,

@@ -59,34 +59,6 @@ static bool is_named_base(const struct adapter_need *need, const char *base)
            file_resolve(base, false, given) && strcmp(named, given) == 0;
 }
 
-static enum tally_err find_need(const struct tally_gate_files *files,
-                                struct adapter_need *ret_need, struct tally_diag *diag)
-{
-    const bool has_manifest = files->manifest != nullptr && files->manifest->files_count > 0;
-
-    *ret_need = (struct adapter_need){};
-    if (files->directory == nullptr) return TALLY_OK;
-    return adapter_base_need(files->directory, has_manifest ? files->manifest : nullptr,
-                             ret_need, diag);
-}
-
-/* The files at the bottom of the question must not need a further base. */
-static enum tally_err require_base(const struct tally_gate *gate,
-                                   const struct tally_question *question,
-                                   struct tally_diag *diag)
-{
-    const struct tally_gate_files *lowest =
-        question->base_root != nullptr ? &gate->base : &gate->artifact;
-    struct adapter_need need;
-
-    TRY(find_need(lowest, &need, diag));
-    if (!need.needs_base) return TALLY_OK;
-    return fail(
-        diag, TALLY_E_NOT_FOUND,
-        "%.100s is an adapter, and the base model that it will be loaded on was not checked",
-        lowest->directory);
-}
-
 static enum tally_err follow_files(struct tally_watch *watch,
                                    const struct tally_watch_options *options,
                                    const struct tally_gate_result *yes, struct tally_diag *diag)
@@ -97,11 +69,13 @@ static enum tally_err follow_files(struct tally_watch *watch,
                                          folder_of(&options->gate.base),
                                          yes->waivers,
                                          .proof_age_ms = yes->max_proof_age_ms};
+    const struct tally_gate_files *lowest =
+        yes->question->base_root != nullptr ? &options->gate.base : &options->gate.artifact;
     struct adapter_need need = {};
 
-    if ((yes->waivers & TALLY_WAIVE_BASE) == 0)
-        TRY(require_base(&options->gate, yes->question, diag));
-    if (files.base.name != nullptr) (void)find_need(&options->gate.artifact, &need, nullptr);
+    if ((yes->waivers & TALLY_WAIVE_BASE) == 0) TRY(adapter_base_require_whole(lowest, diag));
+    if (files.base.name != nullptr)
+        (void)!adapter_base_need(&options->gate.artifact, &need, nullptr);
     /* A loader may then find the base by that name, which can come to mean other files. */
     if (is_named_base(&need, files.base.name)) files.base_name = files.base.name = need.name;
     return replacements_open(&files, &watch->replacements, diag);

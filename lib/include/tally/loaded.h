@@ -34,7 +34,8 @@ TALLY_API void tally_gate_waive(struct tally_client *client, unsigned waivers);
  * needs no base. The manifest of `artifact` may be NULL. The function is thread-safe.
  *
  * The errors are those of tally_manifest_read_model(), and these:
- *   TALLY_E_NOT_FOUND  The artifact is an adapter, and it names no base that exists here.
+ *   TALLY_E_NOT_FOUND  The artifact is an adapter, and it names no base that exists here. Or
+ *                      `copied` is set, and the base is in the artifact's own folder.
  *   TALLY_E_MALFORMED  Its configuration is not a JSON object. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_gate_find_base(
     const struct tally_gate_files *artifact, char *to, size_t to_size, struct tally_diag *diag);

@@ -12,8 +12,9 @@ from pathlib import Path
 from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from model_formats import whole
 from runner.one_address import write_adapter
-from runner.release import approve, ledger, record
+from runner.release import approve, ledger, promote, record
 from runner.store_gate import bytes_read, gate, logs, serves, serving
 from support import check, run, until
 
@@ -50,13 +51,13 @@ def refused(words: str, status: int, says: str) -> None:
     check(result.status == status and says in result.text and not Path("ran").exists(), f"{words}: {result.text}")
 
 
-def is_only_reported(options: str, says: str) -> None:
+def is_only_reported(options: str, says: str, store: str = "lone", name: str = "orphan") -> None:
     Path("mode").write_text("report\n")
-    with gate(f"{LIVE} --store=lone --enforcement-file=mode {options}"):
-        serves("orphan")
-        logs(f"orphan: added: tolerated under report, without a yes: {says}")
+    with gate(f"{LIVE} --store={store} --enforcement-file=mode {options}"):
+        serves(name)
+        logs(f"{name}: added: tolerated under report, without a yes: {says}")
         Path("mode").write_text("enforce\n")
-        logs("orphan: removed")
+        logs(f"{name}: removed")
 
 
 def a_yes_is_withheld_unless_waived() -> None:
@@ -72,6 +73,32 @@ def a_yes_is_withheld_unless_waived() -> None:
         logs("orphan: left out")
         point("absent", "one")
         serves("orphan")
+
+
+def an_adapter_is_no_base() -> None:
+    write_adapter(Path("mid"), 99)
+    record("author", "base register --base=mid mid")
+    add_adapter("stacked", "top", "mid", "mid")
+    for options in "", "--base=./mid", "--base=./mid --copy-base=base-copy":
+        refused(f"--store=stacked {options}", NOT_FOUND, "is an adapter")
+    is_only_reported("--base=./mid", "", "stacked", "top")
+    with gate(f"{LIVE} --store=stacked --base=./mid --any-base"):
+        serves("top")
+
+
+def a_copy_does_not_load_from_its_source() -> None:
+    folder = Path("joined/both").resolve()
+    folder.parent.mkdir()
+    config = write_adapter(Path("both"), 98) / "adapter_config.json"
+    config.write_text(json.dumps(json.loads(config.read_text()) | {"base_model_name_or_path": str(folder)}))
+    whole("whole")
+    shutil.copytree("whole", "both", dirs_exist_ok=True)
+    record("author", "register --model=assistant --version=both --base=one --kind=full --any-files both")
+    promote("both")
+    shutil.copytree("both", folder)
+    check(run("tally", "exec", LIVE, str(folder), "--", "true").status == 0, "the folder itself may not run")
+    for words in "--store=joined", str(folder):
+        refused(words, NOT_FOUND, "without a copy")
 
 
 def named_bases_are_followed() -> None:
@@ -122,5 +149,7 @@ with ledger(1):
         write_base(each, content)
         record("author", f"base register --base={each} {each}")
     a_yes_is_withheld_unless_waived()
+    an_adapter_is_no_base()
+    a_copy_does_not_load_from_its_source()
     named_bases_are_followed()
     a_given_base_is_followed()

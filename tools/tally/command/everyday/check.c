@@ -670,8 +670,8 @@ static void read_named_base(struct check *check, struct tally_stage *stage)
     if (!is_gate(check) || artifact->directory == NULL ||
         cli_any(cli, "base", "any-base", "hosted"))
         return;
-    enum tally_err err =
-        adapter_base_need(artifact->directory, &artifact->manifest, &check->adapter, &why);
+    const struct tally_gate_files files = question_files(artifact, cli_flag(cli, "copy"));
+    enum tally_err err = adapter_base_need(&files, &check->adapter, &why);
 
     if (err == TALLY_OK)
         err =
@@ -692,23 +692,20 @@ static void read_named_base(struct check *check, struct tally_stage *stage)
         why.text);
 }
 
-/* A question has only one base, so it cannot cover the model on which an adapter among its
- * sources runs. */
 static void refuse_adapter_as_base(struct check *check)
 {
-    const struct question_artifact *base = &check->question.base;
-    struct adapter_need need;
+    const struct tally_gate_files base =
+        question_files(&check->question.base, cli_flag(check->cli, "copy-base"));
+    struct tally_diag why = {""};
 
-    if (!is_gate(check) || base->directory == NULL || cli_flag(check->cli, "any-base") ||
-        adapter_base_need(base->directory, &base->manifest, &need, NULL) != TALLY_OK ||
-        !need.needs_base)
-        return;
-    check->no_base.err = TALLY_E_NOT_FOUND;
-    tally_diag_set(
-        &check->no_base.why,
-        "the base %.60s is an adapter, whose own base cannot be checked; register both in one "
-        "folder, or run without checking that with --any-base",
-        base->directory);
+    if (!is_gate(check) || cli_flag(check->cli, "any-base")) return;
+    const enum tally_err err = adapter_base_require_whole(&base, &why);
+
+    if (err == TALLY_OK) return;
+    check->no_base.err = err;
+    tally_diag_set(&check->no_base.why,
+                   "%.160s; give a whole model as the base, or waive this with --any-base",
+                   why.text);
 }
 
 static enum tally_err read_files(struct check *check, const char *directory,
@@ -747,7 +744,8 @@ static enum tally_err read_roots(struct check *check, const char *roots, const c
     const bool has_base_folder = !hash_is_zero(&check->question.base.listing);
 
     if (directory != NULL && has_base_folder && base == NULL &&
-        adapter_base_need(directory, NULL, &check->adapter, NULL) == TALLY_OK)
+        adapter_base_need(&(struct tally_gate_files){.directory = directory}, &check->adapter,
+                          NULL) == TALLY_OK)
         base = text_or_null(check->adapter.name);
     if (has_base_folder && base != NULL && !can_find(base)) missing = base;
     if (directory != NULL && !location_is_given(directory)) missing = directory;
