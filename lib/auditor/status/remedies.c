@@ -135,11 +135,12 @@ static const struct remedy_step remove_alias = {
 
 /* ---- the table ---- */
 
-static const char do_not_serve[] =
-    "do not serve the artifact; 'tally report live' lists where it is running";
+/* The reader may be a gate, whose key cannot run a report. */
+#define WHERE_IT_RUNS "with full read access, 'tally report live' lists where it is running"
+
+static const char do_not_serve[] = "do not serve the artifact; " WHERE_IT_RUNS;
 static const char roll_back[] =
-    "do not serve the artifact, and roll back if it is live; 'tally "
-    "report live' lists where it is running";
+    "do not serve the artifact, and roll back if it is live; " WHERE_IT_RUNS;
 
 static const struct remedy_row rows[] = {
     /* The reasons for a no. The first row with a code also advises on the answers of older
@@ -152,8 +153,7 @@ static const struct remedy_row rows[] = {
      .steps = {&release, &release_data, &release_base, &exempt}},
     {"data_withdrawn", TALLY_E_WITHDRAWN, do_not_serve, .steps = {&replace, &exempt}},
     {"data_quarantined", TALLY_E_WITHDRAWN,
-     "do not serve the artifact until the data set is released from quarantine; 'tally report "
-     "live' lists where it is running",
+     "do not serve the artifact until the data set is released from quarantine; " WHERE_IT_RUNS,
      .steps = {&release_data, &release, &exempt}},
     {"evaluation_failed", TALLY_E_FAILED,
      "to clear the failure, record a newer passing result of the same suite on the same tests "

@@ -25,6 +25,23 @@ static bool is_same_file(const char *a, const char *b)
                                file_resolve(b, false, second) && text_same(first, second));
 }
 
+/* A gate that has joined needs no advice to join, if other settings hide its context. */
+static enum tally_err fail_without_context(bool has_other, struct tally_diag *diag)
+{
+    char current[SAVED_CONTEXT_NAME_MAX + 1];
+
+    if (!has_other && setting_in(nullptr, "TALLY_CONTEXT") == nullptr &&
+        saved_context_current(current, nullptr) == TALLY_OK && current[0] != '\0')
+        return fail(
+            diag, TALLY_E_NOT_FOUND,
+            "it ignores the current context, as it does whenever it is given an "
+            "address or a trust file; if that context is a gate's, set TALLY_CONTEXT=%s",
+            current);
+    return fail(diag, TALLY_E_NOT_FOUND,
+                "it has no gate's context; to appear in 'tally status', run 'tally join LINK "
+                "--as=NAME --endpoint=NAME'");
+}
+
 enum tally_err tally_replica_settings_find(const char *context, const char *key_file,
                                            const char *endpoint,
                                            struct tally_replica_settings *ret_settings,
@@ -38,9 +55,7 @@ enum tally_err tally_replica_settings_find(const char *context, const char *key_
                *cluster = saved_context_value(saved, "TALLY_CLUSTER");
 
     if (own_endpoint == nullptr || own_key == nullptr)
-        return fail(diag, TALLY_E_NOT_FOUND,
-                    "it has no gate's context; to appear in 'tally status', run 'tally join "
-                    "LINK --as=NAME --endpoint=NAME'");
+        return fail_without_context(saved != nullptr, diag);
     own_endpoint = text_last_segment(own_endpoint);
     if (key_file == nullptr) key_file = setting_in(saved, "TALLY_KEY");
     if (!is_same_file(key_file, own_key))

@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { HOLD_S = 5 };
+enum { HOLD_S = 1 };
 
 static sem_t arrived;
 static atomic_int holder; /* the process that has installed the handler, or 0 */

@@ -264,7 +264,7 @@ TALLY_API bool tally_replica_is_left_to_exec(const char *path);
 TALLY_API bool tally_replica_hold_sigterm(void);
 
 /* Waits for the SIGTERM that tally_replica_hold_sigterm() holds. The caller then records its
- * stop, and sends the signal again. After five seconds, the process ends in any case. */
+ * stop, and sends the signal again. After one second, the process ends in any case. */
 TALLY_API void tally_replica_await_sigterm(void);
 
 #ifdef __cplusplus

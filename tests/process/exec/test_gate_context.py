@@ -160,6 +160,13 @@ def the_key_reads_nothing_else(_: World) -> None:
         tally("gate", line, NO_ACCESS)
 
 
+def a_gate_learns_who_it_is(world: World) -> None:
+    check("reads as a gate of endpoint/chat" in tally("gate", "whoami").out, "the gate is not described")
+    check(tally("gate", "whoami --json").json()["access"] == "gate", "the JSON lacks the level")
+    world.join("stranger")
+    tally("stranger", "whoami", NO_ACCESS)
+
+
 def gates_record_their_start_and_end(_: World) -> None:
     for line, number in (
         (f"exec {ASK} adapter -- sleep inf", signal.SIGTERM),
@@ -190,13 +197,15 @@ def a_store_is_recorded_through_the_server(world: World) -> None:
     expect()
 
 
-def nothing_false_is_recorded(_: World) -> None:
+def nothing_false_is_recorded(world: World) -> None:
+    by_variables = {"TALLY_CLUSTER": world.nodes, "TALLY_CERT": "gate.pem", "TALLY_TRUST": "ledger.trust"}
     tally("alice", "endpoint register other --environment=production --kind=online")
     before = tally("alice", "log").out
     tally("gate", f"check {ASK} adapter")
     for who, options, variables, cause in (
         ("bob", f"{ASK} adapter", {"TALLY_ENDPOINT": "chat"}, "tally join"),
         ("gate", f"{ASK} adapter", {"TALLY_KEY": "bob"}, "another key"),
+        ("gate", f"{ASK} adapter", by_variables, "TALLY_CONTEXT=acme"),
         ("gate", "--environment=staging --base=./base adapter", {}, "endpoint/chat is in production"),
         ("gate", "--endpoint=other --base=./base adapter", {}, "its context is for chat"),
         ("gate", "--environment=production --version=scorer/1", {}, "files or root"),
@@ -212,12 +221,25 @@ def nothing_false_is_recorded(_: World) -> None:
 
 
 def a_failure_stops_no_model(world: World) -> None:
+    """The gate adds no denial, and records as soon as the cause has gone."""
     tally("alice", "delegation revoke second")
-    world.join("gate", "missing")
-    for who in ("second", "gate"):
-        with gate(f"exec {ASK} adapter -- sleep inf", who) as running:
-            running.says("warning: cannot record the start")
-            check(running.popen.poll() is None and not replicas(), f"the model of {who} has ended")
+    before = tally("alice", "log").out
+    observe = f"observe --endpoint=chat --replica=one --method=files --root={secrets.token_hex(32)}"
+    tally("second", f"{observe} --record-denial", NO_ACCESS)
+    with gate(f"exec {ASK} adapter -- sleep inf", "second") as running:
+        running.says("would be denied")
+        check(running.popen.poll() is None and tally("alice", "log").out == before, "the refusal has had an effect")
+        tally("alice", "delegation grant second --scope=endpoint/chat --events=deployment.observed --expires=1d")
+        expect("one")
+    check(running.path.read_text().count("warning: cannot") == 1, running.path.read_text())
+    command = world.join("gate", "moved")
+    with gate(f"exec {ASK} adapter -- sleep inf") as running:
+        running.says("warning: cannot record the start")
+        waiting = tally("alice", f"{command} --environment=production", WAITING)
+        check("is not registered" not in waiting.text, waiting.text)
+        tally("bob", waiting.text.partition("next: tally ")[2].splitlines()[0])
+        tally("alice", f"{command} --environment=production")
+        expect("one")
     world.join("gate")
 
 
@@ -225,7 +247,9 @@ def a_no_ends_the_observation(_: World) -> None:
     with gate(f"check --watch {ASK} adapter") as running:
         expect("one")
         tally("alice", "revoke scorer/1 --cause=safety --with=./bob")
-        check(running.popen.wait() == REVOKED and not replicas(), "the watch has not recorded its end")
+        check(running.popen.wait() == REVOKED, "the watch has another status")
+        gave_up = "may not have been recorded" in running.path.read_text()  # it waits only half a second
+        check(gave_up or not replicas(), "the watch has not recorded its end")
 
 
 def an_outage_delays_no_start(world: World) -> None:
@@ -253,6 +277,7 @@ def main() -> None:
             approve,
             a_person_becomes_no_gate,
             the_key_reads_nothing_else,
+            a_gate_learns_who_it_is,
             gates_record_their_start_and_end,
             a_gate_inside_exec_counts_once,
             a_store_is_recorded_through_the_server,

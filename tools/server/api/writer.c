@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <tally/receipt.h>
+#include <tally/record.h>
 
 #include "auditor/log/cluster.h"
 #include "auditor/status/denial.h"
@@ -488,8 +489,8 @@ static enum tally_err admit_stops(struct call *call, const struct batch *batch)
     return futile ? TALLY_E_ACCESS : TALLY_OK;
 }
 
-/* An observation without a replica would replace those of others. */
-static bool has_only_own_observations(const struct caller *caller, const struct batch *batch)
+/* An observation without a replica would replace those of all replicas. */
+static bool has_only_gate_observations(const struct caller *caller, const struct batch *batch)
 {
     for (uint32_t i = 0; i < batch->events_count; i++) {
         const struct event *event = &batch->events[i];
@@ -501,6 +502,46 @@ static bool has_only_own_observations(const struct caller *caller, const struct 
     return true;
 }
 
+/* Returns NULL if the ledger would allow the observation, or else the reason for a refusal. */
+static const char *foresee_observation(struct call *call, const struct event *event)
+{
+    const struct tally_ask_result *dry_run = NULL;
+    const char *refusal = NULL;
+    enum tally_err err = call_client(call);
+
+    if (err == TALLY_OK)
+        err = cluster_foresee(cluster_of(call->client), event->bytes, false, &dry_run, NULL);
+    if (err != TALLY_OK) {
+        call->caller.undecided = tally_err_retry(err);
+        return region_printf(call->region, "the observation cannot be evaluated: %s",
+                             tally_err_text(err));
+    }
+    if (!dry_run->outcome.allowed) {
+        const struct tally_outcome *outcome = &dry_run->outcome;
+        const struct tally_rule rule =
+            tally_rule(outcome->failed_rules_count == 0 ? 0 : outcome->failed_rules[0]);
+
+        refusal = region_printf(call->region, "the observation would be denied (%s): %s%s%s",
+                                rule.name, rule.text, rule.remedy[0] == '\0' ? "" : "; ",
+                                rule.remedy);
+    }
+    tally_client_result_free(dry_run);
+    return refusal;
+}
+
+/* A gate whose delegation has ended must not fill the log with denials either. */
+static enum tally_err admit_observations(struct call *call, const struct batch *batch)
+{
+    for (uint32_t i = 0; i < batch->events_count; i++) {
+        const char *refusal = foresee_observation(call, &batch->events[i]);
+
+        if (refusal == NULL) continue;
+        call->caller.refusal = refusal;
+        return call_fail(call, TALLY_E_ACCESS, "%s", refusal);
+    }
+    return TALLY_OK;
+}
+
 enum tally_err writer_admit_batch(struct call *call, struct bytes batch,
                                   struct batch *ret_batch)
 {
@@ -508,8 +549,9 @@ enum tally_err writer_admit_batch(struct call *call, struct bytes batch,
         batch_decode(batch, &call->ledger_id, call->arena, ret_batch, &call->diag);
 
     if (err == TALLY_OK && call->caller.access < ACCESS_FULL) {
-        if (!has_only_own_observations(&call->caller, ret_batch))
-            err = admit_stops(call, ret_batch);
+        err = has_only_gate_observations(&call->caller, ret_batch)
+                  ? admit_observations(call, ret_batch)
+                  : admit_stops(call, ret_batch);
         out_put(call->parameters, "skip_effects", json_true()); /* they name what is serving */
     }
     for (uint32_t i = 0; err == TALLY_OK && i < ret_batch->events_count; i++)

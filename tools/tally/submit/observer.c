@@ -20,7 +20,7 @@
 #include "gate/replica/replica.h"
 #include "program/allocated.h"
 
-enum { PAUSE_MS_MIN = 250, PAUSE_MS_MAX = 30 * 1000, CLOSE_MS = 5000 };
+enum { PAUSE_MS_MIN = 250, PAUSE_MS_MAX = 30 * 1000 };
 
 struct served {
     struct tally_hash roots[TALLY_REPLICA_ROOTS_MAX];
@@ -62,10 +62,12 @@ struct observer {
     bool stopping, abandoned, recorded;
 };
 
-/* Could the same request succeed later, without adding a denial to the ledger each time? */
-static bool may_retry(enum tally_err err)
+/* Could the same request succeed later, without adding a denial to the ledger each time? A
+ * gate can start before its context's endpoint is registered. */
+static bool may_retry(const struct observer *observer, enum tally_err err)
 {
-    return err != TALLY_E_DENIED && err != TALLY_E_INVALID && err != TALLY_E_NOT_FOUND;
+    if (err == TALLY_E_NOT_FOUND) return observer->options.by_context;
+    return err != TALLY_E_DENIED && err != TALLY_E_INVALID;
 }
 
 /* Is the ledger's feature level too low to record the replica? The note then says so, and
@@ -95,7 +97,7 @@ static void report(const struct observer *observer, enum tally_err err,
                     ? "ask the gate's responsible person to repeat 'tally principal onboard'"
                     : "--key must be the key of a service that has a delegation for "
                       "deployment.observed; see 'tally help delegation grant'",
-                start && !may_retry(err) ? ", and then restart this command" : "");
+                start && !may_retry(observer, err) ? ", and then restart this command" : "");
     } else if (is_limited_by_level(result)) {
         if (start && !observer->recorded) output_note(observer->output, "%s", result->note);
     } else if (!observer->output->quiet && result->started + result->stopped > 0) {
@@ -189,7 +191,7 @@ static void record(struct observer *observer)
             again = is_limited_by_level(&result)
                         ? await_level(observer)
                         : rest(observer, tally_replica_modes_repeat_ms(observer->modes));
-        } else if (may_retry(err)) {
+        } else if (may_retry(observer, err)) {
             again = rest(observer, pause_ms);
             pause_ms = min_u64(2 * pause_ms, PAUSE_MS_MAX);
         } else { /* an expired delegation may be granted again before the next renewal */
@@ -430,9 +432,9 @@ void observer_begin(struct observer *observer, struct bytes trust, const char *c
 }
 
 /* Returns false if the thread did not end in time. */
-static bool finish(struct observer *observer)
+static bool finish(struct observer *observer, uint32_t wait_ms)
 {
-    const struct timespec deadline = clock_deadline(CLOSE_MS);
+    const struct timespec deadline = clock_deadline(wait_ms);
 
     observer_stop(observer);
     (void)pthread_mutex_lock(&observer->lock);
@@ -451,10 +453,10 @@ static bool finish(struct observer *observer)
     return false;
 }
 
-bool observer_close(struct observer *observer)
+bool observer_close(struct observer *observer, uint32_t wait_ms)
 {
     if (observer == NULL) return true;
-    if (observer->started && !finish(observer)) return false;
+    if (observer->started && !finish(observer, wait_ms)) return false;
     release(observer);
     return true;
 }

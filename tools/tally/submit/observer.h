@@ -61,9 +61,14 @@ void observer_stop(struct observer *observer);
 /* Would the ledger still list the replica if the process ended now? NULL is accepted. */
 bool observer_owes_stop(struct observer *observer);
 
-/* Records the stop, for at most 5 seconds. NULL is accepted. Returns false if the thread is
+enum {
+    OBSERVER_CLOSE_MS = 5000,
+    OBSERVER_URGENT_CLOSE_MS = 500, /* if the model runs until the process has ended */
+};
+
+/* Records the stop, for at most `wait_ms`. NULL is accepted. Returns false if the thread is
  * still waiting for a node or a signer. It then prints nothing more, but the process must end
  * with _exit(), because it still uses the libraries and what it borrowed. */
-TALLY_NODISCARD bool observer_close(struct observer *observer);
+TALLY_NODISCARD bool observer_close(struct observer *observer, uint32_t wait_ms);
 
 #endif

@@ -262,7 +262,9 @@ class Replica:
         except Exception as problem:
             note = f"cannot record what this server serves: {problem}"
             # A repetition cannot help, and the ledger records every denial.
-            settled = isinstance(problem, DeniedError | InvalidError | NotFoundError)
+            settled = isinstance(problem, DeniedError | InvalidError)
+            if isinstance(problem, NotFoundError):  # a context's endpoint may be registered later
+                settled = not self._is_joined
         if note and note != self._logged:
             log.warning("endpoint %s: %s", self._endpoint, note)
         self._logged = note

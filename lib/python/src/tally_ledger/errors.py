@@ -34,6 +34,9 @@ def _redacted(message: str) -> str:
     return message[: found.start()] + "[a secret key, not shown]" if found else message
 
 
+_WHERE_IT_RUNS = "with full read access, `tally report live` lists where it runs"
+
+
 class TallyError(Exception):
     """The base class of the package's exceptions. The message is `why`, followed by `remedy`.
 
@@ -235,14 +238,14 @@ class RevokedError(RefusedError):
     """The artifact's weights are revoked."""
 
     code = 21
-    remedy = "stop serving the artifact; `tally report live` lists where it runs"
+    remedy = f"stop serving the artifact; {_WHERE_IT_RUNS}"
 
 
 class BlockedError(RefusedError):
     """The artifact is quarantined or rolled back, or an input is quarantined or revoked."""
 
     code = 22
-    remedy = "stop serving the artifact or roll back; `tally report live` lists where it runs"
+    remedy = f"stop serving the artifact or roll back; {_WHERE_IT_RUNS}"
 
 
 class AbsentError(RefusedError):
@@ -256,7 +259,7 @@ class WithdrawnError(RefusedError):
     """The artifact was trained on data that is withdrawn or quarantined."""
 
     code = 27
-    remedy = "stop serving the artifact; `tally report live` lists where it runs"
+    remedy = f"stop serving the artifact; {_WHERE_IT_RUNS}"
 
 
 class FailedError(RefusedError):
@@ -270,7 +273,7 @@ class InDoubtError(RefusedError):
     """The approval was signed with a compromised key."""
 
     code = 29
-    remedy = "stop serving the artifact or roll back; `tally report live` lists where it runs"
+    remedy = f"stop serving the artifact or roll back; {_WHERE_IT_RUNS}"
 
 
 class WarningError(RefusedError):

@@ -67,7 +67,9 @@ static enum tally_err watch(struct cli *cli)
     if (err == TALLY_OK) err = follow_check(&follow);
     if (err == TALLY_OK) err = recording_open(cli, &recording, &observer);
     if (err == TALLY_OK) err = keep_watching(&follow, &recording, observer);
-    const bool observer_closed = observer_close(observer);
+    /* After a no, the exit tells a wrapper to stop the model. */
+    const bool observer_closed = observer_close(
+        observer, err == TALLY_OK ? OBSERVER_CLOSE_MS : OBSERVER_URGENT_CLOSE_MS);
     const bool closed = follow_close(&follow) && observer_closed;
 
     if (err == TALLY_OK) {

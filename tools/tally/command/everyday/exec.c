@@ -173,5 +173,5 @@ bool exec_close(struct exec_server *server)
 {
     supervisor_close(&server->supervisor);
     (void)munmap(server->paths, sizeof *server->paths);
-    return observer_close(server->observer);
+    return observer_close(server->observer, OBSERVER_CLOSE_MS);
 }

@@ -17,6 +17,14 @@
 
 /* ---- the dry run ---- */
 
+/* A node judges each event alone, so its remarks would call such an endpoint unregistered. */
+static bool follows_new_endpoint(const struct event *events, uint32_t at)
+{
+    for (uint32_t i = 0; i < at; i++)
+        if (events[i].type == EVENT_ENDPOINT_REGISTERED) return true;
+    return false;
+}
+
 static enum tally_err judge(struct cli *cli, struct tally_client *client,
                             const struct event *events, uint32_t at,
                             const struct tally_ask_result *result)
@@ -34,7 +42,8 @@ static enum tally_err judge(struct cli *cli, struct tally_client *client,
     if (!result->outcome.allowed) return TALLY_OK;
     const json_t *effects = cli_keep(cli, effects_json(result->effects));
 
-    for (size_t i = 0; i < result->remarks_count; i++) cli_note(cli, "%s", result->remarks[i]);
+    for (size_t i = 0; i < result->remarks_count && !follows_new_endpoint(events, at); i++)
+        cli_note(cli, "%s", result->remarks[i]);
     if (!cli->output->json && effects != NULL && !effects_none(effects))
         effects_print(cli->output, effects);
     return TALLY_OK;

@@ -2,9 +2,11 @@
  * node whom a key signs as. */
 #include <jansson.h>
 #include <string.h>
+#include <tally/replica.h>
 
 #include "auditor/status/identity.h"
 #include "base/os/clock.h"
+#include "base/os/saved_context.h"
 #include "base/text/text.h"
 #include "command/options.h"
 #include "crypto/keys/public_file.h"
@@ -133,6 +135,41 @@ static void print_text(struct cli *cli, const struct shown_key *key)
              "this is one node's response; 'tally report access' verifies it");
 }
 
+/* Returns the endpoint of a gate's context, if the key belongs to it and is admitted there. */
+static const char *admitted_endpoint(struct cli *cli)
+{
+    const struct tally_serving_result *serving = NULL;
+    struct tally_replica_settings settings;
+
+    if (cli->saved == NULL ||
+        tally_replica_settings_find(cli->saved->folder, cli_text(cli, "key"), NULL, &settings,
+                                    NULL) != TALLY_OK)
+        return NULL;
+    const struct tally_serving_query query = {
+        .endpoint = region_printf(cli->region, "endpoint/%s", settings.endpoint),
+        .without_answers = true};
+    const enum tally_err err =
+        tally_client_serving(cli->cluster.client, &query, &serving, NULL);
+
+    tally_client_result_free(serving);
+    return err == TALLY_OK ? query.endpoint : NULL;
+}
+
+static enum tally_err describe_gate(struct cli *cli, const struct shown_key *key,
+                                    const char *endpoint)
+{
+    if (cli_flag(cli, "json"))
+        return cli_json(cli, "{s:s, s:o, s:s, s:s, s:b}", "name", key->name, "key_id",
+                        out_json_hash(key->id.bytes), "access", "gate", "endpoint", endpoint,
+                        "verified", false);
+    cli_line(cli, NULL, "This key reads as a gate of %s, so it cannot look up its roles.",
+             endpoint);
+    cli_line(cli, "name", "%s", key->name);
+    cli_line(cli, "key", "%s", cli_text(cli, "key"));
+    cli_line(cli, "key id", "%s", OUT_HEX(key->id.bytes));
+    return TALLY_OK;
+}
+
 static enum tally_err describe_owner(struct cli *cli)
 {
     struct tally_diag diag = {""};
@@ -148,6 +185,9 @@ static enum tally_err describe_owner(struct cli *cli)
     if (err == TALLY_OK) err = options_connect(cli, true);
     if (err != TALLY_OK) return err;
     err = identity_read(cli->cluster, &key.id, cli->region, &key.identity, &diag);
+    const char *endpoint = err == TALLY_E_ACCESS ? admitted_endpoint(cli) : NULL;
+
+    if (endpoint != NULL) return describe_gate(cli, &key, endpoint);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     const char *owner = key.identity.owner;
 
@@ -202,7 +242,7 @@ const struct cli_command command_key_show = {
     .description =
         "Without FILE, the command asks a node for the owner of --key and for the owner's "
         "roles. The output is an unverified response. 'tally whoami' is another name for this "
-        "command.\n\n"
+        "command. A gate's key cannot read roles, so the command shows its endpoint.\n\n"
         "With FILE, it works offline, and prints the type, id and code of that public key. "
         "The code is the start of the key id, in groups that are easy to read aloud. Before "
         "you enrol a key, ask its owner for the code by a channel other than the one that "
