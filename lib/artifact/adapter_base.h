@@ -10,7 +10,7 @@
 #include "base/os/disk.h"
 
 struct adapter_need {
-    bool needs_base; /* the files are an adapter, and do not contain its base */
+    bool needs_base;   /* the files are an adapter, and do not contain its base */
     bool names_source; /* they do contain it, but their copy would load it from the source */
     /* The path or the hub id that the configuration gives, or "". An id has its revision. */
     char name[DISK_PATH_MAX];

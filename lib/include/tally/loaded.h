@@ -18,13 +18,13 @@ extern "C" {
 #endif
 
 /* The rules that a caller can waive. */
-enum {
+enum tally_waiver {
     TALLY_WAIVE_PROOF = 1, /* A gate without a trust file gives an unverified yes. */
     TALLY_WAIVE_BASE = 2,  /* A watch follows an adapter whose base was not checked. */
 };
 
 /* Sets the waivers for the later checks of a client, and for the watches that start from them.
- * `waivers` is 0 or a combination of the constants above. The client's rules for threads
+ * `waivers` is 0 or a combination of enum tally_waiver. The client's rules for threads
  * apply. */
 TALLY_API void tally_gate_waive(struct tally_client *client, unsigned waivers);
 
