@@ -66,16 +66,20 @@ tally_watch_open(const struct tally_watch_options *options, const struct tally_g
  *
  * The errors are those of tally_gate_read() and tally_gate_check() for changed files, and
  * these:
- *   TALLY_E_MISMATCH The base has been replaced, or the artifact has had more than 8 contents.
- *   TALLY_E_STALE    The yes has reached its `valid_until_ms`, and no node answered within
- *                    two more seconds.
- *   TALLY_E_TIMEOUT  No node has confirmed the yes for `max_age_ms`. If nodes responded but
- *                    gave no acceptable yes, the error is that of tally_gate_check() instead.
- *   TALLY_E_ACCESS   A node or the tile server refused access, and no node confirmed the yes
- *                    within five seconds of that request. `max_age_ms` covers only outages.
- *   TALLY_E_LEVEL    The same for a node or a feature level that is too old for the question.
- *   TALLY_E_IO       The answer is a no, and a cached yes could not be removed.
- *   TALLY_E_INVALID  The watch has already returned a no. */
+ *   TALLY_E_MISMATCH  The base has been replaced, or the artifact has had more than 8
+ *                     contents.
+ *   TALLY_E_STALE     The yes has reached its `valid_until_ms`, and no node answered within
+ *                     two more seconds.
+ *   TALLY_E_TIMEOUT   No node has confirmed the yes for `max_age_ms`. If nodes responded but
+ *                     gave no acceptable yes, the error is that of tally_gate_check()
+ *                     instead.
+ *   TALLY_E_ACCESS    A node or the tile server refused access, and no node confirmed the
+ *                     yes within five seconds of that request. `max_age_ms` covers only
+ *                     outages.
+ *   TALLY_E_LEVEL     The same for a node or a feature level that is too old for the
+ *                     question.
+ *   TALLY_E_IO        The answer is a no, and a cached yes could not be removed.
+ *   TALLY_E_INVALID   The watch has already returned a no. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_watch_next(struct tally_watch *watch,
                                                           uint32_t wait_ms,
                                                           struct tally_gate_result **ret_result,
