@@ -232,7 +232,9 @@ static void list_users(struct driver *driver, const char *subject)
     struct impact impact;
 
     if (driver->replay == NULL) driver->replay = ledger_run_replay(&driver->run);
-    const struct impact_query query = {driver->replay, subject, .diag = &driver->diag};
+    static const struct observed_periods no_confirmations; /* the model does not compare them */
+    const struct impact_query query = {driver->replay, subject, .diag = &driver->diag,
+                                       .observed = &no_confirmations};
 
     driver_must(driver, impact_open(&query, &impact));
     for (uint32_t i = 0; i < impact.count; i++) {
