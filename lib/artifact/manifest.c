@@ -316,6 +316,7 @@ static enum tally_err hash_files(const struct walk *walk, struct tally_manifest 
     size_t rest_count = 0;
     enum tally_err err = TALLY_OK;
 
+    ASSERT(count > 0);
     memory->stamps = arena_zalloc(walk->arena, count, sizeof *memory->stamps);
     if (files == NULL || memory->stamps == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < count; i++) {

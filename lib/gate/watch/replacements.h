@@ -58,10 +58,10 @@ TALLY_NODISCARD enum tally_err replacements_open(const struct replacements_optio
                                                  struct tally_diag *diag);
 /* Returns the oldest replacement that has not been taken, or NULL. It does not wait. NULL is
  * accepted. */
-struct replacement *replacements_take(struct replacements *replacements);
+struct replacement *replacements_take(struct replacements *all);
 /* Returns false if the thread is still reading files or waiting for a node. It then frees
  * everything when it ends. NULL is accepted. */
-bool replacements_close(struct replacements *replacements);
+bool replacements_close(struct replacements *all);
 
 /* Has the folder only returned to the files of this question? */
 bool replacement_is_of(const struct replacement *replacement,

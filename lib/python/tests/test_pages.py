@@ -61,7 +61,7 @@ def test_the_python_guide_runs_as_one_program(monkeypatch):
         shell.type("echo 1,yes >loans.csv && tally dataset register loans loans.csv")
         printed = shell.type("python3 guide.py")
         loaded = re.findall(r"^load (.*)", printed, re.MULTILINE)
-        assert [Path(path).name for path in loaded] == ["approved", "adapter"]
+        assert [Path(path).name for path in loaded] == ["approved", "adapter on base"]
         shell.type("tally verify scorer-1.tlog-proof")
         shell.type("tally check --environment=production approved")
         assert "scorer/version/7" in shell.type("tally report derived dataset/loans --csv")

@@ -98,7 +98,8 @@ def a_registration_cannot_hide_its_source():
 
 
 def revoking_the_source_stops_the_prompts():
-    with subprocess.Popen(["tally", "check", "--watch", "--any-base", *ASK.split()], stdout=subprocess.PIPE, text=True) as watch:
+    words = "tally", "check", "--watch", "--any-base", *ASK.split()
+    with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as watch:
         try:
             check(watch.stdout.readline().startswith("yes"), "the watch did not begin with a yes")
             tally("revoke --key=bob --with=carol --version=scorer/1 --cause=safety")

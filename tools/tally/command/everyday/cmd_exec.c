@@ -236,9 +236,9 @@ const struct cli_command command_exec = {
         "Standard output belongs to COMMAND, so the answer goes to standard error.\n\n"
         "COMMAND must run in the foreground. If it ends by itself, its exit status is passed "
         "on. The start and the exit are recorded under a gate's context ('tally help join'), "
-        "or with --endpoint and --key. To clear a replica that was killed, run 'tally observe "
-        "--replica=NAME --stopped'. docs/reference/check.md describes signals and these "
-        "records.",
+        "or with --endpoint and --key; another key in $TALLY_KEY records nothing. To clear a "
+        "replica that was killed, run 'tally observe --replica=NAME --stopped'. "
+        "docs/reference/check.md describes signals and these records.",
     .examples = "tally exec --environment=production --copy=checked ./model -- llama-server "
                 "--model checked/model.gguf\n"
                 "tally exec --environment=production --store=/srv/ollama --copy=checked -- "

@@ -96,6 +96,7 @@ enum tally_err exec_open(struct cli *cli, const struct exec_paths *paths,
     *ret_server = (struct exec_server){.cli = cli};
     TRY(recording_read(cli, &ret_server->recording));
     ret_server->observes_tolerated = ret_server->recording.observes_tolerated;
+    /* cppcheck-suppress invalidFunctionArg ; an anonymous mapping has the descriptor -1 */
     ret_server->paths = mmap(NULL, sizeof *ret_server->paths, PROT_READ | PROT_WRITE,
                              MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (ret_server->paths == MAP_FAILED) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);

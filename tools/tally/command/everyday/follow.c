@@ -80,7 +80,7 @@ static bool pin(struct replacements_folder *folder, const struct question_artifa
 {
     const char *name = folder->name, *path = checked->directory;
 
-    if (path == NULL || folder->origin.is_copy) return false;
+    if (name == NULL || path == NULL || folder->origin.is_copy) return false;
     folder->name = path;
     if (text_begins(name, "./")) name += 2;
     const char *absolute = changes_anchor(name, region_arena(region));
