@@ -140,12 +140,15 @@ static enum tally_err read_changes(struct changes *changes)
     struct history_search search = observations_search(reader, nullptr, &recent->roots);
 
     search.from = recent->from;
+    search.is_long = true;
     search.context = changes;
-    TRY(search_each(reader->cluster, &search, take_change, reader->diag));
+    TRY(cluster_tolerate(reader->cluster,
+                         search_each(reader->cluster, &search, take_change, reader->diag)));
     search.terms = nullptr;
     for (const enum event_type *type = ends; *type != 0; type++) {
         search.types = SEARCH_TYPES(*type);
-        TRY(search_each(reader->cluster, &search, take_change, reader->diag));
+        TRY(cluster_tolerate(reader->cluster,
+                             search_each(reader->cluster, &search, take_change, reader->diag)));
     }
     return TALLY_OK;
 }
@@ -229,15 +232,18 @@ static enum tally_err read_replicas(struct recent_service *recent, struct unname
 
 enum tally_err recent_service_read(struct recent_service *recent)
 {
+    const struct cluster cluster = recent->reader->cluster;
     struct changes changes = {.recent = recent};
 
     if (recent->artifacts.map.count == 0) return TALLY_OK;
-    TRY(read_present(recent));
-    MAP_EACH (&recent->models, model) TRY(read_aliases(recent, model));
+    TRY(cluster_tolerate(cluster, read_present(recent)));
+    MAP_EACH (&recent->models, model)
+        TRY(cluster_tolerate(cluster, read_aliases(recent, model)));
     TRY(read_changes(&changes));
     MAP_EACH (&changes.endpoints, ends) {
-        if (ends->has_deployments) TRY(read_live(recent, map_key(ends)));
-        TRY(read_replicas(recent, ends));
+        if (ends->has_deployments)
+            TRY(cluster_tolerate(cluster, read_live(recent, map_key(ends))));
+        TRY(cluster_tolerate(cluster, read_replicas(recent, ends)));
     }
     return TALLY_OK;
 }

@@ -192,7 +192,8 @@ static enum tally_err read_replaced(struct survey *survey, struct replaced_appro
     if (survey->successions.map.count == 0) return TALLY_OK;
     TRY(read_approvals(survey));
     MAP_EACH (&survey->successions, succession)
-        TRY(add_candidates(survey, succession, &candidates));
+        TRY(cluster_tolerate(survey->reader->cluster,
+                             add_candidates(survey, succession, &candidates)));
     /* A model with many approvals must not use up the limit of the others. */
     sort_approvals(candidates);
     const uint32_t examined = (uint32_t)min_u64(candidates.count, EXAMINED_MAX);

@@ -243,13 +243,14 @@ static enum tally_err read_endpoints(struct reading *reading, const char *endpoi
     if (reading->root != NULL) {
         const struct history_event *newest = NULL, *oldest = NULL;
 
-        TRY(find_observation(reading, endpoint, false, &newest));
-        if (newest == NULL) return TALLY_OK;
+        TRY(cluster_tolerate(reader->cluster,
+                             find_observation(reading, endpoint, false, &newest)));
         TRY(find_observation(reading, endpoint, true, &oldest));
+        if (newest == NULL) return TALLY_OK;
         reading->last = newest->index;
         search.from = oldest == NULL ? 0 : oldest->index;
     }
-    search.oldest_first = true;
+    search.oldest_first = search.is_long = true;
     search.accept = affects_artifact;
     search.context = reading;
     TRY(search_each(reader->cluster, &search, take_observation, reader->diag));
@@ -297,7 +298,7 @@ enum tally_err undeployed_page_read(struct service_reader *reader,
     struct reading reading = reading_begin(&observations, root, reader->region);
     struct undeployed_periods *periods = reading.periods;
 
-    TRY(read_endpoints(&reading, query->endpoint));
+    TRY(cluster_tolerate(reader->cluster, read_endpoints(&reading, query->endpoint)));
     if (query->endpoint == NULL)
         TRY(read_aliases(&reading, SUBJECT_TOP(query->subject), &page->is_partial));
     /* Only the events of each subject were added in the order of the log. */

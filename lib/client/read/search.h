@@ -30,6 +30,7 @@ struct history_search {
     /* Only the events for which it returns true are found; it may be NULL. */
     bool (*accept)(void *context, const struct history_event *item);
     void *context;
+    bool is_long; /* search_each() will hardly stop early, so its first page is a full one */
 };
 
 /* The event is valid only during the call. Setting *ret_stop makes it the last. */

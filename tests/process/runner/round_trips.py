@@ -17,7 +17,7 @@ from typing import Self
 
 Address = tuple[str, int]
 
-# The most round trips that a command may take on a ledger of any age, with its handshakes and its documents.
+# The most round trips that a command may take, with its handshakes and its documents.
 LIMITS = {"check": 4, "register": 21, "pending": 20, "approve": 22, "promote": 22, "show": 14, "status": 11, "list": 10}
 
 
