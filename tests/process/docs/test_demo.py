@@ -82,7 +82,8 @@ def revoke_the_base(shell: Shell) -> None:
     shell.type("tally deploy start --key=carol --endpoint=desk --version=branch/1")
     shell.type("tally deploy activate --key=carol --endpoint=desk --root=models/branch")
     shell.type(f"tally check --endpoint=desk --out=yes.status models/branch; {verify} yes.status models/branch")
-    shell.type("tally exec --endpoint=desk --copy=one models/branch -- sh -c 'echo up; exec sleep inf' &>one.log &")
+    gate = "tally exec --endpoint=desk --base=./base --copy=one models/branch"
+    shell.type(f"{gate} -- sh -c 'echo up; exec sleep inf' &>one.log &")
     until(lambda: shell.type("grep -sx up one.log || true"), "the server starts")
     shell.type("tally base status --base=router --status=revoked --with=bob")
     shell.type("wait $!", INPUT_BLOCKED)

@@ -135,7 +135,7 @@ def an_adapter_needs_a_base() -> None:
     Path("prompts/system.txt").write_text("Be brief.")
     record("author", "register assistant/prompts --prompts-for=assistant/orphan prompts")
     promote("prompts")
-    expect(NOT_FOUND, "exec", LIVE, "--base=orphan", "prompts", "--", "true", says="own base")
+    expect(NOT_FOUND, "exec", LIVE, "--base=orphan", "prompts", "--", "true", says="whole model")
     expect(0, "exec", LIVE, "--base=orphan", "--any-base", "prompts", "--", "true")
     revoke("orphan")
     expect(REVOKED, "exec", LIVE, "orphan", "--", "true")
