@@ -96,9 +96,10 @@ enum tally_err exec_open(struct cli *cli, const struct exec_paths *paths,
     *ret_server = (struct exec_server){.cli = cli};
     TRY(recording_read(cli, &ret_server->recording));
     ret_server->observes_tolerated = ret_server->recording.observes_tolerated;
+    const int rights = PROT_READ | PROT_WRITE, sharing = MAP_SHARED | MAP_ANONYMOUS;
+
     /* cppcheck-suppress invalidFunctionArg ; an anonymous mapping has the descriptor -1 */
-    ret_server->paths = mmap(NULL, sizeof *ret_server->paths, PROT_READ | PROT_WRITE,
-                             MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    ret_server->paths = mmap(NULL, sizeof *ret_server->paths, rights, sharing, -1, 0);
     if (ret_server->paths == MAP_FAILED) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     exec_set_paths(ret_server, paths->artifact, paths->base);
     TRY(open_supervisor(ret_server, paths));
