@@ -40,6 +40,7 @@ enum {
     /* What popt returns: CODE_NAME plus the position of an option, or one of the others. */
     CODE_NAME = 1,
     CODE_CONTEXT = CODE_NAME + CLI_OPTIONS_MAX,
+    CODE_VERBOSE,
     CODE_HELP,
     TABLE_ROWS = CODE_HELP + 1, /* including the row that ends the table */
 };
@@ -173,6 +174,8 @@ static void popt_table(const struct cli_command *command, struct poptOption tabl
     if (cli_takes_context(command))
         table[count++] = (struct poptOption){
             .longName = "context", .argInfo = POPT_ARG_STRING, .val = CODE_CONTEXT};
+    table[count++] = (struct poptOption){
+        .longName = "verbose", .argInfo = POPT_ARG_NONE, .val = CODE_VERBOSE};
     table[count++] =
         (struct poptOption){.longName = "help", .argInfo = POPT_ARG_NONE, .val = CODE_HELP};
     table[count] = (struct poptOption){0};
@@ -564,6 +567,10 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
 
     while (status == 0 && (value = poptGetNextOpt(context)) > 0) {
         if (value == CODE_HELP) return -1;
+        if (value == CODE_VERBOSE) {
+            cli->output->verbose = true;
+            continue;
+        }
         const size_t position = (size_t)(value - CODE_NAME);
         char *text = poptGetOptArg(context);
 

@@ -194,9 +194,11 @@ static inline enum tally_err cli_status(struct cli *cli, enum tally_err err,
 #define cli_note(cli, ...)  output_note((cli)->output, __VA_ARGS__)
 /* Prints why the command refuses its input, and yields TALLY_E_INVALID. */
 #define cli_invalid(cli, ...) cli_failf(cli, TALLY_E_INVALID, __VA_ARGS__)
-/* Abbreviations of out_line(), and of out_json() for the arguments of json_pack(). */
-#define cli_line(cli, ...) out_line((cli)->output, __VA_ARGS__)
-#define cli_json(cli, ...) out_json((cli)->output, json_pack(__VA_ARGS__))
+/* Abbreviations of the functions of out.h. cli_json() takes the arguments of json_pack(). */
+#define cli_line(cli, ...)   out_line((cli)->output, __VA_ARGS__)
+#define cli_detail(cli, ...) out_detail((cli)->output, __VA_ARGS__)
+#define cli_next(cli, ...)   out_next((cli)->output, __VA_ARGS__)
+#define cli_json(cli, ...)   out_json((cli)->output, json_pack(__VA_ARGS__))
 /* Prints a result as it is: unlike cli_line(), it replaces no control characters. */
 #define cli_printf(cli, ...) ((void)fprintf((cli)->output->out, __VA_ARGS__))
 /* Prints why a command line is invalid, and yields the status CLI_USAGE. */

@@ -106,6 +106,8 @@ static const char common_introduction[] =
     "or "
     "a variable gives an address or a trust file. --context=NAME or $TALLY_CONTEXT selects "
     "another context, an absolute folder, or none. See 'tally help context'.\n\n"
+    "Every command takes --verbose, which adds details to its result, such as the event's hash "
+    "and the receipt's file. Warnings and effects are printed without it.\n\n"
     "A first argument MODEL/VERSION replaces --version or --subject, and in 'tally register' "
     "also --model. The only argument of check and exec, and each one of verify, is always a "
     "path, so that a missing directory is never taken for a version.\n\n"

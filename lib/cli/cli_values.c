@@ -4,9 +4,11 @@
 
 #include "base/assert.h"
 #include "base/os/clock.h"
+#include "base/os/setting.h"
 #include "base/text/decimal.h"
 #include "base/text/duration.h"
 #include "base/text/moment.h"
+#include "base/text/text.h"
 #include "cli/cli.h"
 #include "client/workflow/workflow.h"
 
@@ -128,6 +130,8 @@ void cli_begin(struct cli *cli)
 {
     cli->output->json = cli_any(cli, "json");
     cli->output->quiet = cli_any(cli, "quiet");
+    if (cli_any(cli, "verbose") || text_same(setting("TALLY_VERBOSE"), "1"))
+        cli->output->verbose = true;
     output_begin(cli->output);
     cli->context = cli->output->reporter;
     cli->context.options = cli->options;

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/count.h"
 #include "base/text/inert.h"
@@ -13,7 +14,7 @@
 #include "formats/event/event.h"
 #include "formats/event/feature.h"
 
-enum { LINE_SIZE = 4096 };
+enum { LINE_SIZE = 4096, LABEL_WIDTH = 10 };
 
 json_t *out_extended(json_t *container, json_t *more)
 {
@@ -79,7 +80,9 @@ void out_line(struct output *output, const char *label, const char *format, ...)
     va_end(arguments);
     if (output->rewrite != NULL) output->rewrite(output->rewrite_context, text, sizeof text);
     (void)inert_copy(text_bytes(text), false, text);
-    if (label != NULL) (void)fprintf(output->out, "%-10s ", label);
+    if (label != NULL)
+        (void)fprintf(output->out, "%s%*s ", output_coloured(output->out, label),
+                      (int)(LABEL_WIDTH - min_u64(LABEL_WIDTH, strlen(label))), "");
     (void)fprintf(output->out, "%s\n", text);
 }
 

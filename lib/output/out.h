@@ -44,6 +44,11 @@ struct json_t *out_json_subject(const char *subject, const struct tally_subject_
 /* Prints `label` (NULL: none) and a printf-style text, with control characters replaced. */
 void out_line(struct output *output, const char *label, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* The same for a detail, which is printed only with --verbose. */
+#define out_detail(output, ...) ((output)->verbose ? out_line(output, __VA_ARGS__) : (void)0)
+/* Prints the step that follows. A command in it runs as printed, once the user has replaced its
+ * words in capitals. */
+#define out_next(output, ...) out_line(output, NULL, "Next: " __VA_ARGS__)
 /* Prints rows of ASCII strings in aligned columns, with `label` before the first, and releases
  * the list. A row that is itself a string is printed as it is. */
 void out_table(struct output *output, const char *label, struct json_t *rows);

@@ -5,13 +5,20 @@
 #include "output/output.h"
 
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/inert.h"
 #include "base/text/redact.h"
 #include "base/text/text.h"
+
+static bool is_terminal(FILE *stream)
+{
+    return isatty(fileno(stream)) == 1; /* fileno() gives -1 for a memory stream */
+}
 
 /* ---- progress -------------------------------------------------------------------------- */
 
@@ -20,9 +27,7 @@ enum { QUIET_MS = 300, EVERY_MS = 100 };
 struct progress progress_begin(FILE *to, bool wanted, enum progress_of of, uint64_t first,
                                uint64_t now_ms)
 {
-    const int fd = wanted ? fileno(to) : -1; /* fileno() gives -1 for a memory stream too */
-
-    return (struct progress){.to = fd >= 0 && isatty(fd) == 1 ? to : NULL,
+    return (struct progress){.to = wanted && is_terminal(to) ? to : NULL,
                              .of = of,
                              .first = first,
                              .started_ms = now_ms,
@@ -67,6 +72,29 @@ void progress_end(struct progress *progress)
     progress->shown = false;
 }
 
+/* ---- colour ---------------------------------------------------------------------------- */
+
+static bool shows_colour(FILE *stream)
+{
+    return text_or_null(getenv("NO_COLOR")) == NULL && !text_same(getenv("TERM"), "dumb") &&
+           is_terminal(stream);
+}
+
+const char *output_coloured(FILE *stream, const char *word)
+{
+    static const struct {
+        const char *plain, *coloured;
+    } words[] = {
+        {"yes", "\033[32myes\033[m"},
+        {"no", "\033[31mno\033[m"},
+        {"warning", "\033[33mwarning\033[m"},
+    };
+
+    for (size_t i = 0; i < COUNT(words); i++)
+        if (text_same(word, words[i].plain) && shows_colour(stream)) return words[i].coloured;
+    return word;
+}
+
 /* ---- errors and notes ------------------------------------------------------------------ */
 
 /* These codes have many causes, so their general text adds nothing to a detailed message. The
@@ -105,12 +133,14 @@ enum tally_err output_failf(struct output *output, enum tally_err err, const cha
  * fprintf() writes to an unbuffered stream in pieces of 128 bytes. */
 static void write_line(const struct output *output, const char *text)
 {
-    enum { COMMAND_LENGTH_MAX = 64 };
+    enum { COMMAND_LENGTH_MAX = 64, COLOUR_SIZE = 16 };
     const char *command = output->command == NULL ? "" : output->command;
-    char line[sizeof "tally : \n" + COMMAND_LENGTH_MAX + OUTPUT_MESSAGE_SIZE];
+    const char *label = note_is_warning(text) ? "warning" : "";
+    char line[sizeof "tally : \n" + COMMAND_LENGTH_MAX + COLOUR_SIZE + OUTPUT_MESSAGE_SIZE];
 
-    (void)snprintf(line, sizeof line, "tally%s%.*s: %s\n", output->command == NULL ? "" : " ",
-                   COMMAND_LENGTH_MAX, command, text);
+    (void)snprintf(line, sizeof line, "tally%s%.*s: %s%s\n", output->command == NULL ? "" : " ",
+                   COMMAND_LENGTH_MAX, command, output_coloured(output->err, label),
+                   text + strlen(label));
     (void)fputs(line, output->err);
 }
 
@@ -139,6 +169,13 @@ static void report_line(void *context, enum tally_err err, const char *text)
         (void)output_failf(context, err, "%s", text);
 }
 
+static void report_routine(void *context, const char *text)
+{
+    struct output *output = context;
+
+    output_routine(output, "%s", text);
+}
+
 static void report_progress(void *context, uint64_t done, uint64_t total)
 {
     struct output *output = context;
@@ -156,6 +193,8 @@ void output_begin(struct output *output)
 {
     const bool watched = output_progress(output, PROGRESS_BYTES).to != NULL;
 
-    output->reporter = (struct command_context){
-        .say = report_line, .progress = watched ? report_progress : NULL, .context = output};
+    output->reporter = (struct command_context){.say = report_line,
+                                                .say_routine = report_routine,
+                                                .progress = watched ? report_progress : NULL,
+                                                .context = output};
 }

@@ -56,6 +56,7 @@ struct output {
     bool json;           /* print results as JSON, and show no progress */
     bool json_lines;     /* print each JSON result on one line */
     bool quiet;          /* do not print the answer of a check (status/answer.h) */
+    bool verbose;        /* also print details and routine notes */
     /* Why the result may be out of date (log/confirm.h), or NULL. out_json() reports it. */
     const char *unconfirmed;
     /* The fingerprint of the trust file that a verdict rests on, or NULL. out_json() reports
@@ -91,5 +92,14 @@ enum tally_err output_failf(struct output *output, enum tally_err err, const cha
 /* Prints a note that is not an error to `err`: "tally COMMAND: <text>". */
 void output_note(struct output *output, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* The same for a note that only confirms what was done. It is printed only with --verbose. */
+#define output_routine(output, ...)                                                            \
+    ((output)->verbose ? output_note(output, __VA_ARGS__) : (void)0)
+
+/* ---- colour ---------------------------------------------------------------------------- */
+
+/* Returns `word` for printing on `stream`. The words "yes", "no" and "warning" get their colour
+ * if the stream is a terminal, unless $NO_COLOR is set or $TERM is "dumb". */
+const char *output_coloured(FILE *stream, const char *word);
 
 #endif

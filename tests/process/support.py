@@ -31,6 +31,8 @@ os.environ["XDG_DATA_HOME"] = DATA.name
 os.environ.update(XDG_CONFIG_HOME=DATA.name + "/config", TALLY_CONTEXT="none")
 os.environ.pop("TALLY_DOCUMENTS", None)
 os.environ.pop("TALLY_DIGESTS", None)
+os.environ.pop("TALLY_VERBOSE", None)
+os.environ["NO_COLOR"] = "1"
 
 
 def fail(text):

@@ -21,6 +21,7 @@ int check_main(Suite *suite)
     (void)unsetenv("TALLY_DIGESTS");
     (void)unsetenv("TALLY_DOCUMENTS");
     (void)unsetenv("TALLY_KEY");
+    (void)unsetenv("TALLY_VERBOSE");
     (void)unsetenv("TALLY_RECEIPTS");
     if (getenv("CK_FORK") == NULL) srunner_set_fork_status(runner, CK_NOFORK);
     srunner_run_all(runner, CK_ENV);

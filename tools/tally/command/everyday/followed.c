@@ -16,7 +16,7 @@ static void print_answer(const struct followed *followed,
 {
     struct cli *cli = followed->check->cli;
     const struct answer_extras extras = {.has_cache = followed->check->gate.cache != NULL,
-                                         .verbose = cli_flag(cli, "verbose")};
+                                         .verbose = cli->output->verbose};
 
     if (answer_print(cli->output, result, &extras) != TALLY_OK)
         cli_note(cli, "the answer is: %s", tally_err_text(result->answer->check.answer));

@@ -149,6 +149,8 @@ static const char variables[] =
     "  TALLY_GATEWAY          the same, if TALLY_CLUSTER is not set\n"
     "  TALLY_TRUST            trust file (--trust)\n"
     "  TALLY_KEY              your secret key, or a signer's URL (--key); see below\n"
+    "  TALLY_VERBOSE          1 prints the details of every result (--verbose)\n"
+    "  NO_COLOR               any value turns off the colour of yes, no and warnings\n"
     "  TALLY_RECEIPTS         folder for receipts and .pending files, unless --out is given\n"
     "  TALLY_DOCUMENTS        folder or server of the document store (--documents)\n"
     "  TALLY_TOKEN            token for that server; TALLY_TOKEN_FILE names a file with it\n"
