@@ -6,14 +6,13 @@
 #include <string.h>
 
 #include "auditor/explain/policy_history.h"
+#include "auditor/explain/policy_lines.h"
 #include "auditor/report/moment.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "command/options.h"
 
 /* ---- rules as text ---- */
-
-enum { LISTED_MAX = 6 }; /* the text of a clause has at least so many of its items */
 
 static const char *joined(struct cli *cli, const json_t *value)
 {
@@ -49,7 +48,7 @@ static void print_clause(struct cli *cli, const char *sign, const json_t *clause
 
     cli_line(cli, "", "%s clause: %s%s", sign, out_text_in(clause, "text"),
              truncated ? "... (truncated)" : "");
-    if (!truncated && json_array_size(json_object_get(clause, "items")) <= LISTED_MAX) return;
+    if (!policy_lines_abbreviates(clause)) return;
     JSON_EACH (json_object_get(clause, list), item)
         cli_line(cli, "", "%s   %s", sign, json_string_value(item));
 }
