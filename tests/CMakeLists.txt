@@ -102,6 +102,7 @@ tally_test(gate/features 60 THOROUGH COMMAND ${here}/gate/test_features.py)
 tally_test(gate/event_readers 60 THOROUGH COMMAND ${here}/gate/test_event_readers.py)
 tally_test(gate/layers 60 THOROUGH COMMAND ${here}/gate/test_layers.py)
 tally_test(gate/lint_scripts 600 THOROUGH COMMAND ${here}/gate/test_lint_scripts.py)
+tally_test(gate/reference 60 THOROUGH COMMAND ${here}/gate/test_reference.py)
 tally_test(gate/retired_words 60 THOROUGH COMMAND ${here}/gate/test_retired_words.py)
 tally_test(gate/wording_searches 60 THOROUGH COMMAND ${here}/gate/test_wording_searches.py)
 

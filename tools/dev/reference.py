@@ -34,8 +34,8 @@ PROSE_COLUMNS, CODE_COLUMNS = 120, 100
 
 # These headers come first, in this order. The others follow by name.
 FIRST_HEADERS = ("err.h", "client.h", "client_types.h", "node_status.h", "eligibility.h", "effects.h", "event.h")
-# Type aliases that appear in public signatures but are not exported.
-SIGNATURE_ALIASES = ("Meant", "Option")
+# Type aliases that appear in public signatures but are not exported, each after its module.
+SIGNATURE_ALIASES = (("_signers", "Meant"), ("_options", "Option"))
 # Modules that only some names are documented for. Their other names are helpers.
 ONLY = {"mlflow": ("Store",)}
 
@@ -395,14 +395,13 @@ def py_section(title: str, path: Path, entries: Iterable[Entry]) -> Entry:
 
 def py_exported() -> list[Entry]:
     """Return what __init__.py imports from private modules: functions, classes, then aliases."""
-    private: dict[str, Entry] = {}
-    for path in sorted(PACKAGE.glob("_[a-z]*.py")):
-        private |= py_module(path)
+    modules = {path.stem: py_module(path) for path in PACKAGE.glob("_[a-z]*.py")}
+    # Modules can reuse a name, so each name is looked up in the module that exports it.
     names = list(SIGNATURE_ALIASES)
     for node in ast.parse((PACKAGE / "__init__.py").read_text(encoding="utf-8")).body:
         if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("_"):
-            names += [alias.name for alias in node.names if alias.name != "__version__"]
-    if missing := [name for name in names if name not in private]:
+            names += [(node.module or "", alias.name) for alias in node.names if alias.name != "__version__"]
+    if missing := [f"{module}.{name}" for module, name in names if name not in modules.get(module, {})]:
         raise SourceError(f"these public names have no docstring: {', '.join(missing)}")
 
     def order(entry: Entry) -> tuple[bool, bool, bool, str]:
@@ -410,7 +409,7 @@ def py_exported() -> list[Entry]:
         is_function, is_class = entry.code.startswith("def"), entry.code.startswith("class")
         return not is_entry_point, not is_function, not is_class, entry.title
 
-    return sorted((private[name] for name in names), key=order)
+    return sorted((modules[module][name] for module, name in names), key=order)
 
 
 def py_page() -> str:
