@@ -265,6 +265,9 @@ def checks(table: Table, issuers: dict[str, Issuer]) -> None:
     log = signer.log.read_text()
     table.expect("refusals", f"\ntally_signer_refusals_total {log.count('refused check=')}\n" in metrics, True)
     table.expect("logged", f"signed event={sha256(bytes(1) + encode(event)).hex()} type=annotation.added" in log, True)
+    for part in (f"'{WORKFLOW}2', but the rule in line", "'repository_id' is '75'", "'ref_protected' is 'false'"):
+        table.expect(part, any(part in line for line in log.splitlines() if "check=rule" in line), True)
+    table.expect("the audience", "the claim 'aud' is 'https://tally.acme.example'" in log, True)
     table.expect("secrets in the log", [text for text in ("eyJ", job.salt.hex(), STARTER_LOGIN) if text in log], [])
 
 

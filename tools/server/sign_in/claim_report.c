@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/text/text.h"
 #include "server/sign_in/claim_rules.h"
 
@@ -72,12 +73,12 @@ static void put_person(struct text *to, const struct claim_rule *rule, const jso
         text_put(to, "; add 'person_suffix' with the address's domain");
 }
 
-static unsigned count_mismatches(const struct claim_rule *rule, const json_t *claims)
+static unsigned count_mismatches(const struct claim_demand *rule, const json_t *claims)
 {
-    const struct config_text *wanted = rule->claims.items;
+    const struct config_text *wanted = rule->claims->items;
     unsigned count = 0;
 
-    for (uint32_t i = 0; i < rule->claims.count; i += 2)
+    for (uint32_t i = 0; i < rule->claims->count; i += 2)
         count += !claim_matches(claims, wanted[i].text, wanted[i + 1].text);
     return count;
 }
@@ -96,49 +97,58 @@ static bool add_name(struct named *named, const char *name)
     return true;
 }
 
-static void put_mismatches(struct text *to, const struct claim_rule *rule, const json_t *claims,
-                           struct named *named)
+static void put_mismatches(struct text *to, const struct claim_demand *rule,
+                           const json_t *claims, struct named *named)
 {
-    const struct config_text *wanted = rule->claims.items;
-    const bool github = text_same(rule->platform.text, "github");
+    const struct config_text *wanted = rule->claims->items;
+    const bool github = text_same(rule->platform, "github");
     const char *trigger = github ? "event_name" : "pipeline_source";
 
-    for (uint32_t i = 0; i < rule->claims.count; i += 2) {
+    for (uint32_t i = 0; i < rule->claims->count; i += 2) {
         if (claim_matches(claims, wanted[i].text, wanted[i + 1].text) ||
             !add_name(named, wanted[i].text))
             continue;
         put_claim(to, claims, wanted[i].text);
-        text_put(to, ", but the rule in line %u needs '%.64s'", rule->location.line,
-                 wanted[i + 1].text);
+        text_put(to, ", but the rule in line %u needs '%.64s'", rule->line, wanted[i + 1].text);
     }
-    if (claims_match(&rule->claims, claims) && add_name(named, trigger)) {
+    if (claims_match(rule->claims, claims) && add_name(named, trigger)) {
         put_claim(to, claims, trigger);
         put_claim(to, claims, github ? "ref" : "ref_path");
-        text_put(to, "; the 'platform' of the rule in line %u refuses this job",
-                 rule->location.line);
+        text_put(to, "; the 'platform' of the rule in line %u refuses this job", rule->line);
     }
 }
 
 /* The rules that came closest are first, because the report has no room for all. */
+void claim_report_mismatches(const struct claim_demand *rules, uint32_t count,
+                             const json_t *claims, char ret_report[CALLER_DETAIL_SIZE])
+{
+    struct text report = text_begin(ret_report, CALLER_DETAIL_SIZE);
+    unsigned misses[SIGN_IN_RULES_MAX];
+    struct named named = {0};
+
+    ASSERT(count <= SIGN_IN_RULES_MAX);
+    for (uint32_t i = 0; i < count; i++) misses[i] = count_mismatches(&rules[i], claims);
+    for (unsigned distance = 0; distance <= SIGN_IN_LIST_MAX; distance++)
+        for (uint32_t i = 0; i < count; i++)
+            if (misses[i] == distance) put_mismatches(&report, &rules[i], claims, &named);
+}
+
 void claim_report_refusal(const struct issuer_settings *issuer, const json_t *claims,
                           char ret_report[CALLER_DETAIL_SIZE])
 {
     const struct claim_rule *rules = issuer->rules.items;
     const struct claim_rule *selected = claim_rules_select(issuer, claims);
     struct text report = text_begin(ret_report, CALLER_DETAIL_SIZE);
-    struct named named = {0};
+    struct claim_demand demands[SIGN_IN_RULES_MAX];
 
     if (selected != NULL) {
         if (selected->person_claim.text != NULL) put_person(&report, selected, claims);
         return;
     }
-    unsigned counts[SIGN_IN_RULES_MAX];
-
     for (uint32_t i = 0; i < issuer->rules.count; i++)
-        counts[i] = count_mismatches(&rules[i], claims);
-    for (unsigned count = 0; count <= SIGN_IN_LIST_MAX; count++)
-        for (uint32_t i = 0; i < issuer->rules.count; i++)
-            if (counts[i] == count) put_mismatches(&report, &rules[i], claims, &named);
+        demands[i] = (struct claim_demand){&rules[i].claims, rules[i].location.line,
+                                           rules[i].platform.text};
+    claim_report_mismatches(demands, issuer->rules.count, claims, ret_report);
 }
 
 void claim_report_parties(const json_t *claims, char ret_report[CALLER_DETAIL_SIZE])

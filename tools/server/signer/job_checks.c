@@ -7,6 +7,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "http_server/bearer.h"
+#include "server/sign_in/claim_report.h"
 #include "server/sign_in/claim_rules.h"
 #include "server/sign_in/token_checks.h"
 
@@ -24,6 +25,16 @@ struct attempt {
     struct refusal *refusal;
 };
 
+/* Adds the token's issuer and audience to a refusal, for the log. Returns false. */
+static bool report_parties(const struct attempt *attempt)
+{
+    char *report = region_alloc(attempt->region, CALLER_DETAIL_SIZE);
+
+    claim_report_parties(attempt->jwt.claims, report);
+    attempt->refusal->report = report;
+    return false;
+}
+
 static bool find_issuer(struct attempt *attempt, const struct signer_config *config,
                         struct key_cache *const *caches)
 {
@@ -35,8 +46,10 @@ static bool find_issuer(struct attempt *attempt, const struct signer_config *con
         attempt->cache = caches[i];
         return true;
     }
-    return refusal_set(attempt->refusal, 401, "issuer",
-                       "the signer accepts no tokens of this issuer ('iss'); ask its operator");
+    return refusal_set(
+               attempt->refusal, 401, "issuer",
+               "the signer accepts no tokens of this issuer ('iss'); ask its operator") ||
+           report_parties(attempt);
 }
 
 /* Every other audience would receive the token, and could then have events signed. */
@@ -51,7 +64,8 @@ static bool check_audience(const struct attempt *attempt)
     return refusal_set(attempt->refusal, 401, "audience",
                        "the token is not for this signer alone ('aud'); request one whose only "
                        "audience is %s",
-                       audience);
+                       audience) ||
+           report_parties(attempt);
 }
 
 static bool check_form(const struct attempt *attempt)
@@ -108,6 +122,22 @@ static const char *label_of(const struct attempt *attempt)
     return text.to;
 }
 
+/* Adds the claims that differ from the rules' to a refusal, for the log. Returns false. */
+static bool report_mismatches(const struct attempt *attempt)
+{
+    const struct job_issuer *issuer = attempt->issuer;
+    struct claim_demand *rules =
+        region_zalloc(attempt->region, issuer->rules_count, sizeof *rules);
+    char *report = region_alloc(attempt->region, CALLER_DETAIL_SIZE);
+
+    for (uint32_t i = 0; i < issuer->rules_count; i++)
+        rules[i] = (struct claim_demand){.claims = &issuer->rules[i].claims,
+                                         .line = issuer->rules[i].line};
+    claim_report_mismatches(rules, issuer->rules_count, attempt->jwt.claims, report);
+    attempt->refusal->report = report;
+    return false;
+}
+
 static bool find_rule(const struct attempt *attempt)
 {
     const struct job_issuer *issuer = attempt->issuer;
@@ -119,7 +149,8 @@ static bool find_rule(const struct attempt *attempt)
     }
     return refusal_set(attempt->refusal, 403, "rule",
                        "no rule of the signer matches the job's claims; ask the signer's "
-                       "operator, whose log names the job");
+                       "operator, whose log names the claim that differs") ||
+           report_mismatches(attempt);
 }
 
 static void find_authors(const struct attempt *attempt)

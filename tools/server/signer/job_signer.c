@@ -67,8 +67,9 @@ static struct http_response refuse(const struct exchange *exchange)
     if (refusal->status == 401 || refusal->status == 403) err = TALLY_E_ACCESS;
     if (refusal->status == 413) err = TALLY_E_TOO_LARGE;
     exchange->signer->refusals++;
-    output_note(exchange->signer->output, "refused check=%s %s: %s", refusal->check,
-                caller_of(exchange), refusal->detail);
+    output_note(exchange->signer->output, "refused check=%s %s: %s%s%s", refusal->check,
+                caller_of(exchange), refusal->detail, refusal->report == NULL ? "" : "; ",
+                refusal->report == NULL ? "" : refusal->report);
     struct http_response response = problem_response(
         refusal->status, err, refusal->detail, json_pack("{s:s}", "check", refusal->check));
 

@@ -14,6 +14,7 @@ struct refusal {
     const char *check;      /* a static name, such as "audience" */
     uint32_t retry_after_s; /* with status 429 */
     char detail[REFUSAL_DETAIL_SIZE];
+    const char *report; /* only for the log, because it can quote the rules; or NULL */
 };
 
 /* Fills in the refusal and returns false, so that a check can return its result. */

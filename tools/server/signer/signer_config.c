@@ -14,8 +14,8 @@
 
 enum {
     TEXT_MAX = 1024,
-    LIST_MAX = 16,
-    RULES_MAX = 256,
+    LIST_MAX = SIGN_IN_LIST_MAX,
+    RULES_MAX = SIGN_IN_RULES_MAX,
     PEOPLE_MAX = 4096,
     AUTHORS_MAX = 8, /* that an event can name */
     SIGNATURES_PER_MINUTE = 600,
