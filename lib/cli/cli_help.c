@@ -56,7 +56,8 @@ static const struct cli_section sections[] = {
      "key enrol, key rotate, key revoke, role grant, role revoke, delegation grant, "
      "delegation revoke, delegation list, signer add, root rotate"},
     {"policies", "Write policies and approval recipes",
-     "policy check, policy test, policy explain, policy compile, policy publish, "
+     "policy export, policy check, policy test, policy explain, policy compile, "
+     "policy publish, "
      "recipe propose, recipe show, recipe list, recipe approve, recipe withdraw"},
     {"ledger", "Set up a ledger, and run its server",
      "setup, serve init, genesis new, genesis sign, genesis seal, trust, trust require, "

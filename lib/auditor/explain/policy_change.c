@@ -20,17 +20,22 @@ static void say_raw(json_t *lines, struct bytes encoded, const char *why, struct
 }
 
 static void say_difference(json_t *lines, const struct policy_current *current,
-                           const struct policy *policy, struct region *region)
+                           const struct policy *policy, bool knows_file, struct region *region)
 {
     const struct history_policy *old = &current->in_force;
     const char *doubt = current->unverified == NULL
                             ? ""
                             : region_printf(region, " (unverified: %s)", current->unverified);
+
+    if (!old->is_any && knows_file) {
+        SAY(lines, region, "No policy is in force%s, so every rule is new.", doubt);
+        return;
+    }
     json_auto_t *rest =
         old->is_any ? policy_lines_changes(&old->policy, policy) : policy_lines_whole(policy);
 
     if (!old->is_any)
-        SAY(lines, region, "No policy is in force%s, so all of this is new:", doubt);
+        SAY(lines, region, "No policy is in force%s, so every rule is new:", doubt);
     else if (json_array_size(rest) == 0)
         SAY(lines, region, "The policy equals version %llu, which is in force%s.",
             (unsigned long long)old->version, doubt);
@@ -101,7 +106,7 @@ json_t *policy_change_lines(const struct policy_change_query *query, const struc
             why.text);
         lines = out_extended(lines, policy_lines_whole(&policy));
     } else {
-        say_difference(lines, &current, &policy, region);
+        say_difference(lines, &current, &policy, query->knows_file, region);
         if (query->with_requests) say_requests(lines, query->cluster, event, region);
     }
     region_close(region);

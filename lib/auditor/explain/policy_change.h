@@ -21,6 +21,8 @@ struct policy_change_query {
     /* Also list the open requests that the event ends. They come from its dry run, so leave
      * this unset if the command prints the remarks of a dry run, which name them too. */
     bool with_requests;
+    /* Do not list a first policy, because the reader has just supplied its file. */
+    bool knows_file;
 };
 
 /* Returns a new JSON array with at least one string, each for one out_line(). The lines cover

@@ -230,7 +230,10 @@ static const struct workflow rows[] = {
      .find = find_policy,
      .summary = "publish a policy, which takes effect after a delay",
      .text =
-         "--policy must be the name in the policy file. The command warns of the problems that "
+         "To change the policy, edit the output of 'tally policy export'. --policy defaults to "
+         "the name in the file, which the document store keeps for the next export. Every "
+         "signer sees the difference from the policy in force.\n\n"
+         "The command warns of the problems that "
          "'tally policy check' finds with the ledger's people, and of stops that nobody could "
          "record. The first policy must be signed by "
          "two admins, or by the only admin; the policy in force decides who must sign "
@@ -239,7 +242,7 @@ static const struct workflow rows[] = {
          "From feature level 7 on, the policy replaces one that is not in force yet, and "
          "only its own --delay counts. To cancel such a pending policy, publish the policy "
          "in force again, which --cancel does without its file.",
-     .example = "default --file=default.yaml --delay=1d --with=bob"},
+     .example = "--file=policy.yaml --with=bob"},
 
     /* ---- Operate a cluster ---- */
     {.name = "cluster acknowledge",

@@ -322,18 +322,22 @@ static enum tally_err keep_contents(struct workflow_run *run, const struct docum
                                     enum tally_err err, const struct tally_diag *why)
 {
     const bool keeps = store->configured && err != TALLY_E_TOO_LARGE;
+    const bool of_policy = run->row != NULL && run->row->type == EVENT_POLICY_PUBLISHED;
+    const char *whose = of_policy ? "policy's file" : "artifact";
     struct documents own = {0};
 
     for (const struct workflow_staged *at = run->staged; keeps && at != NULL; at = at->next)
         if (at->need == NEED_OPTIONAL && !keep_privately(run, &at->document, false, &own))
             return context_failf(run->context, err,
-                                 "nothing was recorded, because the contents of the artifact "
+                                 "nothing was recorded, because the contents of the %s "
                                  "can be neither stored nor kept for a later upload: %s",
-                                 why->text);
+                                 whose, why->text);
     context_note(run->context,
-                 "warning: a review cannot show what changes, because the contents of the "
-                 "artifact were not put into the document store: %s",
-                 why->text);
+                 "warning: %s, because the contents of the %s were not put into the document "
+                 "store: %s",
+                 of_policy ? "an export will lack the comments"
+                           : "a review cannot show what changes",
+                 whose, why->text);
     if (keeps)
         context_note(run->context,
                      "the contents are kept in %s, so run 'tally documents upload' on this "

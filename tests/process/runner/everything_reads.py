@@ -68,6 +68,7 @@ COMMANDS = [
     Read("audit", "--from-log={form}.log", "demo/ n2"),
     Read("prove", "--index={index} --out={form}.tlog-proof", "{index}"),
     Read("policy explain", "--index={denied}", "judged_by_approvers"),
+    Read("policy export", "", "judged_by_approvers"),
     Read("policy explain", "--version=2", "judged_by_approvers"),
     Read("trust", "--old=recovered/ledger.trust --out={form}.trust", "{form}.trust"),
     Read("trust update", "--trust={form}.trust"),

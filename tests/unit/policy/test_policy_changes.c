@@ -7,7 +7,12 @@
 #include <string.h>
 
 #include "auditor/explain/policy_json.h"
+#include "auditor/explain/policy_lines.h"
+#include "auditor/explain/policy_source.h"
 #include "base/count.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "config/policy_config.h"
 #include "support/check_main.h"
 #include "support/ledger/policy_random.h"
 
@@ -151,19 +156,45 @@ static struct policy_rule rule_of(const struct policy_clause *clauses, uint32_t 
                                 .clauses = clauses};
 }
 
-/* Returns the {before, after} of a rule that must have changed. */
+static struct policy policy_of(const struct policy_rule *rule)
+{
+    return (struct policy){.name = "p",
+                           .roles_count = ROLES,
+                           .roles = roles,
+                           .environments_count = 2,
+                           .environments = letters,
+                           .rules_count = 1,
+                           .rules = rule};
+}
+
+/* Returns the lines for a signer, each with its newline. They last until the next call. */
+static const char *lines_of(struct policy before, struct policy after)
+{
+    static char all[256 * 1024];
+    json_auto_t *lines = policy_lines_changes(&before, &after);
+    size_t size = 0;
+
+    all[0] = '\0';
+    JSON_EACH (lines, line) {
+        ck_assert_uint_lt(json_string_length(line), 1000);
+        size +=
+            (size_t)snprintf(all + size, sizeof all - size, "%s\n", json_string_value(line));
+    }
+    return all;
+}
+
+static const char *lines_of_rules(struct policy_rule old, struct policy_rule rule)
+{
+    return lines_of(policy_of(&old), policy_of(&rule));
+}
+
+/* Returns the {before, after} of a rule that must have changed. A signer must see that too. */
 static json_t *compare(struct policy_rule old, struct policy_rule rule)
 {
-    struct policy before = {.name = "p",
-                            .roles_count = ROLES,
-                            .roles = roles,
-                            .environments_count = 2,
-                            .environments = letters,
-                            .rules_count = 1,
-                            .rules = &old};
-    struct policy after = before;
+    const struct policy before = policy_of(&old), after = policy_of(&rule);
 
-    after.rules = &rule;
+    ck_assert_str_ne(lines_of(before, after), "");
+    ck_assert_ptr_null(strstr(lines_of(before, after), "only the order"));
     json_t *changes = policy_changes_json(&before, &after);
     json_t *pair = json_incref(json_array_get(json_object_get(changes, "changed"), 0));
 
@@ -270,6 +301,191 @@ START_TEST(every_field_of_a_rule_is_shown)
 }
 END_TEST
 
+/* ---- the lines for a signer ---- */
+
+static bool are_equal(const struct policy *a, const struct policy *b, struct region *region)
+{
+    return bytes_equal(policy_encode(a, region_arena(region)),
+                       policy_encode(b, region_arena(region)));
+}
+
+START_TEST(only_equal_policies_have_no_lines)
+{
+    static struct policy_random old, now;
+    struct region *region = region_open();
+    unsigned equal = 0;
+
+    for (uint64_t seed = 0; seed < 1000; seed++) {
+        uint64_t state = seed;
+
+        policy_random_make(&old, seed);
+        policy_random_make(&now, seed);
+        const uint32_t at = (uint32_t)policy_random_draw(&state, now.policy.rules_count);
+        const struct policy_clause first = now.clauses[at][0];
+
+        if (seed % 7 == 0) policy_random_rule(&now, at, now.rules[at].effect);
+        if (seed % 7 == 1) now.policy.rules_count--;
+        if (seed % 7 == 2) now.policy.name = "other";
+        if (seed % 7 == 3) now.policy.keep_withdrawn_ms = (29 + seed % 2) * UINT64_C(86400000);
+        if (seed % 7 == 4) now.rules[now.policy.rules_count - 1].id++;
+        if (seed % 7 == 5 && now.rules[at].clauses_count > 1) {
+            now.clauses[at][0] = now.clauses[at][1];
+            now.clauses[at][1] = first;
+        }
+        const bool is_equal = are_equal(&old.policy, &now.policy, region);
+
+        ck_assert_msg((lines_of(old.policy, now.policy)[0] == '\0') == is_equal, "seed %u",
+                      (unsigned)seed);
+        equal += is_equal;
+        region_reset(region);
+    }
+    ck_assert(equal > 100 && equal < 500);
+    region_close(region);
+}
+END_TEST
+
+/* Gives a number of the clause this value. Returns false if the clause has none. */
+static bool set_number(struct policy_clause *clause, uint64_t choice, uint32_t value,
+                       struct threshold items[THRESHOLDS_MAX])
+{
+    static char names[THRESHOLDS_MAX][64];
+
+    for (size_t i = 0; i < THRESHOLDS_MAX; i++) {
+        (void)snprintf(names[i], sizeof names[i], "m%040zu", i);
+        items[i] = (struct threshold){names[i], "", THRESHOLD_AT_LEAST, {8, -1}};
+    }
+    items[choice].limit = (struct decimal){value, 0};
+    if (clause->type == POLICY_CLAUSE_EVIDENCE && choice % 4 == 0)
+        clause->evidence.max_age_ms = value;
+    else if (clause->type == POLICY_CLAUSE_EVIDENCE)
+        clause->evidence.thresholds = (struct thresholds){THRESHOLDS_MAX, items};
+    else if (clause->type == POLICY_CLAUSE_MONITOR)
+        clause->monitor.thresholds = (struct thresholds){THRESHOLDS_MAX, items};
+    else if (clause->type == POLICY_CLAUSE_APPROVALS)
+        clause->approvals.count = value;
+    else if (clause->type == POLICY_CLAUSE_RECIPE)
+        clause->recipe.max_age_ms = value;
+    else if (clause->type == POLICY_CLAUSE_FIELD && clause->field.texts_count == 0)
+        clause->field.number = value;
+    else if (clause->type == POLICY_CLAUSE_DELAY)
+        clause->delay_ms = value;
+    else if (clause->type == POLICY_CLAUSE_VALID_FOR)
+        clause->valid_for_ms = value;
+    else
+        return false;
+    return true;
+}
+
+/* In half of the rules, other clauses change too, or the rule gets another id. */
+START_TEST(a_changed_number_appears_with_its_old_value)
+{
+    make_variants();
+    for (uint64_t seed = 0; seed < 1500; seed++) {
+        struct policy_clause clauses[2][POLICY_CLAUSES_MAX];
+        struct threshold items[2][THRESHOLDS_MAX];
+        uint64_t state = seed;
+        const uint64_t at = policy_random_draw(&state, POLICY_CLAUSES_MAX),
+                       choice = policy_random_draw(&state, THRESHOLDS_MAX);
+        struct policy_rule rule = rule_of(clauses[1], POLICY_CLAUSES_MAX);
+
+        for (size_t i = 0; i < POLICY_CLAUSES_MAX; i++) {
+            clauses[0][i] = clauses[1][i] =
+                variants[policy_random_draw(&state, variants_count)];
+            if (seed % 4 == 0 && (i != at || policy_random_draw(&state, 2) == 0))
+                clauses[1][i] = variants[policy_random_draw(&state, variants_count)];
+        }
+        if (seed % 4 == 1) rule.id++;
+        if (!set_number(&clauses[0][at], choice, 927, items[0]) ||
+            !set_number(&clauses[1][at], choice, 527, items[1]))
+            continue;
+        const char *lines = lines_of_rules(rule_of(clauses[0], POLICY_CLAUSES_MAX), rule);
+
+        ck_assert_msg(strstr(lines, "927") != NULL && strstr(lines, "527") != NULL,
+                      "seed %u: %.900s", (unsigned)seed, lines);
+    }
+}
+END_TEST
+
+static const char *lines_of_limits(struct threshold old, struct threshold now)
+{
+    const struct policy_clause clauses[] = {
+        {.type = POLICY_CLAUSE_MONITOR, .monitor = {POLICY_MONITORING_DRIFT, {1, &old}}},
+        {.type = POLICY_CLAUSE_MONITOR, .monitor = {POLICY_MONITORING_DRIFT, {1, &now}}}};
+
+    return lines_of_rules(rule_of(&clauses[0], 1), rule_of(&clauses[1], 1));
+}
+
+START_TEST(words_that_could_mislead_give_way_to_the_source)
+{
+    const struct threshold old = {"acc", "eu", THRESHOLD_AT_LEAST, {92, -2}};
+
+    make_lists();
+    ck_assert_str_eq(
+        lines_of_limits(old, (struct threshold){"acc", "eu", THRESHOLD_AT_LEAST, {52, -2}}),
+        "Rule r: acc for eu at least 0.92 -> 0.52\n");
+    ck_assert_ptr_nonnull(strstr(
+        lines_of_limits(old,
+                        (struct threshold){"acc for eu", "", THRESHOLD_AT_LEAST, {93, -2}}),
+        "gains: monitor: {kind: drift, metrics: [{name: \"acc for eu\", at_least: 0.93}]}"));
+}
+END_TEST
+
+START_TEST(an_empty_condition_reads_as_any)
+{
+    struct policy_rule all = rule_of(NULL, 0), some = all;
+
+    make_lists();
+    some.match.environments = 1;
+    ck_assert_str_eq(lines_of_rules(all, some), "Rule r, environments: (any) -> a\n");
+    ck_assert_str_eq(lines_of_rules(some, all), "Rule r, environments: a -> (any)\n");
+}
+END_TEST
+
+/* ---- the source of a compiled policy ---- */
+
+static void must_compile_back(const struct policy *policy)
+{
+    struct region *region = region_open();
+    const char *source = policy_source(policy, region);
+    struct config *config = NULL;
+    struct policy_file file;
+
+    ck_assert_int_eq(config_open_text("source", text_bytes(source), &config, NULL), TALLY_OK);
+    ck_assert_msg(policy_config_read(config, region_arena(region), &file) == TALLY_OK,
+                  "%.900s%.2500s", config_faults(config), source);
+    ck_assert_msg(are_equal(policy, &file.policy, region), "%.3000s", source);
+    config_close(config);
+    region_close(region);
+}
+
+START_TEST(the_source_compiles_to_the_same_bytes)
+{
+    static const char *const odd[] = {"\t",   " a: \"b\" #\\", "-", "1e3",
+                                      "Null", "true",          "~", "é"};
+    static struct policy_random random;
+
+    make_variants();
+    variants[variants_count++] = (struct policy_clause){
+        .type = POLICY_CLAUSE_FIELD,
+        .field = {
+            .name = "n", .op = POLICY_OP_NONE_OF, .texts_count = COUNT(odd), .texts = odd}};
+    for (size_t i = 0; i < variants_count; i++) {
+        const struct policy_rule rule = rule_of(&variants[i], 1);
+        const struct policy policy = policy_of(&rule);
+
+        must_compile_back(&policy);
+    }
+    for (uint64_t seed = 0; seed < 300; seed++) {
+        policy_random_make(&random, seed);
+        for (uint32_t i = 0; i < random.policy.rules_count; i++)
+            for (uint32_t k = 0; k < random.rules[i].clauses_count; k++)
+                if (random.clauses[i][k].type == POLICY_CLAUSE_EVIDENCE)
+                    random.clauses[i][k].evidence.count = 1; /* one suite cannot count twice */
+        must_compile_back(&random.policy);
+    }
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("policy_changes");
@@ -278,6 +494,11 @@ static Suite *make_suite(void)
     tcase_add_test(all, any_two_clauses_differ_in_their_words);
     tcase_add_test(all, the_marked_clauses_are_the_difference_of_two_multisets);
     tcase_add_test(all, every_field_of_a_rule_is_shown);
+    tcase_add_test(all, only_equal_policies_have_no_lines);
+    tcase_add_test(all, a_changed_number_appears_with_its_old_value);
+    tcase_add_test(all, words_that_could_mislead_give_way_to_the_source);
+    tcase_add_test(all, an_empty_condition_reads_as_any);
+    tcase_add_test(all, the_source_compiles_to_the_same_bytes);
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -35,6 +35,7 @@
     X(report_derived) X(report_exports) X(report_inventory) X(report_live) X(report_mlbom) \
     X(report_overdue) X(report_pack) X(report_statement) \
     X(report_times) X(policy_check) X(policy_compile) X(policy_explain) X(policy_test) \
+    X(policy_export) \
     X(bench) X(cluster_add) X(cluster_promote) X(cluster_recover) X(cluster_remove) \
     X(cluster_move) X(cluster_status) X(cluster_transfer) X(cluster_upgrade) \
     X(cluster_watch) X(enforcement) X(sandbox_start) X(sandbox_stop) X(help) X(man) X(version)

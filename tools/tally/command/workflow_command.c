@@ -14,6 +14,7 @@
 #include "artifact/file_list.h"
 #include "auditor/explain/builtin_policies.h"
 #include "base/assert.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
 #include "client/stops.h"
@@ -21,6 +22,7 @@
 #include "command/offboard/offboard.h"
 #include "command/old_observations.h"
 #include "command/options.h"
+#include "command/policy/policy_publish.h"
 #include "command/request_wait.h"
 #include "command/version_list.h"
 #include "crypto/secret.h"
@@ -412,8 +414,10 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made)
     struct submit *submit = &made->submit;
     struct workflow_run *run = &made->run;
     const char *type = event_type_name(run->row->type);
-    enum tally_err err = submit_draft(submit, run->event);
+    enum tally_err err =
+        run->row->type == EVENT_POLICY_PUBLISHED ? policy_publish_prepare(cli, run) : TALLY_OK;
 
+    if (err == TALLY_OK) err = submit_draft(submit, run->event);
     if (err != TALLY_OK) return err;
     if (run->next[0] == '\0' && run->row->next != NULL) fill_next(run);
     submit->print_details = print_event;
@@ -546,6 +550,7 @@ static enum tally_err run_workflow(struct cli *cli)
     const struct workflow *row = workflow_row((size_t)(cli->command - commands));
     uint64_t index = 0;
 
+    if (row->type == EVENT_POLICY_PUBLISHED) TRY(policy_publish_take_name(cli));
     if (cli_any(cli, "older-than")) return old_observations_run(cli);
     if (cli_any(cli, "list", "conversions") && cli_any(cli, "wait"))
         return cli_usage(cli, "--wait waits for one request, so omit it with a list");
@@ -599,13 +604,15 @@ static const struct cli_exit request_exits[] = {
     EXIT_UNSIGNED,
 };
 
-/* Returns the options that can replace an option of `evaluate` or `observe`, or NULL. */
+/* Returns the options that can replace a required option, or NULL. */
 static const char *const *alternatives(enum event_type type, const char *option)
 {
     static const char *const test[] = {"report", NULL}, *const result[] = {"report", "metrics",
                                                                            NULL};
     static const char *const stop[] = {"stopped", "older-than", NULL};
+    static const char *const file[] = {"file", NULL};
 
+    if (type == EVENT_POLICY_PUBLISHED && text_same(option, "policy")) return file;
     if (type == EVENT_DEPLOYMENT_OBSERVED && workflow_word_in("root method", option))
         return stop;
     if (type != EVENT_EVALUATION_RECORDED) return NULL;
