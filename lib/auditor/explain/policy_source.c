@@ -249,6 +249,25 @@ const char *policy_source_clause(const struct policy *policy,
 
 /* ---- the file ---- */
 
+/* A list of events can be long, so it is wrapped. */
+static const char *condition(struct writer to, const char *key, const json_t *names)
+{
+    enum { COLUMNS_MAX = 96 };
+    const char *full = "", *line = region_printf(to.region, "    %s: [", key);
+
+    JSON_EACH (names, name) {
+        const char *item = scalar(to, json_string_value(name));
+
+        if (name_at > 0 && strlen(line) + strlen(item) > COLUMNS_MAX) {
+            full = region_printf(to.region, "%s%s,\n", full, line);
+            line = region_printf(to.region, "      %s", item);
+        } else {
+            line = region_printf(to.region, "%s%s%s", line, name_at == 0 ? "" : ", ", item);
+        }
+    }
+    return region_printf(to.region, "%s%s]", full, line);
+}
+
 /* `match` is that of policy_json(), whose keys are those of the language. */
 static const char *rule_text(struct writer to, const struct policy_rule *rule, json_t *match)
 {
@@ -260,11 +279,8 @@ static const char *rule_text(struct writer to, const struct policy_rule *rule, j
 
     json_object_foreach(match, key, names)
     {
-        const char *items = NULL;
-
-        JSON_EACH (names, name) items = joined(to, items, scalar(to, json_string_value(name)));
-        if (items != NULL)
-            text = region_printf(to.region, "%s    %s: [%s]\n", text, key, items);
+        if (json_array_size(names) > 0)
+            text = region_printf(to.region, "%s%s\n", text, condition(to, key, names));
     }
     for (uint32_t i = 0; i < rule->clauses_count; i++)
         text =
