@@ -101,10 +101,12 @@ json_t *policy_change_lines(const struct policy_change_query *query, const struc
     } else if (query->cluster.client == NULL ||
                policy_current_read(query->cluster, query->trust_file, region, &current, &why) !=
                    TALLY_OK) {
+        json_auto_t *whole = policy_lines_whole(&policy);
+
         SAY(lines, region,
             "The difference from the policy in force is unknown (%s). The whole policy is:",
             why.text);
-        lines = out_extended(lines, policy_lines_whole(&policy));
+        (void)json_array_extend(lines, whole);
     } else {
         say_difference(lines, &current, &policy, query->knows_file, region);
         if (query->with_requests) say_requests(lines, query->cluster, event, region);

@@ -76,7 +76,7 @@ START_TEST(compile)
     struct policy policy;
 
     ck_assert_int_eq(cli_run("policy compile --out=p p.yaml"), 0);
-    ck_assert(printed("Compiled the policy acme, which requires feature level 1, into p.\n"));
+    ck_assert(printed("Compiled the policy acme into p.\n"));
     ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
     ck_assert_int_eq(policy_decode(cli_run_read("p"), arena, &policy, NULL), TALLY_OK);
     ck_assert_uint_eq(policy.rules_count, 5);

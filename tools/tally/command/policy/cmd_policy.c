@@ -32,8 +32,9 @@ static enum tally_err compile(struct cli *cli, const struct policy_load *load)
                         "feature_level", (int)policy_level(policy), "rules",
                         (int)policy->rules_count, "size", (int)file->encoded.size, "digest",
                         out_json_hash(file->digest.bytes), "file", cli_text(cli, "out"));
-    cli_line(cli, NULL, "Compiled the policy %s, which requires feature level %u, into %s.",
-             policy->name, policy_level(policy), cli_text(cli, "out"));
+    cli_line(cli, NULL, "Compiled the policy %s into %s.", policy->name, cli_text(cli, "out"));
+    if (policy_level(policy) > 1)
+        cli_line(cli, "level", "requires feature level %u", policy_level(policy));
     cli_line(cli, "digest", "%s", OUT_HEX(file->digest.bytes));
     cli_detail(cli, "size", "%u rules, %zu bytes", policy->rules_count, file->encoded.size);
     return TALLY_OK;
