@@ -430,6 +430,7 @@ START_TEST(examples)
 
     ck_assert_int_eq(setenv("TALLY_CLUSTER", "u", 1), 0);
     ck_assert_int_eq(setenv("TALLY_KEY", "alice", 1), 0);
+    cli_run_write_text("policy.yaml", "{name: p, roles: [], rules: []}"); /* gives the name */
     for (size_t n = 0; (command = workflow_command(n)) != NULL; n++) {
         char line[1024];
         bool quoted = false;
