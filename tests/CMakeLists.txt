@@ -249,7 +249,7 @@ set(main
   trust unit watch
   # approvals, stops, documents and keys
   behaviour_digest bucket_services class_inputs delegation documents documents_batch documents_erasure hosted job_keys join
-  mistakes onboard onboard_service policy_report prompts repeated_jobs root signer_add signers silent_server stops workflow
+  mistakes onboard onboard_service policy_report prompts repeated_jobs root sign signer_add signers silent_server stops workflow
   # gates and libraries
   enforcement exec gate_context known_links library loaded lost_stops observer old_node python refused_stops round_trips static
   store store_distance store_folders store_ollama switch

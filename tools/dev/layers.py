@@ -119,7 +119,7 @@ MAY = {
     "tools/server/witness": TOOL | LOG | SERVER | auditor("report") | server("notify tiles"),
     "tools/server/serve": TOOL | LOG | SERVER | {"lib/bucket"} | server("api console notify sign_in tiles"),
     "tools/tally/command/shell_word": set(),
-    "tools/tally/submit": TOOL | LOG | ANSWERS | {"lib/pending/waiting", "tools/tally/command/shell_word"},
+    "tools/tally/submit": TOOL | LOG | ANSWERS | auditor("explain") | {"lib/pending/waiting", "tools/tally/command/shell_word"},
     "tools/signers": CRYPTO,
 }
 MAY["tools/tally/command"] = {layer for layer in MAY if layer.startswith(("lib/", "tools/server/", "tools/tally/"))}

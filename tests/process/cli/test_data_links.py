@@ -71,7 +71,7 @@ def a_proven_source_is_declared() -> None:
     do(data("explicit", "explicit.csv", "--once"), "conflicts with", fails=True)
 
     waits = data("waits", "dev.csv", "--with=keys/bo.pub --out=waits.proof")
-    do(waits, "signatures are missing", fails=True)
+    do(waits, "is not in force yet", fails=True)
     good("tally", "sign", "--key=keys/bo", "waits.proof.pending")
     do(waits)
 
@@ -237,7 +237,7 @@ def test_data_are_named() -> None:
     do(late, "dataset/hold holds", "dataset/hold2 holds")
     do(late, "nothing was recorded")
     retry = evaluation("honest", "hold/hold.csv") + " --with=keys/bo.pub --out=retry.proof"
-    do(retry, "signatures are missing", fails=True)
+    do(retry, "is not in force yet", fails=True)
     do(data("hold3", "hold.csv"))
     good("tally", "sign", "--key=keys/bo", "retry.proof.pending")
     do(retry, never="hold3")
@@ -256,10 +256,10 @@ def a_waiting_registration_notices_a_race() -> None:
         return " ".join(f"{prefix}{n}.csv" for n in range(70))
 
     waits = data("slow", rows("slow"), "--with=keys/bo.pub --out=slow.proof")
-    do(waits, "signatures are missing", fails=True)
+    do(waits, "is not in force yet", fails=True)
     do(data("fast", rows("fast")))
     good("tally", "sign", "--key=keys/bo", "slow.proof.pending")
-    do(waits, "signatures are missing", fails=True)  # it has compared again
+    do(waits, "is not in force yet", fails=True)  # it has compared again
     good("tally", "sign", "--key=keys/bo", "slow.proof.pending")
     do(waits)
 

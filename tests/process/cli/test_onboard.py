@@ -39,7 +39,7 @@ def sh(person: str, line: str, status: int = 0, says: str = "") -> Result:
 
 
 def suggested(result: Result) -> list[str]:
-    return re.findall(r"\bnext:? +(tally .*)", result.text)
+    return re.findall(r"\b[Nn]ext:? +(tally .*)", result.text)
 
 
 def records() -> str:
@@ -62,19 +62,19 @@ def a_person_joins() -> None:
     types = [step["event"] for step in planned["events"]]
     check(types == ["principal.registered", "key.enrolled", *["role.granted"] * 4, "principal.named"], planned)
     check(not waiting("bob") and not list(Path("alice workspace").glob("*p1*")), "the dry run has left something")
-    (command,) = suggested(sh("alice", line, SIGNERS, "read access"))
+    (command,) = suggested(sh("alice", line, SIGNERS, "Adding the person p1"))
     again = sh("alice", line + " --json", SIGNERS).json()
     check(again["on_server"] and again["next"] == command and not again["complete"], again)
     sh("alice", line.replace("approver,", ""), CONFLICT)
     (item,) = waiting("bob")
     check([event["type"] for event in item["events"]] == types and item["command"] == command, item)
-    sh("bob", "tally pending", says="a batch of 7 events")
-    sh("bob", command + " --dry-run", says="role.granted")
-    sh("alice", command, says="this key had already signed")
+    sh("bob", "tally pending", says="alice adds the person p1")
+    sh("bob", command + " --dry-run --verbose", says="role.granted")
+    sh("alice", command, says="This key had already signed")
     check(records() == before, "something was recorded without the second signature")
 
-    shown = sh("bob", command, says="is not shown; ask its actor").out
-    check(all(word in shown for word in [*types, "deployer", "model/scorer", "expires_ms"]), shown)
+    shown = sh("bob", command, says="Ada Example").out
+    check(all(word in shown for word in ["approver, deployer", "roles for model/scorer until 2"]), shown)
     sh("p1", "tally whoami", says="deployer")
     sh("bob", "tally report access", says="Ada Example")
     after = records()
@@ -156,7 +156,7 @@ def the_actor_repeats_nothing() -> None:
     grant = "tally role grant carol --with=../bob.pub --role="
     for line in [grant + "auditor", grant + "admin", "tally policy publish --policy=small --with=../bob.pub"]:
         (command,) = suggested(sh("alice", line, SIGNERS, "waits on the server"))
-        sh("bob", command, says=": allowed")
+        sh("bob", command + " --verbose", says=": allowed")
     sh("alice", grant + "admin", says="only saves its receipt")
     sh("alice", grant + "author", SIGNERS)
     sh("alice", grant + "auditor", CONFLICT)  # that file still waits
@@ -211,10 +211,10 @@ def a_signer_is_named_without_a_file() -> None:
     line = newcomer("n1") + " --with="
     sh("alice", line + "bob.pub", NOT_FOUND, "name the signer as principal/NAME")
     sh("alice", line + "principal/nobody", NOT_FOUND, "it is not registered")
-    (command,) = suggested(sh("alice", line + "principal/bob", SIGNERS, "missing from bob"))
-    sh("bob", command, says=good("tally", "key", "show", "n1.pub", "--json").json()["key_id"])
+    (command,) = suggested(sh("alice", line + "principal/bob", SIGNERS, "for bob to sign"))
+    sh("bob", command + " --verbose", says=good("tally", "key", "show", "n1.pub", "--json").json()["key_id"])
     grant = "tally role grant --principal=n1 --role=author --with="
-    (command,) = suggested(sh("alice", grant + "principal/bob", SIGNERS, "missing from bob"))
+    (command,) = suggested(sh("alice", grant + "principal/bob", SIGNERS, "for bob to sign"))
     sh("bob", command)
     sh("alice", "tally key revoke --principal=n1 --public-key=../n1.pub --with=../bob")
     sh("alice", grant.replace("author", "evaluator") + "principal/n1", SIGNERS, "it has no valid key")

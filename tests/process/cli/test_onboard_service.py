@@ -36,12 +36,12 @@ def sh(person: str, line: str, status: int = 0, says: str = "") -> Result:
 
 
 def suggested(result: Result) -> str:
-    (command,) = re.findall(r"\bnext: (tally .*)", result.text)
+    (command,) = re.findall(r"\b[Nn]ext: (tally .*)", result.text)
     return str(command)
 
 
 def with_bob(line: str) -> tuple[Result, Result]:
-    first = sh("alice", line + " --with=bob", SIGNERS, "missing from bob")
+    first = sh("alice", line + " --with=bob", SIGNERS, "for bob to sign")
     return first, sh("bob", suggested(first))
 
 

@@ -81,7 +81,7 @@ def pending_files():
     check(run("env", "TALLY_KEY=bob", "tally", "append", pending, "--ack=committed").status == SIGNERS, "append signed")
     for words in [], ["--dry-run"]:
         sign = ("env", "TALLY_KEY=bob", "tally", "sign", pending, *words)
-        check('role: "author"' in good(*sign).out, "the signer does not see the role")
+        check("grants carol the role author" in good(*sign).out, "the signer does not see the role")
         check(good(*sign, "--json").json()["details"]["role"] == "author", "the JSON lacks the role")
     expect(0, grant)
     check(not pending.exists() and pending.with_suffix("").exists(), "the event was not resumed")
@@ -104,9 +104,9 @@ keep_withdrawn: 5d
     encoded = Path("next.policy").read_bytes().hex()
     expect(SIGNERS, "policy publish --with=bob.pub --policy=sandbox --file=next.yaml --out=receipts/next")
     sign = "sign --key=bob receipts/next.pending"
-    said = " ".join(expect(0, sign, digest, "keep_withdrawn: 5d").out.split())
-    match = "events stage.transitioned subjects model/a, model/b environments production tiers medium to high"
-    check(f"rule 2901 require: expires {match} kinds merge actors service clause " in said, said)
+    said = " ".join(expect(0, sign, digest, "keep_withdrawn: 30d -> 5d").out.split())
+    match = "events stage.transitioned; subjects model/a, model/b; environments production; tiers medium, high"
+    check(f"New rule expires (2901): require, for {match}; kinds merge; actors service" in said, said)
     check("10d" in said and encoded not in said, said)
     check(expect(0, sign + " --json").json()["details"]["policy"] == encoded, "the JSON has changed")
     Path("receipts/next.pending").unlink()

@@ -5,6 +5,7 @@ Method: it runs in a sandbox with the policy `pipeline`, which needs two adminis
 printed rules get them as they are.
 """
 
+import re
 import shlex
 import sys
 import textwrap
@@ -49,7 +50,7 @@ def state() -> tuple[str, list[Path]]:
 
 
 def run_next(result: Result, key: str) -> Result:
-    line = result.err.partition("next: ")[2].splitlines()[0]
+    line = re.findall(r"[Nn]ext: (.*)", result.text)[0]
     return good(*shlex.split(line.replace("--key=FILE", "")), "--key=" + key)
 
 
@@ -88,7 +89,7 @@ def with_an_absent_signer() -> None:
     log = state()[0]
     waiting = add("later", with_="bob.pub", status=SIGNERS)
     pending = Path("later.signer-add.pending")
-    check(f"put the signed file back at {pending}" in waiting.err, waiting.err)
+    check(f"put the signed file back at {pending}" in waiting.out, waiting.text)
     unsigned = pending.read_bytes()
     add("later", with_="bob.pub", status=SIGNERS)
     add("later", with_="bob.pub", roles="author", status=CONFLICT)
@@ -103,7 +104,7 @@ def with_an_absent_signer() -> None:
     check(altered.status != 0 and "signature" in altered.err and not altered.out, altered.text)
 
     shown = run_next(waiting, "bob").out
-    check(all(word in shown for word in [*EVENTS[:-1], "evaluator", "principal/alice"]), shown)
+    check(all(word in shown for word in ["alice adds the service later", "evaluator", "principal/alice"]), shown)
     signed = pending.read_bytes()
     add("later", with_="bob.pub")
     check(works_unattended("later") and not pending.exists(), "the service cannot work")

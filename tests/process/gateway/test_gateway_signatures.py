@@ -185,14 +185,14 @@ def a_shell_lists_and_signs(client):
     entry, comment = revocation(client, 2)
     sign = f"sign {entry['event_hash']} {STORE}"
     page = tally(f"pending --key=carol {STORE}").out
-    check(page.startswith("signature  version.revoked of model/scorer/version/2") and "nothing is" not in page, page)
+    check(page.startswith("signature  bob revokes scorer/2.") and "nothing is" not in page, page)
     check(tally(f"pending scorer/2 --key=carol {STORE}").out.startswith("signature "), "the review omits it")
     result = waiting(f"--key=carol {STORE}")
     [item] = result["items"]
     check(result["covered"] and item["signed_by"] == ["principal/bob"] and item["command"] in page, result)
     check(not waiting(f"--key=bob {STORE}")["items"] and waiting(f"--key=bob --all {STORE}")["items"], "the actor")
     page = tally(f"pending --key=bob {STORE}").out
-    check("version.revoked" in page and "--withdraw" in page and waiting(f"--key=bob {STORE}")["signed"], page)
+    check("revokes scorer/2" in page and "--withdraw" in page and waiting(f"--key=bob {STORE}")["signed"], page)
     other = waiting(f"--key=alice --all {STORE}")
     check(not other["items"] and not other["covered"], f"a key reads an event that does not name it: {other}")
     check("nothing is" not in tally(f"pending --key=alice --all {STORE}").out, "another person's event waits")
@@ -201,7 +201,7 @@ def a_shell_lists_and_signs(client):
 
     command = item["command"].removeprefix("tally ")
     shown = tally(command + " --dry-run", says="would be allowed").out
-    check("| It leaks.\n" in shown and "\nsigned" not in shown and "\x1b" not in shown and "SAFETY" in shown, shown)
+    check("| It leaks.\n" in shown and "\nsigned" not in shown and "\x1b" not in shown and "safety" in shown, shown)
     check(listed(client) == [entry], "a dry run has changed the request")
     tally(command + " --out=revoked", says="revoked")
     check(Path("revoked").exists(), "there is no receipt")

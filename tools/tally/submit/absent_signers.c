@@ -1,5 +1,6 @@
 #include "submit/absent_signers.h"
 
+#include <ctype.h>
 #include <jansson.h>
 #include <stdlib.h>
 
@@ -10,6 +11,8 @@
 #include "output/out.h"
 #include "pending/waiting.h"
 #include "submit/companion_stops.h"
+#include "submit/key_codes.h"
+#include "submit/signing/signed_summary.h"
 #include "wire/http/server_address.h"
 
 /* ---- the server ---- */
@@ -72,22 +75,23 @@ void absent_signers_offer(struct submit *submit, struct batch_file *file)
 
 /* ---- the next step ---- */
 
-/* Returns " from carol, dan", or "" unless a node knows every missing signer. */
-static const char *missing_people(const struct submit *submit, const struct batch_file *file)
+const char *absent_signers_names(struct tally_client *client, const struct batch_file *file)
 {
     struct event_signer missing[LIMIT_EVENT_SIGNERS];
-    const uint32_t count = submit->unasked ? 0 : pending_missing(&file->signing, missing);
-    const char *text = "";
+    const uint32_t count = pending_missing(&file->signing, missing);
+    const char *text = NULL;
 
     for (uint32_t i = 0; i < count; i++) {
         const char *owner = NULL;
 
-        if (identity_owner(cluster_of(submit->client), &missing[i].key_id, file->region, &owner,
+        if (identity_owner(cluster_of(client), &missing[i].key_id, file->region, &owner,
                            NULL) != TALLY_OK ||
-            owner == NULL)
-            return "";
-        text = region_printf(file->region, "%s%s%s", text, i == 0 ? " from " : ", ",
-                             text_last_segment(owner));
+            owner == NULL || text_same(owner, IDENTITY_ROOT))
+            return NULL;
+        text = i == 0
+                   ? text_last_segment(owner)
+                   : region_printf(file->region, "%s%s%s", text,
+                                   i + 1 == count ? " and " : ", ", text_last_segment(owner));
     }
     return text;
 }
@@ -112,49 +116,84 @@ static const char *command_for_hash(const struct submit *submit, const struct ba
     return command;
 }
 
-static void tell_place(struct submit *submit, const struct batch_file *file, const char *path)
+/* JSON and the steps of a larger command keep the standard output for their own results. */
+static bool prints_result(const struct submit *submit)
 {
-    struct output *output = submit->output;
+    return !submit->output->json && !submit->options.is_step;
+}
 
-    if (submit->on_server)
-        output_note(output,
-                    "the request waits on the server until %s, and 'tally pending' lists it; "
-                    "the last signature records it, even if you delete its .pending file; "
-                    "'tally sign HASH --withdraw' takes it off the server",
-                    OUT_TIME_MS(file->events[0].claimed_time_ms + SIGNATURE_REQUEST_LIFE_MS));
-    else if (file->count > 1)
-        output_note(
-            output,
-            "this command leaves only a file, which 'tally pending' does not list; give "
-            "it to each missing signer, put the signed file back at %s, and then run "
-            "this command again",
-            shell_word(file->region, path));
+static void say(const struct submit *submit, const char *sentence)
+{
+    if (prints_result(submit))
+        out_line(submit->output, NULL, "%s", sentence);
     else
-        output_note(output, "this command leaves only a file, which 'tally pending' does not "
-                            "list; give that file to each missing signer");
+        output_note(submit->output, "%s", sentence);
+}
+
+/* Returns the sentence about the file, or NULL if the server makes that needless. */
+static const char *describe_file(const struct submit *submit, const struct batch_file *file,
+                                 const char *path)
+{
+    if (submit->on_server) return NULL;
+    if (path == NULL) return "Nothing keeps the event, so repeat the command without --ack.";
+    return region_printf(
+        file->region,
+        "This command leaves only a file, which 'tally pending' does not list; give it to each "
+        "signer%s.",
+        file->count == 1
+            ? ""
+            : region_printf(file->region,
+                            ", put the signed file back at %s, and repeat the command",
+                            shell_word(file->region, path)));
+}
+
+static void tell_details(const struct submit *submit, const struct batch_file *file,
+                         bool by_hash)
+{
+    if (submit->on_server)
+        output_routine(
+            submit->output,
+            "the request waits until %s, and 'tally pending' lists it; the last "
+            "signature records it, even if you delete its .pending file; 'tally sign "
+            "HASH --withdraw' takes it off the server",
+            OUT_TIME_MS(file->events[0].claimed_time_ms + SIGNATURE_REQUEST_LIFE_MS));
+    if (file->count == 1)
+        output_routine(submit->output, "a passkey signs %s",
+                       by_hash ? "on the console's overview"
+                               : "the file on the console's co-signing page");
 }
 
 void absent_signers_tell(struct submit *submit, const struct batch_file *file, const char *path)
 {
     struct output *output = submit->output;
+    struct region *region = file->region;
     /* Only a token shows the holder of a root key what waits on the server. */
     const bool by_hash =
         submit->on_server && (file->events[0].actor[0] != '\0' || path == NULL);
+    const char *people = submit->unasked ? NULL : absent_signers_names(submit->client, file);
+    const char *action = signed_headline(file->events, file->count, region).gerund;
+    const char *place = describe_file(submit, file, path);
 
-    output_note(output, "the %s not sent because signatures are missing%s",
-                file->count > 1 ? "events were" : "event was", missing_people(submit, file));
+    say(submit, region_printf(region, "%c%s is not in force yet: it waits %sfor %s to sign.",
+                              toupper((unsigned char)action[0]), action + 1,
+                              submit->on_server ? "on the server " : "",
+                              people != NULL ? people : "other keys"));
+    if (place != NULL) say(submit, place);
     if (path == NULL && !submit->on_server) return;
     const char *command =
         by_hash ? command_for_hash(submit, file)
-                : region_printf(file->region, "tally sign %s", shell_word(file->region, path));
+                : region_printf(region, "tally sign %s", shell_word(region, path));
 
-    tell_place(submit, file, path);
-    output_note(output, "each missing signer runs the next command with their own key%s",
-                file->count > 1 ? ""
-                : by_hash       ? "; a passkey signs on the console's overview"
-                          : "; a passkey signs that file on the console's co-signing page");
-    output_note(output, "next: %s", command);
     submit->sign_command = arena_strdup(submit->arena, command);
+    tell_details(submit, file, by_hash);
+    if (!prints_result(submit)) {
+        output_note(output, "next: %s", command);
+        return;
+    }
+    for (uint32_t i = 0; i < file->count; i++) key_codes_tell(output, &file->events[i], NULL);
+    if (submit->effects != NULL) submit_print_details(submit);
+    if (people == NULL || output->verbose) submit_print_missing(output, &file->signing);
+    out_next(output, "%s", command);
 }
 
 void submit_print_missing(struct output *output, const struct pending *pending)

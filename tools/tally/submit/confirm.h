@@ -7,6 +7,11 @@
 
 #include "output/output.h"
 
+bool confirm_can_ask(const struct output *output);
+/* Ask for a number from 1 to `max`, and return 0 for any other answer. A person must be able to
+ * answer. */
+size_t confirm_number(const struct output *output, const char *question, size_t max);
+
 /* Let a workflow ask its questions, if a person can answer. `context` reports to `output`. */
 void confirm_offer(const struct output *output, struct command_context *context);
 

@@ -12,7 +12,9 @@
 #include "base/text/text.h"
 #include "client/read/catalog.h"
 #include "crypto/hash.h"
+#include "formats/event/event_fields.h"
 #include "formats/event/event_values.h"
+#include "formats/event/json/event_describe.h"
 #include "output/out.h"
 
 enum { VALUES_MAX = 32, PHRASE_SIZE = 1024 };
@@ -321,23 +323,144 @@ static const char *fill(const char *pattern, const json_t *values, struct region
     return region_strdup(region, line);
 }
 
+static const struct phrase_row *row_of(const struct event *event, const json_t *values)
+{
+    for (size_t i = 0; values != NULL && i < COUNT(rows); i++)
+        if (rows[i].type == event->type && row_fits(&rows[i], values)) return &rows[i];
+    return NULL;
+}
+
+/* ---- the forms of a verb ---- */
+
+static const struct event_phrase irregular_verbs[] = {
+    {"withdrew", "withdrawn", "withdraws", .gerund = "withdrawing"},
+    {"enrolled", "enrolled", "enrols", .gerund = "enrolling"},
+    {"set", "set", "sets", .gerund = "setting"},
+};
+/* The present tense of these replaces "ed" with "s", and that of the others only the "d". */
+static const char verbs_without_e[] = "added commented corrected ended granted opened pointed "
+                                      "recorded recovered registered rejected requested "
+                                      "restricted retracted reviewed suspended";
+
+static struct event_phrase verb_of(const char *past, struct region *region)
+{
+    const int size = (int)strlen(past);
+
+    for (size_t i = 0; i < COUNT(irregular_verbs); i++)
+        if (text_same(irregular_verbs[i].past, past)) return irregular_verbs[i];
+    const int stem = text_word_in(verbs_without_e, past, (size_t)size) ? size - 2 : size - 1;
+
+    return (struct event_phrase){.perfect = past,
+                                 .present = region_printf(region, "%.*ss", stem, past),
+                                 .gerund = region_printf(region, "%.*sing", size - 2, past)};
+}
+
+struct event_phrase event_phrase_from_past(const char *past, struct region *region)
+{
+    const char *rest = past + strcspn(past, " ");
+    const struct event_phrase verb =
+        verb_of(region_printf(region, "%.*s", (int)(rest - past), past), region);
+
+    return (struct event_phrase){.past = past,
+                                 .perfect = region_printf(region, "%s%s", verb.perfect, rest),
+                                 .present = region_printf(region, "%s%s", verb.present, rest),
+                                 .gerund = region_printf(region, "%s%s", verb.gerund, rest)};
+}
+
+/* ---- phrases ---- */
+
+/* `row` may be NULL. */
+static struct event_phrase phrase_of_row(const struct phrase_row *row, const json_t *values,
+                                         struct region *region)
+{
+    if (row == NULL) return event_phrase_from_past("recorded the event", region);
+    struct event_phrase phrase =
+        event_phrase_from_past(fill(row->text, values, region), region);
+
+    if (row->next != NULL) phrase.next = fill(row->next, values, region);
+    return phrase;
+}
+
 struct event_phrase event_phrase_of(const struct event *event,
                                     const struct event_referents *referents,
                                     struct region *region)
 {
-    static const char irregular[] = "withdrew";
-    struct event_phrase phrase = {.past = "recorded the event"};
-    json_t *values = values_of(event, referents, region);
+    json_auto_t *values = values_of(event, referents, region);
 
-    for (size_t i = 0; values != NULL && i < COUNT(rows); i++) {
-        if (rows[i].type != event->type || !row_fits(&rows[i], values)) continue;
-        phrase.past = fill(rows[i].text, values, region);
-        if (rows[i].next != NULL) phrase.next = fill(rows[i].next, values, region);
-        break;
+    return phrase_of_row(row_of(event, values), values, region);
+}
+
+/* ---- phrases for a signer ---- */
+
+static bool has_fixed_kind(const struct event *event)
+{
+    return event_subject_kind(event->subject, NULL) == event_type_info(event->type)->subject;
+}
+
+/* Where any subject can stand, "base/x" could also be a version of the model "base". */
+static void restore_exact_values(json_t *values, const struct event *event, json_t *payload)
+{
+    const char *key;
+    json_t *value;
+
+    if (!has_fixed_kind(event)) out_set_text(values, "subject", event->subject);
+    out_set_text(values, "about", out_text_or_null(payload, "about"));
+    json_object_foreach(payload, key, value)
+    {
+        if (text_ends(key, "_ms") && json_integer_value(value) % 1000 != 0)
+            out_set_text(values, key, OUT_TIME_MS((uint64_t)json_integer_value(value)));
     }
-    json_decref(values);
-    phrase.perfect = text_begins(phrase.past, irregular)
-                         ? region_printf(region, "withdrawn%s", phrase.past + strlen(irregular))
-                         : phrase.past;
+}
+
+static bool uses(const struct phrase_row *row, const char *key, struct region *region)
+{
+    return strstr(row->text, region_printf(region, "{%s}", key)) != NULL;
+}
+
+static bool states_subject(const struct phrase_row *row, const struct event *event,
+                           struct region *region)
+{
+    if (uses(row, "subject", region)) return true;
+    return uses(row, "name", region) && has_fixed_kind(event) &&
+           strchr(event->subject, '/') == strrchr(event->subject, '/');
+}
+
+static bool states_field(const struct phrase_row *row, const json_t *values, const char *key,
+                         const json_t *field, struct region *region)
+{
+    const char *text = out_text_or_null(values, key);
+    uint64_t delay_ms = 0;
+
+    if (text_same(key, "delay_ms"))
+        return uses(row, "delay", region) &&
+               duration_parse(out_text_in(values, "delay"), &delay_ms) &&
+               delay_ms == (uint64_t)json_integer_value(field);
+    /* values_of() gives these keys another meaning than the payload's fields of that name. */
+    if (text_same(key, "name") || text_same(key, "member")) return false;
+    if (text == NULL || !event_text_printable(text)) return false;
+    if (uses(row, key, region)) return true;
+    return text_same(row->when,
+                     json_is_true(field) ? key : region_printf(region, "%s=%s", key, text));
+}
+
+struct event_phrase event_phrase_exact(const struct event *event,
+                                       const struct event_referents *referents, json_t *unsaid,
+                                       struct region *region)
+{
+    json_t *payload = json_object_get(unsaid, event_payload_name(event->type)), *field;
+    json_auto_t *values = allocated(values_of(event, referents, region));
+    const char *key;
+    void *next;
+
+    restore_exact_values(values, event, payload);
+    const struct phrase_row *row = row_of(event, values);
+    const struct event_phrase phrase = phrase_of_row(row, values, region);
+
+    if (row == NULL || strlen(phrase.past) + 1 >= PHRASE_SIZE) return phrase;
+    if (states_subject(row, event, region)) (void)json_object_del(unsaid, "subject");
+    json_object_foreach_safe(payload, next, key, field)
+    {
+        if (states_field(row, values, key, field, region)) (void)json_object_del(payload, key);
+    }
     return phrase;
 }

@@ -9,6 +9,8 @@
 #include "formats/event/event.h"
 #include "program/region.h"
 
+struct json_t;
+
 /* What an event names only by a hash. A member is NULL if it is unknown. */
 struct event_referents {
     const struct event *answered; /* what a withdrawal or a rejection ends */
@@ -18,6 +20,8 @@ struct event_referents {
 struct event_phrase {
     const char *past;    /* "withdrew a vote ...", without a full stop */
     const char *perfect; /* "withdrawn a vote ...", to follow "have" */
+    const char *present; /* "withdraws a vote ..." */
+    const char *gerund;  /* "withdrawing a vote ..." */
     const char *next;    /* NULL if no step follows, or if the command's row has it */
 };
 
@@ -25,5 +29,13 @@ struct event_phrase {
 struct event_phrase event_phrase_of(const struct event *event,
                                     const struct event_referents *referents,
                                     struct region *region);
+/* Returns the phrase for a signer, which rounds no time and shortens no subject whose kind is
+ * in doubt. `unsaid` is the event as JSON (event_json_tree()). The function removes from it
+ * the fields whose exact values follow from the phrase. */
+struct event_phrase event_phrase_exact(const struct event *event,
+                                       const struct event_referents *referents,
+                                       struct json_t *unsaid, struct region *region);
+/* Returns the other forms of a phrase that begins with a verb of the table. */
+struct event_phrase event_phrase_from_past(const char *past, struct region *region);
 
 #endif

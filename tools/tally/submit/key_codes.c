@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 
+#include "base/text/text.h"
 #include "crypto/keys/public_file.h"
 #include "formats/event/event_inputs.h"
 
@@ -20,8 +21,8 @@ static enum tally_err tell_key(void *context, const char *owner, struct bytes ke
     if (telling->output->json)
         out_append(telling->object, "key_codes", json_string(code));
     else
-        out_line(telling->output, "key code",
-                 "%s (%s); compare it with the key's owner by telephone", code, owner);
+        out_line(telling->output, NULL, "Compare the key's code with %s by telephone: %s",
+                 text_same(owner, "root") ? "its holder" : text_last_segment(owner), code);
     return TALLY_OK;
 }
 

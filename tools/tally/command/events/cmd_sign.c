@@ -1,61 +1,120 @@
+/* The command 'tally sign'. It shows the signer a summary of the events (signed_summary.h) and a
+ * node's opinion of them, and then signs exactly the bytes that it has shown. */
 #include <jansson.h>
-#include <stdlib.h>
+#include <string.h>
 
 #include "auditor/report/rows/event_details.h"
 #include "auditor/status/denial.h"
 #include "auditor/status/effects.h"
 #include "base/fail.h"
 #include "base/scoped.h"
-#include "base/text/duration.h"
 #include "base/text/inert.h"
+#include "base/text/text.h"
 #include "client/read/history.h"
 #include "client/read/undoing.h"
 #include "client/workflow/workflow_documents.h"
+#include "command/events/sign_choice.h"
 #include "command/events/sign_drop.h"
+#include "command/everyday/pending_signatures.h"
 #include "command/options.h"
 #include "command/people/admin_batch.h"
 #include "command/shell_word.h"
-#include "crypto/hash.h"
-#include "governance/policy/policy_text.h"
 #include "pending/pending.h"
 #include "pending/waiting.h"
+#include "submit/absent_signers.h"
 #include "submit/confirm.h"
 #include "submit/declaration.h"
 #include "submit/key_codes.h"
 #include "submit/members.h"
 #include "submit/preview.h"
 #include "submit/recovery_build.h"
+#include "submit/signing/signed_summary.h"
 
-enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, TIMEOUT_S = 10 };
+enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, TIMEOUT_S = 10, PROBE_MS = 1500 };
+
+/* The events that the signer reads, and the node that judges them. */
+struct reading {
+    struct cli *cli;
+    struct signed_events signing;
+    const struct document *comment; /* that came with the event; or NULL */
+    struct tally_client *client;    /* NULL: no node responds */
+    enum tally_err failure;         /* the cause of that, or of a failed dry run */
+    struct tally_diag why;
+    json_t *result; /* for --json */
+};
 
 /* ---- the dry run ---- */
 
-/* Errors, not reported: those of opening the client. */
-static enum tally_err connect_briefly(struct cli *cli, struct tally_client **ret_client,
-                                      struct tally_diag *diag)
+/* The signer of a file may be offline, and should not wait for several timeouts. */
+static enum tally_err probe(struct cli *cli, struct tally_client *client,
+                            struct tally_diag *diag)
 {
-    if (!cli_flag(cli, "cluster"))
-        return fail(diag, TALLY_E_INVALID,
-                    "no node was asked; pass --cluster or set TALLY_CLUSTER");
+    const struct cluster cluster = cluster_of(client);
+    struct client_terms terms = cluster_terms(cluster);
+    uint32_t level = 0;
+
+    if (cli_any(cli, "dry-run", "timeout")) return TALLY_OK;
+    cluster_set_terms(cluster, (struct client_terms){.timeout_ms = PROBE_MS, .fresh = true});
+    const enum tally_err err = cluster_level(cluster, &level, diag);
+
+    cluster_set_terms(cluster, terms);
+    return err == TALLY_E_TIMEOUT ? err : TALLY_OK;
+}
+
+/* Sets the `client` of a reading, or its `failure`. */
+static void connect_briefly(struct reading *reading)
+{
+    struct cli *cli = reading->cli;
     struct cluster_options options = options_cluster(cli);
+    struct tally_client *client = NULL;
 
+    if (!cli_flag(cli, "cluster")) {
+        reading->failure = fail(&reading->why, TALLY_E_INVALID,
+                                "no node was asked; pass --cluster or set TALLY_CLUSTER");
+        return;
+    }
     options.timeout_ms = options_timeout_ms(cli, TIMEOUT_S);
-    return cluster_connect(&options, true, ret_client, diag);
+    reading->failure = cluster_connect(&options, true, &client, &reading->why);
+    if (reading->failure != TALLY_OK) return;
+    reading->failure = probe(cli, client, &reading->why);
+    if (reading->failure == TALLY_OK) {
+        reading->client = client;
+        return;
+    }
+    cluster_calls->close(client);
+    cli->context.documents->timeout_ms = PROBE_MS;
 }
 
-/* Errors, not reported: those of opening the client and of the request. */
-static enum tally_err ask(struct cli *cli, struct preview *preview, struct tally_diag *diag)
+/* A signer may be offline, so a failed request ends only a command with --dry-run. */
+static enum tally_err tell_unjudged(const struct reading *reading)
 {
-    const struct bytes event = preview->event->bytes;
-    const enum tally_err err = connect_briefly(cli, &preview->client, diag);
+    struct cli *cli = reading->cli;
 
-    return err == TALLY_OK ? cluster_calls->effects(preview->client, event.data, event.size,
-                                                    &preview->result, diag)
-                           : err;
+    if (cli_flag(cli, "dry-run"))
+        return cluster_fail(cli->output, reading->failure, &reading->why);
+    if (!cli->output->json) cli_line(cli, "effects", "unknown: %s", reading->why.text);
+    return TALLY_OK;
 }
 
-/* Prints the result, or with --json adds it to `object`. */
-static enum tally_err show(struct cli *cli, const struct preview *preview, json_t *object)
+/* That an event would be allowed, and has no effects, is news only in a dry run. */
+static enum tally_err print_preview(struct cli *cli, const struct preview *preview)
+{
+    const struct tally_ask_result *result = preview->result;
+
+    if (cli_flag(cli, "dry-run") || cli->output->verbose || !result->outcome.allowed ||
+        result->outcome.repeated)
+        return preview_print(cli->output, preview);
+    const json_t *effects = cli_keep(cli, allocated(preview_effects(result)));
+
+    if (text_or_null(result->why) != NULL) cli_note(cli, "%s", result->why);
+    for (size_t i = 0; i < result->remarks_count; i++) cli_note(cli, "%s", result->remarks[i]);
+    if (!effects_none(effects)) effects_print(cli->output, effects);
+    return TALLY_OK;
+}
+
+/* Prints the result, and adds it to `object`. */
+static enum tally_err tell_preview(struct cli *cli, const struct preview *preview,
+                                   json_t *object)
 {
     const struct denial denial = {.event = preview->event,
                                   .outcome = &preview->result->outcome,
@@ -63,10 +122,8 @@ static enum tally_err show(struct cli *cli, const struct preview *preview, json_
     enum tally_err err = TALLY_OK;
 
     if (!denial.outcome->allowed) denial_tell(cli->output, preview->client, &denial);
-    if (!cli->output->json)
-        err = preview_print(cli->output, preview);
-    else if (json_object_update_new(object, preview_json(preview)) != 0)
-        err = TALLY_E_NO_MEMORY;
+    if (!cli->output->json) err = print_preview(cli, preview);
+    if (json_object_update_new(object, preview_json(preview)) != 0) err = TALLY_E_NO_MEMORY;
     if (err != TALLY_OK) return cli_fail(cli, err, NULL);
     (void)fflush(cli->output->out);
     if (!cli_flag(cli, "dry-run")) return confirm_changes(cli->output, preview->result);
@@ -81,151 +138,148 @@ static enum tally_err show(struct cli *cli, const struct preview *preview, json_
     return err == TALLY_OK ? preview_status(cli->output, preview) : err;
 }
 
-/* A signer may be offline, so a failed request ends only a command with --dry-run. */
-static enum tally_err dry_run(struct cli *cli, const struct event *event, json_t *object)
+static enum tally_err judge_one(struct reading *reading)
 {
-    struct preview preview = {.arena = cli->arena, .event = event};
-    struct tally_diag diag = {""};
-    enum tally_err err = ask(cli, &preview, &diag);
+    struct cli *cli = reading->cli;
+    const struct event *event = reading->signing.events;
+    struct preview preview = {.client = reading->client, .arena = cli->arena, .event = event};
 
-    out_put(object, "warnings",
-            submit_warn(cli->output, preview.client, event, cli_text(cli, "documents"),
-                        cli->context.documents, err == TALLY_OK ? NULL : diag.text));
-    if (err == TALLY_OK) {
-        err = show(cli, &preview, object);
-        cluster_calls->free_result(preview.result);
-    } else if (cli_flag(cli, "dry-run")) {
-        err = cluster_fail(cli->output, err, &diag);
-    } else {
-        if (!cli->output->json) cli_line(cli, "effects", "unknown: %s", diag.text);
-        err = TALLY_OK;
-    }
-    if (preview.client != NULL) cluster_calls->close(preview.client);
+    if (reading->client != NULL)
+        reading->failure =
+            cluster_calls->effects(reading->client, event->bytes.data, event->bytes.size,
+                                   &preview.result, &reading->why);
+    const bool is_judged = reading->failure == TALLY_OK;
+
+    out_put(reading->result, "warnings",
+            submit_warn(cli->output, reading->client, event, cli_text(cli, "documents"),
+                        cli->context.documents, is_judged ? NULL : reading->why.text));
+    if (!is_judged) return tell_unjudged(reading);
+    const enum tally_err err = tell_preview(cli, &preview, reading->result);
+
+    cluster_calls->free_result(preview.result);
     return err;
 }
 
-/* ---- a policy ---- */
-
-/* Prints the names whose bits are set, on one line. */
-static void print_set(FILE *out, const char *key, const char *const *names, uint32_t count,
-                      const uint64_t *bits)
+static enum tally_err judge_several(struct reading *reading)
 {
-    uint32_t printed = 0;
+    struct cli *cli = reading->cli;
+    const struct signed_events *signing = &reading->signing;
+    json_t *object = reading->result;
 
-    for (uint32_t i = 0; i < count; i++) {
-        if ((bits[i / 64] >> (i % 64) & 1) == 0) continue;
-        if (printed++ == 0) (void)fprintf(out, "  %-8s", key);
-        (void)fprintf(out, "%s %s", printed == 1 ? "" : ",", names[i]);
-    }
-    if (printed > 0) (void)fputc('\n', out);
+    if (reading->client != NULL)
+        reading->failure = admin_batch_foresee(cli, reading->client, signing->events,
+                                               signing->count, &reading->why);
+    const bool is_denied = reading->failure == TALLY_E_DENIED;
+
+    if (reading->failure != TALLY_OK && !is_denied) return tell_unjudged(reading);
+    out_put(
+        object, "warnings",
+        json_incref(admin_batch_warn(cli, reading->client, signing->events, signing->count)));
+    out_put(object, "verdict", json_string(is_denied ? "deny" : "allow"));
+    if (!cli->output->json && (is_denied || cli_flag(cli, "dry-run") || cli->output->verbose))
+        cli_line(cli, "decision", "%s",
+                 is_denied ? "an event would be denied"
+                           : "a node finds no reason to deny these events");
+    if (!cli_flag(cli, "dry-run")) return TALLY_OK;
+    out_put(object, "dry_run", json_true());
+    if (cli->output->json) TRY(out_json(cli->output, json_incref(object)));
+    return is_denied ? TALLY_E_DENIED : (enum tally_err)OUTPUT_DONE;
 }
 
-static void print_words(FILE *out, const char *key, enum policy_word kind, uint64_t bits)
-{
-    const char *names[32];
+/* ---- what the signer reads ---- */
 
-    for (uint32_t i = 0; i < COUNT(names); i++) names[i] = policy_word_text(kind, i);
-    print_set(out, key, names, COUNT(names), &bits);
+static json_t *details_of(const struct event *event)
+{
+    return allocated(event_details_json(
+        &(struct replay_item){.record.event.event = event->bytes, .event = *event}));
 }
 
-static void print_rule(struct cli *cli, const struct policy *policy,
-                       const struct policy_rule *rule)
+static void describe_as_json(struct reading *reading)
 {
-    const struct policy_match *match = &rule->match;
-    const char *events[POLICY_EVENTS_COUNT];
-    char text[POLICY_TEXT_SIZE];
-    FILE *out = cli->output->out;
+    const struct signed_events *signing = &reading->signing;
+    json_t *object = reading->result;
 
-    for (uint32_t i = 0; i < COUNT(events); i++) events[i] = policy_event(i)->name;
-    cli_line(cli, "rule", "%u %s: %s", rule->id,
-             policy_word_text(POLICY_WORD_EFFECT, rule->effect), rule->name);
-    print_set(out, "events", events, COUNT(events), match->events);
-    print_set(out, "subjects", match->subjects, match->subjects_count, &(uint64_t){UINT64_MAX});
-    print_set(out, "environments", policy->environments, policy->environments_count,
-              &match->environments);
-    if (match->tier_max != 0)
-        cli_line(cli, "  tiers", "%s to %s",
-                 policy_word_text(POLICY_WORD_TIER, match->tier_min),
-                 policy_word_text(POLICY_WORD_TIER, match->tier_max));
-    print_words(out, "kinds", POLICY_WORD_KIND, match->kinds);
-    print_words(out, "data_classes", POLICY_WORD_CLASS, match->classes);
-    print_words(out, "actors", POLICY_WORD_ACTOR, match->actors);
-    for (uint32_t i = 0; i < rule->clauses_count; i++) {
-        const size_t size =
-            strlen(policy_text_clause_exact(policy, &rule->clauses[i], text, sizeof text));
+    if (signing->count == 1) {
+        out_put(object, "details", details_of(signing->events));
+        out_put(object, "effects", effects_json(NULL));
+    }
+    for (uint32_t i = 0; i < signing->count; i++) {
+        const struct event *event = &signing->events[i];
 
-        cli_line(cli, "  clause", "%s%s", text,
-                 size + 1 == sizeof text ? "... (truncated)" : "");
+        key_codes_tell(reading->cli->output, event, object);
+        if (signing->count > 1)
+            out_append(object, "events",
+                       json_pack("{s:s, s:s, s:s, s:o}", "event", event_type_name(event->type),
+                                 "subject", event->subject, "actor", event->actor, "details",
+                                 details_of(event)));
     }
 }
 
-/* Returns false, and prints nothing, if the policy cannot be decoded. */
-static bool print_policy(struct cli *cli, struct bytes encoded)
+static void describe(struct reading *reading)
 {
-    struct tally_hash digest;
-    struct policy policy;
+    struct cli *cli = reading->cli;
+    const struct event *first = reading->signing.events;
+    const struct signed_sources sources = {.client = reading->client,
+                                           .trust_file = cli_text(cli, "trust"),
+                                           .store = {.credentials = cli->context.documents,
+                                                     .location = cli_text(cli, "documents"),
+                                                     .comment = reading->comment,
+                                                     .whole_comment = cli->output->verbose},
+                                           .verbose = cli->output->verbose};
+    json_t *summary = cli_keep(cli, signed_summary(reading->signing, &sources, cli->region));
 
-    if (policy_decode(encoded, cli->arena, &policy, NULL) != TALLY_OK) return false;
-    policy_digest(encoded, &digest);
-    for (uint32_t i = 0; i < policy.rules_count; i++)
-        print_rule(cli, &policy, &policy.rules[i]);
-    if (policy.keep_withdrawn_ms != 0)
-        cli_line(cli, "policy", "keep_withdrawn: %s", DURATION_TEXT(policy.keep_withdrawn_ms));
-    cli_line(cli, "policy", "%s, digest %s", policy.name, OUT_HEX(digest.bytes));
-    return true;
+    if (cli->output->json) {
+        out_put(reading->result, "summary", json_incref(summary));
+        describe_as_json(reading);
+        return;
+    }
+    signed_summary_print(cli->output, NULL, summary);
+    if (first->type == EVENT_LEDGER_RECOVERED) recovery_print(cli->output, first, cli->arena);
+    (void)fflush(cli->output->out);
 }
 
-/* ---- signing ---- */
-
-/* The fields do not go through cli_line(), which truncates a long value. */
-static void print_event(struct cli *cli, const struct event *event, json_t *details)
+/* Prints the summary and the dry run, and adds them to the result. It ends a command with
+ * --dry-run, with OUTPUT_DONE if the events would be allowed. */
+static enum tally_err show(struct reading *reading)
 {
-    const char *key;
-    json_t *value;
+    describe(reading);
+    if (reading->signing.count > 1) return judge_several(reading);
+    if (reading->signing.events->type != EVENT_LEDGER_RECOVERED) return judge_one(reading);
+    if (!cli_flag(reading->cli, "dry-run")) return TALLY_OK;
+    return cli_invalid(reading->cli,
+                       "a recovery has no dry run, because no node decides it; omit --dry-run");
+}
 
-    if (event->type == EVENT_LEDGER_RECOVERED) recovery_print(cli->output, event, cli->arena);
-    cli_line(cli, "event", "%s, %s by %s", event_type_name(event->type), event->subject,
-             out_actor(event->actor));
-    json_object_foreach(details, key, value)
-    {
-        if (event->type == EVENT_POLICY_PUBLISHED && strcmp(key, "policy") == 0 &&
-            print_policy(cli, event->policy_published.policy))
-            continue;
-        char *text = json_dumps(value, JSON_ENCODE_ANY);
+/* ---- a file ---- */
 
-        cli_printf(cli, "%-10s %s: ", "field", key);
-        out_json_text(cli->output->out, text != NULL ? text : "(out of memory)");
-        (void)fputc('\n', cli->output->out);
-        free(text);
-    }
-    if (event->type == EVENT_KEY_ENROLLED) {
-        struct tally_hash id;
-
-        pubkey_id(event->key_enrolled.public_key, &id);
-        cli_line(cli, "key id", "%s", OUT_HEX(id.bytes));
-    }
+static const char *signed_sentence(bool added)
+{
+    return added ? "Signed." : "This key had already signed.";
 }
 
 /* A signer without a connection can only return the file. */
-static void tell_complete(struct cli *cli, const struct event *event)
+static void tell_signed_file(struct cli *cli, const struct pending *pending, bool added)
 {
     const char *path = shell_word(cli->region, cli->arguments[0]);
 
-    if (event->type == EVENT_LEDGER_RECOVERED || !cli_flag(cli, "cluster")) {
-        cli_line(cli, "missing",
-                 "none; return the file, and have the original command repeated");
+    if (pending->signers_count < pending->event.signers_count) {
+        cli_line(cli, NULL, "%s The event is not in force; pass the file to the next signer.",
+                 signed_sentence(added));
+        submit_print_missing(cli->output, pending);
         return;
     }
-    cli_line(
-        cli, "missing",
-        "none; the file is not sent yet, so repeat the original command, or run the next one");
-    cli_printf(
-        cli, "%-10s %s\n", "next",
-        options_repeat_connection(cli, region_printf(cli->region, "tally append %s", path)));
+    cli_line(cli, NULL, "%s The file has all its signatures, but is not sent yet.",
+             signed_sentence(added));
+    if (pending->event.type == EVENT_LEDGER_RECOVERED || !cli_flag(cli, "cluster"))
+        cli_next(cli, "return the file, and have the original command repeated");
+    else
+        cli_next(cli, "%s",
+                 options_repeat_connection(
+                     cli, region_printf(cli->region, "tally append %s", path)));
 }
 
 /* The file is read again, because another signer may have changed it during the dry run. */
-static enum tally_err sign(struct cli *cli, const struct event *shown, json_t *dry_run)
+static enum tally_err add_to_one(struct cli *cli, const struct event *shown, json_t *dry_run)
 {
     const char *path = cli->arguments[0];
     struct tally_diag diag = {""};
@@ -249,51 +303,7 @@ static enum tally_err sign(struct cli *cli, const struct event *shown, json_t *d
 
         return out_json(cli->output, out_extended(object, json_incref(dry_run)));
     }
-    cli_line(cli, "signed", "%s", added ? "yes" : "this key had already signed");
-    if (pending.signers_count == shown->signers_count) tell_complete(cli, shown);
-    submit_print_missing(cli->output, &pending);
-    return TALLY_OK;
-}
-
-/* Prints the event, and returns the beginning of the result of --json. NULL: out of memory. */
-static json_t *describe(struct cli *cli, const struct event *event)
-{
-    json_t *details = event_details_json(
-        &(struct replay_item){.record.event.event = event->bytes, .event = *event});
-    json_t *object = json_pack("{s:o, s:o}", "details", details, "effects", effects_json(NULL));
-
-    if (cli_keep(cli, object) == NULL) return NULL;
-    if (!cli_flag(cli, "json")) print_event(cli, event, details);
-    key_codes_tell(cli->output, event, object);
-    return object;
-}
-
-/* ---- a file with several events ---- */
-
-/* As with one event, only --dry-run needs a node's consent. Sets the `verdict` of `object`. */
-static enum tally_err dry_run_several(struct cli *cli, const struct batch_file *file,
-                                      json_t *object)
-{
-    struct tally_client *client = NULL;
-    struct tally_diag diag = {""};
-    enum tally_err err = connect_briefly(cli, &client, &diag);
-
-    if (err == TALLY_OK)
-        err = admin_batch_foresee(cli, client, file->events, file->count, &diag);
-    if (err == TALLY_OK || err == TALLY_E_DENIED)
-        out_put(object, "warnings",
-                json_incref(admin_batch_warn(cli, client, file->events, file->count)));
-    if (client != NULL) cluster_calls->close(client);
-    if (err != TALLY_OK && err != TALLY_E_DENIED) {
-        if (cli_flag(cli, "dry-run")) return cluster_fail(cli->output, err, &diag);
-        if (!cli->output->json) cli_line(cli, "effects", "unknown: %s", diag.text);
-        return TALLY_OK;
-    }
-    out_put(object, "verdict", json_string(err == TALLY_OK ? "allow" : "deny"));
-    if (!cli->output->json)
-        cli_line(cli, "decision", "%s",
-                 err == TALLY_OK ? "a node finds no reason to deny these events"
-                                 : "an event would be denied");
+    tell_signed_file(cli, &pending, added);
     return TALLY_OK;
 }
 
@@ -322,81 +332,42 @@ static enum tally_err add_to_several(struct cli *cli, const struct batch_file *s
     out_put(object, "added", json_boolean(added));
     out_put(object, "missing", submit_json_missing(&file->signing));
     if (cli->output->json) return out_json(cli->output, json_incref(object));
-    cli_line(cli, "signed", "%s", added ? "yes" : "this key had already signed");
-    if (batch_file_is_signed(file)) tell_complete(cli, &file->events[0]);
-    submit_print_missing(cli->output, &file->signing);
+    tell_signed_file(cli, &file->signing, added);
     return TALLY_OK;
 }
 
-/* Prints the events and their dry run, and adds them to `object`. Like dry_run(), it ends a
- * command with --dry-run, with OUTPUT_DONE if the events would be allowed. */
-static enum tally_err show_several(struct cli *cli, const struct batch_file *file,
-                                   json_t *object)
+static enum tally_err show_file(struct cli *cli, struct signed_events signing, json_t *result)
 {
-    for (const struct event *event = file->events; event < file->events + file->count;
-         event++) {
-        const json_t *described = describe(cli, event);
+    struct reading reading = {.cli = cli, .signing = signing, .result = result};
 
-        if (described == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-        out_append(object, "events",
-                   json_pack("{s:s, s:s, s:s, s:O}", "event", event_type_name(event->type),
-                             "subject", event->subject, "actor", event->actor, "details",
-                             json_object_get(described, "details")));
-        JSON_EACH (json_object_get(described, "key_codes"), code)
-            out_append(object, "key_codes", json_string(json_string_value(code)));
-    }
-    if (file->sequel != NULL && !cli->output->json) {
-        cli_line(cli, "then",
-                 "the last signer also records this event, which its actor has signed alone");
-        if (describe(cli, &file->sequel->events[0]) == NULL)
-            return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    }
-    enum tally_err err = dry_run_several(cli, file, object);
+    if (signing.events->type != EVENT_LEDGER_RECOVERED) connect_briefly(&reading);
+    const enum tally_err err = show(&reading);
 
-    if (err != TALLY_OK || !cli_flag(cli, "dry-run")) return err;
-    out_put(object, "dry_run", json_true());
-    if (cli->output->json) err = out_json(cli->output, json_incref(object));
-    if (err != TALLY_OK) return err;
-    return out_is(object, "verdict", "deny") ? TALLY_E_DENIED : (enum tally_err)OUTPUT_DONE;
+    if (reading.client != NULL) cluster_calls->close(reading.client);
+    return err;
 }
-
-static enum tally_err sign_several(struct cli *cli)
-{
-    struct batch_file *file = region_zalloc(cli->region, 1, sizeof *file);
-    json_t *object = cli_keep(cli, allocated(json_object()));
-    struct tally_diag diag = {""};
-    enum tally_err err = batch_file_read(cli->arguments[0], cli->region, file, &diag);
-
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    err = show_several(cli, file, object);
-    return err == TALLY_OK ? add_to_several(cli, file, object) : err;
-}
-
-/* ---- any file ---- */
 
 static enum tally_err sign_file(struct cli *cli)
 {
+    const char *path = cli->arguments[0];
+    json_t *result = cli_keep(cli, allocated(json_object()));
     struct tally_diag diag = {""};
-    struct pending pending;
 
     if (cli_flag(cli, "out"))
         return cli_invalid(cli, "signing a file records nothing, so it gives no receipt; omit "
                                 "--out, and send the file with 'tally append'");
-    if (batch_file_has_several(cli->arguments[0], cli->region)) return sign_several(cli);
-    enum tally_err err = pending_read(cli->arguments[0], cli->arena, &pending, &diag);
+    if (batch_file_has_several(path, cli->region)) {
+        struct batch_file *file = region_zalloc(cli->region, 1, sizeof *file);
 
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    json_t *object = describe(cli, &pending.event);
+        TRY(cli_status(cli, batch_file_read(path, cli->region, file, &diag), &diag));
+        TRY(show_file(cli, signed_events_of(file), result));
+        return add_to_several(cli, file, result);
+    }
+    struct pending pending;
 
-    if (object == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    /* No node decides a recovery. */
-    if (pending.event.type != EVENT_LEDGER_RECOVERED)
-        err = dry_run(cli, &pending.event, object);
-    else if (cli_flag(cli, "dry-run"))
-        err = cli_invalid(
-            cli, "a recovery has no dry run, because no node decides it; omit --dry-run");
-    if (err == TALLY_OK) err = sign(cli, &pending.event, object);
-    return err;
+    TRY(cli_status(cli, pending_read(path, cli->arena, &pending, &diag), &diag));
+    TRY(show_file(cli, (struct signed_events){&pending.event, .count = 1}, result));
+    return add_to_one(cli, &pending.event, result);
 }
 
 /* ---- an event that waits on the server ---- */
@@ -404,7 +375,9 @@ static enum tally_err sign_file(struct cli *cli)
 struct cosigning {
     struct cli *cli;
     struct tally_hash hash;
+    bool needs_answer; /* the user has not given the whole hash */
     struct waiting_source source;
+    const json_t *list; /* of the server */
     struct waiting_event waiting;
     struct document comment; /* without `data` if the server has none */
     json_t *result;          /* for --json */
@@ -451,9 +424,9 @@ static enum tally_err end_if_recorded(struct cli *cli, const struct tally_hash *
             cli_json(cli, "{s:b, s:b, s:o, s:o}", "added", false, "repeated", true,
                      "event_hash", out_json_hash(hash->bytes), "index", out_json_number(index));
     else
-        cli_line(cli, "signed",
-                 "no signature is needed: a node reports that the event is already record "
-                 "%llu, and was allowed",
+        cli_line(cli, NULL,
+                 "A node reports that the event is already record %llu, and was allowed, so no "
+                 "signature is needed.",
                  index);
     return err == TALLY_OK ? (enum tally_err)OUTPUT_DONE : err;
 }
@@ -465,9 +438,9 @@ static enum tally_err find_waiting(struct cosigning *cosigning, struct tally_dia
     enum tally_err err = waiting_list(&cosigning->source, &list, diag);
 
     if (err != TALLY_OK) return err;
-    const char *hex = cli->arguments[0];
-    const json_t *item =
-        out_find(json_object_get(cli_keep(cli, list), "items"), "event_hash", hex);
+    cosigning->list = cli_keep(cli, list);
+    const char *hex = OUT_HEX(cosigning->hash.bytes);
+    const json_t *item = out_find(json_object_get(list, "items"), "event_hash", hex);
     const json_t *dropped = out_find(json_object_get(list, "dropped"), "event_hash", hex);
 
     if (item == NULL &&
@@ -491,42 +464,40 @@ static enum tally_err find_waiting(struct cosigning *cosigning, struct tally_dia
                            &cosigning->comment, diag);
 }
 
-static void print_comment(struct cli *cli, const char *text)
-{
-    cli_printf(cli, "%-10s | ", "comment");
-    for (const char *c = text; *c != '\0'; c++) {
-        (void)fputc(*c, cli->output->out);
-        if (*c == '\n') cli_printf(cli, "%-10s | ", "");
-    }
-    cli_printf(cli, "\n");
-}
-
-/* Shows the comment, and names the documents that the signer cannot read here. */
-static enum tally_err describe_documents(struct cosigning *cosigning)
+/* A release must not be signed in ignorance of a revocation that somebody has begun. */
+static void warn_of_waiting_stops(const struct cosigning *cosigning)
 {
     struct cli *cli = cosigning->cli;
-    const struct batch_file *file = &cosigning->waiting.file;
-    const struct document *comment = &cosigning->comment;
+    const struct event *event = cosigning->waiting.file.events;
 
-    for (uint32_t at = 0; at < file->count; at++) {
-        struct event_documents named;
+    if (event_is_stop(event)) return;
+    JSON_EACH (json_object_get(cosigning->list, "items"), item) {
+        struct tally_diag ignored = {""};
+        struct waiting_event other;
 
-        if (event_documents(&file->events[at], cli->arena, &named) != TALLY_OK)
-            return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-        for (uint32_t i = 0; i < named.count; i++)
-            if (comment->data == NULL ||
-                !hash_equal(&named.items[i].id.hash, &comment->id.hash))
-                cli_note(cli,
-                         "the event's %s, %s, is not shown; ask its actor for that document",
-                         named.items[i].role, OUT_HEX(named.items[i].id.hash.bytes));
+        if (!out_is(item, "subject", event->subject) ||
+            out_is(item, "event_hash", OUT_HEX(event->hash.bytes)))
+            continue;
+        if (waiting_verify(&cosigning->source, item, cli->region, &other, &ignored) ==
+                TALLY_OK &&
+            event_is_stop(other.file.events))
+            cli_note(cli, "warning: a stop also waits for a signature: %s, by %s",
+                     signed_headline(other.file.events, 1, cli->region).gerund,
+                     out_actor(other.file.events->actor));
+        waiting_event_free(&other);
     }
-    if (comment->data == NULL) return TALLY_OK;
-    char *text = region_alloc(cli->region, (size_t)comment->size + 1);
+}
 
-    (void)inert_copy(bytes_of(comment->data, (size_t)comment->size), true, text);
-    out_set_text(cosigning->result, "comment", text);
-    if (!cli->output->json) print_comment(cli, text);
-    return TALLY_OK;
+/* Only the whole hash binds the bytes if nobody confirms the summary (sign_choice.h). */
+static enum tally_err refuse_unconfirmed(const struct cosigning *cosigning)
+{
+    struct cli *cli = cosigning->cli;
+
+    return cli_invalid(cli,
+                       "nothing was signed, because a part of a hash needs your confirmation "
+                       "at a terminal; to "
+                       "sign this event, run: %s",
+                       pending_signatures_command(cli, OUT_HEX(cosigning->hash.bytes)));
 }
 
 /* Unlike a file, the event may be recorded at once, so a person at a terminal is asked. */
@@ -539,6 +510,7 @@ static enum tally_err add_signature(struct cosigning *cosigning)
     struct tally_diag diag = {""};
 
     confirm_offer(cli->output, &asking);
+    if (asking.ask == NULL && cosigning->needs_answer) return refuse_unconfirmed(cosigning);
     if (asking.ask != NULL &&
         !asking.ask(cli->output, file->count > 1
                                      ? "A signature cannot be withdrawn. Sign these events?"
@@ -583,11 +555,12 @@ static enum tally_err report_waiting(struct cosigning *cosigning)
 
         return out_json(cli->output, out_extended(object, json_incref(cosigning->result)));
     }
-    cli_line(cli, "signed", "%s, but the event is not in force; it waits on the server",
-             json_is_true(json_object_get(cosigning->result, "added"))
-                 ? "yes"
-                 : "this key had already signed");
-    submit_print_missing(cli->output, pending);
+    const char *people = absent_signers_names(cli->cluster.client, &cosigning->waiting.file);
+
+    cli_line(cli, NULL, "%s The event is not in force; it waits on the server for %s.",
+             signed_sentence(out_true_in(cosigning->result, "added")),
+             people != NULL ? people : "further signatures");
+    if (people == NULL || cli->output->verbose) submit_print_missing(cli->output, pending);
     return TALLY_OK;
 }
 
@@ -636,14 +609,22 @@ static enum tally_err show_waiting(struct cosigning *cosigning)
     if (file->count > 1 && cli_flag(cli, "out"))
         return cli_invalid(cli, "each of the %u events gets a receipt of its own; omit --out",
                            file->count);
-    cosigning->result =
-        file->count > 1 ? cli_keep(cli, json_object()) : describe(cli, &file->events[0]);
-    if (cosigning->result == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    const enum tally_err err = describe_documents(cosigning);
+    const struct document *comment = &cosigning->comment;
+    struct reading reading = {.cli = cli,
+                              .signing = signed_events_of(file),
+                              .comment = comment,
+                              .client = cli->cluster.client,
+                              .result = cli_keep(cli, allocated(json_object()))};
 
-    if (err != TALLY_OK) return err;
-    return file->count > 1 ? show_several(cli, file, cosigning->result)
-                           : dry_run(cli, &file->events[0], cosigning->result);
+    cosigning->result = reading.result;
+    if (comment->data != NULL) {
+        char *text = region_alloc(cli->region, (size_t)comment->size + 1);
+
+        (void)inert_copy(bytes_of(comment->data, (size_t)comment->size), true, text);
+        out_set_text(reading.result, "comment", text);
+    }
+    warn_of_waiting_stops(cosigning);
+    return show(&reading);
 }
 
 static enum tally_err open_source(struct cli *cli, struct waiting_source *ret_source)
@@ -651,7 +632,8 @@ static enum tally_err open_source(struct cli *cli, struct waiting_source *ret_so
     struct tally_diag diag = {""};
 
     if (!cli_flag(cli, "cluster"))
-        return cli_usage(cli, "a hash needs a node; pass --cluster, or set TALLY_CLUSTER");
+        return cli_usage(cli, "without a .pending file, the command needs a node to find the "
+                              "event by its hash; pass --cluster, or set TALLY_CLUSTER");
     TRY(options_use_key(cli));
     TRY(options_connect(cli, true));
     *ret_source = (struct waiting_source){.credentials = cli->context.documents,
@@ -667,20 +649,16 @@ static enum tally_err sign_waiting(struct cosigning *cosigning)
     struct cli *cli = cosigning->cli;
     const struct batch_file *file = &cosigning->waiting.file;
     struct tally_diag diag = {""};
-    enum tally_err err = open_source(cli, &cosigning->source);
-
-    if (err != TALLY_OK) return err;
     const enum tally_err found = find_waiting(cosigning, &diag);
 
     if (found != TALLY_OK) {
-        err = end_if_recorded(cli, &cosigning->hash);
-        return err != TALLY_OK ? err
-                               : cli_failf(cli, found, "nothing was signed: %s", diag.text);
+        /* The server could complete a prefix to any recorded event, and so feign success. */
+        if (!cosigning->needs_answer) TRY(end_if_recorded(cli, &cosigning->hash));
+        return cli_failf(cli, found, "nothing was signed: %s", diag.text);
     }
-    err = show_waiting(cosigning);
-    if (err == TALLY_OK) err = add_signature(cosigning);
-    if (err == TALLY_OK && !batch_file_is_signed(file)) err = pass_on(cosigning);
-    if (err != TALLY_OK) return err;
+    TRY(show_waiting(cosigning));
+    TRY(add_signature(cosigning));
+    if (!batch_file_is_signed(file)) TRY(pass_on(cosigning));
     if (!batch_file_is_signed(file)) return report_waiting(cosigning);
     return file->count > 1 ? admin_batch_submit(cli, file, NULL, cosigning->result)
                            : record_signed(cosigning);
@@ -697,22 +675,27 @@ static enum tally_err drop(struct cli *cli)
     if (cli_any(cli, "dry-run", "out") ||
         (cli_flag(cli, "withdraw") && cli_flag(cli, "decline")))
         return cli_usage(cli, "give only one of --withdraw, --decline, --dry-run and --out");
-    if (!bytes_unhex(word, strlen(word), hash.bytes, TALLY_HASH_BYTES))
+    if (cli->arguments_count == 0 || !sign_choice_is_hash(word))
         return cli_usage(cli, "--withdraw and --decline need the event's hash, which 'tally "
                               "pending' prints");
     TRY(open_source(cli, &source));
+    TRY(sign_choice_complete(cli, &source, word, &hash));
     return sign_drop(cli, &source, hash);
 }
 
 static enum tally_err run(struct cli *cli)
 {
-    const char *word = cli->arguments[0];
-    struct cosigning cosigning = {.cli = cli};
+    const char *word = cli->arguments_count == 0 ? NULL : cli->arguments[0];
+    struct cosigning cosigning = {.cli = cli,
+                                  .needs_answer = word == NULL ||
+                                                  strlen(word) < 2 * (size_t)TALLY_HASH_BYTES};
 
     if (cli_any(cli, "withdraw", "decline")) return drop(cli);
-    if (disk_exists(word) ||
-        !bytes_unhex(word, strlen(word), cosigning.hash.bytes, TALLY_HASH_BYTES))
+    if (word != NULL && (disk_exists(word) || !sign_choice_is_hash(word)))
         return sign_file(cli);
+    TRY(open_source(cli, &cosigning.source));
+    TRY(word == NULL ? sign_choice_offer(cli, &cosigning.hash)
+                     : sign_choice_complete(cli, &cosigning.source, word, &cosigning.hash));
     const enum tally_err err = sign_waiting(&cosigning);
 
     waiting_event_free(&cosigning.waiting);
@@ -740,7 +723,8 @@ static const struct cli_option options[] = {
     SUBMIT_TRUST,
     CLI_CA,
     OPTION_DURATION("timeout", "DURATION", 1, 3600,
-                    "time limit for the nodes' response (default 10s)"),
+                    "time limit for the nodes' response (default 10s; a file is signed without "
+                    "them if none responds at once)"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -753,39 +737,42 @@ static const struct cli_exit exits[] = {
      "and cannot be dropped or is a stop that may have been undone"},
     {TALLY_E_MISMATCH, "the server sent another event or comment than the one that was signed"},
     {TALLY_E_DENIED, "with --dry-run or HASH: the event would be denied, or was denied"},
-    {TALLY_E_SIGNERS, "the key is not one of the event's required signers"},
+    {TALLY_E_SIGNERS, "the key is not one of the event's required signers, or you have chosen "
+                      "or confirmed no event"},
+    {TALLY_E_INVALID,
+     "an option is invalid, or a part of a hash is ambiguous or cannot be confirmed"},
     {TALLY_E_ACCESS, "the server refuses you, or you may not withdraw or decline the event"},
 };
 const struct cli_command command_sign = {
     .name = "sign",
-    .arguments = "EVENT.pending|HASH",
+    .arguments = "[EVENT.pending|HASH]",
     CLI_OPTIONS(options),
     .summary = "add a signature to an event that several keys must sign",
     .description =
-        "A command with --with=NAME leaves its event on the server, and in a .pending "
-        "file. "
-        "Each missing signer runs this command, on their own machine. Signing again with the "
-        "same key has no effect. 'tally principal onboard' and 'tally signer add' leave a "
-        "batch "
-        "of events, and one signature covers them all.\n\n"
-        "HASH selects an event or a batch that waits on the server, as 'tally pending' lists "
-        "it. "
-        "The command verifies the earlier signatures and the comment, and at a terminal asks "
-        "before it signs. The last signature records the event; until then, the "
-        "server keeps it. After --withdraw or --decline, the server no longer offers the "
-        "event. The " DROP_LEAVES_FILES ".\n\n"
+        "Shows who does what to whom and why, and signs it. A command with --with=NAME leaves "
+        "its event on the server, and in a .pending file. 'tally principal onboard' and 'tally "
+        "signer add' leave a batch of events, and one signature covers them all. Signing again "
+        "with the same key has no effect.\n\n"
+        "Without an argument, the command offers the events that wait for you. HASH selects "
+        "one, as 'tally pending' lists it. At a terminal, the command asks before it signs, "
+        "and the first four or more digits suffice. Elsewhere it signs only by the whole hash, "
+        "which alone binds the event's content. The last signature records the event; until "
+        "then, the server keeps it. After --withdraw or --decline, the server no longer offers "
+        "the event. The " DROP_LEAVES_FILES ".\n\n"
+        "The summary is computed from the signed bytes, and prints a field that it cannot "
+        "express as it is. It quotes the comment and the other documents that you may read, "
+        "and gives the code of any new key, which you compare with the key's owner by "
+        "telephone. For a policy, it gives the difference from the one in force, and the "
+        "digest that 'tally policy compile' also prints. --verbose adds every field and every "
+        "rule. If the command reaches a node, it also prints the warnings, any denial, and the "
+        "effects on what is serving.\n\n"
         "Signing a file records nothing. The command lists the signers that are still missing, "
-        "or prints the 'tally append' command that sends the file.\n\n"
-        "The command first prints the event's fields, and the code of any new key, which you "
-        "compare with the key's owner by telephone. It warns if a grant restores a revoked "
-        "role. For a policy, it prints the "
-        "rules, with long clauses shortened, and the digest, which you can compare "
-        "with that of 'tally policy compile'. "
-        "If it can reach a node, it also prints the decision that the "
-        "event would get and its effects on what is serving. For a file, it asks for "
-        "confirmation only at a terminal, for a registration or a retraction that "
-        "changes an approved version, so run it with --dry-run first.",
-    .examples = "tally sign --key=bob approval.tlog-proof.pending",
+        "or prints the 'tally append' command that sends the file. For a file, it asks only at "
+        "a terminal, about a registration or a retraction that changes an approved version, so "
+        "run it with --dry-run first.",
+    .examples = "tally sign\n"
+                "tally sign 74efc3fb\n"
+                "tally sign --key=bob approval.tlog-proof.pending",
     CLI_EXITS(exits),
     .arena_size_max = ARENA_SIZE_MAX,
     .run = run,

@@ -1,7 +1,6 @@
 #include "command/everyday/pending_signatures.h"
 
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "auditor/report/rows/event_details.h"
@@ -13,6 +12,7 @@
 #include "crypto/hash.h"
 #include "pending/waiting.h"
 #include "program/allocated.h"
+#include "submit/signing/signed_summary.h"
 
 struct listing {
     struct cli *cli;
@@ -51,6 +51,11 @@ static const char *sign_command(struct cli *cli, const char *hash, const char *o
     return options_repeat_connection(cli, command);
 }
 
+const char *pending_signatures_command(struct cli *cli, const char *hash)
+{
+    return sign_command(cli, hash, "", false);
+}
+
 /* Returns the command with which the person takes an event off the server. */
 static const char *drop_command(const struct listing *listing, const char *hash,
                                 const char *actor)
@@ -84,7 +89,33 @@ static json_t *details_of(const struct event *event)
         &(struct replay_item){.record.event.event = event->bytes, .event = *event});
 }
 
-static void add_event(struct listing *listing, const struct waiting_event *waiting)
+/* `listed` is the server's item. A comment that does not fit the event is looked for in the
+ * store, like any other document. */
+static json_t *summary_of(const struct listing *listing, const struct batch_file *file,
+                          const json_t *listed)
+{
+    struct cli *cli = listing->cli;
+    struct document comment = {};
+
+    (void)!waiting_comment(listed, file->events, region_arena(cli->region), &comment, NULL);
+    const struct signed_sources sources = {
+        .client = listing->source.client,
+        .trust_file = cli_text_if_any(cli, "trust"),
+        .with_requests = true,
+        .store = {.credentials = listing->source.credentials,
+                  .location = listing->source.documents,
+                  .comment = &comment,
+                  .is_skipped = !listing->query->with_documents,
+                  .whole_comment = cli->output->verbose},
+        .verbose = cli->output->verbose};
+    json_t *summary = signed_summary(signed_events_of(file), &sources, cli->region);
+
+    document_free(&comment);
+    return summary;
+}
+
+static void add_event(struct listing *listing, const struct waiting_event *waiting,
+                      const json_t *listed)
 {
     const struct batch_file *file = &waiting->file;
     const struct event *first = &file->events[0];
@@ -101,6 +132,7 @@ static void add_event(struct listing *listing, const struct waiting_event *waiti
         details_of(first), "command",
         sign_command(listing->cli, hash, "", lacks_key(listing->cli, &file->signing))));
 
+    out_put(item, "summary", summary_of(listing, file, listed));
     if (lists(waiting->signed_by, query->person) || lists(waiting->waiting_for, query->person))
         out_set_text(item, "drop_command", drop_command(listing, hash, first->actor));
     for (const struct event *event = first; file->count > 1 && event < first + file->count;
@@ -162,7 +194,7 @@ static enum tally_err add_items(struct listing *listing, const json_t *list,
         const enum tally_err err =
             waiting_verify(&listing->source, item, listing->cli->region, &waiting, &why);
 
-        if (err == TALLY_OK) add_event(listing, &waiting);
+        if (err == TALLY_OK) add_event(listing, &waiting, item);
         waiting_event_free(&waiting);
         if (err == TALLY_OK || err == TALLY_E_CONFLICT || err == TALLY_E_DENIED ||
             err == TALLY_E_STALE)
@@ -227,53 +259,19 @@ json_t *pending_signatures_read(struct cli *cli, const struct review_query *quer
 
 /* ---- printing ---- */
 
-static void print_value(struct output *output, const char *label, const char *name,
-                        const json_t *value)
-{
-    char *text = allocated(json_dumps(value, JSON_ENCODE_ANY));
-
-    out_line(output, label, "%s: %s", name, text);
-    free(text);
-}
-
-static void print_fields(struct output *output, const json_t *event)
-{
-    const char *name;
-    json_t *value;
-
-    json_object_foreach(json_object_get(event, "details"), name, value)
-    {
-        print_value(output, "  field", name, value);
-    }
-}
-
 static void print_item(struct output *output, const json_t *item, bool is_due)
 {
-    const json_t *events = json_object_get(item, "events");
-    const char *actor = out_actor(out_text_in(item, "actor"));
     const char *drop = out_text_or_null(item, "drop_command");
 
-    if (events == NULL)
-        out_line(output, "signature", "%s of %s, signed by %s; it is not in force yet",
-                 out_text_in(item, "type"), out_text_in(item, "subject"), actor);
-    else
-        out_line(output, "signature",
-                 "a batch of %zu events, signed by %s; it is not in force yet",
-                 json_array_size(events), actor);
+    signed_summary_print(output, "signature", json_object_get(item, "summary"));
     JSON_EACH (json_object_get(item, "waiting_for"), principal)
-        out_line(output, "  needs", "the signature of %s, by %s", json_string_value(principal),
-                 out_text_in(item, "expires"));
-    if (events == NULL) print_fields(output, item);
-    JSON_EACH (events, event) {
-        out_line(output, "  event", "%s of %s", out_text_in(event, "type"),
-                 out_text_in(event, "subject"));
-        print_fields(output, event);
-    }
+        out_line(output, "  needs", "the signature of %s by %s, and is not in force until then",
+                 text_last_segment(json_string_value(principal)), out_text_in(item, "expires"));
     if (is_due) {
-        out_line(output, "  read", "%s --dry-run", out_text_in(item, "command"));
+        out_detail(output, "  read", "%s --dry-run", out_text_in(item, "command"));
         out_line(output, "  sign", "%s", out_text_in(item, "command"));
     }
-    if (drop != NULL) out_line(output, "  drop", "%s", drop);
+    if (drop != NULL && (!is_due || output->verbose)) out_line(output, "  drop", "%s", drop);
 }
 
 static void print_dropped(struct output *output, const json_t *item)

@@ -14,5 +14,7 @@ struct json_t *pending_signatures_read(struct cli *cli, const struct review_quer
                                        const char **ret_note, bool *ret_partial);
 /* Prints that result as text, and returns whether it lists an event. */
 bool pending_signatures_print(struct output *output, const struct json_t *result);
+/* Returns the command that signs the event with this command's key, in its region. */
+const char *pending_signatures_command(struct cli *cli, const char *hash);
 
 #endif

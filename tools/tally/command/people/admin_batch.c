@@ -1,5 +1,6 @@
 #include "command/people/admin_batch.h"
 
+#include <ctype.h>
 #include <jansson.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@
 #include "formats/event/draft.h"
 #include "submit/absent_signers.h"
 #include "submit/preview.h"
+#include "submit/signing/signed_summary.h"
 #include "submit/submit_receipt.h"
 
 /* ---- the dry run ---- */
@@ -27,7 +29,7 @@ static bool follows_new_endpoint(const struct event *events, uint32_t at)
 
 static enum tally_err judge(struct cli *cli, struct tally_client *client,
                             const struct event *events, uint32_t at,
-                            const struct tally_ask_result *result)
+                            const struct tally_ask_result *result, bool is_told)
 {
     const struct tally_outcome outcome =
         batch_file_outcome(events, at, &result->outcome, cli->region);
@@ -39,7 +41,7 @@ static enum tally_err judge(struct cli *cli, struct tally_client *client,
                                      .why = denial_why_of(result)});
         return TALLY_E_DENIED;
     }
-    if (!result->outcome.allowed) return TALLY_OK;
+    if (!result->outcome.allowed || is_told) return TALLY_OK;
     const json_t *effects = cli_keep(cli, effects_json(result->effects));
 
     for (size_t i = 0; i < result->remarks_count && !follows_new_endpoint(events, at); i++)
@@ -49,9 +51,10 @@ static enum tally_err judge(struct cli *cli, struct tally_client *client,
     return TALLY_OK;
 }
 
-enum tally_err admin_batch_foresee(struct cli *cli, struct tally_client *client,
-                                   const struct event *events, uint32_t count,
-                                   struct tally_diag *diag)
+/* With `is_told`, the signer has just read the remarks and the effects. */
+static enum tally_err foresee(struct cli *cli, struct tally_client *client,
+                              const struct event *events, uint32_t count, bool is_told,
+                              struct tally_diag *diag)
 {
     for (uint32_t i = 0; i < count; i++) {
         const struct tally_ask_result *result = NULL;
@@ -59,11 +62,18 @@ enum tally_err admin_batch_foresee(struct cli *cli, struct tally_client *client,
             cluster_foresee(cluster_of(client), events[i].bytes, true, &result, diag);
 
         if (err != TALLY_OK) return err;
-        err = judge(cli, client, events, i, result);
+        err = judge(cli, client, events, i, result, is_told);
         cluster_calls->free_result(result);
         if (err != TALLY_OK) return err;
     }
     return TALLY_OK;
+}
+
+enum tally_err admin_batch_foresee(struct cli *cli, struct tally_client *client,
+                                   const struct event *events, uint32_t count,
+                                   struct tally_diag *diag)
+{
+    return foresee(cli, client, events, count, false, diag);
 }
 
 json_t *admin_batch_warn(struct cli *cli, struct tally_client *client,
@@ -356,6 +366,18 @@ enum tally_err admin_batch_check(struct admin_batch *batch)
 
 /* ---- recording ---- */
 
+/* The sentence about a newcomer covers the events that follow the registration. */
+static void print_done(struct cli *cli, const struct event *events, uint32_t count)
+{
+    for (uint32_t at = 0; at < count;) {
+        const uint32_t covered = events[at].type == EVENT_PRINCIPAL_REGISTERED ? count - at : 1;
+        const char *past = signed_headline(&events[at], covered, cli->region).past;
+
+        cli_line(cli, NULL, "%c%s.", toupper((unsigned char)past[0]), past + 1);
+        at += covered;
+    }
+}
+
 static enum tally_err sign_and_store(struct admin_batch *batch, struct tally_diag *diag)
 {
     const struct submit *submit = &batch->submit;
@@ -434,6 +456,8 @@ enum tally_err admin_batch_record(struct admin_batch *batch)
         if (err == TALLY_OK) err = sign_and_store(batch, &diag);
         if (err == TALLY_OK) err = sign_sequel(batch, &diag);
         if (err != TALLY_OK) return cli_fail(batch->cli, err, &diag);
+        if (first > 0 && admin_batch_waits(batch) && !batch->cli->output->json)
+            print_done(batch->cli, batch->events, first);
         err = send_file(batch);
         if (err == TALLY_OK) err = conclude(batch, &batch->steps[first]);
         if (err != TALLY_OK) return err;
@@ -443,7 +467,7 @@ enum tally_err admin_batch_record(struct admin_batch *batch)
 
 /* ---- the result ---- */
 
-void admin_batch_print(const struct admin_batch *batch)
+static void print_steps(const struct admin_batch *batch)
 {
     for (uint32_t i = 0; i < batch->steps_count; i++) {
         const struct admin_step *step = &batch->steps[i];
@@ -454,6 +478,16 @@ void admin_batch_print(const struct admin_batch *batch)
             cli_line(batch->cli, "done", "%s (record %llu)", step->action,
                      (unsigned long long)step->index);
     }
+}
+
+void admin_batch_print(const struct admin_batch *batch)
+{
+    struct cli *cli = batch->cli;
+    uint32_t done = 0;
+
+    while (done < batch->steps_count && batch->steps[done].index != 0) done++;
+    if (done > 0 && !admin_batch_waits(batch)) print_done(cli, batch->events, done);
+    if (cli->output->verbose || cli_flag(cli, "dry-run")) print_steps(batch);
 }
 
 json_t *admin_batch_json(const struct admin_batch *batch)
@@ -479,7 +513,7 @@ json_t *admin_batch_json(const struct admin_batch *batch)
 
 /* ---- a batch that somebody else has drafted ---- */
 
-static enum tally_err record_foreign(struct admin_batch *batch)
+static enum tally_err record_foreign(struct admin_batch *batch, bool is_told)
 {
     struct cli *cli = batch->cli;
     const struct batch_file *file = &batch->file;
@@ -497,7 +531,7 @@ static enum tally_err record_foreign(struct admin_batch *batch)
 
     if (err == TALLY_OK) return conclude(batch, &batch->steps[first]);
     if (err == TALLY_E_NOT_FOUND)
-        err = admin_batch_foresee(cli, batch->submit.client, file->events, file->count, &diag);
+        err = foresee(cli, batch->submit.client, file->events, file->count, is_told, &diag);
     if (err == TALLY_E_DENIED)
         return cli_failf(cli, err, "%s",
                          first == 0 ? "nothing was recorded"
@@ -520,10 +554,10 @@ enum tally_err admin_batch_submit(struct cli *cli, const struct batch_file *file
                                            .workflow = &cli->context};
     enum tally_err err = submit_open(cli->output, &options, &batch.submit);
 
-    if (err == TALLY_OK) err = record_foreign(&batch);
+    if (err == TALLY_OK) err = record_foreign(&batch, out_is(extra, "verdict", "allow"));
     if (err == TALLY_OK && file->sequel != NULL) {
         batch.file = *file->sequel;
-        err = record_foreign(&batch);
+        err = record_foreign(&batch, false);
     }
     if (err == TALLY_OK || (err == TALLY_E_SIGNERS && admin_batch_waits(&batch))) {
         json_t *object = cli_keep(cli, allocated(admin_batch_json(&batch)));
@@ -535,10 +569,10 @@ enum tally_err admin_batch_submit(struct cli *cli, const struct batch_file *file
             (void)json_object_update_missing(
                 json_array_get(json_object_get(object, "events"), i),
                 json_array_get(json_object_get(extra, "events"), i));
-        if (!cli->output->json)
-            admin_batch_print(&batch);
-        else if (out_json(cli->output, json_incref(object)) != TALLY_OK)
+        if (cli->output->json && out_json(cli->output, json_incref(object)) != TALLY_OK)
             err = TALLY_E_IO;
+        if (!cli->output->json && err == TALLY_OK) print_done(cli, file->events, file->count);
+        if (!cli->output->json && cli->output->verbose) print_steps(&batch);
     }
     admin_batch_close(&batch);
     return err == TALLY_OK && batch.unwitnessed ? TALLY_E_QUORUM : err;

@@ -74,7 +74,7 @@ TALLY_NODISCARD enum tally_err admin_batch_record(struct admin_batch *batch);
 bool admin_batch_waits(const struct admin_batch *batch);
 /* Will the last signer also record the last step? */
 bool admin_batch_has_left_sequel(const struct admin_batch *batch);
-/* Prints each step as planned or done. */
+/* Says what a complete batch did. With --dry-run or --verbose, it lists the steps. */
 void admin_batch_print(const struct admin_batch *batch);
 /* Returns a new object with the steps as `events`, any `warnings`, and what is missing if the
  * batch waits. NULL: out of memory. */

@@ -258,14 +258,18 @@ static enum tally_err report(struct onboarding *onboarding)
         cli, allocated(json_pack("{s:s, s:O}", "principal", plan->subject, "newcomer", steps)));
 
     if (!cli->output->json) principal_plan_print(plan);
+    /* The request for signatures has already given the code. */
     for (uint32_t i = 0; i < batch->steps_count; i++)
-        key_codes_tell(cli->output, &batch->events[i], object);
+        if (cli->output->json || !admin_batch_waits(batch))
+            key_codes_tell(cli->output, &batch->events[i], object);
     if (cli->output->json)
         TRY(out_json(cli->output,
                      out_extended(json_incref(object), principal_plan_json(plan))));
     else
         JSON_EACH (steps, each)
-            cli_line(cli, is_later ? "afterwards" : "newcomer", "%s", json_string_value(each));
+            if (cli->output->verbose || (each_at == 0 && !is_later))
+                cli_line(cli, is_later ? "afterwards" : "newcomer", "%s",
+                         json_string_value(each));
     return principal_plan_conclude(plan);
 }
 

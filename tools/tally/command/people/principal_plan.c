@@ -365,14 +365,19 @@ void principal_plan_print(const struct principal_plan *plan)
 {
     struct cli *cli = plan->cli;
 
-    JSON_EACH (plan->already, each) cli_line(cli, "already", "%s", json_string_value(each));
-    admin_batch_print(&plan->batch);
-    if (cli_flag(cli, "events") && plan->endpoint == NULL)
+    const struct admin_batch *batch = &plan->batch;
+    const bool is_detailed = cli->output->verbose || cli_flag(cli, "dry-run");
+    /* The repetition that grants a service's delegation is expected to find the rest. */
+    const bool is_expected =
+        batch->steps_count == 1 && batch->steps[0].type == EVENT_DELEGATION_GRANTED;
+
+    if (is_detailed || !is_expected)
+        JSON_EACH (plan->already, each) cli_line(cli, "already", "%s", json_string_value(each));
+    admin_batch_print(batch);
+    if (is_detailed && cli_flag(cli, "events") && plan->endpoint == NULL)
         cli_line(cli, "votes",
                  "%s counts as an author of what %s trains, and cannot approve its recipes",
                  text_last_segment(plan->responsible), plan->name);
-    if (admin_batch_waits(&plan->batch))
-        submit_print_missing(cli->output, &plan->batch.file.signing);
 }
 
 json_t *principal_plan_json(const struct principal_plan *plan)

@@ -52,7 +52,7 @@ TALLY_NODISCARD enum tally_err principal_plan_add(struct principal_plan *plan,
  * TALLY_E_INVALID, TALLY_E_LEVEL, and those of the client. */
 TALLY_NODISCARD enum tally_err principal_plan_delegate(struct principal_plan *plan);
 
-/* Prints what the ledger had, the steps, and the missing signatures. */
+/* Prints what the ledger had, and what the command did. */
 void principal_plan_print(const struct principal_plan *plan);
 /* Returns the same as a new object. NULL: out of memory. */
 struct json_t *principal_plan_json(const struct principal_plan *plan);
