@@ -158,14 +158,17 @@ static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask
     if (submit_lost_race(submit, &result->outcome)) return TALLY_E_CONFLICT;
     submit->expects_repeat = result->outcome.repeated;
     if (text_or_null(result->why) != NULL) {
-        if (result->outcome.allowed) output_note(submit->output, "%s", result->why);
+        if (result->outcome.allowed && !out_is(submit->extra, "why", result->why))
+            output_note(submit->output, "%s", result->why);
         submit->causes = arena_strdup(submit->arena, result->why);
         submit->causes_parts = denial_why_copy(result, submit->arena);
     }
-    for (size_t i = 0; i < result->remarks_count; i++)
-        output_note(submit->output, "%s", result->remarks[i]);
     json_decref(submit->notes);
     submit->notes = preview_notes(result);
+    /* 'tally sign' has printed some before it signed. */
+    JSON_EACH (submit->notes, note)
+        if (!out_has(json_object_get(submit->extra, "notes"), note))
+            output_note(submit->output, "%s", json_string_value(note));
     if (result->slip && !submit->options.record_denial)
         return refuse_precondition(submit, &result->outcome);
     if (submit->expects_denial && awaits_signers(submit))
@@ -809,9 +812,9 @@ static enum tally_err refuse_unsigned(struct submit *submit)
     quicker_stop_tell(submit, NULL);
     if (submit->options.is_step) return TALLY_E_SIGNERS;
     submit_print_details(submit);
-    if (!output->json)
+    if (!output->json && submit->sign_command == NULL)
         submit_print_missing(output, &submit->pending);
-    else
+    if (output->json)
         err = out_json(
             output,
             absent_signers_json(
